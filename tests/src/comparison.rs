@@ -49,11 +49,10 @@ impl Compared {
     }
 }
 
-/// Looks for the closest run that passes. There is none for a script, which leaves nothing to chance, or for
-/// something that did not happen, which has no moment.
+/// Looks for the closest run that passes. There is none for something that did not happen, which has no moment.
 pub(crate) fn compared(run: RunOf<'_>, failed: &SeedRun, finding: &Finding, past: &Past) -> Option<Compared> {
     let trace = failed.trace.as_ref()?;
-    if finding.rule.class != Class::Safety || run.play.is_script() {
+    if finding.rule.class != Class::Safety || !run.play.is_comparable() {
         return None;
     }
     let mut steps = 0;

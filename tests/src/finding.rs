@@ -9,6 +9,7 @@ use labraft::{ServerId, Term};
 use labrpc::{Stuck, World};
 use parking_lot::Mutex;
 
+use crate::ids::Nodes;
 use crate::rule::Rule;
 
 /// A broken rule, with the evidence.
@@ -46,6 +47,8 @@ pub(crate) struct Further {
 /// Events, as a report shows them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Tale {
+    /// What they are about, unless it is the operations that the finding names.
+    pub(crate) title: Option<String>,
     /// The lines of the report.
     pub(crate) lines: Vec<String>,
     /// The events by their places in the trace, each with its line without the time.
@@ -84,6 +87,15 @@ impl Finding {
     /// The same finding, with further evidence in place of any that it had.
     pub(crate) fn with(self, further: Further) -> Finding {
         Finding { evidence: Box::new(further), ..self }
+    }
+
+    /// The same finding about the cluster on `nodes`, with the names and numbers that its servers have in the world.
+    pub(crate) fn on(mut self, nodes: Nodes) -> Finding {
+        let Further { by, rival, .. } = &mut *self.evidence;
+        by.iter_mut()
+            .chain(rival.as_mut().map(|(server, _)| server))
+            .for_each(|server| *server += nodes.offset);
+        Finding { expected: nodes.renamed(&self.expected), seen: nodes.renamed(&self.seen), ..self }
     }
 
     /// The cause in a few words. Two findings have the same one if they name the same line of source or, if

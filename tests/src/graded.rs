@@ -13,10 +13,9 @@ use parking_lot::Mutex;
 
 use crate::grader::{Grader, Judged, Traces, keep_option};
 use crate::kit_faults;
+use crate::play::{ClusterBody, Play, ScriptBody};
 use crate::report::{RunDetails, report};
-use crate::run::{
-    ClusterBody, Play, RunOf, ScriptBody, SeedRun, Servers, finding_of, recorded_so_far, run_seed,
-};
+use crate::run::{RunOf, SeedRun, Servers, finding_of, recorded_so_far, run_seed};
 
 /// Set by `cargo lab` for the processes it starts.
 const ORDER_ON_STDIN: &str = "LAB_ORDER_ON_STDIN";
@@ -98,7 +97,7 @@ impl Graded {
     ///
     /// If the test fails.
     #[cfg(feature = "kv")]
-    pub fn with_service(self, servers: usize, limit: Option<usize>, body: crate::run::KvBody) {
+    pub fn with_service(self, servers: usize, limit: Option<usize>, body: crate::play::KvBody) {
         self.run(Servers::Always(servers), Play::Service { body, limit });
     }
 
@@ -109,7 +108,7 @@ impl Graded {
     ///
     /// If the test fails.
     #[cfg(feature = "kv")]
-    pub fn with_any_service(self, limit: Option<usize>, body: crate::run::KvBody) {
+    pub fn with_any_service(self, limit: Option<usize>, body: crate::play::KvBody) {
         self.run(Servers::BySeed(2), Play::Service { body, limit });
     }
 
@@ -124,9 +123,9 @@ impl Graded {
         self,
         servers: usize,
         limit: Option<usize>,
-        body: crate::run::ServiceScriptBody,
+        body: crate::play::ServiceScriptBody,
     ) {
-        self.run(Servers::Always(servers), Play::ServiceScript { body, limit });
+        self.run(Servers::Always(servers), Play::ServiceScript { make: crate::kv::KV_SERVER, body, limit });
     }
 
     /// Runs the test on real clients among `servers` scripted servers of the service.
@@ -135,8 +134,28 @@ impl Graded {
     ///
     /// If the test fails.
     #[cfg(feature = "kv")]
-    pub fn with_client_script(self, servers: usize, body: crate::run::ClientScriptBody) {
+    pub fn with_client_script(self, servers: usize, body: crate::play::ClientScriptBody) {
         self.run(Servers::Always(servers), Play::ClientScript(body));
+    }
+
+    /// Runs the test on a store of several groups.
+    ///
+    /// # Panics
+    ///
+    /// If the test fails.
+    #[cfg(feature = "shard")]
+    pub fn with_groups(self, setup: crate::shard::Setup, body: fn(&mut crate::shard::ShardCluster)) {
+        self.run(Servers::Always(setup.servers()), Play::Shards(setup, body));
+    }
+
+    /// Runs the test on one real server of a group, as [`Graded::with_service_script`] does.
+    ///
+    /// # Panics
+    ///
+    /// If the test fails.
+    #[cfg(feature = "shard")]
+    pub fn with_group_script(self, limit: Option<usize>, body: crate::play::ServiceScriptBody) {
+        self.run(Servers::Always(3), Play::ServiceScript { make: crate::shard::SHARD_SERVER, body, limit });
     }
 
     fn run(self, servers: Servers, play: Play) {

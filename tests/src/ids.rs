@@ -1,9 +1,9 @@
 //! Servers by number: the nodes that they run on, their lives, and their names in reports.
 
 use labraft::ServerId;
-use labrpc::{NodeId, World};
+use labrpc::{NodeId, Peer, World};
 
-/// The node on which a server runs.
+/// The node on which a server runs, in a world with one cluster.
 #[inline]
 pub fn node_of(server: ServerId) -> NodeId {
     NodeId(server as u32 + 1)
@@ -15,11 +15,71 @@ pub fn server_of(node: NodeId) -> ServerId {
     node.0 as ServerId - 1
 }
 
-/// Adds the nodes of `servers` servers to a world that has none but the tester's.
-pub(crate) fn add_servers(world: &World, servers: usize) {
-    for server in 0..servers {
-        let node = world.add_node(&format!("S{server}"));
-        assert_eq!(node, node_of(server), "servers are the first nodes of their world");
+/// The nodes of one cluster. A world may have several clusters, each of which counts its servers from 0.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Nodes {
+    /// The letter with which the names of its servers begin.
+    pub(crate) letter: char,
+    /// The number of servers of the clusters before it.
+    pub(crate) offset: usize,
+    pub(crate) servers: usize,
+    /// The number of nodes between the tester's and that of the first client.
+    pub(crate) before_clients: usize,
+}
+
+impl Nodes {
+    /// The nodes of the only cluster in its world.
+    pub(crate) fn only(servers: usize) -> Nodes {
+        Nodes { letter: 'S', offset: 0, servers, before_clients: servers }
+    }
+
+    /// True for the only cluster in its world.
+    pub(crate) fn is_only(self) -> bool {
+        self.before_clients == self.servers
+    }
+
+    /// Adds the nodes to a world that has only those before them.
+    pub(crate) fn add_to(self, world: &World) {
+        for server in 0..self.servers {
+            let node = world.add_node(&format!("{}{server}", self.letter));
+            assert_eq!(node, self.of(server), "servers are the first nodes of their world");
+        }
+    }
+
+    /// The node of a server, or of a client: those are numbered after the servers.
+    #[inline]
+    pub(crate) fn of(self, number: usize) -> NodeId {
+        match number.checked_sub(self.servers) {
+            None => node_of(self.offset + number),
+            Some(client) => node_of(self.before_clients + client),
+        }
+    }
+
+    /// The nodes of all servers.
+    pub(crate) fn all(self) -> impl Iterator<Item = NodeId> {
+        (self.offset..self.offset + self.servers).map(node_of)
+    }
+
+    /// The peers through which the servers are called.
+    pub(crate) fn peers(self) -> Vec<Peer> {
+        self.all().map(Peer::simulated).collect()
+    }
+
+    /// The server on a node, if it is one of this cluster.
+    #[inline]
+    pub(crate) fn server_on(self, node: NodeId) -> Option<ServerId> {
+        (node.0 as usize).checked_sub(self.offset + 1).filter(|server| *server < self.servers)
+    }
+
+    /// Gives the servers in a text their names. Checks and storms know of one cluster, and call them `S0`, `S1` and so on.
+    pub(crate) fn renamed(self, text: &str) -> String {
+        let rename = |word: &str| match word.strip_prefix('S') {
+            Some(rest) if rest.starts_with(|next: char| next.is_ascii_digit()) => {
+                format!("{}{rest}", self.letter)
+            }
+            _ => word.to_owned(),
+        };
+        text.split_inclusive(|next: char| !next.is_alphanumeric()).map(rename).collect()
     }
 }
 
@@ -40,4 +100,20 @@ pub(crate) fn majority(servers: usize) -> usize {
 pub(crate) fn names(servers: &[ServerId]) -> String {
     let names: Vec<String> = servers.iter().map(|server| format!("S{server}")).collect();
     if names.is_empty() { "nobody".into() } else { names.join(", ") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_later_cluster_has_its_own_nodes_and_names() {
+        let nodes = Nodes { letter: 'Y', offset: 3, servers: 3, before_clients: 10 };
+        assert_eq!([0, 2, 3].map(|number| nodes.of(number).0), [4, 6, 11]);
+        assert_eq!(
+            [0, 3, 4, 6, 7].map(|node| nodes.server_on(NodeId(node))),
+            [None, None, Some(0), Some(2), None]
+        );
+        assert_eq!(nodes.renamed("So S0's vote, [S1, S2], TLS1"), "So Y0's vote, [Y1, Y2], TLS1");
+    }
 }

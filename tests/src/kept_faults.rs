@@ -14,6 +14,13 @@ pub(crate) struct KeptFaults {
 }
 
 impl KeptFaults {
+    /// Adds faults to the list for the report.
+    pub(crate) fn list(&self, faults: impl Iterator<Item = (usize, String)>) {
+        let mut listed = self.listed.lock();
+        listed.extend(faults);
+        listed.sort();
+    }
+
     /// True if the fault with this number happens.
     pub(crate) fn has(&self, number: usize) -> bool {
         self.numbers.as_ref().is_none_or(|numbers| numbers.contains(&number))

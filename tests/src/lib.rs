@@ -39,6 +39,10 @@ mod lock;
 mod script;
 mod storm;
 
+// Several clusters in one world, as the groups of a sharded store.
+#[cfg(feature = "shard")]
+pub mod shard;
+
 // One run of a test on a seed (`run.rs`), a test over all its seeds (`grader.rs`), with its report, and the
 // entry point for `cargo test` and `cargo lab` (`graded.rs`).
 mod comparison;
@@ -46,6 +50,7 @@ mod graded;
 mod grader;
 mod kit_faults;
 mod medians;
+mod play;
 mod report;
 mod run;
 mod shorten;
@@ -68,11 +73,12 @@ pub use self::limits::*;
 #[cfg(feature = "kv")]
 pub use self::lock::{Doing, LEASE, Program, Programs, Refused, Turn};
 pub use self::message::{RaftReply, RaftRequest};
+#[cfg(feature = "kv")]
+pub use self::play::{ClientScriptBody, KvBody, ServiceScriptBody};
+pub use self::play::{ClusterBody, ScriptBody};
 pub use self::reads::Read;
 pub use self::rule::Rule;
-#[cfg(feature = "kv")]
-pub use self::run::{ClientScriptBody, KvBody, ServiceScriptBody};
-pub use self::run::{ClusterBody, Onlookers, ScriptBody, run_unjudged};
+pub use self::run::{Onlookers, run_unjudged};
 pub use self::script::{
     Arrived, FollowerLog, HeardOften, Script, Timeouts, append, command, entries, heartbeat, index_of,
     snapshot, terms_of, vote_request, vote_request_with,

@@ -196,3 +196,16 @@ pub(crate) const WRITE_SPREAD_MAX: f64 = 2.5;
 /// Both are measured in runs with at least this many such writes.
 #[cfg(feature = "kv")]
 pub(crate) const CALM_WRITES_MIN: usize = 30;
+
+/// A call of a client or a controller in lab 4 returns within this time, if the groups that it needs can answer. That
+/// allows for several elections in each.
+pub const SHARD_CALL_WITHIN: Duration = Duration::from_secs(30);
+
+/// The same while the network loses messages, or threads stall.
+pub const HINDERED_CALL_WITHIN: Duration = Duration::from_secs(120);
+
+/// The measure for the longest operation while four shards move, and nothing is wrong.
+pub const MOVE_PAUSE: &str = "move_pause_s";
+
+/// The limit on its median. It allows for all twelve steps, and a client that pauses for 200 ms.
+pub const MOVE_PAUSE_MAX: Duration = Duration::from_millis(400);

@@ -8,8 +8,9 @@ use labtrace::{Deed, Event};
 use crate::finding::Finding;
 use crate::limits::{
     BACKUP_TIME, BACKUP_WITHIN, BURST_TIME, BURST_WITHIN, COMMIT_TIME, COMMIT_WITHIN, FIRST_HEARTBEAT,
-    FIRST_HEARTBEAT_SHARE, LEADER_WAIT, LEADER_WITHIN, OPERATION_TIME, OPERATION_TIME_MAX, READ_CALLS,
-    READ_CALLS_MAX, READ_TIME, READ_WITHIN, WRITE_SPREAD, WRITE_SPREAD_MAX, WRITE_TIME,
+    FIRST_HEARTBEAT_SHARE, LEADER_WAIT, LEADER_WITHIN, MOVE_PAUSE, MOVE_PAUSE_MAX, OPERATION_TIME,
+    OPERATION_TIME_MAX, READ_CALLS, READ_CALLS_MAX, READ_TIME, READ_WITHIN, WRITE_SPREAD, WRITE_SPREAD_MAX,
+    WRITE_TIME,
 };
 use crate::rule::{self, Rule};
 use crate::run::{RunOf, SeedRun, record_seed};
@@ -24,7 +25,7 @@ struct MedianLimit {
     seen: &'static str,
 }
 
-const MEDIAN_LIMITS: [MedianLimit; 10] = [
+const MEDIAN_LIMITS: [MedianLimit; 11] = [
     MedianLimit {
         measure: LEADER_WAIT,
         at_most: LEADER_WITHIN.as_secs_f64(),
@@ -100,6 +101,14 @@ const MEDIAN_LIMITS: [MedianLimit; 10] = [
         seen: "many writes wait, though nothing is wrong: on average a write takes {} times\n\
                as long as the quickest ones, in half of the runs.\n\
                Does each handler wake up as soon as its own operation has been executed?",
+    },
+    MedianLimit {
+        measure: MOVE_PAUSE,
+        at_most: MOVE_PAUSE_MAX.as_secs_f64(),
+        rule: rule::MOVED_SOON,
+        expected: "no operation takes more than 400 ms while four shards move",
+        seen: "in half of the runs a move kept a client waiting for {} s or more.\n\
+               Does the controller pause between two steps, or the client for too long after `NotHere`?",
     },
 ];
 

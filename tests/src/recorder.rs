@@ -24,7 +24,12 @@ pub(crate) type OpenTrace = Arc<Mutex<Writer>>;
 pub(crate) fn observe(world: &World, trace: &OpenTrace, judge: Rc<dyn Observer>) {
     if world.is_recording() {
         let trace = trace.clone();
-        world.observe(Rc::new(Recorder { trace, judge: Some(judge), text: RefCell::default() }));
+        world.observe(Rc::new(Recorder {
+            world: world.clone(),
+            trace,
+            judge: Some(judge),
+            text: RefCell::default(),
+        }));
     } else {
         world.observe(judge);
     }
@@ -33,11 +38,17 @@ pub(crate) fn observe(world: &World, trace: &OpenTrace, judge: Rc<dyn Observer>)
 /// Adds every event of a world without a judge to `trace`, if the run is recorded.
 pub(crate) fn record(world: &World, trace: &OpenTrace) {
     if world.is_recording() {
-        world.observe(Rc::new(Recorder { trace: trace.clone(), judge: None, text: RefCell::default() }));
+        world.observe(Rc::new(Recorder {
+            world: world.clone(),
+            trace: trace.clone(),
+            judge: None,
+            text: RefCell::default(),
+        }));
     }
 }
 
 struct Recorder {
+    world: World,
     trace: OpenTrace,
     judge: Option<Rc<dyn Observer>>,
     /// The text of the current event. The buffer is reused.
@@ -46,6 +57,9 @@ struct Recorder {
 
 impl Observer for Recorder {
     fn observe(&self, event: &Event<'_>) {
+        if matches!(event.what, What::NodeStarted { .. }) {
+            self.trace.lock().named(self.world.names());
+        }
         {
             let mut text = self.text.borrow_mut();
             text.clear();

@@ -106,14 +106,15 @@ fn what_happened(
     details: RunDetails<'_>,
 ) -> [(String, Vec<String>); 4] {
     let told: Vec<usize> = past.told.iter().map(|(place, _)| *place).chain(past.chain.clone()).collect();
-    let (title, events) = if !finding.evidence.story.lines.is_empty() {
-        ("events    while these operations ran", finding.evidence.story.lines.clone())
+    let story = &finding.evidence.story;
+    let (title, events) = if story.title.is_some() || !story.lines.is_empty() {
+        (story.title.as_deref().unwrap_or("while these operations ran"), story.lines.clone())
     } else if finding.rule.class != Class::Safety {
-        ("events    before that", past.lines.clone())
+        ("before that", past.lines.clone())
     } else if past.has_marks() {
-        ("events    that led to it; each marked one is the reason for the next", past.lines.clone())
+        ("that led to it; each marked one is the reason for the next", past.lines.clone())
     } else {
-        ("events    that led to it", past.lines.clone())
+        ("that led to it", past.lines.clone())
     };
     let shown = if details.is_scripted { 1 } else { trace.servers };
     let compared = details.compared.map(|compared| (compared.title(), compared.lines.to_vec()));
@@ -122,7 +123,7 @@ fn what_happened(
             "stalled   by the operating system, before this was seen".into(),
             trace.stalls_behind(finding.at, HARNESS, &told),
         ),
-        (title.into(), events),
+        (format!("events    {title}"), events),
         compared.unwrap_or_default(),
         ("servers   at that moment".into(), trace.standing(finding.at, shown)),
     ]

@@ -6,9 +6,13 @@
 // The text of each rule is its documentation.
 #![allow(missing_docs)]
 
+mod shards;
+
 use std::fmt::{self, Display, Formatter};
 
 use labgrading::Class;
+
+pub use self::shards::*;
 
 /// A rule that every correct server, service or client follows. Reports print it in the line `checked`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

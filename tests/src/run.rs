@@ -8,90 +8,22 @@ use std::time::Duration;
 
 use labgrading::{Catalog, Class, Test};
 use labrpc::constants::{UNREACHABLE_LAB2, UNREACHABLE_LAB3};
-use labrpc::{Cause, Config, Failure, Recording, Report, Turn, World};
+use labrpc::{Cause, Config, Failure, Recording, Report, Turn};
 use labtrace::{Trace, Writer};
 use parking_lot::Mutex;
 
 use crate::checks::Scope;
 use crate::cluster::Cluster;
 use crate::finding::{Finding, Findings, Further, line_in_the_way};
+use crate::ids::Nodes;
 use crate::kept_faults::KeptFaults;
 use crate::kit_faults;
-#[cfg(feature = "kv")]
-use crate::kv::KvCluster;
-#[cfg(feature = "kv")]
-use crate::kv_script::{ClientScript, ServiceScript};
+use crate::play::{ClusterBody, Play};
 use crate::reads;
 use crate::recorder::{self, OpenTrace};
 use crate::rule;
-use crate::script::Script;
 use crate::threads::{Thread, server_at};
 use crate::watch::Watch;
-
-/// The body of a test that has a cluster.
-pub type ClusterBody = fn(&mut Cluster);
-
-/// The body of a test that has one server among scripted peers.
-pub type ScriptBody = fn(&mut Script);
-
-/// The body of a test that has a service and its clients.
-#[cfg(feature = "kv")]
-pub type KvBody = fn(&mut KvCluster);
-
-/// The body of a test that has one server of the service, above a Raft whose peers are scripted.
-#[cfg(feature = "kv")]
-pub type ServiceScriptBody = fn(&mut ServiceScript);
-
-/// The body of a test that has clients among scripted servers of the service.
-#[cfg(feature = "kv")]
-pub type ClientScriptBody = fn(&mut ClientScript);
-
-/// The body of a test, and the world that it needs.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Play {
-    /// A cluster of real servers, which all checks watch.
-    Cluster(ClusterBody),
-    /// One real server among scripted peers.
-    Script(ScriptBody),
-    /// One real server of the service, above a Raft whose peers are scripted.
-    #[cfg(feature = "kv")]
-    ServiceScript {
-        body: ServiceScriptBody,
-        /// The bytes of log at which it makes a snapshot; `None` for never.
-        limit: Option<usize>,
-    },
-    /// Real clients among scripted servers of the service.
-    #[cfg(feature = "kv")]
-    ClientScript(ClientScriptBody),
-    /// A service on a cluster, and its clients.
-    #[cfg(feature = "kv")]
-    Service {
-        body: KvBody,
-        /// The bytes of log at which servers make a snapshot; `None` for never.
-        limit: Option<usize>,
-    },
-}
-
-impl Play {
-    /// True if it judges a single rule, so that missing code matters only once it is reached.
-    pub(crate) fn is_script(self) -> bool {
-        match self {
-            Play::Script(_) => true,
-            #[cfg(feature = "kv")]
-            Play::ServiceScript { .. } | Play::ClientScript(_) => true,
-            _ => false,
-        }
-    }
-
-    /// True if the harness sees what servers apply.
-    fn sees_applied(self) -> bool {
-        match self {
-            #[cfg(feature = "kv")]
-            Play::ServiceScript { .. } => false,
-            _ => true,
-        }
-    }
-}
 
 /// The number of servers of a test.
 #[derive(Clone, Copy, Debug)]
@@ -182,43 +114,12 @@ fn run_with(run: RunOf<'_>, config: Config) -> SeedRun {
     let trace = Trace::new(servers, scope >= Scope::Disk, run.play.sees_applied());
     let trace = OpenTrace::new(Mutex::new(Writer::new(trace)));
     let events = trace.clone();
-    *RECORDED.lock() = (config.record != Recording::Off).then(|| (trace.clone(), servers));
+    *RECORDED.lock() = (config.record != Recording::Off).then(|| trace.clone());
     let RunOf { play, keep, .. } = run;
     let kept_faults = KeptFaults { numbers: keep.map(<[usize]>::to_vec), ..KeptFaults::default() };
     let faults = kept_faults.listed.clone();
     let report = panic::catch_unwind(AssertUnwindSafe(|| {
-        labrpc::run(&config, move |world| match play {
-            Play::Cluster(body) => {
-                let watch = watch(&world, servers, scope, found, &events);
-                let mut cluster = Cluster::new(world, servers, watch, kept_faults, None, None);
-                body(&mut cluster);
-                cluster.into_measures()
-            }
-            #[cfg(feature = "kv")]
-            Play::Service { body, limit } => {
-                let watch = watch(&world, servers, scope, found, &events);
-                let mut service = KvCluster::new(world, servers, watch, kept_faults, limit, events);
-                body(&mut service);
-                service.finish()
-            }
-            Play::Script(body) => {
-                let mut script = Script::new(world, servers, found, &events, None);
-                body(&mut script);
-                script.into_measures()
-            }
-            #[cfg(feature = "kv")]
-            Play::ServiceScript { body, limit } => {
-                let mut script = ServiceScript::new(world, servers, found, &events, limit);
-                body(&mut script);
-                script.raft.into_measures()
-            }
-            #[cfg(feature = "kv")]
-            Play::ClientScript(body) => {
-                recorder::record(&world, &events);
-                body(&mut ClientScript::new(world, servers, found));
-                BTreeMap::new()
-            }
-        })
+        labrpc::run(&config, move |world| play.perform(world, servers, scope, found, kept_faults, events))
     }));
     let found = findings.lock().take();
     let faults = std::mem::take(&mut *faults.lock());
@@ -249,27 +150,15 @@ fn run_with(run: RunOf<'_>, config: Config) -> SeedRun {
     }
 }
 
-/// The trace of the run that is being recorded, and the number of its servers.
-static RECORDED: Mutex<Option<(OpenTrace, usize)>> = Mutex::new(None);
+/// The trace of the run that is being recorded.
+static RECORDED: Mutex<Option<OpenTrace>> = Mutex::new(None);
 
 /// What has been recorded of a run that cannot end, because one of its threads is stuck; `None` if it is not recorded.
 pub(crate) fn recorded_so_far() -> Option<Trace> {
-    let (trace, servers) = RECORDED.try_lock()?.take()?;
+    let trace = RECORDED.try_lock()?.take()?;
     let writer = std::mem::take(&mut *trace.try_lock()?);
-    let nodes = writer.trace().events.iter().map(|event| event.node).max().unwrap_or(0).max(servers);
-    let name = |node| match node {
-        0 => "tester".to_owned(),
-        _ if node <= servers => format!("S{}", node - 1),
-        _ => format!("C{}", node - servers - 1),
-    };
-    Some(writer.finish((0..=nodes).map(name).collect()))
-}
-
-/// Has all checks watch the world.
-fn watch(world: &World, servers: usize, scope: Scope, findings: Findings, trace: &OpenTrace) -> Rc<Watch> {
-    let watch = Rc::new(Watch::new(world.clone(), servers, scope, findings));
-    recorder::observe(world, trace, watch.clone());
-    watch
+    let names = writer.trace().names.clone();
+    Some(writer.finish(names))
 }
 
 /// What observes a cluster in a benchmark.
@@ -300,12 +189,13 @@ pub fn run_unjudged(servers: usize, seed: u64, onlookers: Onlookers, body: Clust
     let trace = OpenTrace::new(Mutex::new(Writer::new(Trace::new(servers, true, true))));
     let recorded = trace.clone();
     let report = labrpc::run(&config, move |world| {
-        let watch = Rc::new(Watch::new(world.clone(), servers, Scope::Snapshots, Findings::default()));
+        let watch =
+            Rc::new(Watch::new(world.clone(), Nodes::only(servers), Scope::Snapshots, Findings::default()));
         match onlookers {
             Onlookers::None => watch.turn_off(),
             _ => recorder::observe(&world, &recorded, watch.clone()),
         }
-        body(&mut Cluster::new(world, servers, watch, KeptFaults::default(), None, None));
+        body(&mut Cluster::new(world, watch, KeptFaults::default(), None, None));
     });
     if let Err(failure) = report.outcome {
         panic!("a benchmark does not fail: {failure}");

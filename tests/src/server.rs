@@ -10,11 +10,11 @@ use labraft::{
 };
 use labrpc::channel::{self, Receiver};
 use labrpc::sync::{Arc, Mutex};
-use labrpc::{Disk, Handlers, NoResult, Peer, Request, Stuck, World, thread};
+use labrpc::{Disk, Handlers, NoResult, NodeId, Request, Stuck, World, thread};
 
 use crate::fact::Fact;
 use crate::finding::{Finding, line_in_the_way};
-use crate::ids::node_of;
+use crate::ids::Nodes;
 use crate::limits::{ANSWER_WITHIN, STALLED_ANSWER_WITHIN};
 use crate::rule::{self, Rule};
 use crate::threads::{Awaits, SERVICE, Thread, busy_alone, short_name};
@@ -65,6 +65,8 @@ impl Function {
 
 /// A server in all its lives.
 pub(crate) struct Server {
+    /// The nodes of its cluster.
+    nodes: Nodes,
     id: ServerId,
     /// The Raft of the current life; `None` while the server is down.
     raft: Arc<Mutex<Option<Arc<Raft>>>>,
@@ -73,11 +75,15 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    pub(crate) fn new(id: ServerId) -> Server {
-        Server { id, raft: Arc::default(), shown: Cell::default() }
+    pub(crate) fn new(nodes: Nodes, id: ServerId) -> Server {
+        Server { nodes, id, raft: Arc::default(), shown: Cell::default() }
     }
 
-    /// Starts the server, one of `servers`, from the state on its disk. Then calls `serve` on its node, which
+    fn node(&self) -> NodeId {
+        self.nodes.of(self.id)
+    }
+
+    /// Starts the server from the state on its disk. Then calls `serve` on its node, which
     /// starts the service above it and returns the service's handlers.
     ///
     /// # Errors
@@ -86,11 +92,10 @@ impl Server {
     pub(crate) fn start(
         &self,
         world: &World,
-        servers: usize,
         serve: impl FnOnce(&Arc<Raft>, Receiver<ApplyMsg>, Persister) -> Handlers + 'static,
     ) -> Result<Messages, Finding> {
-        let (id, node) = (self.id, node_of(self.id));
-        let peers = (0..servers).map(|peer| Peer::simulated(node_of(peer))).collect();
+        let (id, node) = (self.id, self.node());
+        let peers = self.nodes.peers();
         let slot = self.raft.clone();
         let messages = Rc::new(Cell::new(Messages::Papers));
         let offered = messages.clone();
@@ -129,7 +134,7 @@ impl Server {
         let given = command.clone();
         let started = self.ask(world, Function::Start, move |raft| raft.start(given).ok())?.flatten();
         if let Some(entry) = started {
-            world.note_fact(node_of(self.id), || Fact::Took { entry, command });
+            world.note_fact(self.node(), || Fact::Took { entry, command });
         }
         Ok(started)
     }
@@ -145,7 +150,7 @@ impl Server {
         world: &World,
         commands: &[Command],
     ) -> Result<Vec<Option<EntryId>>, Finding> {
-        let node = node_of(self.id);
+        let node = self.node();
         let results = Rc::new(RefCell::new(vec![None; commands.len()]));
         let running = Rc::new(Cell::new(commands.len()));
         for (place, command) in commands.iter().enumerate() {
@@ -182,7 +187,7 @@ impl Server {
         if let Some((term, is_leader)) = state
             && self.shown.replace(state) != state
         {
-            world.note_fact(node_of(self.id), || Fact::State { term, is_leader });
+            world.note_fact(self.node(), || Fact::State { term, is_leader });
         }
         Ok(state)
     }
@@ -200,7 +205,7 @@ impl Server {
     ) -> Result<Option<T>, Finding> {
         match self.call(world, function, self.patience(world), f) {
             Ok(answer) => Ok(answer),
-            Err(NoResult::Down) if !world.is_up(node_of(self.id)) => Ok(None),
+            Err(NoResult::Down) if !world.is_up(self.node()) => Ok(None),
             Err(_) => Err(self.never_returned(world, function)),
         }
     }
@@ -214,7 +219,7 @@ impl Server {
         f: impl FnOnce(&Arc<Raft>) -> T + 'static,
     ) -> Result<Option<T>, NoResult> {
         let slot = self.raft.clone();
-        world.on_named(node_of(self.id), function.name(), limit, move || {
+        world.on_named(self.node(), function.name(), limit, move || {
             let raft = slot.lock().clone();
             raft.map(|raft| f(&raft))
         })
@@ -224,7 +229,7 @@ impl Server {
     /// the server claims to lead. Ends once `is_over` is true, or with the server's life.
     pub(crate) fn keep_asking(&self, world: &World, is_over: Rc<Cell<bool>>, tell: impl Fn(Term) + 'static) {
         let slot = self.raft.clone();
-        world.spawn_on(node_of(self.id), Function::GetState.name(), move || {
+        world.spawn_on(self.node(), Function::GetState.name(), move || {
             let raft = slot.lock().clone().expect("a server is asked while it is up");
             while !is_over.get() {
                 if let (term, true) = raft.get_state() {
@@ -244,7 +249,7 @@ impl Server {
         before: impl FnOnce() + 'static,
         tell: impl FnOnce(EntryId) + 'static,
     ) {
-        let (slot, node, told) = (self.raft.clone(), node_of(self.id), world.clone());
+        let (slot, node, told) = (self.raft.clone(), self.node(), world.clone());
         world.spawn_on(node, Function::Start.name(), move || {
             let raft = slot.lock().clone();
             before();
@@ -258,7 +263,7 @@ impl Server {
     /// Calls `read_index` on a thread of the server's node, and does not wait. The thread calls `tell` with the
     /// result. A server that crashes meanwhile says nothing.
     pub(crate) fn begin_read(&self, world: &World, tell: impl FnOnce(Option<Index>) + 'static) {
-        let (slot, node, told) = (self.raft.clone(), node_of(self.id), world.clone());
+        let (slot, node, told) = (self.raft.clone(), self.node(), world.clone());
         world.spawn_on(node, Function::ReadIndex.name(), move || {
             let Some(raft) = slot.lock().clone() else { return };
             let index = raft.read_index().ok();
@@ -277,7 +282,7 @@ impl Server {
         begin: impl Fn() -> T + 'static,
         tell: impl Fn(T, Index) + 'static,
     ) {
-        let (slot, node, told) = (self.raft.clone(), node_of(self.id), world.clone());
+        let (slot, node, told) = (self.raft.clone(), self.node(), world.clone());
         world.spawn_on(node, Function::ReadIndex.name(), move || {
             let Some(raft) = slot.lock().clone() else { return };
             loop {
@@ -298,7 +303,7 @@ impl Server {
 
     /// The time that the server may take to answer.
     pub(crate) fn patience(&self, world: &World) -> Duration {
-        if world.has_stalls(node_of(self.id)) { STALLED_ANSWER_WITHIN } else { ANSWER_WITHIN }
+        if world.has_stalls(self.node()) { STALLED_ANSWER_WITHIN } else { ANSWER_WITHIN }
     }
 
     /// The finding for a function that does not return. It shows the thread of that call, and those that have
@@ -306,7 +311,7 @@ impl Server {
     fn never_returned(&self, world: &World, function: Function) -> Finding {
         const SHOWN: usize = 6;
         let (id, name, limit) = (self.id, function.name(), self.patience(world).as_secs());
-        let mut waiting = world.waiting_threads(node_of(id));
+        let mut waiting = world.waiting_threads(self.node());
         waiting.retain(|stuck| Thread::of(&stuck.place) != Thread::Named(SERVICE));
         let asked = waiting.iter().position(|stuck| Thread::of(&stuck.place) == Thread::Named(name));
         if let Some(asked) = asked {

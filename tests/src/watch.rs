@@ -9,13 +9,13 @@ use labrpc::{Body, Event, Incarnation, Leg, Message, NodeId, Observer, What, Wor
 use crate::checks::{Checks, Costs, Elections, Knowledge, Scope, Seen, Stamp, place_of};
 use crate::fact::Fact;
 use crate::finding::{Finding, Findings, end_run};
-use crate::ids::{Life, node_of, server_of};
+use crate::ids::{Life, Nodes};
 use crate::message::{RaftReply, RaftRequest};
 
 /// Watches a cluster.
 pub(crate) struct Watch {
     world: World,
-    servers: usize,
+    pub(crate) nodes: Nodes,
     scope: Scope,
     findings: Findings,
     inner: RefCell<Inner>,
@@ -52,19 +52,19 @@ impl Judges {
 }
 
 impl Watch {
-    /// A watch over `servers` servers that judges what is in `scope`.
-    pub(crate) fn new(world: World, servers: usize, scope: Scope, findings: Findings) -> Watch {
+    /// A watch over the servers on `nodes` that judges what is in `scope`.
+    pub(crate) fn new(world: World, nodes: Nodes, scope: Scope, findings: Findings) -> Watch {
         let judges = Judges {
             world: world.clone(),
-            checks: Checks::new(servers, scope),
-            knowledge: Knowledge::new(servers, scope),
+            checks: Checks::new(nodes.servers, scope),
+            knowledge: Knowledge::new(nodes, scope),
             elections: Elections::default(),
         };
-        let costs = RefCell::new(Costs::new(world.clone(), servers, scope));
+        let costs = RefCell::new(Costs::new(world.clone(), nodes, scope));
         Watch {
             world,
             costs,
-            servers,
+            nodes,
             scope,
             findings,
             inner: RefCell::new(Inner { judges, requests: Vec::new() }),
@@ -88,7 +88,7 @@ impl Watch {
     /// Adapts the checks to servers that use their own messages. Called before any message is sent.
     pub(crate) fn cannot_read_messages(&self) {
         if self.is_readable.replace(false) {
-            self.inner.borrow_mut().judges.checks = Checks::blind(self.servers, self.scope);
+            self.inner.borrow_mut().judges.checks = Checks::blind(self.nodes.servers, self.scope);
         }
     }
 
@@ -110,12 +110,12 @@ impl Watch {
 
     /// Ends the run with a finding.
     pub(crate) fn end_run(&self, finding: Finding) -> ! {
-        end_run(&self.world, &self.findings, finding)
+        end_run(&self.world, &self.findings, finding.on(self.nodes))
     }
 
     /// Notes that the harness is about to call `get_state` of a server. The result goes to [`Watch::state`].
     pub(crate) fn asked(&self, server: ServerId) -> Option<Stamp> {
-        self.moment_of(node_of(server))
+        self.moment_of(self.nodes.of(server))
     }
 
     /// Judges a server's claim to lead, made by `get_state` while other calls of the harness were under way.
@@ -188,7 +188,7 @@ impl Watch {
 
     /// Judges a message that a service has received.
     pub(crate) fn applied(&self, by: Life, message: &ApplyMsg) {
-        self.world.note_fact(node_of(by.server), || Fact::Applied(message.clone()));
+        self.world.note_fact(self.nodes.of(by.server), || Fact::Applied(message.clone()));
         self.judge(&Seen::Applied { by, message });
     }
 
@@ -225,7 +225,13 @@ impl Watch {
 
     /// Notes that a fault has begun or ended, and whether any goes on that the world does not show.
     pub(crate) fn note_change(&self, is_hindered: bool) {
-        self.costs.borrow_mut().disturb(is_hindered);
+        self.costs.borrow_mut().disturb(Some(is_hindered));
+    }
+
+    /// Notes that the network has changed, which another cluster of the world may have done.
+    #[cfg(feature = "shard")]
+    pub(crate) fn note_network(&self) {
+        self.costs.borrow_mut().disturb(None);
     }
 
     /// The run's costs, as measures.
@@ -259,7 +265,8 @@ impl Watch {
             Leg::Reply => {
                 let Some(reply) = message.body.and_then(RaftReply::of) else { return };
                 // The network knows who asked. The request's own fields may be wrong.
-                let (asker, delivery) = (server_of(message.to), message.delivery);
+                let Some(asker) = self.nodes.server_on(message.to) else { return };
+                let delivery = message.delivery;
                 self.judge_call(message.call, |judges, request| {
                     judges.see(&Seen::ReplyLeft { from, asker, request, reply: &reply, delivery })
                 });
@@ -287,8 +294,7 @@ impl Watch {
 
     /// The life of a server; `None` for the tester and for clients.
     fn life(&self, of: Incarnation) -> Option<Life> {
-        let is_server = of.node != NodeId::TESTER && server_of(of.node) < self.servers;
-        is_server.then(|| Life { server: server_of(of.node), incarnation: of.number })
+        self.nodes.server_on(of.node).map(|server| Life { server, incarnation: of.number })
     }
 }
 

@@ -102,6 +102,11 @@ impl World {
         self.sim().add_node(name)
     }
 
+    /// Returns the names of all nodes, by their numbers.
+    pub fn names(&self) -> Vec<String> {
+        self.sim().nodes.names()
+    }
+
     /// Starts a node, for the first time or after a crash.
     ///
     /// `main` runs on a thread of the node and returns the node's request handlers. This call waits for it,

@@ -6,6 +6,8 @@
 //! node's knowledge. Nodes share nothing else: a server that acts on more got it from another server's
 //! memory, or from memory that outlived a crash.
 
+use std::ops::Range;
+
 use labrpc::{Leg, Message, NodeId};
 
 use super::numbered::place_of;
@@ -29,9 +31,8 @@ type Reach = Vec<u32>;
 /// message or a disk refers to that row.
 #[derive(Debug, Default)]
 pub(crate) struct Causality {
-    /// The number of servers, which are the first nodes. What a node knows about a client's knowledge is
-    /// never needed.
-    servers: usize,
+    /// The positions of the servers among the nodes. What a node knows about a client's knowledge is never needed.
+    servers: Range<usize>,
     nodes: Vec<Node>,
     rows: Rows,
     /// The number of lives that have begun.
@@ -84,8 +85,8 @@ struct Rows {
 }
 
 impl Causality {
-    /// The state before the first event, with `servers` servers as the first nodes.
-    pub(crate) fn new(servers: usize) -> Causality {
+    /// The state before the first event, with servers at these positions among the nodes.
+    pub(crate) fn new(servers: Range<usize>) -> Causality {
         Causality { servers, ..Causality::default() }
     }
 
@@ -142,7 +143,7 @@ impl Causality {
         let place = self.place(message.to);
         let receiver = &mut self.nodes[place];
         let mut has_news = join(&mut receiver.others, self.rows.get(known.others));
-        if index(message.from.node) < self.servers {
+        if self.servers.contains(&index(message.from.node)) {
             has_news |= reach_to(&mut receiver.others, life, known.moments);
         }
         if !message.bytes.is_empty() {
@@ -283,7 +284,7 @@ mod tests {
     const C: NodeId = NodeId(3);
 
     fn three_nodes() -> Causality {
-        let mut causality = Causality::new(3);
+        let mut causality = Causality::new(0..3);
         [A, B, C].into_iter().for_each(|node| causality.booted(node));
         causality
     }

@@ -14,13 +14,12 @@ use super::causality::{Causality, Stamp};
 use super::numbered::{Few, Recent};
 use super::seen::{Scope, Seen};
 use crate::finding::Finding;
-use crate::ids::node_of;
-use crate::ids::{Life, majority, names};
+use crate::ids::{Life, Nodes, majority, names};
 use crate::rule;
 
 /// The knowledge that servers can have, and the knowledge that they have shown.
 pub(crate) struct Knowledge {
-    servers: usize,
+    nodes: Nodes,
     scope: Scope,
     causality: Causality,
     /// The moments at which servers were asked to start each command. The order of the commands does not
@@ -34,11 +33,11 @@ pub(crate) struct Knowledge {
 }
 
 impl Knowledge {
-    pub(crate) fn new(servers: usize, scope: Scope) -> Knowledge {
+    pub(crate) fn new(nodes: Nodes, scope: Scope) -> Knowledge {
         Knowledge {
-            servers,
+            nodes,
             scope,
-            causality: Causality::new(servers),
+            causality: Causality::new(nodes.offset..nodes.offset + nodes.servers),
             offered: HashMap::default(),
             made: BTreeMap::new(),
             was_in: BTreeMap::new(),
@@ -65,7 +64,7 @@ impl Knowledge {
 
     /// Notes that a server is about to be offered a command, and returns the moment.
     pub(crate) fn offered(&mut self, to: ServerId, command: &Command) -> Option<Stamp> {
-        let moment = self.causality.moment_of(node_of(to))?;
+        let moment = self.causality.moment_of(self.nodes.of(to))?;
         self.offered.entry(command.0.clone()).or_default().add(moment);
         Some(moment)
     }
@@ -84,7 +83,7 @@ impl Knowledge {
             Seen::State { of, term, is_leader: true } => self.judge_leader(of, term),
             Seen::Started { of, started, .. } => self.judge_leader(of, started.term),
             Seen::Snapshotted { by: Some(by), index, snapshot } => {
-                let moment = self.causality.moment_of(node_of(by.server));
+                let moment = self.causality.moment_of(self.nodes.of(by.server));
                 self.made.entry((index, snapshot.clone())).or_default().extend(moment);
                 Ok(())
             }
@@ -113,10 +112,11 @@ impl Knowledge {
         let earlier = self.was_in.range((server, 0)..(server, term)).next_back();
         let Some((&(_, earlier), &since)) = earlier else { return Ok(()) };
         let is_for_it = |other: &ServerId| {
-            *other == server || self.causality.knows_heard_since(node_of(server), node_of(*other), since)
+            *other == server
+                || self.causality.knows_heard_since(self.nodes.of(server), self.nodes.of(*other), since)
         };
-        let for_it: Vec<ServerId> = (0..self.servers).filter(is_for_it).collect();
-        if for_it.len() >= majority(self.servers) {
+        let for_it: Vec<ServerId> = (0..self.nodes.servers).filter(is_for_it).collect();
+        if for_it.len() >= majority(self.nodes.servers) {
             return Ok(());
         }
         Err(Finding::new(
@@ -124,8 +124,8 @@ impl Knowledge {
             format!(
                 "S{server}, last seen in term {earlier}, leads term {term} only after {} of {} servers know \
                  of it",
-                majority(self.servers),
-                self.servers
+                majority(self.nodes.servers),
+                self.nodes.servers
             ),
             format!(
                 "S{server} leads term {term}, but messages can have brought it only the votes of {}",
@@ -137,7 +137,7 @@ impl Knowledge {
     /// A server that applies a command has received it, and has heard that a majority has it.
     fn judge_command(&self, server: ServerId, index: Index, command: &Command) -> Result<(), Finding> {
         let origins = || self.offered.get(&command.0).into_iter().flat_map(Few::iter);
-        let node = node_of(server);
+        let node = self.nodes.of(server);
         if !origins().any(|origin| self.causality.has_word_of(node, *origin)) {
             return Err(Finding::new(
                 rule::COMMAND_COMES_BY_MESSAGE,
@@ -153,9 +153,10 @@ impl Knowledge {
         }
         let told = |origin: &Stamp| {
             let origin = *origin;
-            (0..self.servers).filter(move |other| self.causality.knows_told(node, node_of(*other), origin))
+            (0..self.nodes.servers)
+                .filter(move |other| self.causality.knows_told(node, self.nodes.of(*other), origin))
         };
-        if origins().any(|origin| told(origin).count() >= majority(self.servers)) {
+        if origins().any(|origin| told(origin).count() >= majority(self.nodes.servers)) {
             return Ok(());
         }
         let told = origins().map(|origin| told(origin).collect::<Vec<ServerId>>());
@@ -164,8 +165,8 @@ impl Knowledge {
             rule::COMMITTED_ONCE_MAJORITY_HAS_IT,
             format!(
                 "S{server} applies entry {index} only after it can know that {} of {} servers have it",
-                majority(self.servers),
-                self.servers
+                majority(self.nodes.servers),
+                self.nodes.servers
             ),
             format!("S{server} applied entry {index}, but can only know that {} had it", names(&told)),
         ))
@@ -173,7 +174,7 @@ impl Knowledge {
 
     fn judge_snapshot(&self, server: ServerId, index: Index, snapshot: &Bytes) -> Result<(), Finding> {
         let origins = self.made.get(&(index, snapshot.clone())).map_or(&[][..], Vec::as_slice);
-        if origins.iter().any(|origin| self.causality.has_word_of(node_of(server), *origin)) {
+        if origins.iter().any(|origin| self.causality.has_word_of(self.nodes.of(server), *origin)) {
             return Ok(());
         }
         Err(Finding::new(
@@ -195,23 +196,23 @@ impl Knowledge {
         begun: Stamp,
         what: &impl std::fmt::Display,
     ) -> Result<(), Finding> {
-        let is_told = |other: &ServerId| self.causality.knows_told(client, node_of(*other), begun);
-        let told: Vec<ServerId> = (0..self.servers).filter(is_told).collect();
-        if told.len() >= majority(self.servers) {
+        let is_told = |other: &ServerId| self.causality.knows_told(client, self.nodes.of(*other), begun);
+        let told: Vec<ServerId> = (0..self.nodes.servers).filter(is_told).collect();
+        if told.len() >= majority(self.nodes.servers) {
             return Ok(());
         }
         Err(Finding::new(
             rule::WRITE_NEEDS_MAJORITY,
             format!(
                 "{what} returns only once its client knows, by an answer, that {} of {} servers have it",
-                majority(self.servers),
-                self.servers
+                majority(self.nodes.servers),
+                self.nodes.servers
             ),
             match told.len() {
                 0 => format!("{what} has returned, but no server has answered the request"),
                 some => format!(
                     "{what} has returned, but its client can know of only {some} of {} servers that received it: {}",
-                    self.servers,
+                    self.nodes.servers,
                     names(&told)
                 ),
             },

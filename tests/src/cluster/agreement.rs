@@ -9,7 +9,6 @@ use labrpc::Disk;
 use super::Cluster;
 use crate::checks::Scope;
 use crate::finding::Finding;
-use crate::ids::node_of;
 use crate::limits::{AGREED_AT_LAST, AGREED_POLL, AGREED_WITHIN, PER_ENTRY_OF_CONFLICT, POLL_INTERVAL};
 use crate::rule;
 
@@ -138,7 +137,7 @@ impl Cluster {
 
     /// The size of the state on a server's disk without the snapshot, in bytes.
     pub fn log_bytes(&self, server: ServerId) -> usize {
-        Disk::simulated(node_of(server)).bytes_without_blob()
+        Disk::simulated(self.node(server)).bytes_without_blob()
     }
 
     /// Has every service make a snapshot after this number of commands; 0 for never.
@@ -322,7 +321,7 @@ impl Cluster {
         if self.watch.scope() < Scope::Snapshots {
             return None;
         }
-        let saved = |server: ServerId| Persister::new(Disk::simulated(node_of(server))).load();
+        let saved = |server: ServerId| Persister::new(Disk::simulated(self.node(server))).load();
         let (done, behind): (Vec<ServerId>, Vec<ServerId>) =
             self.connected().into_iter().partition(|&server| self.services.applied(server) >= index);
         let covered = done.into_iter().map(|server| saved(server).last_included.index).min()?;

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use super::Cluster;
-use crate::ids::node_of;
 use crate::limits::POLL_INTERVAL;
 use crate::rule;
 
@@ -11,12 +10,12 @@ impl Cluster {
     /// The number of messages that the servers have sent so far. Requests and replies both count, because a
     /// server may answer with a request. Empty messages do not.
     pub fn messages_sent(&self) -> u64 {
-        (0..self.len()).map(|server| self.world().traffic(node_of(server)).messages_sent).sum()
+        (0..self.len()).map(|server| self.world().traffic(self.node(server)).messages_sent).sum()
     }
 
     /// The number of bytes that the servers have sent so far.
     pub fn bytes_sent(&self) -> u64 {
-        (0..self.len()).map(|server| self.world().traffic(node_of(server)).bytes_sent).sum()
+        (0..self.len()).map(|server| self.world().traffic(self.node(server)).bytes_sent).sum()
     }
 
     /// Fails the run if the servers have sent more than `limit` messages since the count was `before`.

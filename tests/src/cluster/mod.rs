@@ -31,7 +31,7 @@ use self::service::Services;
 use crate::checks::Scope;
 use crate::fact::Fact;
 use crate::finding::Finding;
-use crate::ids::{Life, add_servers, node_of};
+use crate::ids::Life;
 use crate::kept_faults::KeptFaults;
 use crate::limits::CALLS_RETURN_WITHIN;
 use crate::rule::Rule;
@@ -82,20 +82,21 @@ pub(crate) struct Member {
 }
 
 impl Cluster {
-    /// Starts `servers` servers on a reliable network. Above each runs the service under test, or the kit's own
+    /// Starts the servers that `watch` watches, on a reliable network. Above each runs the service under test, or the kit's own
     /// if `tested` is `None`. The service under test makes a snapshot when its log reaches `limit` bytes.
     pub(crate) fn new(
         world: World,
-        servers: usize,
         watch: Rc<Watch>,
         kept_faults: KeptFaults,
         tested: Option<Rc<Serve>>,
         limit: Option<usize>,
     ) -> Cluster {
-        add_servers(&world, servers);
+        let nodes = watch.nodes;
+        let servers = nodes.servers;
+        nodes.add_to(&world);
         let faults = world.stream(Purpose::Faults, 0);
         let member = |id| Member {
-            server: Server::new(id),
+            server: Server::new(nodes, id),
             is_connected: true,
             is_paused: false,
             is_slow: false,
@@ -180,7 +181,7 @@ impl Cluster {
 
     /// Notes in the trace what the test has checked.
     fn found(&self, found: impl Display) {
-        self.world.note_fact(NodeId::TESTER, || Fact::Checked(found.to_string()));
+        self.world.note_fact(NodeId::TESTER, || Fact::Checked(self.watch.nodes.renamed(&found.to_string())));
     }
 
     /// Fails the run: the cluster has broken `rule`.
@@ -236,8 +237,13 @@ impl Cluster {
         state
     }
 
+    /// The node of a server, or of a client: those are numbered after the servers.
+    pub(crate) fn node(&self, number: usize) -> NodeId {
+        self.watch.nodes.of(number)
+    }
+
     pub(crate) fn life(&self, server: ServerId) -> Life {
-        Life { server, incarnation: self.world.incarnation(node_of(server)) }
+        Life { server, incarnation: self.world.incarnation(self.node(server)) }
     }
 
     /// Starts a server that is down.
@@ -245,14 +251,14 @@ impl Cluster {
         let (world, services, watch) = (self.world.clone(), self.services.clone(), self.watch.clone());
         let (tested, limit) = (self.tested.clone(), self.members[server].limit);
         let serve = move |raft: &_, messages, persister| {
-            let life = Life { server, incarnation: world.incarnation(node_of(server)) };
+            let life = Life { server, incarnation: world.incarnation(watch.nodes.of(server)) };
             if let Some(serve) = tested {
                 return serve(life, raft, messages, persister, limit);
             }
             service::start(&world, &services, &watch, life, raft, messages);
             labrpc::Handlers::new()
         };
-        match self.members[server].server.start(&self.world, self.members.len(), serve) {
+        match self.members[server].server.start(&self.world, serve) {
             Err(finding) => self.end_run(finding),
             Ok(Messages::Papers) => {}
             Ok(Messages::Own) => self.watch.cannot_read_messages(),
@@ -276,13 +282,13 @@ impl Cluster {
             return;
         }
         for server in 0..self.len() {
-            let is_cut = |from, to| self.world.is_cut(node_of(from), node_of(to));
+            let is_cut = |from, to| self.world.is_cut(self.node(from), self.node(to));
             let peers = (0..self.len()).filter(|&peer| peer != server);
             let cut: Vec<ServerId> =
                 peers.filter(|&peer| is_cut(server, peer) || is_cut(peer, server)).collect();
             if self.members[server].cut_off_from != cut {
                 self.members[server].cut_off_from.clone_from(&cut);
-                self.world.note_fact(node_of(server), || Fact::CutOffFrom(cut));
+                self.world.note_fact(self.node(server), || Fact::CutOffFrom(cut));
             }
         }
     }

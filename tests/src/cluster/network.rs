@@ -7,7 +7,6 @@ use labraft::ServerId;
 use labrpc::{Effect, HeldMessage, InFlight, Kinds, Leg, LinkRule, LinkRuleId, Links, Moment, unreliable};
 
 use super::Cluster;
-use crate::ids::{node_of, server_of};
 
 /// A longer delay is a fault: a server may take the silence for a failure.
 const FAIR_DELAY: Duration = Duration::from_millis(10);
@@ -28,14 +27,14 @@ impl Cluster {
     pub fn disconnect(&mut self, server: ServerId) {
         self.members[server].is_connected = false;
         self.update_links_of(server);
-        self.world().note_network(&format!("S{server} is cut off"));
+        self.world().note_network(&format!("{} is cut off", self.name_of(server)));
     }
 
     /// Reconnects a server with all others that are not cut off.
     pub fn connect(&mut self, server: ServerId) {
         self.members[server].is_connected = true;
         self.update_links_of(server);
-        self.world().note_network(&format!("S{server} is connected"));
+        self.world().note_network(&format!("{} is connected", self.name_of(server)));
     }
 
     /// The servers that are up and not cut off.
@@ -93,17 +92,17 @@ impl Cluster {
         self.note_change();
     }
 
-    /// The name of a server, or of a client: those are numbered after the servers, as their nodes are.
+    /// The name of a server, or of a client: those are numbered after the servers.
     fn name_of(&self, number: usize) -> String {
         match number.checked_sub(self.len()) {
-            None => format!("S{number}"),
+            None => format!("{}{number}", self.watch.nodes.letter),
             Some(client) => format!("C{client}"),
         }
     }
 
     /// Adds a rule to the network, which decides what happens to the messages that it matches.
     pub fn add_rule(&mut self, rule: LinkRule) -> LinkRuleId {
-        self.world().note_network(&rule.describe(|node| self.name_of(server_of(node))));
+        self.world().note_network(&rule.describe(|node| self.world().names().swap_remove(node.0 as usize)));
         let is_fair = match &rule.effect {
             Effect::Delay(range) => range.end <= FAIR_DELAY,
             Effect::Duplicate { .. } => true,
@@ -140,7 +139,7 @@ impl Cluster {
     /// Loses the requests of all other servers, so that only these can win elections.
     pub fn favour(&mut self, servers: &[ServerId]) -> Vec<LinkRuleId> {
         let others = (0..self.len()).filter(|server| !servers.contains(server));
-        self.lose_requests(others.map(|server| Links::From(node_of(server))).collect())
+        self.lose_requests(others.map(|server| Links::From(self.node(server))).collect())
     }
 
     /// Removes a rule. The messages that it holds stay held.
@@ -190,7 +189,7 @@ impl Cluster {
     }
 
     fn set_link(&self, from: ServerId, to: ServerId, link: Link) {
-        let (from, to) = (node_of(from), node_of(to));
+        let (from, to) = (self.node(from), self.node(to));
         match link {
             _ if from == to => {}
             Link::Up => self.world().mend(from, to),
@@ -203,7 +202,7 @@ impl Cluster {
 impl Cluster {
     /// True unless the server has crashed.
     pub fn is_up(&self, server: ServerId) -> bool {
-        self.world().is_up(node_of(server))
+        self.world().is_up(self.node(server))
     }
 
     /// Crashes a server. It loses everything that it has not saved, and its messages in transit are lost.
@@ -213,21 +212,21 @@ impl Cluster {
 
     /// Crashes a server. `in_flight` says whether its messages in transit still arrive.
     pub fn crash_with(&mut self, server: ServerId, in_flight: InFlight) {
-        self.world().forget_crashes(node_of(server));
-        self.world().crash_with(node_of(server), in_flight);
+        self.world().forget_crashes(self.node(server));
+        self.world().crash_with(self.node(server), in_flight);
         self.members[server].server.forget();
         self.note_change();
     }
 
     /// Has a server crash when it reaches `moment` for the `nth` time from now, counted from 1.
     pub fn crash_at(&mut self, server: ServerId, moment: Moment, nth: u32, in_flight: InFlight) {
-        self.world().crash_at(node_of(server), moment, nth, in_flight);
+        self.world().crash_at(self.node(server), moment, nth, in_flight);
         self.note_change();
     }
 
     /// Starts a server from what it has saved, if it is down.
     pub fn start1(&mut self, server: ServerId) {
-        self.world().forget_crashes(node_of(server));
+        self.world().forget_crashes(self.node(server));
         if !self.is_up(server) {
             if self.members[server].is_paused {
                 // What was paused is the process that has crashed.
@@ -247,14 +246,14 @@ impl Cluster {
 
     /// Suspends the threads of a server until [`Cluster::resume`].
     pub fn pause(&mut self, server: ServerId) {
-        self.world().pause(node_of(server));
+        self.world().pause(self.node(server));
         self.members[server].is_paused = true;
         self.note_change();
     }
 
     /// Resumes a paused server.
     pub fn resume(&mut self, server: ServerId) {
-        self.world().resume(node_of(server));
+        self.world().resume(self.node(server));
         self.members[server].is_paused = false;
         self.note_change();
     }
@@ -263,7 +262,7 @@ impl Cluster {
     /// this off.
     pub fn slow(&mut self, server: ServerId, lateness: Range<Duration>) {
         self.members[server].is_slow = !lateness.is_empty();
-        self.world().slow(node_of(server), lateness);
+        self.world().slow(self.node(server), lateness);
         self.note_change();
     }
 
@@ -271,13 +270,13 @@ impl Cluster {
     /// negative.
     pub fn drift(&mut self, server: ServerId, parts_per_million: i64) {
         const EXACT: u64 = 1_000_000;
-        self.world().set_clock_rate(node_of(server), EXACT.saturating_add_signed(parts_per_million).max(1));
+        self.world().set_clock_rate(self.node(server), EXACT.saturating_add_signed(parts_per_million).max(1));
     }
 
     /// Has each save of a server take a random span from `delay`. An empty range turns this off.
     pub fn slow_disk(&mut self, server: ServerId, delay: Range<Duration>) {
         self.members[server].has_slow_disk = !delay.is_empty();
-        self.world().set_disk_delay(node_of(server), delay);
+        self.world().set_disk_delay(self.node(server), delay);
         self.note_change();
     }
 }

@@ -11,7 +11,6 @@ use labrpc::Stalls;
 
 use super::Cluster;
 use crate::finding::Finding;
-use crate::ids::node_of;
 use crate::limits::{AGREED_AT_LAST, AGREED_POLL, APPLIED_WITHIN};
 use crate::rule;
 
@@ -28,7 +27,7 @@ impl Cluster {
     /// Suspends a server's threads now and then, until [`Cluster::end_stalls`] or a crash.
     pub fn stall(&mut self, server: ServerId, stalls: Stalls) {
         self.members[server].has_stalls = true;
-        self.world().stall(node_of(server), Some(stalls));
+        self.world().stall(self.node(server), Some(stalls));
         self.note_change();
     }
 
@@ -45,14 +44,14 @@ impl Cluster {
     /// Ends the stalls of one server, as [`Cluster::end_stalls`] does.
     pub(crate) fn end_stalls_of(&mut self, server: ServerId) {
         if std::mem::replace(&mut self.members[server].has_stalls, false) {
-            self.world().stall(node_of(server), None);
+            self.world().stall(self.node(server), None);
             self.note_change();
         }
     }
 
     /// True while a server has stalls, or a thread is still stalled.
     pub(crate) fn stalls_go_on(&self) -> bool {
-        let is_stalled = |server| self.world().stalled_threads(node_of(server)) > 0;
+        let is_stalled = |server| self.world().stalled_threads(self.node(server)) > 0;
         self.members.iter().any(|member| member.has_stalls) || (0..self.len()).any(is_stalled)
     }
 

@@ -5,14 +5,19 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
+use labcheck::OpId;
 use labkv::{ClientId, GetArgs, GetReply, PutAppendArgs, PutAppendReply, SwapArgs};
 use labraft::{AppendEntriesArgs, InstallSnapshotArgs, ServerId, Term};
 use labrpc::{Body, Event, Leg, Message, NodeId, Observer, What};
 
+use super::history::History;
+use crate::finding::Finding;
 use crate::ids::server_of;
+use crate::rule;
 
 /// Observes the requests of all clients.
 #[derive(Debug)]
@@ -101,21 +106,29 @@ impl Calls {
         Rc::new(Calls { servers, seen: RefCell::default() })
     }
 
-    /// The number of requests that clients have sent so far.
-    pub(crate) fn count(&self) -> usize {
-        self.seen.borrow().asked.len()
+    /// The requests of a client among the calls with these numbers.
+    pub(crate) fn of_client(&self, client: NodeId, calls: Range<u64>) -> Vec<Asked> {
+        let is_meant = |asked: &&Asked| asked.client == client && calls.contains(&asked.call);
+        self.seen.borrow().asked.iter().filter(is_meant).cloned().collect()
     }
 
-    /// The requests of a client among those with places `from..to` in the order of all.
-    pub(crate) fn of_client(&self, client: NodeId, from: usize, to: usize) -> Vec<Asked> {
-        let seen = self.seen.borrow();
-        let asked = seen.asked.get(from..to.min(seen.asked.len())).unwrap_or_default();
-        asked.iter().filter(|asked| asked.client == client).cloned().collect()
+    /// The requests that a client has sent for an operation.
+    pub(crate) fn of_operation(&self, history: &History, id: OpId) -> Vec<Asked> {
+        let (client, calls) = history.calls_during(id);
+        self.of_client(client, calls)
     }
 
-    /// The first two clients whose operations the servers cannot tell apart.
-    pub(crate) fn alike(&self) -> Option<Alike> {
-        self.seen.borrow().alike
+    /// The finding that two clients have one name, if that is so. It explains whatever else goes wrong.
+    pub(crate) fn judge_names(&self) -> Option<Finding> {
+        let Alike { clients: [one, other], by, number } = self.seen.borrow().alike?;
+        Some(Finding::new(
+            rule::OWN_NUMBER,
+            "each client gives itself a name that no other client has",
+            format!(
+                "C{one} and C{other} have the same name: both have sent operation {number} of client {by:?}.\nSo the \
+                 servers take the operation of one for a repeated request of the other."
+            ),
+        ))
     }
 
     /// The leader at a time; `None` if there was none, or its messages cannot be read.

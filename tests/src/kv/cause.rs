@@ -12,6 +12,7 @@ use labkv::SwapArgs;
 use labrpc::Request;
 
 use super::calls::{Asked, Calls, End, Leads, tally};
+use super::history::History;
 
 /// An operation, and the requests that its client sent for it.
 pub(crate) struct Requested<'a> {
@@ -20,6 +21,17 @@ pub(crate) struct Requested<'a> {
     /// The value that it expects, if it is a swap.
     pub(crate) expected: Option<&'a str>,
     pub(crate) asked: Vec<Asked>,
+}
+
+impl Calls {
+    /// These operations, with the requests for each.
+    pub(super) fn requested<'a>(&self, history: &'a History, ids: &[OpId]) -> Vec<Requested<'a>> {
+        let one = |&id: &OpId| {
+            let (operation, expected) = (history.operations().get(id)?, history.operations().expected_by(id));
+            Some(Requested { id, operation, expected, asked: self.of_operation(history, id) })
+        };
+        ids.iter().filter_map(one).collect()
+    }
 }
 
 /// Explains an illegal history by the messages of the operations in `requested`, which prove it illegal.

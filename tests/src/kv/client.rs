@@ -9,6 +9,7 @@ use labrpc::channel::Receiver;
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Handlers, NodeId, Peer, World};
 
+use super::calls::Calls;
 use super::history::{History, Invocation};
 use crate::fact::Fact;
 use crate::finding::Finding;
@@ -66,6 +67,7 @@ impl Pending {
 pub(super) struct ClientNode {
     pub(super) node: NodeId,
     pub(super) watch: Rc<Watch>,
+    pub(super) calls: Rc<Calls>,
     pub(super) number: usize,
     /// The student's client; `None` until it has started.
     pub(super) code: Slot,
@@ -85,10 +87,6 @@ impl ClientNode {
         let begun = self.watch.moment_of(self.node).expect("a client works while it is up");
         let called = world.now();
         let id = history.borrow_mut().invoked(operation, self.node, called);
-        world.note_fact(self.node, || {
-            let (key, value) = (operation.key.clone(), operation.value().cloned());
-            Fact::Called { operation: id.number(), key, value, text: operation.call() }
-        });
         let value = match (&operation.input, &operation.expected) {
             (KvInput::Get, _) => Some(code.get(&operation.key)),
             (KvInput::Put(new), Some(expected)) => Some(code.swap(&operation.key, expected, new)),
@@ -102,8 +100,7 @@ impl ClientNode {
             }
         };
         history.borrow_mut().returned(id, value.clone(), world.now());
-        let alike = history.borrow().judge_names();
-        if let Some(finding) = alike {
+        if let Some(finding) = self.calls.judge_names() {
             self.watch.end_run(finding);
         }
         // A swap that has found another value than it expects has written nothing.
@@ -112,10 +109,7 @@ impl ClientNode {
         if is_write {
             self.watch.written(self.node, begun, operation);
         }
-        world.note_fact(self.node, || {
-            let outcome = value.as_ref().map_or(" done".into(), |value| format!(" -> {value:?}"));
-            Fact::Returned { operation: id.number(), text: format!("{}{outcome}", operation.call()) }
-        });
+        history.borrow().show_returned(id, operation, value.as_ref());
         value
     }
 }

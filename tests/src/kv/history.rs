@@ -6,19 +6,17 @@
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Formatter};
-use std::rc::Rc;
+use std::ops::Range;
 use std::time::Duration;
 
 use labcheck::{
-    Anomaly, Explained, KvHistory, KvInput, KvVerdict, KvWitness, OpId, Verdict, check_kv, explain_kv,
-    report_kv_in,
+    Anomaly, Background, Explained, KvHistory, KvInput, KvVerdict, KvWitness, OpId, Verdict, check_kv,
+    explain_kv, report_kv_in,
 };
 use labgrading::Class;
-use labrpc::NodeId;
+use labrpc::{NodeId, World};
 
-use super::calls::{Alike, Asked, Calls};
-use super::cause::{Requested, background};
-use super::way::{Errand, way};
+use crate::fact::Fact;
 use crate::finding::{Finding, Further, Tale};
 use crate::recorder::OpenTrace;
 use crate::rule::{self, Rule};
@@ -67,14 +65,11 @@ impl Display for Invocation {
 /// The history of a run, and what else a report needs.
 pub(crate) struct History {
     operations: KvHistory,
-    /// The requests of clients, and their answers.
-    calls: Rc<Calls>,
+    world: World,
     /// The events of the run, if it is recorded.
     trace: OpenTrace,
-    is_recorded: bool,
-    /// For each operation its client's node, and the number of requests that all clients had sent when it
-    /// began and when it returned.
-    requests: BTreeMap<OpId, (NodeId, usize, usize)>,
+    /// See [`History::calls_during`].
+    calls: BTreeMap<OpId, (NodeId, Range<u64>)>,
     /// The last operation that each client has begun.
     last: BTreeMap<usize, OpId>,
     /// The operations that have not returned, and when each began.
@@ -88,14 +83,13 @@ pub(crate) struct History {
 }
 
 impl History {
-    /// An empty history. `calls` help to explain what is wrong with it.
-    pub(crate) fn new(calls: Rc<Calls>, trace: OpenTrace, is_recorded: bool) -> History {
+    /// An empty history.
+    pub(crate) fn new(world: World, trace: OpenTrace) -> History {
         History {
             operations: KvHistory::default(),
-            calls,
+            world,
             trace,
-            is_recorded,
-            requests: BTreeMap::new(),
+            calls: BTreeMap::new(),
             last: BTreeMap::new(),
             open: BTreeMap::new(),
             returned: BTreeMap::new(),
@@ -154,7 +148,13 @@ impl History {
             _ => self.operations.invoke(client as u64, &key, input),
         };
         self.open.insert(id, (operation.clone(), now));
-        self.requests.insert(id, (node, self.calls.count(), usize::MAX));
+        self.calls.insert(id, (node, self.world.calls_made() + 1..u64::MAX));
+        self.world.note_fact(node, || Fact::Called {
+            operation: id.number(),
+            key,
+            value: operation.value().cloned(),
+            text: operation.call(),
+        });
         self.last.insert(client, id);
         id
     }
@@ -165,8 +165,8 @@ impl History {
         self.operations.ok(id, value);
         self.open.remove(&id);
         self.returned.insert(id, now);
-        if let Some((_, _, end)) = self.requests.get_mut(&id) {
-            *end = self.calls.count();
+        if let Some((_, calls)) = self.calls.get_mut(&id) {
+            calls.end = self.world.calls_made() + 1;
         }
     }
 
@@ -180,29 +180,32 @@ impl History {
         self.last.get(&client).copied()
     }
 
-    /// The requests that a client has sent for an operation.
-    pub(crate) fn asked(&self, id: OpId) -> Vec<Asked> {
-        let (node, from, to) = self.requests[&id];
-        self.calls.of_client(node, from, to)
+    /// The node of an operation's client, and the numbers of the calls that were made in the world while it ran.
+    pub(crate) fn calls_during(&self, id: OpId) -> (NodeId, Range<u64>) {
+        self.calls[&id].clone()
     }
 
-    /// The finding that two clients have one name, if that is so. It explains whatever else goes wrong.
-    pub(crate) fn judge_names(&self) -> Option<Finding> {
-        let Alike { clients: [one, other], by, number } = self.calls.alike()?;
-        Some(Finding::new(
-            rule::OWN_NUMBER,
-            "each client gives itself a name that no other client has",
-            format!(
-                "C{one} and C{other} have the same name: both have sent operation {number} of client {by:?}.\nSo the \
-                 servers take the operation of one for a repeated request of the other."
-            ),
-        ))
+    /// The operations, as the checker sees them.
+    pub(crate) fn operations(&self) -> &KvHistory {
+        &self.operations
     }
 
-    /// Has the checker judge the history. Returns `None` if it is linearizable.
-    pub(crate) fn judge(&self) -> Option<Finding> {
+    /// Notes in the trace that an operation has returned `value`.
+    pub(crate) fn show_returned(&self, id: OpId, operation: &Invocation, value: Option<&String>) {
+        self.world.note_fact(self.calls[&id].0, || {
+            let outcome = value.map_or(" done".into(), |value| format!(" -> {value:?}"));
+            Fact::Returned { operation: id.number(), text: format!("{}{outcome}", operation.call()) }
+        });
+    }
+
+    /// Has the checker judge the history. Returns `None` if it is linearizable. Otherwise `explain` gets the
+    /// proof and the time at which it was complete, and returns the probable cause and the events that led to it.
+    pub(crate) fn judge(
+        &self,
+        explain: impl FnOnce(&History, &KvWitness, Duration) -> (Option<Background>, Tale),
+    ) -> Option<Finding> {
         let verdict = check_kv(&self.operations);
-        if self.is_recorded {
+        if self.world.is_recording() {
             self.trace.lock().judged(orders(&self.operations), proof(&verdict));
         }
         let expected = "results that a single copy of the store could have returned";
@@ -210,12 +213,11 @@ impl History {
             Verdict::Linearizable => None,
             Verdict::Illegal(witness) => {
                 let end = self.seen_at(witness);
-                let known = background(witness, &self.requested(&witness.operations), &self.calls, end);
+                let (known, story) = explain(self, witness, end);
                 let report = report_kv_in(&self.operations, &verdict, known.as_ref(), REPORT_WIDTH);
                 let (rule, what) = broken_by(witness.anomaly);
                 let finding = Finding::new(rule, expected, report.trim_end());
                 let summary = Some(format!("{}: {what}", witness.anomaly));
-                let story = self.way(&witness.operations, end);
                 Some(Finding {
                     at: end,
                     ..finding.with(Further { is_laid_out: true, story, summary, ..Further::default() })
@@ -232,21 +234,6 @@ impl History {
     /// The events of the run, if it is recorded.
     pub(crate) fn trace(&self) -> OpenTrace {
         self.trace.clone()
-    }
-
-    /// The path of these operations up to `end`, if the run is recorded.
-    pub(crate) fn way(&self, ids: &[OpId], end: Duration) -> Tale {
-        let errands: Vec<Errand> = self.requested(ids).iter().map(Errand::new).collect();
-        way(self.trace.lock().trace(), end, &errands)
-    }
-
-    /// These operations, with the requests for each.
-    fn requested(&self, ids: &[OpId]) -> Vec<Requested<'_>> {
-        let one = |&id: &OpId| {
-            let (operation, expected) = (self.operations.get(id)?, self.operations.expected_by(id));
-            Some(Requested { id, operation, expected, asked: self.asked(id) })
-        };
-        ids.iter().filter_map(one).collect()
     }
 
     /// The time at which the last of the operations that prove the history illegal returned.

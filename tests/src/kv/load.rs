@@ -35,7 +35,7 @@ impl Default for Load {
 }
 
 /// What busy clients do. Each of them has one of its own.
-pub(super) trait Habit: Clone + 'static {
+pub(crate) trait Habit: Clone + 'static {
     /// The kind of request with which clients write.
     const WRITES: &'static str = "PutAppend";
 
@@ -225,7 +225,13 @@ impl KvCluster {
         }
         let busy = self.work_as(&clients, habit);
         let (servers, has_limits) = (self.servers.len(), self.limit.is_some());
-        let scene = Scene { servers, clients: clients.len(), has_limits, mix: Mix::Service };
+        let scene = Scene {
+            servers,
+            clients: clients.len(),
+            has_limits,
+            mix: Mix::Service,
+            requests: Scene::KV_REQUESTS,
+        };
         let recovered = self.servers.storm_over(scene, span, count);
         self.heal();
         self.stop_work(&busy);

@@ -27,14 +27,18 @@ use labrpc::channel::{self, RecvTimeoutError};
 use labrpc::{Disk, Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, NodeId, Stuck, World};
 
 use self::calls::{Asked, Calls, End, tally};
+use self::cause::background;
 use self::client::ClientNode;
 pub use self::client::{Client, Pending};
 pub(crate) use self::client::{Slot, start_client};
-use self::history::{History, Invocation};
+pub(crate) use self::history::{History, Invocation};
+#[cfg(feature = "shard")]
+pub(crate) use self::load::Habit;
 pub use self::load::{Busy, Load, Use};
-use self::server::serve;
+pub(crate) use self::server::{KV_SERVER, MakeService, serve};
 use self::snapshots::SnapshotCount;
 pub(crate) use self::way::marks_of_finder;
+use self::way::way;
 use crate::cluster::Cluster;
 use crate::finding::{Finding, Further, line_in_the_way};
 use crate::ids::node_of;
@@ -63,23 +67,23 @@ pub struct KvCluster {
 }
 
 impl KvCluster {
-    /// Starts a service of `servers` servers that make a snapshot when their logs reach `limit` bytes.
+    /// Starts a service on the servers that `watch` watches. They make a snapshot when their logs reach `limit` bytes.
     pub(crate) fn new(
         world: World,
-        servers: usize,
         watch: Rc<Watch>,
         kept_faults: KeptFaults,
         limit: Option<usize>,
         trace: OpenTrace,
     ) -> KvCluster {
+        let servers = watch.nodes.servers;
         let calls = Calls::new(servers);
         watch.show_first(calls.clone());
         let snapshots = Rc::new(SnapshotCount::new(servers, limit.unwrap_or(0)));
         watch.show_first(snapshots.clone());
-        let serve = serve(world.clone(), watch.clone(), snapshots.clone());
-        let servers = Cluster::new(world, servers, watch, kept_faults, Some(Rc::new(serve)), limit);
-        let is_recorded = servers.world().is_recording();
-        let history = Rc::new(RefCell::new(History::new(calls.clone(), trace, is_recorded)));
+        let counted = snapshots.clone();
+        let serve = serve(world.clone(), watch.clone(), KV_SERVER, move |server| counted.installed(server));
+        let servers = Cluster::new(world, watch, kept_faults, Some(Rc::new(serve)), limit);
+        let history = Rc::new(RefCell::new(History::new(servers.world().clone(), trace)));
         KvCluster {
             servers,
             clients: Vec::new(),
@@ -123,7 +127,13 @@ impl KvCluster {
         self.heal();
         let reader = self.new_client();
         self.read_all(reader);
-        let illegal = self.history.borrow().judge();
+        let illegal = self.history.borrow().judge(|history, witness, end| {
+            let requested = self.calls.requested(history, &witness.operations);
+            (
+                background(witness, &requested, &self.calls, end),
+                way(history.trace().lock().trace(), end, &requested),
+            )
+        });
         if let Some(finding) = illegal {
             let parts = [finding.seen.as_str(), &self.story];
             let seen = parts.map(str::trim).join("\n\n");
@@ -142,7 +152,14 @@ impl KvCluster {
         let started = start_client(self.world(), number, self.servers.len());
         let (node, code) = started.unwrap_or_else(|finding| self.servers.end_run(finding));
         let watch = self.servers.watch.clone();
-        self.clients.push(ClientNode { node, watch, number, code, reaches_majority: true });
+        self.clients.push(ClientNode {
+            node,
+            watch,
+            calls: self.calls.clone(),
+            number,
+            code,
+            reaches_majority: true,
+        });
         Client(number)
     }
 
@@ -163,7 +180,7 @@ impl KvCluster {
 
     /// The number of requests of this kind that a client has sent so far.
     pub(crate) fn requests_of(&self, client: Client, kind: &str) -> usize {
-        let asked = self.calls.of_client(self.node(client), 0, self.calls.count());
+        let asked = self.calls.of_client(self.node(client), 0..u64::MAX);
         asked.iter().filter(|asked| asked.kind == kind).count()
     }
 
@@ -284,7 +301,9 @@ impl KvCluster {
         let Pending { operation, .. } = pending;
         let asked = {
             let history = self.history.borrow();
-            history.last_of(operation.client).map_or_else(Vec::new, |id| history.asked(id))
+            history
+                .last_of(operation.client)
+                .map_or_else(Vec::new, |id| self.calls.of_operation(&history, id))
         };
         let answer = asked.iter().rev().find(|asked| matches!(asked.end, End::Ok { .. }));
         let (rule, why) = match answer {
@@ -316,7 +335,7 @@ impl KvCluster {
         };
         let late = self.history.borrow().open().find(is_late);
         if let Some((id, operation, begun)) = late {
-            let asked = self.history.borrow().asked(id);
+            let asked = self.calls.of_operation(&self.history.borrow(), id);
             self.servers.end_run(self.never_over(id, &operation, begun, &asked));
         }
     }
@@ -337,7 +356,9 @@ impl KvCluster {
             ),
         );
         let line = line_in_the_way(if in_the_way.is_empty() { &shown } else { &in_the_way });
-        let story = self.history.borrow().way(&[id], self.servers.now());
+        let history = self.history.borrow();
+        let story =
+            way(history.trace().lock().trace(), self.servers.now(), &self.calls.requested(&history, &[id]));
         finding.with(Further { line: line.map(str::to_owned), story, ..Further::default() })
     }
 

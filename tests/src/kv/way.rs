@@ -32,7 +32,7 @@ const CHANGES: usize = 3;
 const TOGETHER: Duration = Duration::from_millis(20);
 
 /// An operation to follow.
-pub(super) struct Errand {
+struct Errand {
     id: OpId,
     client: u64,
     /// The numbers of the calls that the client made for it.
@@ -42,7 +42,7 @@ pub(super) struct Errand {
 }
 
 impl Errand {
-    pub(super) fn new(Requested { id, operation, expected, asked }: &Requested<'_>) -> Errand {
+    fn new(Requested { id, operation, expected, asked }: &Requested<'_>) -> Errand {
         let written = match &operation.input {
             KvInput::Get => None,
             KvInput::Put(value) | KvInput::Append(value) => Some(value.as_str()),
@@ -90,7 +90,8 @@ fn marks<'a>(name: Option<(u64, u64)>, texts: impl IntoIterator<Item = &'a str>)
 }
 
 /// The path of these operations, in order of time. Empty if no trace was recorded.
-pub(super) fn way(trace: &Trace, end: Duration, errands: &[Errand]) -> Tale {
+pub(super) fn way(trace: &Trace, end: Duration, requested: &[Requested<'_>]) -> Tale {
+    let errands = &Vec::from_iter(requested.iter().map(Errand::new));
     let mut steps = Steps { errands, servers: trace.servers, ..Steps::default() };
     let events = trace.events.iter().enumerate();
     events.take_while(|(_, event)| event.at <= end).for_each(|(place, event)| steps.see(place, event));
@@ -105,7 +106,7 @@ pub(super) fn way(trace: &Trace, end: Duration, errands: &[Errand]) -> Tale {
     if left_out > 0 {
         lines.insert(FIRST_LINES, format!("... {left_out} lines left out; the trace has them"));
     }
-    Tale { lines, told }
+    Tale { title: None, lines, told }
 }
 
 /// A line, and whether it is about a server rather than an operation.

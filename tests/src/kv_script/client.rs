@@ -10,7 +10,7 @@ use labrpc::{Effect, Handlers, Kinds, Leg, LinkRule, Links, NodeId, Purpose, Str
 
 use crate::fact::Fact;
 use crate::finding::{Finding, Findings, end_run};
-use crate::ids::{add_servers, names, node_of};
+use crate::ids::{Nodes, names, node_of};
 use crate::kv::{Slot, start_client};
 use crate::limits::{ANSWER_WITHIN, OPERATION_WITHIN};
 use crate::rule::{self, Rule};
@@ -68,7 +68,7 @@ struct Played {
 impl ClientScript {
     /// Starts `servers` scripted servers, which at first refuse everything.
     pub(crate) fn new(world: World, servers: usize, findings: Findings) -> ClientScript {
-        add_servers(&world, servers);
+        Nodes::only(servers).add_to(&world);
         let played = Arc::default();
         (0..servers).for_each(|server| start_server(&world, server, &played));
         let random = world.stream(Purpose::Faults, 0);

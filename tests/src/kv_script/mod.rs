@@ -4,6 +4,7 @@
 //! of servers that the script plays. Both judge only messages: what a server answers, and what a client asks.
 
 mod client;
+mod entries;
 mod gate;
 mod server;
 

@@ -8,13 +8,14 @@ use std::fmt::Debug;
 use std::rc::Rc;
 use std::time::Duration;
 
-use labkv::{ClientId, GetArgs, KvServer, KvService, PutAppendArgs, SwapArgs, Write, WrongLeader};
+use labkv::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
 use labraft::{Bytes, PersistentState, Persister};
 use labrpc::{Disk, Handlers, NodeId, Peer, Request, World};
 
 use super::gate::Gate;
 use crate::finding::Findings;
 use crate::ids::node_of;
+use crate::kv::MakeService;
 use crate::limits::{ANSWER_WITHIN, LET_GO_WITHIN, OPERATION_WITHIN, POLL_INTERVAL};
 use crate::recorder::OpenTrace;
 use crate::rule;
@@ -62,6 +63,7 @@ impl ServiceScript {
         servers: usize,
         findings: Findings,
         trace: &OpenTrace,
+        make: MakeService,
         limit: Option<usize>,
     ) -> ServiceScript {
         let limit = Rc::new(Cell::new(limit));
@@ -72,7 +74,7 @@ impl ServiceScript {
                 Some(gate) => gate.behind(&told, applied),
                 None => applied,
             };
-            KvServer::make(Clone::clone(raft), applied, persister, of_start.get()).handlers()
+            make(Clone::clone(raft), applied, persister, of_start.get())
         });
         let raft = Script::new(world, servers, findings, trace, Some(above));
         let clients = raft.world().add_node("clients");

@@ -109,7 +109,7 @@ impl Book {
         let told = last.iter().filter(|_| is_recorded).map(|(place, line)| (*place, line.without_time()));
         let told = told.collect();
         let lines: Vec<Line> = last.into_iter().map(|(_, line)| line).collect();
-        let story = Tale { lines: in_columns(&lines), told };
+        let story = Tale { title: None, lines: in_columns(&lines), told };
         let finding = Finding::new(rule, expected.into(), seen.into());
         end_run(&self.world, &self.findings, finding.with(Further { story, ..Further::default() }))
     }

@@ -70,6 +70,7 @@ impl Programs<'_> {
             let _ = done.send(working);
         });
         let scene = Scene {
+            requests: Scene::KV_REQUESTS,
             servers: self.kv.servers.len(),
             clients: self.len(),
             has_limits: false,

@@ -46,7 +46,7 @@ pub use self::timer::{HeardOften, Timeouts};
 use crate::fact::Fact;
 use crate::finding::{Finding, Findings, end_run};
 use crate::hold_ups::HoldUps;
-use crate::ids::{add_servers, node_of};
+use crate::ids::{Nodes, node_of};
 use crate::limits::{AGREED_WITHIN, ANSWER_WITHIN, CALLS_RETURN_WITHIN, SCRIPT_POLL, SILENCE_MAX};
 use crate::message::RaftRequest;
 use crate::recorder::{self, OpenTrace};
@@ -68,7 +68,6 @@ pub struct Script {
     world: World,
     findings: Findings,
     server: Server,
-    servers: usize,
     service: Rc<Service>,
     above: Option<Above>,
     heard: Rc<Heard>,
@@ -96,11 +95,11 @@ impl Script {
         trace: &OpenTrace,
         above: Option<Above>,
     ) -> Script {
-        add_servers(&world, servers);
+        Nodes::only(servers).add_to(&world);
         let peers = Arc::new(Mutex::new(Peers::default()));
         (1..servers).for_each(|peer| peers::start_peer(&world, peer, &peers));
         let random = world.stream(Purpose::Faults, 0);
-        let server = Server::new(S0);
+        let server = Server::new(Nodes::only(servers), S0);
         let measures = BTreeMap::new();
         let (service, holding) = (Rc::default(), RefCell::default());
         let heard = Heard::new(servers);
@@ -110,7 +109,6 @@ impl Script {
             world,
             findings,
             server,
-            servers,
             service,
             above,
             heard,
@@ -142,7 +140,7 @@ impl Script {
             }
             Some(above) => above(raft, messages, persister),
         };
-        match self.server.start(&self.world, self.servers, serve) {
+        match self.server.start(&self.world, serve) {
             Ok(Messages::Papers) => {}
             Ok(Messages::Own) => self.end_run(self.not_judged("uses its own messages")),
             Err(finding) => self.end_run(finding),

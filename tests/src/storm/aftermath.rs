@@ -66,7 +66,7 @@ impl Cluster {
 
     /// Helps a server to lead: until it does, the requests of all others are lost. Gives up after some time,
     /// as the others refuse their votes if they have more in their logs.
-    pub(crate) fn have_lead(&mut self, server: ServerId) {
+    pub fn have_lead(&mut self, server: ServerId) {
         if !self.is_readable() {
             return;
         }

@@ -50,7 +50,8 @@ impl Cluster {
     /// the stage has any. Then ends all faults, starts servers that are down, and releases held messages.
     /// What a cluster has to do then is in `aftermath.rs`.
     pub fn storm(&mut self, span: Duration, count: usize, mix: Mix) {
-        let scene = Scene { servers: self.len(), clients: 0, has_limits: false, mix };
+        let scene =
+            Scene { servers: self.len(), clients: 0, has_limits: false, mix, requests: Scene::KV_REQUESTS };
         let recovered = self.storm_over(scene, span, count);
         self.check_aftermath(&recovered);
     }
@@ -58,10 +59,11 @@ impl Cluster {
     /// Does what [`Cluster::storm`] does, for a cluster with clients. Returns the servers that have recovered
     /// from something, the latest first.
     pub(crate) fn storm_over(&mut self, scene: Scene, span: Duration, count: usize) -> Vec<ServerId> {
-        // Each stage has its own storms.
-        let stage = (self.watch.scope() as u64) << 8 | u64::from(scene.has_limits) << 7;
+        // Each stage has its own storms, and so has each cluster of a world.
+        let offset = self.watch.nodes.offset as u64;
+        let stage = offset << 16 | (self.watch.scope() as u64) << 8 | u64::from(scene.has_limits) << 7;
         let mut random = self.world().stream(Purpose::Faults, stage + 1);
-        let mut plan = Plan::draw(&mut random, self.world().seed(), scene, span, count);
+        let mut plan = Plan::draw(&mut random, self.world().seed().wrapping_add(offset), scene, span, count);
         if !self.is_readable() {
             plan.for_any_messages();
         }
@@ -70,10 +72,14 @@ impl Cluster {
     }
 
     fn weather(&mut self, plan: Plan, clients: usize, mut load: Stream) -> Vec<ServerId> {
+        let nodes = self.watch.nodes;
+        // The faults of the second cluster are numbered from 101, and so on.
+        let first = 100 * nodes.offset / nodes.servers + 1;
+        let place = if nodes.is_only() { String::new() } else { format!(" (group {})", nodes.letter) };
+        let named = |text: String| nodes.renamed(&text) + &place;
         let faults: Vec<(usize, Fault)> =
-            (1..).zip(plan.faults).filter(|(number, _)| self.kept_faults.has(*number)).collect();
-        *self.kept_faults.listed.lock() =
-            faults.iter().map(|(number, fault)| (*number, fault.describe())).collect();
+            (first..).zip(plan.faults).filter(|(number, _)| self.kept_faults.has(*number)).collect();
+        self.kept_faults.list(faults.iter().map(|(number, fault)| (*number, named(fault.describe()))));
         let mut turns: Vec<(Duration, Turn, usize)> = Vec::new();
         for (place, (_, fault)) in faults.iter().enumerate() {
             turns.push((fault.at, Turn::Begins, place));
@@ -88,7 +94,7 @@ impl Cluster {
             weather.work_until(begun + at, pace, &mut load);
             let (number, fault) = &faults[place];
             if turn == Turn::Begins {
-                weather.note(&format!("fault {number} begins: {}", fault.kind.describe()));
+                weather.note(&format!("fault {number} begins: {}", named(fault.kind.describe())));
                 undo[place] = Some(weather.begin(&fault.kind));
             } else if let Some(undo) = undo[place].take() {
                 weather.note(&format!("fault {number} ends"));

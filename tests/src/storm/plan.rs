@@ -45,6 +45,13 @@ pub(crate) struct Scene {
     /// True if services make snapshots at a limit that a restart can change.
     pub(crate) has_limits: bool,
     pub(crate) mix: Mix,
+    /// Two kinds of request to the service at which faults aim, the first more often.
+    pub(crate) requests: [&'static str; 2],
+}
+
+impl Scene {
+    /// The requests to the service of lab 3.
+    pub(crate) const KV_REQUESTS: [&str; 2] = ["PutAppend", "Get"];
 }
 
 /// A sort of fault, which a run has or lacks.
@@ -205,6 +212,7 @@ impl Sort {
     fn draw(self, random: &mut Stream, scene: Scene) -> Vec<(Duration, Kind)> {
         let target = Target::draw(random, scene.servers);
         let other = random.below(scene.servers as u64) as usize;
+        let [write, read] = scene.requests;
         let kind = match self {
             Sort::CutOff => Kind::CutOff(target),
             Sort::Divided => {
@@ -242,7 +250,7 @@ impl Sort {
             }
             Sort::HeldUp => {
                 let kinds: &[&str] = match scene.mix {
-                    Mix::Service => &["RequestVote", "AppendEntries", "InstallSnapshot", "PutAppend", "Get"],
+                    Mix::Service => &["RequestVote", "AppendEntries", "InstallSnapshot", write, read],
                     _ => &["RequestVote", "AppendEntries", "InstallSnapshot"],
                 };
                 let kind = random.pick(kinds).expect("there are some");
@@ -254,11 +262,11 @@ impl Sort {
             Sort::Crashed => Kind::Crashed(target, in_flight(random)),
             Sort::CrashAt => Kind::CrashAt(target, moment(random), 1 + random.below(3) as u32),
             Sort::AnswersHeld => {
-                let kind = if random.chance(0.6) { "PutAppend" } else { "Get" };
+                let kind = if random.chance(0.6) { write } else { read };
                 Kind::Held(target, Kinds::Only(kind), Some(Leg::Reply))
             }
             Sort::CrashAtAnswer => {
-                let answered = Moment::Sent { leg: Leg::Reply, kind: "PutAppend" };
+                let answered = Moment::Sent { leg: Leg::Reply, kind: write };
                 Kind::CrashAt(target, answered, 1 + random.below(5) as u32)
             }
             Sort::Stranded => {

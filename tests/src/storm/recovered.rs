@@ -5,7 +5,7 @@ use std::cell::RefCell;
 use labraft::{Index, PersistentState, ServerId};
 use labrpc::{Event, Observer, What};
 
-use crate::ids::server_of;
+use crate::ids::Nodes;
 
 /// Observes which servers restart, install a snapshot, or drop entries from their logs.
 #[derive(Debug)]
@@ -13,6 +13,7 @@ pub(super) struct Recovered(RefCell<Seen>);
 
 #[derive(Debug)]
 struct Seen {
+    nodes: Nodes,
     /// For each server, the last index in its saved log.
     ends: Vec<Index>,
     /// The servers that have recovered, the latest last.
@@ -20,8 +21,8 @@ struct Seen {
 }
 
 impl Recovered {
-    pub(super) fn new(servers: usize) -> Recovered {
-        Recovered(RefCell::new(Seen { ends: vec![0; servers], order: Vec::new() }))
+    pub(super) fn new(nodes: Nodes) -> Recovered {
+        Recovered(RefCell::new(Seen { nodes, ends: vec![0; nodes.servers], order: Vec::new() }))
     }
 
     /// The servers that have recovered, the latest first.
@@ -48,17 +49,12 @@ impl Seen {
 
 impl Observer for Recovered {
     fn observe(&self, event: &Event<'_>) {
+        let (What::NodeStarted { node, .. } | What::Saved { node, .. }) = event.what else { return };
         let mut seen = self.0.borrow_mut();
-        match event.what {
-            What::NodeStarted { node, .. } if server_of(*node) < seen.ends.len() => {
-                seen.note(server_of(*node));
-            }
-            What::Saved { node, kept, body, .. } if server_of(*node) < seen.ends.len() => {
-                if let Some(state) = body.as_any().downcast_ref::<PersistentState>() {
-                    seen.saved(server_of(*node), state, *kept);
-                }
-            }
-            _ => {}
+        let Some(server) = seen.nodes.server_on(*node) else { return };
+        let What::Saved { kept, body, .. } = event.what else { return seen.note(server) };
+        if let Some(state) = body.as_any().downcast_ref::<PersistentState>() {
+            seen.saved(server, state, *kept);
         }
     }
 }

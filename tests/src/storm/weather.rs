@@ -16,7 +16,7 @@ use super::kind::{Kind, Strain, Target};
 use super::recovered::Recovered;
 use crate::cluster::Cluster;
 use crate::hold_ups::{Aim, HoldUps};
-use crate::ids::node_of;
+use crate::ids::Nodes;
 
 /// The shortest stall of a thread.
 const STALL_LEAST: Duration = Duration::from_micros(100);
@@ -32,9 +32,10 @@ pub(super) enum Undo {
     Nothing,
 }
 
-/// A storm in progress. Clients are numbered after the servers, as their nodes are.
+/// A storm in progress. Clients are numbered after the servers.
 pub(super) struct Weather<'a> {
     cluster: &'a mut Cluster,
+    nodes: Nodes,
     clients: usize,
     pub(super) recovered: Rc<Recovered>,
     hold_ups: Rc<HoldUps>,
@@ -46,12 +47,13 @@ pub(super) struct Weather<'a> {
 
 impl Weather<'_> {
     pub(super) fn new(cluster: &mut Cluster, clients: usize) -> Weather<'_> {
-        let recovered = Rc::new(Recovered::new(cluster.len()));
+        let nodes = cluster.watch.nodes;
+        let recovered = Rc::new(Recovered::new(nodes));
         let hold_ups =
             Rc::new(HoldUps::new(cluster.world().clone(), cluster.world().stream(Purpose::Faults, 2)));
         cluster.watch.show_first(recovered.clone());
         cluster.watch.show_first(hold_ups.clone());
-        Weather { cluster, clients, recovered, hold_ups, cuts: BTreeMap::new(), strains: Vec::new() }
+        Weather { cluster, nodes, clients, recovered, hold_ups, cuts: BTreeMap::new(), strains: Vec::new() }
     }
 
     pub(super) fn note(&self, text: &str) {
@@ -109,7 +111,9 @@ impl Weather<'_> {
             }
             Kind::Mute(target) => {
                 let targets = self.resolve(*target);
-                let ways = |&server: &ServerId| [Links::From(node_of(server)), Links::To(node_of(server))];
+                let ways = |&server: &ServerId| {
+                    [Links::From(self.nodes.of(server)), Links::To(self.nodes.of(server))]
+                };
                 Undo::Rules(self.cluster.lose_requests(targets.iter().flat_map(ways).collect()))
             }
             Kind::Favoured(target) => {
@@ -117,7 +121,7 @@ impl Weather<'_> {
                 Undo::Rules(self.cluster.favour(&targets))
             }
             Kind::Unanswered(client) => {
-                let (links, leg) = (Links::To(node_of(servers + client)), Some(Leg::Reply));
+                let (links, leg) = (Links::To(self.nodes.of(servers + client)), Some(Leg::Reply));
                 self.rules(vec![LinkRule { links, kinds: Kinds::All, leg, effect: Effect::Lose(1.0) }])
             }
             Kind::Lossy => self.rules(unreliable()),
@@ -129,7 +133,7 @@ impl Weather<'_> {
                 };
                 let (kinds, leg) = (self.cluster.kinds("AppendEntries"), self.cluster.leg(Leg::Reply));
                 let late = |server| LinkRule {
-                    links: Links::To(node_of(server)),
+                    links: Links::To(self.nodes.of(server)),
                     kinds: kinds.clone(),
                     leg,
                     effect: Effect::ExtraDelay { chance: 1.0, delay: delay.clone() },
@@ -144,7 +148,7 @@ impl Weather<'_> {
             Kind::Held(from, kinds, leg) => {
                 let from = self.resolve(*from);
                 let hold = |&server: &ServerId| {
-                    let links = Links::From(node_of(server));
+                    let links = Links::From(self.nodes.of(server));
                     let rule = LinkRule { links, kinds: kinds.clone(), leg: *leg, effect: Effect::Hold };
                     self.cluster.add_rule(rule)
                 };
@@ -166,8 +170,9 @@ impl Weather<'_> {
                 Undo::Relieve(servers, strain.clone())
             }
             Kind::HeldUp(target, kind, leg, span) => {
-                let aim = |server| Aim { node: node_of(server), kind, leg: *leg, span: *span };
-                let aims: Vec<Aim> = self.resolve(*target).into_iter().map(aim).collect();
+                let targets = self.resolve(*target);
+                let aim = |server| Aim { node: self.nodes.of(server), kind, leg: *leg, span: *span };
+                let aims: Vec<Aim> = targets.into_iter().map(aim).collect();
                 aims.iter().for_each(|aim| self.hold_ups.begin(*aim));
                 Undo::Aims(aims)
             }
@@ -207,7 +212,7 @@ impl Weather<'_> {
             Undo::Held(rules, from, kinds, leg) => {
                 rules.into_iter().for_each(|rule| self.cluster.remove_rule(rule));
                 let is_ours = |held: &HeldMessage| {
-                    from.iter().any(|&server| held.from.node == node_of(server))
+                    from.iter().any(|&server| held.from.node == self.nodes.of(server))
                         && kinds.has(held.kind)
                         && leg.is_none_or(|leg| held.leg == leg)
                 };

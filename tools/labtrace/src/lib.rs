@@ -18,7 +18,7 @@
 //! row  table                     one event, and the servers at one moment, as text
 //! causes  standing  words        one reason for each event, the servers' state, and words for events
 //! trace                          all events in order, and how they are written
-//! event  outline                 what happens
+//! event  outline  shards         what happens
 //! ```
 
 mod causes;
@@ -28,6 +28,7 @@ mod outline;
 mod parting;
 mod past;
 mod row;
+mod shards;
 mod stalls;
 mod standing;
 mod table;
@@ -44,5 +45,6 @@ pub use self::outline::{Entries, Outline};
 pub use self::parting::Parting;
 pub use self::past::{Moment, Past};
 pub use self::row::{Kind, Row};
+pub use self::shards::{ShardChange, ShardEvent};
 pub use self::trace::{Order, Trace, Writer};
 pub use self::words::{Line, cut, in_columns, seconds};

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::event::{Deed, Event, Parcel, Said, Stall, Way};
 use crate::outline::Outline;
+use crate::shards::ShardEvent;
 use crate::standing::Standings;
 
 /// The largest number of events in a trace. A run of a correct server has a tenth of them.
@@ -25,6 +26,10 @@ pub struct Trace {
     pub orders: Vec<Order>,
     /// The numbers of the operations that prove the history illegal.
     pub proof: Vec<usize>,
+    /// What happened to shards, from the start of the run.
+    pub shards: Vec<ShardEvent>,
+    /// The shard that a failure is about.
+    pub failed_shard: Option<usize>,
     /// What threads did after they had stalled.
     pub(crate) acts: Vec<Act>,
     /// The state of the servers before the first of these events.
@@ -211,6 +216,21 @@ impl Writer {
         {
             call.marks = marks;
         }
+    }
+
+    /// Notes the names of the nodes so far, for a run that may never end.
+    pub fn named(&mut self, names: Vec<String>) {
+        self.trace.names = names;
+    }
+
+    /// Adds a step of a move.
+    pub fn shard_event(&mut self, event: ShardEvent) {
+        self.trace.shards.push(event);
+    }
+
+    /// Notes the shard that a failure is about.
+    pub fn failed_shard(&mut self, shard: usize) {
+        self.trace.failed_shard = Some(shard);
     }
 
     /// Notes how the history of the clients was judged.

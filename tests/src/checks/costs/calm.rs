@@ -5,7 +5,7 @@
 use labrpc::World;
 
 use super::nanos::Nanos;
-use crate::ids::node_of;
+use crate::ids::Nodes;
 use crate::limits::CALLS_RETURN_WITHIN;
 
 /// Since when nothing is wrong.
@@ -33,13 +33,13 @@ impl Calm {
     }
 
     /// Looks whether the calm goes on, or begins.
-    pub(super) fn look(&mut self, at: Nanos, world: &World, servers: usize) {
+    pub(super) fn look(&mut self, at: Nanos, world: &World, nodes: Nodes) {
         if self.is_hindered {
             return;
         }
-        if (0..servers).any(|server| world.stalled_threads(node_of(server)) > 0) {
+        if world.has_rules() || nodes.all().any(|node| world.stalled_threads(node) > 0) {
             self.end(at, world, None);
-        } else if self.since.is_none() && self.is_over(at, world) && is_whole(world, servers) {
+        } else if self.since.is_none() && self.is_over(at, world) && is_whole(world, nodes) {
             self.since = Some(at);
         }
     }
@@ -52,9 +52,7 @@ impl Calm {
     }
 }
 
-/// True if all servers are up, and the network treats all messages well.
-fn is_whole(world: &World, servers: usize) -> bool {
-    let is_reached = |from, to| !world.is_cut(node_of(from), node_of(to));
-    !world.has_rules()
-        && (0..servers).all(|from| world.is_up(node_of(from)) && (0..servers).all(|to| is_reached(from, to)))
+/// True if all servers are up, and reach each other.
+fn is_whole(world: &World, nodes: Nodes) -> bool {
+    nodes.all().all(|from| world.is_up(from) && nodes.all().all(|to| !world.is_cut(from, to)))
 }

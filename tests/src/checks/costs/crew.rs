@@ -1,10 +1,9 @@
 //! The threads of a server, beside the calls and the requests that keep them busy.
 
 use labraft::ServerId;
-use labrpc::World;
+use labrpc::{NodeId, World};
 
 use crate::finding::{Finding, Further};
-use crate::ids::node_of;
 use crate::limits::THREADS_MAX;
 use crate::rule;
 
@@ -20,25 +19,25 @@ pub(super) struct Crew {
 impl Crew {
     /// Counts the threads of a server at a moment at which nothing is wrong. Each of its last calls may have left a thread
     /// that ends later.
-    pub(super) fn count(&mut self, server: ServerId, world: &World) -> Result<(), Finding> {
-        let calls = calls_of(server, world);
+    pub(super) fn count(&mut self, server: ServerId, node: NodeId, world: &World) -> Result<(), Finding> {
+        let calls = calls_of(node, world);
         let lately = calls - self.calls.1;
         self.calls = (calls, self.calls.0);
-        let threads = world.started_threads(node_of(server));
+        let threads = world.started_threads(node);
         self.most = self.most.max(threads.saturating_sub(lately as usize));
-        if self.most > THREADS_MAX { Err(too_many(server, threads, lately, world)) } else { Ok(()) }
+        if self.most > THREADS_MAX { Err(too_many(server, node, threads, lately, world)) } else { Ok(()) }
     }
 }
 
 /// The number of calls that a server has made and received so far.
-pub(super) fn calls_of(server: ServerId, world: &World) -> u64 {
-    let traffic = world.traffic(node_of(server));
+pub(super) fn calls_of(node: NodeId, world: &World) -> u64 {
+    let traffic = world.traffic(node);
     traffic.calls_made + traffic.calls_received
 }
 
 #[cold]
-fn too_many(server: ServerId, threads: usize, lately: u64, world: &World) -> Finding {
-    let waiting = world.waiting_threads(node_of(server));
+fn too_many(server: ServerId, node: NodeId, threads: usize, lately: u64, world: &World) -> Finding {
+    let waiting = world.waiting_threads(node);
     let alike = |line: &str| waiting.iter().filter(|stuck| stuck.place.line == line).count();
     // The oldest of those at the line where most threads wait.
     let most = waiting.iter().rev().max_by_key(|stuck| alike(&stuck.place.line));

@@ -2,7 +2,7 @@
 
 use labraft::{Bytes, EntryId, PersistentState, ServerId, Term};
 use labrpc::sync::Arc;
-use labrpc::{Leg, World};
+use labrpc::{Leg, NodeId, World};
 
 use super::crew::calls_of;
 use crate::finding::Finding;
@@ -72,7 +72,13 @@ impl Saves {
     }
 
     /// Enters a save of `server`.
-    pub(super) fn add(&mut self, server: ServerId, save: Save<'_>, world: &World) -> Result<(), Finding> {
+    pub(super) fn add(
+        &mut self,
+        server: ServerId,
+        node: NodeId,
+        save: Save<'_>,
+        world: &World,
+    ) -> Result<(), Finding> {
         let Save { state, kept, bytes, snapshot } = save;
         let header = (state.current_term, state.voted_for, state.last_included);
         // If the commands since the last snapshot were repetitions, the next one has the same content, and a later index.
@@ -93,7 +99,7 @@ impl Saves {
             self.changing += 1;
         } else {
             self.idle += 1;
-            self.reasons = self.changing + calls_of(server, world);
+            self.reasons = self.changing + calls_of(node, world);
         }
         if self.offered > 0 {
             self.offered -= 1;
@@ -196,7 +202,7 @@ mod tests {
     /// Saves the same snapshot a hundred times. Its index is higher each time if `moves`.
     fn save_again(moves: bool) -> bool {
         let report = labrpc::run(&Config::new(1), move |world| {
-            world.add_node("S0");
+            let node = world.add_node("S0");
             let (snapshot, mut saves) = (Bytes::from([7; 100]), Saves::default());
             (1..=100).all(|count| {
                 let index = if moves { count } else { 1 };
@@ -206,7 +212,7 @@ mod tests {
                 };
                 let save = Save { state: &state, kept: 0, bytes: 120, snapshot: Some(&snapshot) };
                 saves.offer();
-                saves.add(0, save, &world).is_ok()
+                saves.add(0, node, save, &world).is_ok()
             })
         });
         report.outcome.expect("nothing in this world fails")

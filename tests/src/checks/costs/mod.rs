@@ -35,7 +35,7 @@ use self::reign::{Needless, Reign};
 use self::traffic::Link;
 use super::seen::Scope;
 use crate::finding::Finding;
-use crate::ids::{node_of, server_of};
+use crate::ids::Nodes;
 use crate::limits::QUIET_AFTER;
 use crate::threads::busy_alone;
 
@@ -48,6 +48,7 @@ const COUNT_EVERY: Nanos = 2_000_000_000;
 /// The costs of a run, and the work beside them.
 pub(crate) struct Costs {
     world: World,
+    nodes: Nodes,
     scope: Scope,
     servers: Vec<Spending>,
     calm: Calm,
@@ -71,11 +72,13 @@ struct Spending {
 }
 
 impl Costs {
-    /// The costs of `servers` servers.
-    pub(crate) fn new(world: World, servers: usize, scope: Scope) -> Costs {
+    /// The costs of the servers on `nodes`.
+    pub(crate) fn new(world: World, nodes: Nodes, scope: Scope) -> Costs {
+        let servers = nodes.servers;
         let spending = || Spending { links: vec![Link::default(); servers], ..Spending::default() };
         Costs {
             world,
+            nodes,
             scope,
             servers: (0..servers).map(|_| spending()).collect(),
             calm: Calm::default(),
@@ -91,9 +94,9 @@ impl Costs {
     }
 
     /// Notes that a fault has begun or ended. `is_hindered` says whether any goes on that the world does not
-    /// show.
-    pub(crate) fn disturb(&mut self, is_hindered: bool) {
-        self.calm.end(nanos(self.world.now()), &self.world, Some(is_hindered));
+    /// show; `None` if that is as before.
+    pub(crate) fn disturb(&mut self, is_hindered: Option<bool>) {
+        self.calm.end(nanos(self.world.now()), &self.world, is_hindered);
         self.reign.disturb();
     }
 
@@ -118,7 +121,7 @@ impl Costs {
     #[cfg(feature = "kv")]
     fn reaches_all(&self, client: NodeId) -> bool {
         let is_cut = |server: NodeId| self.world.is_cut(client, server) || self.world.is_cut(server, client);
-        !(0..self.servers.len()).any(|server| is_cut(crate::ids::node_of(server)))
+        !self.nodes.all().any(is_cut)
     }
 
     /// The measures of the run. Those of writes are judged over all seeds, and the others show how far a server stays
@@ -174,7 +177,7 @@ impl Costs {
                 let (by, state) = (self.server(*node), body.as_any().downcast_ref::<PersistentState>());
                 let (Some(by), Some(state)) = (by, state) else { return Ok(()) };
                 let save = Save { state, kept: *kept, bytes: *bytes, snapshot: *blob };
-                self.servers[by].saves.add(by, save, &self.world)
+                self.servers[by].saves.add(by, *node, save, &self.world)
             }
             What::NodeStarted { node, .. } | What::NodeCrashed { node, .. } => {
                 if let Some(server) = self.server(*node) {
@@ -192,11 +195,11 @@ impl Costs {
     /// Looks at what no event shows.
     fn look(&mut self, at: Nanos) -> Result<(), Finding> {
         self.next_look = at + LOOK_EVERY;
-        self.calm.look(at, &self.world, self.servers.len());
+        self.calm.look(at, &self.world, self.nodes);
         if at >= self.next_count && self.calm.since().is_some() {
             self.next_count = at + COUNT_EVERY;
             for (server, spending) in self.servers.iter_mut().enumerate() {
-                spending.crew.count(server, &self.world)?;
+                spending.crew.count(server, self.nodes.of(server), &self.world)?;
             }
         }
         Ok(())
@@ -205,7 +208,7 @@ impl Costs {
     /// The server on a node; `None` for the tester's and for those of clients.
     #[inline]
     fn server(&self, node: NodeId) -> Option<ServerId> {
-        (node != NodeId::TESTER && server_of(node) < self.servers.len()).then(|| server_of(node))
+        self.nodes.server_on(node)
     }
 
     fn sent(&mut self, at: Nanos, message: &Message<'_>) -> Result<(), Finding> {
@@ -266,12 +269,12 @@ impl Costs {
     /// Judges whether an election was needed.
     fn stands(&mut self, at: Nanos, candidate: ServerId, args: &RequestVoteArgs) -> Result<(), Finding> {
         self.patience.stands(candidate, at);
-        self.calm.look(at, &self.world, self.servers.len());
+        self.calm.look(at, &self.world, self.nodes);
         if let (Some(calm), Some((leader, settled))) = (self.calm.since(), self.reign.deposed_by(args.term)) {
             let calm = at - calm.max(settled);
             if calm >= nanos(QUIET_AFTER) {
                 let silence = at - self.servers[leader].links[candidate].last();
-                let waiting = self.world.waiting_threads(node_of(leader));
+                let waiting = self.world.waiting_threads(self.nodes.of(leader));
                 let busy = busy_alone(&waiting).cloned();
                 return Err(Needless { leader, candidate, term: args.term, calm, silence, busy }.finding());
             }

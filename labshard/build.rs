@@ -1,0 +1,6 @@
+//! Records which source files this crate was built from, and writes the `#[test]` functions of its stages.
+
+fn main() {
+    labgrading::note_lab();
+    labgrading::write_tests();
+}

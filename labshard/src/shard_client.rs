@@ -1,0 +1,50 @@
+//! Your client of the sharded store.
+//!
+//! Read first: the chapter on your stage in `handouts/`.
+
+use labrpc::sync::Mutex;
+use labrpc::{rng, thread};
+
+use crate::remote::{RETRY_INTERVAL, Remote};
+use crate::{Action, ClientId, Config, Directory, ExecuteArgs, Outcome, Peer, ShardClient, Write, shard_of};
+
+/// A client of the sharded store.
+pub struct Client {
+    remote: Remote,
+    id: ClientId,
+    state: Mutex<State>,
+}
+
+/// The state that a client keeps from one operation to the next.
+#[derive(Default)]
+struct State {
+    /// The newest configuration that it has seen.
+    config: Option<Config>,
+    /// The number of the last operation.
+    number: u64,
+}
+
+impl ShardClient for Client {
+    fn make(store: Vec<Peer>, groups: Directory) -> Client {
+        Client { remote: Remote::new(store, groups), id: ClientId(rng::next_u64()), state: Mutex::default() }
+    }
+
+    fn get(&self, key: &str) -> String {
+        self.execute(key, Action::Get)
+    }
+
+    fn put(&self, key: &str, value: &str) {
+        self.execute(key, Action::Write(Write::Put(value.into())));
+    }
+
+    fn append(&self, key: &str, value: &str) {
+        self.execute(key, Action::Write(Write::Append(value.into())));
+    }
+}
+
+impl Client {
+    /// Has the key's group execute an operation, and returns the value.
+    fn execute(&self, key: &str, action: Action) -> String {
+        todo!("4A: ask the key's group; if it answers `NotHere` or nothing, read the list and try again")
+    }
+}

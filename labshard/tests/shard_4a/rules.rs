@@ -1,0 +1,256 @@
+//! The rules of stage 4A, one checkpoint each, in the order in which students encounter them.
+//!
+//! A server runs alone, above a Raft whose peers are scripted. A client or a controller has groups that the kit plays.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use harness::shard::{GroupScript, Setup, ShardCluster, X, Y, Z, append_to};
+use harness::{Graded, rule};
+use labrpc::{Effect, Leg};
+use labshard::{Config, Content, ExecuteArgs, GroupId, InstallArgs, SHARDS, ShardId};
+
+/// Every group gets shards, and none gets two more than another.
+pub(super) fn divides_evenly(test: Graded) {
+    test.with_groups(Setup::PLAYED, |store| divide_often(store, |_, _, _| ()));
+}
+
+/// No even division moves fewer shards.
+pub(super) fn moves_few(test: Graded) {
+    test.with_groups(Setup::PLAYED, |store| {
+        divide_often(store, |last, _, next| store.check_few_moves(last, next))
+    });
+}
+
+/// The same arguments give the same division.
+pub(super) fn same_division_again(test: Graded) {
+    test.with_groups(Setup::PLAYED, |store| {
+        divide_often(store, |last, among, next| {
+            let again = store.divide(Some(last), among);
+            store.expect(
+                rule::SAME_DIVISION,
+                "the same result; the order of a `HashMap` or `HashSet` differs each time",
+                again == next,
+                format_args!("divide(`{last}`, {among:?}) has returned `{next}`, and then `{again}`"),
+            );
+        });
+    });
+}
+
+/// Divides the shards among random groups again and again, and shows `check` the arguments and the result.
+fn divide_often(store: &ShardCluster, check: impl Fn(Config, &BTreeSet<GroupId>, Config)) {
+    let mut last = store.divide(None, &[X, Y].into());
+    for round in 0..20 {
+        // Small cases come first, because they are easier to read.
+        let mut groups = Vec::from_iter(('R'..='Z').rev().take(3 + round / 2).map(GroupId));
+        store.random().shuffle(&mut groups);
+        let count = 1 + store.random().below(groups.len().min(SHARDS) as u64) as usize;
+        let among = groups.into_iter().take(count).collect();
+        let next = store.divide(Some(last), &among);
+        check(last, &among, next);
+        last = next;
+    }
+}
+
+/// An Install is not answered with Ok before a majority has it, and is answered then.
+pub(super) fn answers_after_commit(test: Graded) {
+    test.with_group_script(None, |script| {
+        script.raft.elect();
+        [1, 2].iter().for_each(|&peer| script.raft.silence(peer));
+        let sent = script.send(&new_shard(1));
+        script.raft.sleep(Duration::from_secs(2));
+        script.raft.expect(
+            rule::ANSWERED_AFTER_COMMIT,
+            "S0 does not answer Ok, because it alone has stored the Install",
+            sent.answer() != Some(Ok(())),
+            "S0 answered Install with Ok, though no other server has acknowledged its entry",
+        );
+        script.raft.release();
+        script.ask(&new_shard(1));
+    });
+}
+
+/// Another leader's entry takes the index at which a handler waits. The handler does not answer Ok.
+pub(super) fn answers_for_its_own(test: Graded) {
+    test.with_group_script(None, |script| {
+        let answer = script.displace("request", &new_shard(1), &new_shard(2));
+        script.raft.expect(
+            rule::ANSWERS_FOR_ITS_OWN,
+            "S0 answers WrongLeader, because its entry is lost",
+            answer.is_err(),
+            "S0 answered the Install of shard 2 with Ok, but a new leader's entry has taken its index",
+        );
+    });
+}
+
+/// A leader that hears from nobody lets its callers go.
+pub(super) fn lone_leader_lets_go(test: Graded) {
+    test.with_group_script(None, |script| {
+        let group = GroupScript::serving(script, &[1]);
+        group.raft.lose_requests();
+        let answer = group.wait_let_go(&group.send(&new_shard(2)), "S0 reaches no other server");
+        group.raft.expect(
+            rule::OPERATION_NEEDS_MAJORITY,
+            "S0 answers WrongLeader",
+            answer.is_err(),
+            "S0 answered Install with Ok, though it reaches no other server",
+        );
+    });
+}
+
+fn new_shard(shard: ShardId) -> InstallArgs {
+    InstallArgs { shard, number: 1, content: Content::default() }
+}
+
+/// A group refuses all keys until it is given their shards.
+pub(super) fn new_group_serves_nothing(test: Graded) {
+    test.with_group_script(None, |script| {
+        GroupScript::serving(script, &[]).check_not_here(0, rule::ONE_OWNER, "no shard has been installed");
+    });
+}
+
+/// A group serves the shard that was installed, and no other.
+pub(super) fn installed_shard_serves(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = GroupScript::serving(script, &[1]);
+        group.check_value(1, "", rule::READS_WHAT_IS_WRITTEN, "shard 1 has been installed");
+        group.execute(&append_to(1, "a", 0xc1, 1));
+        group.check_value(1, "a", rule::READS_WHAT_IS_WRITTEN, "\"a\" was appended");
+        group.check_not_here(2, rule::ONE_OWNER, "only shard 1 has been installed");
+    });
+}
+
+/// A write that arrives again has no effect, even after a later one of its client.
+pub(super) fn repeated_write_once(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = GroupScript::serving(script, &[1]);
+        let (first, second) = (append_to(1, "a", 0xc1, 1), append_to(1, "b", 0xc1, 2));
+        [&first, &first, &second].into_iter().for_each(|write| _ = group.execute(write));
+        // Nobody waits for the answer to this copy.
+        let late = group.send(&first);
+        group.raft.wait_until(Duration::from_secs(2), Duration::from_millis(10), || late.is_over());
+        group.check_value(
+            1,
+            "ab",
+            rule::EXECUTED_ONCE,
+            "the append of \"a\" arrived twice before that of \"b\", and once after it",
+        );
+    });
+}
+
+/// An Install that arrives again does not empty the shard.
+pub(super) fn installed_twice_once(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = GroupScript::serving(script, &[1]);
+        group.execute(&append_to(1, "a", 0xc1, 1));
+        group.ask(&new_shard(1));
+        group.check_value(
+            1,
+            "a",
+            rule::OLD_NUMBER_IGNORED,
+            "\"a\" was appended, and Install no. 1 arrived again",
+        );
+    });
+}
+
+/// A write that was refused is executed when it arrives again after its shard.
+pub(super) fn refusal_uses_no_number(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = GroupScript::serving(script, &[]);
+        let write = append_to(1, "a", 0xc1, 1);
+        group.ask(&write);
+        group.ask(&new_shard(1));
+        group.execute(&write);
+        group.check_value(
+            1,
+            "a",
+            rule::REFUSAL_HAS_NO_EFFECT,
+            "the append of \"a\" arrived before its shard, and again after it",
+        );
+    });
+}
+
+/// A line whose number the list already has does not count, wherever it stands.
+pub(super) fn first_line_counts(test: Graded) {
+    test.with_groups(Setup::PLAYED, |store| {
+        let controller = store.new_controller();
+        let check = || {
+            let shown =
+                |config: Option<Config>| config.map_or("`None`".into(), |config| format!("`{config}`"));
+            let (listed, newest) = (shown(store.listed()), shown(store.newest(&controller)));
+            let seen = format!("`newest` has returned {newest}, not {listed}");
+            store.expect(rule::FIRST_LINE_COUNTS, &listed, newest == listed, seen);
+        };
+        check();
+        store.configure("1 XXXXXXXX");
+        for line in ["1 YYYYYYYY", "2 XXXXYYYY", "2 XXXXZZZZ", "1 ZZZZZZZZ", "1 done"] {
+            store.add_line(line);
+            check();
+        }
+    });
+}
+
+/// The first change waits for a group that is down, and then adds that it is done.
+pub(super) fn returns_when_installed(test: Graded) {
+    test.with_groups(Setup::PLAYED, |store| {
+        store.switch_off(Y);
+        let change = store.begin_change(&store.new_controller(), &[X, Y, Z]);
+        store.sleep_ms(10_000);
+        store.switch_on(Y);
+        store.wait(change);
+    });
+}
+
+/// A client waits for the first configuration, and finds the leader of each key's group.
+pub(super) fn client_finds_group(test: Graded) {
+    test.with_groups(Setup::PLAYED, |store| {
+        let (early, client) = (store.begin_append(&store.new_client(), 0), store.new_client());
+        store.sleep_ms(200);
+        store.configure("1 ZYXZYXZY");
+        store.wait(early);
+        store.append(&client, 0..SHARDS);
+    });
+}
+
+/// After `NotHere`, a client reads the list again. It waits for a shard that is still on its way.
+pub(super) fn client_looks_again(test: Graded) {
+    test.with_groups(Setup::PLAYED, |store| {
+        store.configure("1 XXXXXXXX");
+        let client = store.new_client();
+        store.append(&client, [0]);
+        store.add_line("2 YYYYXXXX");
+        store.take_steps(1);
+        let write = store.begin_append(&client, 0);
+        store.sleep_ms(1_000);
+        store.take_over();
+        store.wait(write);
+    });
+}
+
+/// A write is executed, but the answer is lost and the shard moves. The write keeps its number at the next group.
+pub(super) fn number_goes_along(test: Graded) {
+    test.with_groups(Setup::PLAYED, |store| {
+        store.configure("1 XXXXXXXX");
+        store.affect::<ExecuteArgs>(Leg::Reply, Effect::Lose(1.0));
+        let write = store.begin_append(&store.new_client(), 0);
+        store.sleep_ms(300);
+        store.add_line("2 YYYYXXXX");
+        store.take_steps(1);
+        store.heal();
+        store.sleep_ms(300);
+        store.take_over();
+        store.wait(write);
+    });
+}
+
+/// A group that has been switched off never says `NotHere`.
+pub(super) fn silent_group_is_left(test: Graded) {
+    test.with_groups(Setup::PLAYED, |store| {
+        store.configure("1 XXXXXXXX");
+        let client = store.new_client();
+        store.append(&client, [0]);
+        store.configure("2 YYYYYYYY");
+        store.switch_off(X);
+        store.append(&client, [0]);
+    });
+}

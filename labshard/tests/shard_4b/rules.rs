@@ -1,0 +1,282 @@
+//! The rules of stage 4B, one checkpoint each, in the order in which students encounter them.
+//!
+//! Only the student's server can read a content. So S0 is first the old group, and then, with an empty disk, the new one.
+
+use std::time::Duration;
+
+use harness::shard::{GroupScript, Setup, X, Y, Z, append_to};
+use harness::{Graded, ServiceScript, rule};
+use labrpc::{Effect, Leg};
+use labshard::{Content, DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, Outcome};
+
+/// The write with which most checkpoints begin.
+fn first_write() -> ExecuteArgs {
+    append_to(1, "a", 0xc1, 1)
+}
+
+/// S0 serves shards 1 and 2, and has executed the first write.
+fn written(script: &mut ServiceScript) -> GroupScript<'_> {
+    let group = GroupScript::serving(script, &[1, 2]);
+    group.execute(&first_write());
+    group
+}
+
+/// A frozen shard answers neither writes nor reads. The group's other shards go on.
+pub(super) fn frozen_answers_nobody(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = written(script);
+        group.freeze(1, 2);
+        group.check_not_here(1, rule::ONE_OWNER, "shard 1 is frozen");
+        group.check_value(2, "", rule::OTHER_SHARDS_STAY, "only shard 1 is frozen");
+    });
+}
+
+/// A server that applies the log again finds the shard frozen.
+pub(super) fn freeze_is_logged(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = written(script);
+        group.freeze(1, 2);
+        group.restart();
+        group.check_not_here(1, rule::ONE_OWNER, "shard 1 was frozen before S0 restarted");
+    });
+}
+
+/// The new group serves the values of the old one.
+pub(super) fn arrives_ready_to_serve(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = written(script);
+        let content = group.freeze(1, 2);
+        arrive(&mut group, &content, "a", "\"a\" was appended, and the shard moved to a new group");
+    });
+}
+
+/// The answer to Freeze may be lost, so the next one has the content too.
+pub(super) fn frozen_again_same_content(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = written(script);
+        group.freeze(1, 2);
+        let content = group.freeze(1, 2);
+        arrive(
+            &mut group,
+            &content,
+            "a",
+            "Freeze arrived twice, and a new group installed the second answer",
+        );
+    });
+}
+
+/// One write enters the log just before Freeze, and one just after. Those that are executed move with the shard.
+pub(super) fn log_order_decides(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = written(script);
+        let pause = || group.raft.sleep(Duration::from_millis(10));
+        let (early, late) = (append_to(1, "b", 0xc2, 1), append_to(1, "c", 0xc3, 1));
+        [1, 2].iter().for_each(|&peer| group.raft.hold_replies(peer));
+        let before = group.send(&early);
+        pause();
+        let freeze = group.send(&FreezeArgs { shard: 1, number: 2 });
+        pause();
+        let after = group.send(&late);
+        pause();
+        group.raft.release();
+        let why = "it leads and reaches the others";
+        let content = group.wait_let_go(&freeze, why).ok().flatten().unwrap_or_else(|| group.freeze(1, 2));
+        let outcomes = [before, after].map(|write| group.wait_let_go(&write, why));
+        group.next_group();
+        group.install(1, 2, &content);
+        for (write, outcome) in [early, late].iter().zip(outcomes) {
+            if !matches!(outcome, Ok(Outcome::Executed(_))) {
+                group.execute(write);
+            }
+        }
+        let story = "\"b\" arrived just before Freeze, and \"c\" just after; both were confirmed, and the shard moved";
+        group.check_value(1, "abc", rule::CONTENT_IS_WHOLE, story);
+    });
+}
+
+/// A write that the old group has executed arrives at the new one, too.
+pub(super) fn sessions_travel(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = written(script);
+        let content = group.freeze(1, 2);
+        arrive(&mut group, &content, "a", "\"a\" was appended, and the shard moved to a new group");
+        group.execute(&first_write());
+        group.check_value(
+            1,
+            "a",
+            rule::SESSIONS_MOVE,
+            "the shard moved, and the append of \"a\" arrived again at its new group",
+        );
+    });
+}
+
+/// A shard that arrives changes neither the values nor the sessions of those that are there.
+pub(super) fn other_shards_stay(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = written(script);
+        let content = group.freeze(1, 2);
+        group.next_group();
+        group.install(3, 1, &Content::default());
+        let write = append_to(3, "b", 0xc1, 2);
+        group.execute(&write);
+        group.install(1, 2, &content);
+        group.check_value(
+            1,
+            "a",
+            rule::CONTENT_IS_WHOLE,
+            "\"a\" was appended, and the shard moved to a new group",
+        );
+        group.check_value(
+            3,
+            "b",
+            rule::OTHER_SHARDS_STAY,
+            "\"b\" was appended in shard 3, and shard 1 arrived",
+        );
+        group.execute(&write);
+        group.check_value(
+            3,
+            "b",
+            rule::OTHER_SHARDS_STAY,
+            "shard 1 arrived, and then the append of \"b\" in shard 3 again",
+        );
+    });
+}
+
+/// Has a new group install shard 1, and checks its value.
+fn arrive(group: &mut GroupScript<'_>, content: &Content, expected: &str, story: &str) {
+    group.next_group();
+    group.install(1, 2, content);
+    group.check_value(1, expected, rule::CONTENT_IS_WHOLE, story);
+}
+
+/// Delete drops its shard, and no other.
+pub(super) fn deletes_one_shard(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = written(script);
+        group.execute(&append_to(2, "b", 0xc1, 2));
+        group.give_away(1, 2);
+        group.check_not_here(1, rule::ONE_OWNER, "shard 1 is deleted");
+        group.check_value(
+            2,
+            "b",
+            rule::OTHER_SHARDS_STAY,
+            "\"b\" was appended in shard 2, and shard 1 was deleted",
+        );
+        let again = group.ask(&FreezeArgs { shard: 1, number: 2 });
+        let seen = "shard 1 is deleted, but Freeze no. 2 still returns a content";
+        group.raft.expect(rule::CONTENT_DROPPED, "the answer `None`", again.is_none(), seen);
+    });
+}
+
+/// A late Install does not bring back a shard that has left.
+pub(super) fn number_outlives_shard(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = written(script);
+        group.give_away(1, 2);
+        group.install(1, 1, &Content::default());
+        group.check_not_here(
+            1,
+            rule::OLD_NUMBER_IGNORED,
+            "shard 1 left with no. 2, and Install no. 1 is a late copy",
+        );
+    });
+}
+
+/// Shard 1 has left with number 2, and come back with number 3.
+fn back_again(script: &mut ServiceScript) -> GroupScript<'_> {
+    let group = written(script);
+    group.install(1, 3, &group.give_away(1, 2));
+    group
+}
+
+/// A late Install neither replaces a shard that has come back, nor thaws one that is leaving again.
+pub(super) fn old_install_ignored(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = back_again(script);
+        group.install(1, 1, &Content::default());
+        group.check_value(
+            1,
+            "a",
+            rule::OLD_NUMBER_IGNORED,
+            "shard 1 came back with no. 3, and Install no. 1 arrived late",
+        );
+        group.install(1, 3, &group.freeze(1, 4));
+        group.check_not_here(
+            1,
+            rule::OLD_NUMBER_IGNORED,
+            "shard 1 is frozen with no. 4, and Install no. 3 is a late copy",
+        );
+    });
+}
+
+/// A late Freeze does not stop a shard that has come back.
+pub(super) fn old_freeze_ignored(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = back_again(script);
+        group.ask(&FreezeArgs { shard: 1, number: 2 });
+        group.check_value(
+            1,
+            "a",
+            rule::OLD_NUMBER_IGNORED,
+            "shard 1 came back with no. 3, and Freeze no. 2 arrived late",
+        );
+    });
+}
+
+/// A late Delete drops neither a shard that has come back, nor one that is frozen for a later move.
+pub(super) fn old_delete_ignored(test: Graded) {
+    test.with_group_script(None, |script| {
+        let mut group = back_again(script);
+        let late = DeleteArgs { shard: 1, number: 2 };
+        group.ask(&late);
+        group.check_value(
+            1,
+            "a",
+            rule::OLD_NUMBER_IGNORED,
+            "shard 1 came back with no. 3, and Delete no. 2 arrived late",
+        );
+        group.freeze(1, 4);
+        group.ask(&late);
+        group.install(1, 5, &group.give_away(1, 4));
+        group.check_value(
+            1,
+            "a",
+            rule::OLD_NUMBER_IGNORED,
+            "Delete no. 2 arrived late, while shard 1 was frozen with no. 4",
+        );
+    });
+}
+
+/// While the new group is down, the old one keeps its copy.
+pub(super) fn installs_before_it_deletes(test: Graded) {
+    test.with_groups(Setup::PLAYED, |store| {
+        store.switch_off(Y);
+        let change = store.begin_change(&store.open(&[X]), &[X, Y]);
+        store.sleep_ms(10_000);
+        store.switch_on(Y);
+        store.wait(change);
+    });
+}
+
+/// Shards that stay are left alone, and a change to the same groups adds no line.
+pub(super) fn moves_only_what_changes(test: Graded) {
+    test.with_groups(Setup::PLAYED, |store| {
+        let controller = store.open(&[X, Y]);
+        let [first, again] = [(); 2].map(|()| store.change(&controller, &[X, Y, Z]));
+        let seen = format!("the list had `{first}`, and a change to the same groups has added `{again}`");
+        store.expect(rule::NO_NEEDLESS_CONFIG, format!("`change` returns `{first}`"), again == first, seen);
+    });
+}
+
+/// Half of all steps are lost, and half of the answers.
+pub(super) fn asks_until_answered(test: Graded) {
+    test.with_groups(Setup::PLAYED, |store| {
+        let controller = store.open(&[X]);
+        for leg in [Leg::Request, Leg::Reply] {
+            store.affect::<FreezeArgs>(leg, Effect::Lose(0.5));
+            store.affect::<InstallArgs>(leg, Effect::Lose(0.5));
+            store.affect::<DeleteArgs>(leg, Effect::Lose(0.5));
+        }
+        store.change(&controller, &[X, Y, Z]);
+    });
+}

@@ -1,0 +1,66 @@
+//! The reference client of the sharded store.
+//!
+//! Its configuration is only a hint, because a group refuses keys that it does not serve. So the client reads the list
+//! again only when a group refuses, or is silent: that group may have been switched off.
+
+use labrpc::sync::Mutex;
+use labrpc::{rng, thread};
+
+use crate::remote::{RETRY_INTERVAL, Remote};
+use crate::{Action, ClientId, Config, Directory, ExecuteArgs, Outcome, Peer, ShardClient, Write, shard_of};
+
+/// A client of the sharded store.
+pub struct Client {
+    remote: Remote,
+    id: ClientId,
+    state: Mutex<State>,
+}
+
+/// The state that a client keeps from one operation to the next.
+#[derive(Default)]
+struct State {
+    /// The newest configuration that it has seen.
+    config: Option<Config>,
+    /// The number of the last operation.
+    number: u64,
+}
+
+impl ShardClient for Client {
+    fn make(store: Vec<Peer>, groups: Directory) -> Client {
+        Client { remote: Remote::new(store, groups), id: ClientId(rng::next_u64()), state: Mutex::default() }
+    }
+
+    fn get(&self, key: &str) -> String {
+        self.execute(key, Action::Get)
+    }
+
+    fn put(&self, key: &str, value: &str) {
+        self.execute(key, Action::Write(Write::Put(value.into())));
+    }
+
+    fn append(&self, key: &str, value: &str) {
+        self.execute(key, Action::Write(Write::Append(value.into())));
+    }
+}
+
+impl Client {
+    /// Has the key's group execute an operation, and returns the value.
+    fn execute(&self, key: &str, action: Action) -> String {
+        // A client runs one operation at a time, so nobody waits for this lock.
+        let mut state = self.state.lock();
+        state.number += 1;
+        let args = ExecuteArgs { key: key.into(), action, client: self.id, number: state.number };
+        loop {
+            let owner = state.config.map(|config| config.owners[shard_of(key)]);
+            let outcome = owner.and_then(|group| self.remote.ask(group, &args));
+            if let Some(Outcome::Executed(value)) = outcome {
+                return value;
+            }
+            let newest = self.remote.list().newest();
+            if newest == state.config {
+                thread::sleep(RETRY_INTERVAL);
+            }
+            state.config = newest;
+        }
+    }
+}

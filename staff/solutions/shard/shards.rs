@@ -1,0 +1,182 @@
+//! The reference server of a group: its state machine, and handlers that put each request into the log.
+//!
+//! A shard is a small store of lab 3, with its own sessions. They move with it, so that its next group recognizes a
+//! repeated write.
+
+use std::collections::BTreeMap;
+
+use labrpc::channel::Receiver;
+use labrpc::codec::{decode, encode};
+use labrpc::sync::Arc;
+use serde::{Deserialize, Serialize};
+
+use crate::replica::{Machine, Replica};
+use crate::{
+    Action, ApplyMsg, ClientId, Content, DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, Outcome,
+    Persister, Raft, SHARDS, ShardService, Write, WrongLeader, shard_of,
+};
+
+/// One server of a group.
+pub struct ShardServer {
+    replica: Arc<Replica<Group>>,
+}
+
+/// The state machine of a group.
+#[derive(Default, Serialize, Deserialize)]
+struct Group {
+    shards: [Shard; SHARDS],
+}
+
+/// What a group knows of a shard.
+#[derive(Default, Serialize, Deserialize)]
+struct Shard {
+    /// The highest number with which it was installed or frozen here. It stays when the shard leaves.
+    number: u64,
+    status: Status,
+    store: Store,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+enum Status {
+    #[default]
+    Absent,
+    Served,
+    Frozen,
+}
+
+/// Everything that moves with a shard.
+#[derive(Default, Serialize, Deserialize)]
+struct Store {
+    data: BTreeMap<String, String>,
+    /// The number of each client's last write. A get may be executed again.
+    sessions: BTreeMap<ClientId, u64>,
+}
+
+/// A request, as the log holds it.
+#[derive(Serialize, Deserialize)]
+enum Request {
+    Execute(ExecuteArgs),
+    Install(InstallArgs),
+    Freeze(FreezeArgs),
+    Delete(DeleteArgs),
+}
+
+/// What the state machine replies to a request.
+enum Reply {
+    Outcome(Outcome),
+    Content(Option<Content>),
+    Nothing,
+}
+
+impl Group {
+    fn execute(&mut self, args: ExecuteArgs) -> Outcome {
+        let shard = &mut self.shards[shard_of(&args.key)];
+        if shard.status != Status::Served {
+            return Outcome::NotHere;
+        }
+        Outcome::Executed(shard.store.execute(args))
+    }
+
+    fn install(&mut self, args: InstallArgs) {
+        let shard = &mut self.shards[args.shard];
+        if args.number > shard.number {
+            let store = Store::unpack(&args.content);
+            *shard = Shard { number: args.number, status: Status::Served, store };
+        }
+    }
+
+    fn freeze(&mut self, args: FreezeArgs) -> Option<Content> {
+        let shard = &mut self.shards[args.shard];
+        if args.number > shard.number && shard.status == Status::Served {
+            shard.number = args.number;
+            shard.status = Status::Frozen;
+        }
+        shard.is_frozen_with(args.number).then(|| shard.store.pack())
+    }
+
+    fn delete(&mut self, args: DeleteArgs) {
+        let shard = &mut self.shards[args.shard];
+        if shard.is_frozen_with(args.number) {
+            *shard = Shard { number: shard.number, ..Shard::default() };
+        }
+    }
+}
+
+impl Shard {
+    fn is_frozen_with(&self, number: u64) -> bool {
+        self.status == Status::Frozen && self.number == number
+    }
+}
+
+impl Store {
+    fn execute(&mut self, args: ExecuteArgs) -> String {
+        let Action::Write(write) = args.action else {
+            return self.data.get(&args.key).cloned().unwrap_or_default();
+        };
+        if self.sessions.get(&args.client).is_none_or(|&last| last < args.number) {
+            self.sessions.insert(args.client, args.number);
+            let value = self.data.entry(args.key).or_default();
+            match write {
+                Write::Put(new) => *value = new,
+                Write::Append(more) => value.push_str(&more),
+            }
+        }
+        String::new()
+    }
+
+    fn pack(&self) -> Content {
+        Content(encode(self).into())
+    }
+
+    fn unpack(content: &Content) -> Store {
+        if content.0.is_empty() { Store::default() } else { decode(&content.0).expect("`pack` made it") }
+    }
+}
+
+impl Machine for Group {
+    type Request = Request;
+    type Reply = Reply;
+
+    fn apply(&mut self, request: Request) -> Reply {
+        match request {
+            Request::Execute(args) => return Reply::Outcome(self.execute(args)),
+            Request::Freeze(args) => return Reply::Content(self.freeze(args)),
+            Request::Install(args) => self.install(args),
+            Request::Delete(args) => self.delete(args),
+        }
+        Reply::Nothing
+    }
+}
+
+impl ShardService for ShardServer {
+    fn make(
+        raft: Arc<Raft>,
+        applied: Receiver<ApplyMsg>,
+        persister: Persister,
+        limit: Option<usize>,
+    ) -> Arc<ShardServer> {
+        Arc::new(ShardServer { replica: Replica::make(raft, applied, persister, limit) })
+    }
+
+    fn execute(&self, args: ExecuteArgs) -> Result<Outcome, WrongLeader> {
+        match self.replica.submit(Request::Execute(args))? {
+            Reply::Outcome(outcome) => Ok(outcome),
+            _ => unreachable!("`submit` has returned the reply to another entry"),
+        }
+    }
+
+    fn install(&self, args: InstallArgs) -> Result<(), WrongLeader> {
+        self.replica.submit(Request::Install(args)).map(|_| ())
+    }
+
+    fn freeze(&self, args: FreezeArgs) -> Result<Option<Content>, WrongLeader> {
+        match self.replica.submit(Request::Freeze(args))? {
+            Reply::Content(content) => Ok(content),
+            _ => unreachable!("`submit` has returned the reply to another entry"),
+        }
+    }
+
+    fn delete(&self, args: DeleteArgs) -> Result<(), WrongLeader> {
+        self.replica.submit(Request::Delete(args)).map(|_| ())
+    }
+}

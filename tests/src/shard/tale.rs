@@ -1,0 +1,149 @@
+//! What a report of lab 4 shows: the way of one shard, and why a client or a controller does not get on.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use labcheck::{Anomaly, Background, KvWitness};
+use labrpc::NodeId;
+use labshard::{SHARDS, ShardId, shard_of};
+use labtrace::{Line, in_columns};
+
+use super::ledger::{Asked, Ledger, Note, Topic};
+use super::moves::Step;
+use crate::finding::{Finding, Tale};
+use crate::kv::History;
+
+/// The number of events that a report shows, besides the answers to the operations that it is about.
+const LINES: usize = 12;
+
+impl Ledger {
+    /// Ends the run with a finding about a shard, or else about the list.
+    pub(super) fn fail(&self, mut finding: Finding, shard: Option<ShardId>) -> ! {
+        finding.evidence.story = self.tale(shard.filter(|&shard| shard < SHARDS), self.world.now(), |_| None);
+        self.end_run(finding)
+    }
+
+    /// The probable cause of an illegal history, if the key's shard was moved meanwhile, and the events up to `end`.
+    pub(super) fn explain(
+        &self,
+        history: &History,
+        witness: &KvWitness,
+        end: Duration,
+    ) -> (Option<Background>, Tale) {
+        let shard = shard_of(&witness.key);
+        let operations = Vec::from_iter(witness.operations.iter().map(|&id| (id, history.calls_during(id))));
+        let label = |topic| {
+            let Topic::Answer(client, call) = topic else { return None };
+            let operation = operations.iter().find(|(_, (by, calls))| *by == client && calls.contains(&call));
+            operation.map(|(id, _)| id.to_string())
+        };
+        let notes = self.notes.borrow();
+        let since = notes.iter().position(|note| label(note.topic).is_some()).unwrap_or(0);
+        let has_moved = notes[since..].iter().any(|note| note.at <= end && note.topic == Topic::Move(shard));
+        let cause = match witness.anomaly {
+            Anomaly::DuplicateAppend | Anomaly::ExecutedAgain => {
+                "a repeated request was not recognized. Sessions have to move with their shard, and to be in snapshots."
+            }
+            _ => {
+                "a move has lost a write. The content was taken before Freeze had its turn in the log, or the write was \
+                  executed after that. Or an Install that came again has replaced newer values."
+            }
+        };
+        let seen =
+            format!("{:?} is in shard {shard}, for which steps of a move arrived meanwhile.", witness.key);
+        (has_moved.then(|| Background { seen, cause: cause.into() }), self.tale(Some(shard), end, label))
+    }
+
+    /// The latest events up to `end` that concern a shard, and all to which `label` gives the name of an operation.
+    fn tale(&self, shard: Option<ShardId>, end: Duration, label: impl Fn(Topic) -> Option<String>) -> Tale {
+        let notes = self.notes.borrow();
+        let is_shown = |note: &&Note| match note.topic {
+            _ if note.at > end => false,
+            Topic::List(number) => {
+                let moves = self.moves();
+                number >= moves.done
+                    || moves.orders(number).iter().any(|order| shard.is_none_or(|shard| shard == order.shard))
+            }
+            Topic::Move(moved) => Some(moved) == shard,
+            Topic::Answer(..) => label(note.topic).is_some(),
+            Topic::Crash => true,
+        };
+        let shown: Vec<&Note> = notes.iter().filter(is_shown).collect();
+        // Crashes in a row share a line.
+        let rows: Vec<&[&Note]> =
+            shown.chunk_by(|one, next| one.topic == Topic::Crash && next.topic == Topic::Crash).collect();
+        let mut trace = self.trace.lock();
+        shard.into_iter().for_each(|shard| trace.failed_shard(shard));
+        let (mut lines, mut told) = (Vec::new(), Vec::new());
+        for (place, row) in rows.iter().enumerate() {
+            let Note { at, node, topic, who, what } = row[0];
+            let others = Vec::from_iter(row[1..].iter().map(|note| note.who.as_str())).join(", ");
+            let what = match label(*topic) {
+                Some(operation) => format!("{what}, {operation}"),
+                None if place + LINES < rows.len() => continue,
+                None if others.is_empty() => what.clone(),
+                None => format!("{what}, and then {others}"),
+            };
+            let line = Line { at: *at, who: who.clone(), what, end: String::new(), is_marked: false };
+            let event = trace
+                .trace()
+                .events
+                .iter()
+                .rposition(|event| (event.at, event.node) == (*at, node.0 as usize));
+            told.extend(event.map(|event| (event, line.without_time())));
+            lines.push(line);
+        }
+        let title = shard.map_or("of the list".into(), |shard| format!("of shard {shard}"));
+        Tale { title: Some(title), lines: in_columns(&lines), told }
+    }
+
+    /// Describes what a client or a controller has tried from call `since` on. Returns the shard that it asked for
+    /// last, too.
+    pub(super) fn efforts(&self, by: NodeId, since: u64) -> (String, Option<ShardId>) {
+        let calls = self.calls.borrow();
+        let (mut reads, mut shard, mut counts) = (0, None, BTreeMap::<_, BTreeMap<_, usize>>::new());
+        for call in calls.range(since..).map(|(_, call)| call).filter(|call| call.by == by) {
+            let (what, of) = match &call.asked {
+                Asked::List(_) => {
+                    reads += usize::from(call.answer == Some("Ok"));
+                    continue;
+                }
+                Asked::Operation(args) => ("it".into(), shard_of(&args.key)),
+                Asked::Order(order) => (order.to_string(), order.shard),
+            };
+            if shard.replace(of) != Some(of) {
+                counts.clear();
+            }
+            let group = self.group_of(call.to).expect("only groups are asked for this");
+            *counts
+                .entry((what, group))
+                .or_default()
+                .entry(call.answer.unwrap_or("no answer"))
+                .or_default() += 1;
+        }
+        let name = self.name(by);
+        let mut text = String::new();
+        for ((what, group), answers) in counts {
+            let answers =
+                Vec::from_iter(answers.iter().map(|(answer, count)| format!("{answer} {}", times(*count))));
+            text += &format!("\n{name} has sent {what} to {group}, and got {}.", answers.join(", "));
+        }
+        text += &match reads {
+            0 => format!("\n{name} has not read the list meanwhile."),
+            _ => format!("\n{name} has read the list {} meanwhile.", times(reads)),
+        };
+        let moves = self.moves();
+        if let Some(config) = moves.newest() {
+            let not = if moves.done < config.number { "not " } else { "" };
+            text += &format!("\nThe newest configuration is `{config}`, which is {not}done.");
+        }
+        if let Some(install) = shard.and_then(|shard| moves.last_answered(Step::Install, shard)) {
+            text += &format!("\nShard {} was last installed at {}.", install.shard, install.group);
+        }
+        (text, shard)
+    }
+}
+
+fn times(count: usize) -> String {
+    if count == 1 { "once".into() } else { format!("{count} times") }
+}
