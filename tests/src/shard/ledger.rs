@@ -273,7 +273,7 @@ impl Ledger {
         let impossible =
             self.operations.borrow().get(&message.to).filter(is_impossible).map(|known| known.frozen);
         let topic = impossible.map_or(Topic::Answer(message.to, message.call), |_| Topic::Move(shard));
-        self.note(message, topic, || format!("has executed {}", call_of(args)));
+        self.note(message, topic, || format!("confirms {}", call_of(args)));
         let Some(frozen) = impossible else { return "Executed" };
         let why = frozen.map_or(format!("its group was never given shard {shard}"), |order| {
             format!("its group no longer serves shard {shard}.\n{} had answered {order} before the operation began.", order.group)

@@ -16,6 +16,9 @@ use crate::kv::History;
 /// The number of events that a report shows, besides the answers to the operations that it is about.
 const LINES: usize = 12;
 
+/// How many of them come before the first of those answers.
+const LINES_BEFORE: usize = 4;
+
 impl Ledger {
     /// Ends the run with a finding about a shard, or else about the list.
     pub(super) fn fail(&self, mut finding: Finding, shard: Option<ShardId>) -> ! {
@@ -39,22 +42,27 @@ impl Ledger {
         };
         let notes = self.notes.borrow();
         let since = notes.iter().position(|note| label(note.topic).is_some()).unwrap_or(0);
-        let has_moved = notes[since..].iter().any(|note| note.at <= end && note.topic == Topic::Move(shard));
+        let has_steps = notes[since..].iter().any(|note| note.at <= end && note.topic == Topic::Move(shard));
+        let has_moved = self.moves().last_answered(Step::Freeze, shard).is_some();
         let cause = match witness.anomaly {
+            _ if !has_moved => "an Install that came again was executed again, and has emptied the shard.",
             Anomaly::DuplicateAppend | Anomaly::ExecutedAgain => {
                 "a repeated request was not recognized. Sessions have to move with their shard, and to be in snapshots."
             }
             _ => {
                 "a move has lost a write. The content was taken before Freeze had its turn in the log, or the write was \
-                  executed after that. Or an Install that came again has replaced newer values."
+                 executed after that. Or a late step has changed the shard."
             }
         };
-        let seen =
-            format!("{:?} is in shard {shard}, for which steps of a move arrived meanwhile.", witness.key);
-        (has_moved.then(|| Background { seen, cause: cause.into() }), self.tale(Some(shard), end, label))
+        let seen = format!(
+            "{:?} is in shard {shard}; the events below show what controllers did to it.",
+            witness.key
+        );
+        (has_steps.then(|| Background { seen, cause: cause.into() }), self.tale(Some(shard), end, label))
     }
 
-    /// The latest events up to `end` that concern a shard, and all to which `label` gives the name of an operation.
+    /// The events up to `end` that concern a shard: all to which `label` gives the name of an operation, and those
+    /// around the first of them, or else the latest.
     fn tale(&self, shard: Option<ShardId>, end: Duration, label: impl Fn(Topic) -> Option<String>) -> Tale {
         let notes = self.notes.borrow();
         let is_shown = |note: &&Note| match note.topic {
@@ -69,9 +77,12 @@ impl Ledger {
             Topic::Crash => true,
         };
         let shown: Vec<&Note> = notes.iter().filter(is_shown).collect();
-        // Crashes in a row share a line.
-        let rows: Vec<&[&Note]> =
-            shown.chunk_by(|one, next| one.topic == Topic::Crash && next.topic == Topic::Crash).collect();
+        // Crashes in a row share a line, and so do repetitions.
+        let rows: Vec<&[&Note]> = shown
+            .chunk_by(|one, next| one.what == next.what && (one.topic == Topic::Crash || one.who == next.who))
+            .collect();
+        let labelled = rows.iter().position(|row| label(row[0].topic).is_some()).unwrap_or(rows.len());
+        let first = labelled.saturating_sub(LINES_BEFORE).min(rows.len().saturating_sub(LINES));
         let mut trace = self.trace.lock();
         shard.into_iter().for_each(|shard| trace.failed_shard(shard));
         let (mut lines, mut told) = (Vec::new(), Vec::new());
@@ -80,9 +91,10 @@ impl Ledger {
             let others = Vec::from_iter(row[1..].iter().map(|note| note.who.as_str())).join(", ");
             let what = match label(*topic) {
                 Some(operation) => format!("{what}, {operation}"),
-                None if place + LINES < rows.len() => continue,
+                None if !(first..first + LINES).contains(&place) => continue,
                 None if others.is_empty() => what.clone(),
-                None => format!("{what}, and then {others}"),
+                None if *topic == Topic::Crash => format!("{what}, and then {others}"),
+                None => format!("{what} ({})", times(row.len())),
             };
             let line = Line { at: *at, who: who.clone(), what, end: String::new(), is_marked: false };
             let event = trace
@@ -94,7 +106,12 @@ impl Ledger {
             lines.push(line);
         }
         let title = shard.map_or("of the list".into(), |shard| format!("of shard {shard}"));
-        Tale { title: Some(title), lines: in_columns(&lines), told }
+        let left_out = rows.len() - first - lines.len();
+        let mut lines = in_columns(&lines);
+        if left_out > 0 {
+            lines.insert(LINES, format!("... {left_out} left out; the picture has them"));
+        }
+        Tale { title: Some(title), lines, told }
     }
 
     /// Describes what a client or a controller has tried from call `since` on. Returns the shard that it asked for
