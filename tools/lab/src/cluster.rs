@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 
 use crate::args::ClusterArguments;
 use crate::kit::{Code, Kit};
-use crate::next;
 use crate::ports::Held;
 use crate::program;
+use crate::todos;
 use crate::trouble::Trouble;
 
 /// The package with the program.
@@ -73,7 +73,7 @@ pub fn build(kit: &Kit, code: Code) -> Result<PathBuf, Trouble> {
             "a real cluster needs Unix: Linux, macOS, or Windows's subsystem for Linux".into(),
         ));
     }
-    if let Some(todo) = next::first_todo(kit, code, LAB)? {
+    if let Some(todo) = todos::first_todo(kit, code, LAB)? {
         return Err(Trouble::Usage(format!(
             "a real cluster needs labs 2 and 3 finished, and this is still to be written:\n  {todo}\n\
              `cargo lab` shows what comes next"

@@ -20,7 +20,7 @@ pub struct Code {
     pub name: &'static str,
     /// The options that select this code, to be appended to a command.
     pub suffix: &'static str,
-    /// The feature that selects it, if any, in the packages with graded tests.
+    /// The features that select it in the packages with graded tests, if any, with commas between them.
     pub feature: Option<&'static str>,
     /// The labs whose code does not come from the student.
     pub given: Given,
@@ -37,6 +37,8 @@ pub enum Given {
     Everything(&'static str),
     /// The lab with this id.
     Lab(&'static str, &'static str),
+    /// The lab with this id, and those it builds on.
+    UpToLab(&'static str, &'static str),
 }
 
 impl Code {
@@ -49,6 +51,7 @@ impl Code {
         let folder = match self.given {
             Given::Everything(folder) => folder,
             Given::Lab(id, folder) if id == lab.id => folder,
+            Given::UpToLab(id, folder) if up_to_lab(id).contains(&lab) => folder,
             _ => return None,
         };
         Some(format!("{folder}/{}", lab.short_name()))

@@ -40,6 +40,7 @@ mod status;
 pub mod students;
 pub mod submit;
 pub mod terminal;
+mod todos;
 pub mod traces;
 mod trouble;
 mod watch;

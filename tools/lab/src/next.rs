@@ -1,14 +1,14 @@
 //! What to do next: the first test that does not pass, its task, and the place in the student's file.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::{self, Display, Write as _};
+use std::fmt::Write as _;
 
 use labgrading::{Catalog, Class, Lab, Stage, Test};
 
 use crate::kit::{Code, Kit};
-use crate::original;
 use crate::status::{LastGrades, Remembered};
-use crate::students::{self, SourceFile};
+use crate::students;
+use crate::todos::{Todo, came_written, todos_in};
 use crate::trouble::Trouble;
 
 /// The number of seeds that finds most of the rare failures.
@@ -113,7 +113,8 @@ impl<'a> Work<'a> {
     /// The tests that an edit can have affected: those of the current stage, and those of each stage whose grades are for
     /// other files. A stage that is not begun is left out.
     pub(crate) fn affected(&self) -> Vec<&'a Test> {
-        let current = self.stage().or(self.catalog.stages.last());
+        let current =
+            self.stage().or_else(|| self.catalog.stages.iter().rfind(|stage| self.last.counts(stage)));
         let is_affected = |stage: &&Stage| {
             let is_old = |last: &Remembered| {
                 last.class != Some(Class::NotStarted) && !self.is_fresh(stage.lab(), last)
@@ -155,6 +156,7 @@ impl<'a> Work<'a> {
         let (Some(stage), Some(test)) = (self.stage(), self.test()) else {
             let further = self.catalog.stages.iter().filter(|stage| !self.last.counts(stage));
             let further = further
+                .filter(|stage| !self.is_given(stage))
                 .map(|stage| format!("      cargo lab test {0}{suffix} begins {1}\n", stage.id, stage.title));
             return format!(
                 "Every stage is complete.\n\
@@ -222,43 +224,22 @@ impl<'a> Work<'a> {
         text
     }
 
-    /// The `todo!` that blocks a test: the one that the test reached, or else the first of its stage.
+    /// The `todo!` that blocks a test: the one that the test reached, or else the first of its stage, if possible in
+    /// the file in which the stage begins.
     fn todo_of(&self, test: &Test, remembered: Option<&Remembered>) -> Option<&Todo> {
         let stage = self.catalog.stage(test.stage())?;
-        let mut todos = self.todos.iter().filter(|todo| todo.is_of(stage));
+        let todos = self.todos.iter().filter(|todo| todo.is_of(stage));
         let reached = |todo: &&Todo| {
             let last = remembered.filter(|last| last.class == Some(Class::NotStarted));
             last.is_some_and(|last| last.summary.ends_with(&todo.text))
         };
-        todos.clone().find(reached).or_else(|| todos.next())
+        todos.clone().find(reached).or_else(|| todos.min_by_key(|todo| todo.path != stage.file))
     }
 }
 
 /// True if the servers have done something wrong.
 fn is_failure(class: Class) -> bool {
     !matches!(class, Class::NotStarted | Class::NotJudged)
-}
-
-/// True if the kit was released with finished code for a lab. `todos` is what the files lack now.
-fn came_written(kit: &Kit, lab: &Lab, todos: &[Todo]) -> bool {
-    let is_of_lab = |path: &str| lab.modules.iter().any(|module| students::is_of_module(path, module));
-    let released = |module: &String| original::released(kit, &format!("{module}.rs"));
-    !todos.iter().any(|todo| is_of_lab(&todo.path))
-        && lab.modules.iter().all(|module| released(module).is_some_and(|text| !text.contains("todo!(")))
-}
-
-/// Describes the first thing that a student still has to write for `code`, in a lab or those it builds on.
-///
-/// # Errors
-///
-/// If the student's files cannot be read.
-pub(crate) fn first_todo(kit: &Kit, code: Code, lab: &str) -> Result<Option<String>, Trouble> {
-    let files = kit.files_of(&code.students_modules(lab).collect())?;
-    let mut todos: Vec<Todo> = files.iter().flat_map(todos_in).collect();
-    todos.retain(|todo| !students::is_further(&todo.text));
-    // They begin with the name of their stage.
-    todos.sort_by(|one, other| one.text.split(':').next().cmp(&other.text.split(':').next()));
-    Ok(todos.first().map(Todo::to_string))
 }
 
 /// The tests of a stage that judge the servers and have not passed.
@@ -270,45 +251,10 @@ pub(crate) fn open_tests<'a>(
     catalog.tests_of(&stage.id).filter(|test| last.is_open(&test.id))
 }
 
-/// A `todo!` in a student's file.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct Todo {
-    path: String,
-    line: usize,
-    /// What is to be written.
-    text: String,
-}
-
-impl Display for Todo {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}: {}", self.path, self.line, self.text)
-    }
-}
-
-impl Todo {
-    fn is_of(&self, stage: &Stage) -> bool {
-        self.text.starts_with(&stage.id.to_uppercase())
-    }
-}
-
-/// The `todo!`s in a file.
-fn todos_in(file: &SourceFile) -> Vec<Todo> {
-    const MACRO: &str = "todo!(";
-    let starts = file.text.match_indices(MACRO).filter(|(start, _)| {
-        let line = file.text[..*start].rsplit('\n').next().unwrap_or_default();
-        !line.contains("//")
-    });
-    let todos = starts.filter_map(|(start, _)| {
-        let text = file.text[start + MACRO.len()..].trim_start().strip_prefix('"')?.split('"').next()?;
-        let line = file.text[..start].matches('\n').count() + 1;
-        Some(Todo { path: file.path.clone(), line, text: text.into() })
-    });
-    todos.collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::students::SourceFile;
 
     fn last(class: Option<Class>, summary: &str) -> Remembered {
         Remembered {
@@ -486,5 +432,24 @@ mod tests {
         let named = Remembered { is_line: true, ..last(Some(Class::Safety), "S0 panicked") };
         grades.tests.insert("2a::re_election".into(), named);
         assert_eq!(work(&catalog, &grades, "").test().unwrap().id, "2a::re_election");
+    }
+
+    #[test]
+    fn a_stage_with_several_files_begins_in_the_one_that_it_names() {
+        let (catalog, grades) = (Catalog::load().unwrap(), LastGrades::default());
+        let todo = |name| Todo { path: format!("labshard/src/{name}.rs"), line: 1, text: "4B: all".into() };
+        let work = Work { todos: vec![todo("controller"), todo("shards")], ..work(&catalog, &grades, "") };
+        assert_eq!(work.todo_of(catalog.tests_of("4b").next().unwrap(), None), Some(&todo("shards")));
+    }
+
+    #[test]
+    fn further_stages_are_not_begun_by_an_edit_nor_offered_if_they_are_given() {
+        let (mut catalog, mut grades) = (Catalog::load().unwrap(), LastGrades::default());
+        catalog.stages.iter_mut().for_each(|stage| stage.is_further = stage.id != "2a");
+        grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
+        let work = Work { given: ["3"].into(), ..work(&catalog, &grades, "") };
+        assert!(work.affected().iter().all(|test| test.stage() == "2a"));
+        let text = work.in_words("");
+        assert!(text.contains("test 4a begins") && !text.contains("test 3c"), "{text}");
     }
 }

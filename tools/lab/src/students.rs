@@ -39,10 +39,19 @@ pub(crate) fn is_further(todo: &str) -> bool {
     valid().stage(&stage).is_some_and(|stage| stage.is_further)
 }
 
+/// True for a lab that has only further stages.
+pub(crate) fn is_further_lab(lab: &Lab) -> bool {
+    valid().stages.iter().filter(|stage| stage.lab() == lab.id).all(|stage| stage.is_further)
+}
+
 /// True for a module that only further stages ask for, by its path in the kit.
 pub fn is_further_module(module: &str) -> bool {
     let mut stages = valid().stages.iter().filter(|stage| is_of_module(&stage.file, module)).peekable();
-    stages.peek().is_some() && stages.all(|stage| stage.is_further)
+    match stages.peek() {
+        Some(_) => stages.all(|stage| stage.is_further),
+        // A stage names only one of the files that it needs.
+        None => labs().iter().any(|lab| is_further_lab(lab) && lab.modules.iter().any(|own| own == module)),
+    }
 }
 
 /// The modules that students write, by their paths in the kit. Each is a file, a folder, or both.
@@ -58,6 +67,11 @@ pub fn is_students_crate(package: &str) -> bool {
 /// True for a file that students write, by its path in the kit.
 pub fn is_students(path: &str) -> bool {
     modules().any(|module| is_of_module(path, module))
+}
+
+/// True for a file that students write in `lab`, by its path in the kit.
+pub(crate) fn is_of_lab(path: &str, lab: &Lab) -> bool {
+    lab.modules.iter().any(|module| is_of_module(path, module))
 }
 
 /// True for a file of `module`. Both are paths in the kit.

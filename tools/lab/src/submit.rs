@@ -10,10 +10,11 @@ use crate::archive::{gzip, tar};
 use crate::disk;
 use crate::kit::{Code, Kit};
 use crate::next::Work;
+use crate::original;
 use crate::reach;
 use crate::status::{self, LastGrades};
 use crate::students::{self, SourceFile};
-use crate::terminal::put;
+use crate::terminal::{put, say};
 use crate::trouble::Trouble;
 
 /// The file in an archive that lists its contents.
@@ -69,12 +70,7 @@ impl Points {
 
 /// Writes the archive, and prints its contents and the latest points.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Trouble> {
-    let sources = kit.files_of(&students::modules().collect())?;
-    // Refused code would get no points.
-    let refusals = reach::refusals(&sources);
-    if !refusals.is_empty() {
-        return Err(Trouble::Refused(refusals));
-    }
+    let sources = sources(kit)?;
     let last = status::read(kit)?;
     let file = |source: &SourceFile| File::of(&source.path, source.text.as_bytes());
     let counting = catalog.stages.iter().filter(|stage| last.counts(stage));
@@ -92,6 +88,30 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Tr
     disk::write(archive, gzip(&tar(&files)))?;
     put(format_args!("{} holds\n{}", archive.display(), in_words(&manifest)));
     Ok(())
+}
+
+/// The files to hand in, sorted by path. A further lab is left out as long as it is untouched.
+///
+/// # Errors
+///
+/// If code is refused, and so would get no points. A further lab only gets a warning: the others are graded without it.
+fn sources(kit: &Kit) -> Result<Vec<SourceFile>, Trouble> {
+    let is_untouched = |file: &SourceFile| original::released(kit, &file.path).as_ref() == Some(&file.text);
+    let (mut sources, mut refusals) = (Vec::new(), Vec::new());
+    for lab in students::labs() {
+        let files = kit.files_of(&lab.modules.iter().map(String::as_str).collect())?;
+        let refused = reach::refusals(&files);
+        if !students::is_further_lab(lab) {
+            refusals.extend(refused);
+        } else if files.iter().all(is_untouched) {
+            continue;
+        } else if !refused.is_empty() {
+            say(format_args!("lab {} will get no points:\n{}", lab.id, reach::in_words(&refused)));
+        }
+        sources.extend(files);
+    }
+    sources.sort_by(|one, other| one.path.cmp(&other.path));
+    if refusals.is_empty() { Ok(sources) } else { Err(Trouble::Refused(refusals)) }
 }
 
 fn in_words(manifest: &Manifest) -> String {

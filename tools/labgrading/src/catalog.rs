@@ -37,7 +37,7 @@ pub struct Stage {
     pub title: String,
     /// Its chapter of the handouts, relative to the kit.
     pub chapter: String,
-    /// The student's file, relative to the kit.
+    /// The student's file in which it begins, relative to the kit.
     pub file: String,
     /// The program that holds its tests.
     pub binary: String,

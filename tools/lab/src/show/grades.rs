@@ -217,7 +217,9 @@ fn notes(grades: &Grades, code: Code) -> String {
     let mut text = String::new();
     let started = grades.0.iter().filter(|grade| grade.class() != Some(Class::NotStarted));
     let labs: BTreeSet<&str> = started.map(|grade| grade.test.lab()).collect();
-    labs.into_iter().for_each(|lab| text.push_str(&below(lab, code)));
+    let mut graded_on: Vec<String> = labs.into_iter().map(|lab| below(lab, code)).collect();
+    graded_on.dedup();
+    text.extend(graded_on);
     if grades.0.iter().any(Grade::has_own_messages) {
         text.push_str(
             "\nThe servers use their own messages, so they were judged only by what their services see.\n",
