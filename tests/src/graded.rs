@@ -31,6 +31,9 @@ const fn suffix() -> &'static str {
     if cfg!(feature = "solution") {
         return " --solution";
     }
+    if cfg!(all(feature = "reference-raft", feature = "reference-kv")) {
+        return " --kv reference";
+    }
     if cfg!(feature = "reference-raft") {
         return " --raft reference";
     }

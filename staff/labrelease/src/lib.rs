@@ -23,7 +23,7 @@ pub fn check(files: &Files) -> Result<(), Trouble> {
         if !is_students(path) {
             continue;
         }
-        if let Some(function) = skeleton::first_written(&String::from_utf8_lossy(content)) {
+        if let Some(function) = skeleton::first_written(path, &String::from_utf8_lossy(content)) {
             return Err(Trouble::Usage(format!(
                 "{path} may hold answers, because `{function}` has no `todo!`; restore that file, or add \
                  --as-it-is if students are to start with it; nothing was written"

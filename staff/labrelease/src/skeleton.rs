@@ -3,8 +3,18 @@
 /// The functions that are complete in the skeletons.
 const GIVEN: [&str; 3] = ["make", "fmt", "parse"];
 
+/// Those that are given in a single file, by how their signatures begin: elsewhere, students write some of these names.
+const GIVEN_IN: [(&str, &[&str]); 5] = [
+    ("labshard/src/controller.rs", &["newest("]),
+    ("labshard/src/remote.rs", &["new(", "add(", "get(", "newest("]),
+    ("labshard/src/replica.rs", &["apply("]),
+    ("labshard/src/shard_client.rs", &["get(", "put(", "append("]),
+    ("labshard/src/shards.rs", &["apply(", "execute(&self", "install(&self", "freeze(&self", "delete(&self"]),
+];
+
 /// The first function of a student's file that has no `todo!`, so that it may hold an answer.
-pub(super) fn first_written(text: &str) -> Option<&str> {
+pub(super) fn first_written<'a>(path: &str, text: &'a str) -> Option<&'a str> {
+    let given_here = GIVEN_IN.iter().filter(|(file, _)| *file == path).flat_map(|(_, starts)| *starts);
     let code = |line: &&str| !line.trim_start().starts_with("//");
     let mut written = None;
     for line in text.lines().filter(code) {
@@ -14,7 +24,8 @@ pub(super) fn first_written(text: &str) -> Option<&str> {
             if written.is_some() {
                 return written;
             }
-            written = rest.split(['(', '<']).next().filter(|name| !GIVEN.contains(name));
+            let is_given_here = given_here.clone().any(|start| rest.starts_with(start));
+            written = rest.split(['(', '<']).next().filter(|name| !is_given_here && !GIVEN.contains(name));
         }
         if line.contains("todo!(") {
             written = None;
@@ -31,11 +42,19 @@ mod tests {
     fn a_function_without_a_todo_is_found() {
         let skeleton = "impl A {\n    fn make() -> A {\n        A\n    }\n\n    /// Calls fn b.\n    \
                         pub(crate) fn b<T>(t: T) {\n        let c = 1;\n        todo!(\"2A: d\")\n    }\n}\n";
-        assert_eq!(first_written(skeleton), None);
+        assert_eq!(first_written("a.rs", skeleton), None);
         let begun = skeleton.replace("todo!(\"2A: d\")", "c");
-        assert_eq!(first_written(&begun), Some("b"));
-        assert_eq!(first_written(&format!("{begun}{skeleton}")), Some("b"));
-        assert_eq!(first_written(&format!("{skeleton}fn last() {{}}\n")), Some("last"));
-        assert_eq!(first_written("// todo!(\nfn e() {}\n"), Some("e"));
+        assert_eq!(first_written("a.rs", &begun), Some("b"));
+        assert_eq!(first_written("a.rs", &format!("{begun}{skeleton}")), Some("b"));
+        assert_eq!(first_written("a.rs", &format!("{skeleton}fn last() {{}}\n")), Some("last"));
+        assert_eq!(first_written("a.rs", "// todo!(\nfn e() {}\n"), Some("e"));
+    }
+
+    #[test]
+    fn a_given_function_does_not_excuse_others_of_its_name() {
+        let (handler, answer) = ("fn execute(&self) {}", "fn execute(&mut self) {}");
+        assert_eq!(first_written("labshard/src/shards.rs", handler), None);
+        assert_eq!(first_written("labshard/src/shards.rs", answer), Some("execute"));
+        assert_eq!(first_written("labshard/src/shard_client.rs", handler), Some("execute"));
     }
 }

@@ -11,7 +11,7 @@ use lab::kit::Code;
 
 use crate::book::{self, RefreshArguments};
 use crate::bugs::{self, BugsArguments, LaidOver};
-use crate::code::{WhichRaft, code};
+use crate::code::{Whose, code};
 use crate::exports::{self, ExportArguments};
 use crate::release;
 use crate::submissions::{self, CollectArguments, GradeArguments, SimilarArguments};
@@ -71,7 +71,7 @@ impl Asked {
 fn real_cluster(command: &'static str, matches: &ArgMatches) -> Result<Asked, clap::Error> {
     let arguments = ClusterArguments::from_arg_matches(matches)?;
     // Everything from the first unknown word on goes to the other program.
-    let late = ["--solution", "--raft", "--bug", "--variant"];
+    let late = ["--solution", "--raft", "--kv", "--bug", "--variant"];
     if let Some(late) = arguments.words.iter().find(|word| late.iter().any(|late| *word == late)) {
         let why = format!("{} comes before all other options\n", late.to_string_lossy());
         return Err(clap::Error::raw(ErrorKind::ArgumentConflict, why));
@@ -94,32 +94,38 @@ fn command() -> clap::Command {
 #[derive(Args, Debug)]
 pub(crate) struct WhichCode {
     /// Grade the reference solution instead of your files.
-    #[arg(long, conflicts_with = "raft")]
+    #[arg(long, conflicts_with_all = ["raft", "kv"])]
     solution: bool,
     /// Grade your service of lab 3 on the reference Raft instead of your own.
     #[arg(long, value_name = "WHICH")]
-    raft: Option<WhichRaft>,
+    raft: Option<Whose>,
+    /// Grade your lab 4 on the reference of labs 2 and 3 instead of your own.
+    #[arg(long, value_name = "WHICH")]
+    kv: Option<Whose>,
 }
 
 impl WhichCode {
     pub(crate) fn code(&self) -> Code {
-        code(self.solution, self.raft)
+        code(self.solution, self.raft, self.kv)
     }
 }
 
 #[derive(Args, Debug)]
 pub(crate) struct WhichRun {
     /// Run the reference solution instead of your files.
-    #[arg(long, conflicts_with = "raft")]
+    #[arg(long, conflicts_with_all = ["raft", "kv"])]
     solution: bool,
     /// Run your service of lab 3 on the reference Raft instead of your own.
     #[arg(long, value_name = "WHICH")]
-    raft: Option<WhichRaft>,
+    raft: Option<Whose>,
+    /// Run your lab 4 on the reference of labs 2 and 3 instead of your own.
+    #[arg(long, value_name = "WHICH")]
+    kv: Option<Whose>,
     /// Run the reference with this bug from the collection, such as E01.
-    #[arg(long, value_name = "BUG", conflicts_with_all = ["solution", "raft"])]
+    #[arg(long, value_name = "BUG", conflicts_with_all = ["solution", "raft", "kv"])]
     bug: Option<String>,
     /// Run this correct variant, such as event_loop.
-    #[arg(long, value_name = "NAME", conflicts_with_all = ["solution", "raft", "bug"])]
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["solution", "raft", "kv", "bug"])]
     variant: Option<String>,
     /// Run this submission, a folder or an archive, in the sandbox in which it was graded.
     #[arg(long, value_name = "PATH", conflicts_with_all = ["solution", "bug", "variant"])]
@@ -128,7 +134,7 @@ pub(crate) struct WhichRun {
 
 impl WhichRun {
     pub(crate) fn code(&self) -> Code {
-        code(self.solution, self.raft)
+        code(self.solution, self.raft, self.kv)
     }
 
     /// The code to lay over the kit and run instead of the code that is there.
@@ -174,6 +180,9 @@ pub(crate) struct ReleaseArguments {
     /// Replace the students' empty Raft with the reference, for a course that starts at lab 3.
     #[arg(long)]
     pub(crate) with_reference_raft: bool,
+    /// Replace both the Raft and the service with the reference, for a course that starts at lab 4.
+    #[arg(long)]
+    pub(crate) with_reference_kv: bool,
     /// Give students their files as they are in this kit, even if they are not empty skeletons.
     #[arg(long)]
     pub(crate) as_it_is: bool,

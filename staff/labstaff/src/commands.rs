@@ -17,10 +17,14 @@ pub(crate) fn run(asked: &Asked) -> Result<u8, Trouble> {
     let build = |which: &WhichRun, kit: &Kit, test: &Test| build_one(catalog, kit, test, which);
     match asked {
         Asked::Students(arguments) => commands::run(catalog, arguments),
-        Asked::Status => commands::stand(catalog, &Kit::find()?, &[Code::STUDENT, code::ON_REFERENCE_RAFT]),
+        Asked::Status => commands::stand(
+            catalog,
+            &Kit::find()?,
+            &[Code::STUDENT, code::ON_REFERENCE_RAFT, code::ON_REFERENCE_KV],
+        ),
         Asked::Test(arguments, which) => {
             let (kit, code, names) = (Kit::find()?, which.code(), &arguments.names);
-            let tests = code::that_judge(code, catalog.select(names)?, names.is_empty())?;
+            let tests = code::select(catalog, code, names)?;
             commands::test(catalog, &kit, arguments, &tests, code)
         }
         Asked::Replay(arguments, which) => {
@@ -83,9 +87,9 @@ fn build_one(catalog: &Catalog, kit: &Kit, test: &Test, which: &WhichRun) -> Res
     if let Some(laid_over) = which.laid_over() {
         return bugs::build(catalog, kit, test, laid_over);
     }
-    let tests = code::that_judge(which.code(), vec![test], false)?;
+    code::check(which.code(), test)?;
     if let Some(place) = &which.submission {
-        return submissions::build(catalog, kit, tests, which.code(), place);
+        return submissions::build(catalog, kit, vec![test], which.code(), place);
     }
-    build::stages(catalog, kit, &tests, which.code(), None)
+    build::stages(catalog, kit, &[test], which.code(), None)
 }

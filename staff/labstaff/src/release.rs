@@ -5,7 +5,7 @@ use std::io::{Cursor, Write};
 use std::path::Path;
 
 use lab::kit::Kit;
-use lab::students::labs;
+use lab::students::{labs, up_to_lab};
 use lab::{Trouble, archive, disk, original, terminal};
 use labrelease::{Files, student_kit};
 use zip::ZipWriter;
@@ -25,7 +25,10 @@ If the students' files in this copy are not empty skeletons, nothing is written,
 An archive holds the kit in a folder `raftlab`. The same kit always gives the same archive.
 
 With --with-reference-raft, the reference Raft replaces the students' empty one, for courses that start at \
-lab 3. Lab 2 is graded as in every kit, and passes.";
+lab 3. Lab 2 is graded as in every kit, and passes.
+
+With --with-reference-kv, the reference of lab 3 comes as well, for courses that start at lab 4. In such a kit, the \
+stages of lab 4 count. Grade its submissions with --kv reference.";
 
 /// The folder in an archive.
 const FOLDER: &str = "raftlab";
@@ -43,13 +46,17 @@ pub(super) fn run(kit: &Kit, arguments: &ReleaseArguments) -> Result<(), Trouble
         Some(pack) => disk::write(&place, pack(&files))?,
         None => labrelease::write(&place, &files)?,
     }
-    let with_raft = if arguments.with_reference_raft { ", the reference Raft among them" } else { "" };
+    let given = match (arguments.with_reference_raft, arguments.with_reference_kv) {
+        (_, true) => ", the reference of labs 2 and 3 among them",
+        (true, false) => ", the reference Raft among them",
+        (false, false) => "",
+    };
     let next = match pack {
         Some(_) => format!("Unpack it; `cargo lab` in its folder `{FOLDER}`"),
         None => "`cargo lab` in that folder".into(),
     };
     terminal::put(format_args!(
-        "The student kit is in {}: {} files{with_raft}.\n{next} shows it as a student sees it.\n",
+        "The student kit is in {}: {} files{given}.\n{next} shows it as a student sees it.\n",
         named.display(),
         files.len(),
     ));
@@ -63,10 +70,19 @@ fn files(kit: &Kit, arguments: &ReleaseArguments) -> Result<Files, Trouble> {
     if !arguments.as_it_is {
         labrelease::check(&files)?;
     }
-    if arguments.with_reference_raft {
+    let reference = |lab| SOLUTION.given_for(lab).expect("the reference has every lab");
+    if arguments.with_reference_raft || arguments.with_reference_kv {
         let raft = &labs()[0];
-        let reference = SOLUTION.given_for(raft).expect("the reference has every lab");
-        files = student_kit::with_raft(files, kit.root(), &reference, &raft.modules[0]).map_err(trouble)?;
+        files =
+            student_kit::with_raft(files, kit.root(), &reference(raft), &raft.modules[0]).map_err(trouble)?;
+    }
+    if arguments.with_reference_kv {
+        let [_, kv, _] = up_to_lab("4")[..] else {
+            return Err(Trouble::Usage(
+                "tests/catalog.toml has no lab 4 to start at; nothing was written".into(),
+            ));
+        };
+        files = student_kit::with_kv(files, kit.root(), &reference(kv), &kv.source()).map_err(trouble)?;
     }
     Ok(original::complete(files))
 }

@@ -70,7 +70,7 @@ struct Failed {
 pub(crate) fn sweep(catalog: &Catalog, kit: &Kit, arguments: &SweepArguments) -> Result<bool, Trouble> {
     let code = arguments.which.code();
     let names = &arguments.names;
-    let tests = code::that_judge(code, catalog.select(names)?, names.is_empty())?;
+    let tests = code::select(catalog, code, names)?;
     let shard = arguments.shard.unwrap_or(Shard::WHOLE);
     let Some(seeds) = part_of(arguments.seeds, shard) else {
         return Err(Trouble::Usage(format!(

@@ -5,6 +5,7 @@ mod support;
 
 use std::fs;
 use std::path::Path;
+use std::process::Output;
 #[cfg(target_os = "linux")]
 use std::{process::Command, process::Stdio, time::Duration};
 
@@ -124,6 +125,49 @@ fn a_kit_for_lab_3_has_the_reference_raft_in_the_place_of_the_empty_one() {
     assert_eq!(raft, reference.iter().map(|file| format!("labraft/src/raft/{file}")).collect::<Vec<_>>());
     assert!(read(&folder.path().join("README.md")).contains("this kit has a complete Raft in it"));
     assert!(!files.iter().any(|file| file.starts_with("staff/")));
+    let hint = in_student_kit(folder.path(), &["hint"]);
+    assert!(String::from_utf8_lossy(&hint.stdout).starts_with("Hints for task 1 of 3A"), "{hint:?}");
+}
+
+/// Runs the command in a student kit, apart from the grades that other tests have left.
+fn in_student_kit(kit: &Path, arguments: &[&str]) -> Output {
+    lab_in(kit, arguments).env_remove("CARGO_TARGET_DIR").output().expect("the command can be run")
+}
+
+#[test]
+fn a_kit_for_lab_4_has_the_reference_of_the_labs_below_and_counts_its_stages() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let kit = folder.path();
+    let output = lab(&["release", path(kit), "--with-reference-kv"]);
+    assert_eq!(code(&output), 0, "{output:?}");
+    for (file, original) in [
+        ("labraft/src/raft/mod.rs", "staff/solutions/raft/mod.rs"),
+        ("labkv/src/server.rs", "staff/solutions/kv/server.rs"),
+        ("labshard/src/shards.rs", "labshard/src/shards.rs"),
+    ] {
+        assert_eq!(read(&kit.join(file)), read(&workspace().join(original)), "{file}");
+    }
+    assert!(read(&kit.join("README.md")).contains("Your course starts at lab 4"));
+    let catalog = labgrading::Catalog::read(&read(&kit.join("tests/catalog.toml"))).expect("it is valid");
+    let counting = catalog.stages.iter().filter(|stage| !stage.is_further).map(|stage| &*stage.id);
+    assert_eq!(counting.collect::<Vec<_>>().join(" "), "2a 2b 2c 2d 3a 3b 4a 4b 4c");
+}
+
+#[test]
+fn lab_4_is_handed_in_once_it_is_touched_and_does_not_hold_the_others_back() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let kit = folder.path();
+    assert_eq!(code(&lab(&["release", path(kit)])), 0);
+    let submit = || {
+        let output = in_student_kit(kit, &["submit"]);
+        (code(&output), String::from_utf8_lossy(&output.stdout).contains("labshard/src/shards.rs"))
+    };
+    let refused = "static mut N: u8 = 0;\n";
+    assert_eq!(submit(), (0, false));
+    fs::write(kit.join("labshard/src/remote.rs"), refused).expect("it can be written");
+    assert_eq!(submit(), (0, true));
+    fs::write(kit.join("labkv/src/client.rs"), refused).expect("it can be written");
+    assert_eq!(submit(), (1, false));
 }
 
 #[test]

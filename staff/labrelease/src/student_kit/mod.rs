@@ -50,6 +50,9 @@ const OF_STUDENT_KITS: [(&str, &str); 4] = [
     ("README.md", include_str!("texts/README.md")),
 ];
 
+/// The catalogue, in a kit.
+const CATALOG: &str = "tests/catalog.toml";
+
 /// The place in the README for the first steps.
 const START: &str = "{{start}}";
 
@@ -80,11 +83,43 @@ pub fn files(root: &Path) -> Result<Files, String> {
 /// A message, when a file of the reference cannot be read.
 pub fn with_raft(mut files: Files, root: &Path, from: &str, to: &str) -> Result<Files, String> {
     files.retain(|path, _| path.strip_prefix(to).is_none_or(|rest| !rest.starts_with(['.', '/'])));
-    let mut reference = Files::new();
-    read(root, from, &mut reference)?;
-    files.extend(reference.into_iter().map(|(path, content)| (path.replacen(from, to, 1), content)));
+    copy(root, from, to, &mut files)?;
     begin_with(include_str!("texts/start-with-raft.md"), &mut files);
     Ok(files)
+}
+
+/// Turns a kit [`with_raft`] into one for a course that starts at lab 4: the files of the reference in `from` replace
+/// those in its folder `to`, and the stages of lab 4 count.
+///
+/// # Errors
+///
+/// A message, when a file of the reference cannot be read.
+pub fn with_kv(mut files: Files, root: &Path, from: &str, to: &str) -> Result<Files, String> {
+    copy(root, from, to, &mut files)?;
+    let catalog = counting_lab_4(&String::from_utf8_lossy(&files[CATALOG]));
+    files.insert(CATALOG.into(), catalog.into_bytes());
+    begin_with(include_str!("texts/start-with-kv.md"), &mut files);
+    Ok(files)
+}
+
+/// Adds the files in the folder `from` in `root` to a kit, in its folder `to`.
+fn copy(root: &Path, from: &str, to: &str, files: &mut Files) -> Result<(), String> {
+    let mut found = Files::new();
+    read(root, from, &mut found)?;
+    files.extend(found.into_iter().map(|(path, content)| (path.replacen(from, to, 1), content)));
+    Ok(())
+}
+
+/// The text of a catalogue in which no stage of lab 4 is a further one.
+fn counting_lab_4(catalog: &str) -> String {
+    let mut is_of_lab_4 = false;
+    let is_kept = |line: &&str| {
+        if let Some(id) = line.strip_prefix("id = \"") {
+            is_of_lab_4 = id.starts_with('4');
+        }
+        !(is_of_lab_4 && line.starts_with("further = "))
+    };
+    catalog.split_inclusive('\n').filter(is_kept).collect()
 }
 
 /// The files and folders of the staff's kit from which a student kit is made.

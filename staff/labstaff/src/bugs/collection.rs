@@ -49,7 +49,7 @@ impl Bug {
         let Some(folder) = places.iter().find(|folder| kit.root().join(folder).is_dir()) else {
             return Err(Trouble::Kit(format!("{}: there is no design called '{on}'", self.id)));
         };
-        let (mut overlay, place, code) = design_in(&kit.root().join(folder))?;
+        let (mut overlay, place, code) = design_in(kit, &kit.root().join(folder))?;
         for (path, content) in changed.files {
             let inside = path.strip_prefix(folder);
             let inside = inside

@@ -234,8 +234,8 @@ pub(super) fn build(
     if let LaidOver::Variant(name) = laid_over {
         let place = variants::place_of(kit, name)?;
         if place.is_dir() {
-            let (_, _, code) = variants::design_in(&place)?;
-            code::that_judge(code, vec![test], false)?;
+            let (_, _, code) = variants::design_in(kit, &place)?;
+            code::check(code, test)?;
         }
     }
     let laid = lay(catalog, kit, &tree, laid_over)?;

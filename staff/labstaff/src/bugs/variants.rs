@@ -3,10 +3,13 @@
 //!
 //! A variant is a folder with a whole Raft or service, or a patch that leaves the reference correct.
 //!
-//! A folder with a `server.rs` is a service, and runs on the reference's Raft. One with a `raft.rs` is a Raft, and runs below
-//! the reference's service. One with a `lock.rs` alone is a lock, and takes the place of the reference's. If it has its own messages, tests that play its peers do not judge it. A patch starts with a few
-//! lines that say what it changes, and why that is correct. With `lab: 3` as its first line, it must pass only that lab,
-//! because the contract of the others rules its design out. Further stages that it has not started do not count.
+//! A folder with a `server.rs` is a service, and runs on the reference's Raft. One with a `raft.rs` is a Raft, and runs
+//! below the reference's service; if it has its own messages, tests that play its peers do not judge it. Both run below
+//! the reference of lab 4. The files of any other folder, such as a `lock.rs` alone, take the place of the reference's.
+//!
+//! A patch starts with a few lines that say what it changes, and why that is correct. With `lab: 3` as its first line, it
+//! must pass only that lab, because the contract of the others rules its design out. Further stages that a variant has
+//! not started do not count.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -15,12 +18,12 @@ use std::path::{Path, PathBuf};
 use lab::Trouble;
 use lab::grade::Grade;
 use lab::kit::{Code, Kit};
-use lab::students::{builds_on_another, labs};
-use labgrading::{Catalog, Class, FailureReport, Test, files_under};
+use lab::students::{labs, up_to_lab};
+use labgrading::{Catalog, Class, FailureReport, Lab, Test, files_under};
 
 use super::laid::{LaidCode, grade_tree, say};
 use super::patch::{field, patched, patches_in, split};
-use crate::code::{BELOW_REFERENCE_KV, ON_REFERENCE_RAFT, SOLUTION};
+use crate::code::{BELOW_REFERENCE_KV, ON_REFERENCE_RAFT, SOLUTION, is_judged_by};
 use crate::folder::{entries, name_of};
 use crate::work::{Overlay, WorkTree};
 
@@ -58,7 +61,7 @@ pub(super) fn try_variant(
     let only = only_lab(catalog, place)?;
     let is_judged = |test: &&&Test| match &only {
         Some(lab) => test.lab() == lab,
-        None => laid.code != ON_REFERENCE_RAFT || builds_on_another(test.lab()),
+        None => is_judged_by(laid.code, test),
     };
     let tests: Vec<&Test> = tests.iter().filter(is_judged).copied().collect();
     if tests.is_empty() {
@@ -90,15 +93,14 @@ pub(super) fn lay_variant(kit: &Kit, tree: &WorkTree, place: &Path) -> Result<La
         tree.lay_over(&patched(kit, &name_of(place), patch)?)?;
         return Ok(LaidCode { code: SOLUTION, replay_suffix });
     }
-    let (overlay, _, code) = design_in(place)?;
+    let (overlay, _, code) = design_in(kit, place)?;
     tree.lay_over(&overlay)?;
     Ok(LaidCode { code, replay_suffix })
 }
 
 /// Reads the design in a folder. Returns it with the place in the kit that it is laid over, and the code to
 /// grade with it.
-pub(super) fn design_in(folder: &Path) -> Result<(Overlay, PathBuf, Code), Trouble> {
-    let mut overlay = Overlay::default();
+pub(super) fn design_in(kit: &Kit, folder: &Path) -> Result<(Overlay, PathBuf, Code), Trouble> {
     let has = |module: &String| {
         let name = module.rsplit('/').next().unwrap_or(module);
         folder.join(format!("{name}.rs")).is_file() || folder.join(name).is_dir()
@@ -107,18 +109,31 @@ pub(super) fn design_in(folder: &Path) -> Result<(Overlay, PathBuf, Code), Troub
         return Err(Trouble::Kit(format!("{}: no file has the name of a student's", folder.display())));
     };
     let is_whole = lab.modules.first().is_some_and(has);
-    let (place, code) = match SOLUTION.given_for(lab) {
-        Some(reference) if !is_whole => (reference, SOLUTION),
-        _ if lab.builds_on.is_some() => (lab.source(), ON_REFERENCE_RAFT),
-        _ => (lab.source(), BELOW_REFERENCE_KV),
+    let (place, code) = match lab.id.as_str() {
+        "2" if is_whole => (lab.source(), BELOW_REFERENCE_KV),
+        "3" if is_whole => (lab.source(), ON_REFERENCE_RAFT),
+        _ => (SOLUTION.given_for(lab).expect("the reference has every lab"), SOLUTION),
     };
     let place = PathBuf::from(place);
+    let mut overlay = Overlay::default();
+    add_files(&mut overlay, folder, &place)?;
+    // No feature selects the reference of lab 4 without that of the labs below it, so its files stand in for a student's.
+    let is_above = |other: &&Lab| *other != lab && up_to_lab(&other.id).contains(&lab);
+    for above in labs().iter().filter(is_above).filter(|above| code.given_for(above).is_none()) {
+        let reference = SOLUTION.given_for(above).expect("the reference has every lab");
+        add_files(&mut overlay, &kit.root().join(reference), Path::new(&above.source()))?;
+    }
+    Ok((overlay, place, code))
+}
+
+/// Adds the files in `folder` to an overlay, at `place` in the kit.
+fn add_files(overlay: &mut Overlay, folder: &Path, place: &Path) -> Result<(), Trouble> {
     for file in files_under(folder).map_err(|error| Trouble::file("read", folder, &error))? {
         let inside = file.strip_prefix(folder).expect("it lies in the folder").to_owned();
         let content = fs::read(&file).map_err(|error| Trouble::file("read", &file, &error))?;
         overlay.files.push((place.join(inside), content));
     }
-    Ok((overlay, place, code))
+    Ok(())
 }
 
 /// Finds the folder or the patch of the variant with this name.
@@ -184,4 +199,21 @@ pub(super) fn variants_in(folder: &Path) -> Result<Vec<PathBuf>, Trouble> {
     places.retain(|path| path.is_dir());
     places.extend(patches_in(folder)?);
     Ok(places)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_raft_and_a_service_run_below_the_reference_of_lab_4() {
+        let kit = Kit::find().unwrap();
+        let reference = fs::read(kit.root().join("staff/solutions/shard/replica.rs")).unwrap();
+        let laid = (PathBuf::from("labshard/src/replica.rs"), reference);
+        for (name, expected) in [("replicators", BELOW_REFERENCE_KV), ("kv_channels", ON_REFERENCE_RAFT)] {
+            let (overlay, _, code) = design_in(&kit, &place_of(&kit, name).unwrap()).unwrap();
+            assert_eq!(code, expected);
+            assert!(overlay.files.contains(&laid), "{name}");
+        }
+    }
 }

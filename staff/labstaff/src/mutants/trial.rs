@@ -20,6 +20,9 @@ use super::{Kind, LOCK_FILE, LOCK_STAGE, Mutant, Mutated, VARIABLE, table};
 use crate::code::SOLUTION;
 use crate::work::WorkTree;
 
+/// The labs that have mutants. Their own tests must catch them, because a course may end there.
+const LABS: [&str; 2] = ["2", "3"];
+
 /// The seeds of each round. Most mutants fail on the first seed, which is quick to find out.
 const ROUNDS: [SeedRange; 3] =
     [SeedRange { first: 1, last: 1 }, SeedRange { first: 2, last: 5 }, SeedRange { first: 6, last: 20 }];
@@ -68,7 +71,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, every: usize) -> Result<bool, Tr
     let tree = WorkTree::of(kit, &[])?;
     let progress = Progress::new("compiling the mutants");
     let compiling = mutated.compiling(&tree)?;
-    let tests: Vec<&Test> = catalog.tests.iter().collect();
+    let tests: Vec<&Test> = catalog.tests.iter().filter(|test| LABS.contains(&test.lab())).collect();
     let judges = Judges::new(catalog, &tree, &tests)?;
     let wanted: Vec<&Mutant> =
         mutated.mutants.iter().filter(|mutant| compiling.contains(&mutant.number)).step_by(every).collect();

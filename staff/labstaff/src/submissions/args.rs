@@ -7,7 +7,7 @@ use lab::args::parse_count;
 use lab::kit::Code;
 
 use super::plan::Shard;
-use crate::code::{WhichRaft, code};
+use crate::code::{Whose, code};
 
 /// The text of `cargo lab grade --help`.
 pub(crate) const HELP: &str = "\
@@ -20,10 +20,11 @@ nothing but an archive, that is opened. The grader takes
   labkv/src/server.rs and labkv/src/server/**/*.rs
   labkv/src/client.rs and labkv/src/client/**/*.rs
   labkv/src/lock.rs and labkv/src/lock/**/*.rs
+  likewise shards, replica, remote, controller and shard_client in labshard/src
 if they lie where the kit has them, or else raft.rs, raft/, server.rs, server/ and so on side by \
 side. If a submission has none of these but exactly one folder, the same rules apply inside that folder. \
 A file such as `raft (1).rs` or `code/raft.rs` is taken if no other can be meant. \
-A submission with any file of a module (raft, server, client, lock) replaces the whole module; a module of which \
+A submission with any file of a module (raft, server and so on) replaces the whole module; a module of which \
 it has no file comes from this kit. Nothing else is taken: no other file, no link, nothing larger than 1 \
 MiB. The results name what was ignored, unless it is simply part of the kit.
 
@@ -32,7 +33,7 @@ NAME.json and NAME.txt for each submission, where the text includes all reports 
 student, with pictures of the runs that failed, and grades.json for all of them. The notes point out lines that reach beyond the graded code, such as one that includes \
 another file. A submission gets no points if it does not compile, has nothing to grade, keeps state outside \
 its servers, such as in a static, or includes code from elsewhere; its results say where and why. If only \
-the service is at fault, lab 2 is graded all the same. The compiler may use 300 s of CPU time for each crate \
+a later lab is at fault, the earlier ones are graded all the same. The compiler may use 300 s of CPU time for each crate \
 (or LAB_COMPILER_SECONDS) and 4 GiB of memory. Tests that play the peers of a server in the kit's messages \
 do not judge a server that uses its own; its points are out of the other tests, and the note says so.
 
@@ -49,7 +50,8 @@ Once three tests of a stage have hung or exited, its other tests are not run, an
 The same command continues where an earlier one stopped, however it ended. Only what has changed is graded again. Late days \
 stay as they were until you name another table, and a change of their price grades nobody again.
 
-With --raft reference, only lab 3 is graded, on the reference Raft, whatever Raft a submission has.
+With --raft reference, only lab 3 is graded, on the reference Raft, whatever Raft a submission has. With --kv reference, \
+only lab 4 is, on the reference of labs 2 and 3.
 
 Exit codes: 0 all graded, whatever their points; 2 wrong usage; 3 the kit itself failed; 4 interrupted.";
 
@@ -96,7 +98,10 @@ pub(crate) struct GradeArguments {
     pub(crate) fresh: bool,
     /// Grade the services of lab 3 on the reference Raft instead of each submission's own.
     #[arg(long, value_name = "WHICH")]
-    raft: Option<WhichRaft>,
+    raft: Option<Whose>,
+    /// Grade lab 4 on the reference of labs 2 and 3 instead of each submission's own.
+    #[arg(long, value_name = "WHICH")]
+    kv: Option<Whose>,
     /// Write a page with a picture of the run for up to N failures of each submission, one for each cause.
     #[arg(long, value_name = "N", default_value_t = 3)]
     pub(crate) pages: usize,
@@ -117,12 +122,12 @@ impl GradeArguments {
         let mut words = vec![if self.names.is_empty() { "everything".into() } else { self.names.join(" ") }];
         words.extend(self.seeds.map(|seeds| format!("--seeds {seeds}")));
         words.push(format!("--hidden-seeds {}", self.hidden_seeds));
-        words.extend(self.raft.map(|_| self.code().suffix.trim().to_owned()));
+        words.extend(self.raft.or(self.kv).map(|_| self.code().suffix.trim().to_owned()));
         words.join(" ")
     }
 
-    /// The code to grade, by the Raft under lab 3.
+    /// The code to grade: a submission's own, or a part of it on the reference.
     pub(crate) fn code(&self) -> Code {
-        code(false, self.raft)
+        code(false, self.raft, self.kv)
     }
 }

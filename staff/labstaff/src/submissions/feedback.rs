@@ -4,7 +4,7 @@ use lab::grade::Grade;
 use lab::show;
 use lab::xml::escaped;
 
-use super::outcome::SubmissionOutcome;
+use super::outcome::{NotBuilt, SubmissionOutcome};
 use super::report::{Report, Score, out_of};
 use super::secret::FIRST as FIRST_HIDDEN;
 
@@ -47,7 +47,7 @@ pub(super) fn page(
         page.put("p", &lost.join(", "));
     }
     match outcome {
-        SubmissionOutcome::Graded { grades, errors, .. } => {
+        SubmissionOutcome::Graded { grades, not_built, .. } => {
             let is_hidden = |grade: &&Grade| grade.failed_seed().is_some_and(|seed| seed >= FIRST_HIDDEN);
             if grades.0.iter().any(|grade| is_hidden(&grade)) {
                 page.put("p", ON_HIDDEN_SEEDS);
@@ -61,8 +61,8 @@ pub(super) fn page(
                     page.raw(&format!("<p><a href=\"{}\">Look at this run</a></p>\n", escape(&picture)));
                 }
             }
-            if !errors.is_empty() {
-                page.put("h2", "Lab 3 was not built");
+            if let Some(NotBuilt { lab, errors }) = not_built {
+                page.put("h2", &format!("Lab {lab} was not built"));
                 page.put("pre", errors);
             }
         }

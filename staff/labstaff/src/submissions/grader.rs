@@ -9,12 +9,12 @@ use lab::build::{self, Binaries};
 use lab::grade::{self, Grades};
 use lab::kit::{Code, Kit};
 use lab::sandbox::Sandbox;
-use lab::students::{builds_on_another, is_students_crate};
+use lab::students::{is_students_crate, labs};
 use lab::{Trouble, disk, interrupt, reach};
 use labgrading::{Catalog, Class, Credit, SeedRange, Test};
 
 use super::args::Layer;
-use super::outcome::{Refused, Status, SubmissionOutcome};
+use super::outcome::{NotBuilt, Refused, Status, SubmissionOutcome};
 use super::plan::Plan;
 use super::report::Protection;
 use super::secret::Secret;
@@ -45,7 +45,7 @@ pub(super) struct Grader<'a> {
     catalog: &'a Catalog,
     tree: WorkTree,
     pub(super) tests: Vec<&'a Test>,
-    /// The code to grade, by the Raft under lab 3.
+    /// The code to grade: a submission's own, or a part of it on the reference.
     code: Code,
     plan: &'a Plan,
     secret: Secret,
@@ -210,23 +210,7 @@ impl<'a> Grader<'a> {
 
     fn build_and_run(&self, submission: &Submission) -> Result<SubmissionOutcome, Trouble> {
         self.tree.lay_over(&overlay(submission))?;
-        let refused = match self.run(&self.tests)? {
-            Ran::Graded { grades, source, changed } => {
-                return Ok(SubmissionOutcome::Graded { grades, source, errors: String::new(), changed });
-            }
-            Ran::Refused(refused) => refused,
-        };
-        let before: Vec<&Test> =
-            self.tests.iter().copied().filter(|test| !builds_on_another(test.lab())).collect();
-        if before.is_empty() || before.len() == self.tests.len() {
-            return Ok(SubmissionOutcome::Refused(refused));
-        }
-        Ok(match self.run(&before)? {
-            Ran::Graded { grades, source, changed } => {
-                SubmissionOutcome::Graded { grades, source, errors: refused.errors, changed }
-            }
-            Ran::Refused(refused) => SubmissionOutcome::Refused(refused),
-        })
+        as_far_as_built(self.tests.clone(), |tests| self.run(tests))
     }
 
     /// Builds the code in the work tree, and runs `tests` on it.
@@ -265,7 +249,7 @@ impl<'a> Grader<'a> {
         if changed.is_some() {
             self.tree.discard_what_was_built()?;
         }
-        // The hash of lab 3, if it was requested, covers lab 2 as well.
+        // The hash of the last lab covers those below it as well.
         let source = tests.last().map(|test| binaries.source(test).to_owned()).unwrap_or_default();
         Ok(Ran::Graded { grades, source, changed })
     }
@@ -328,6 +312,30 @@ impl<'a> Grader<'a> {
     }
 }
 
+/// Grades as many labs as can be built: after each refusal, the last of them is left out.
+fn as_far_as_built(
+    mut tests: Vec<&Test>,
+    run: impl Fn(&[&Test]) -> Result<Ran, Trouble>,
+) -> Result<SubmissionOutcome, Trouble> {
+    let mut not_built = None;
+    loop {
+        let refused = match run(&tests)? {
+            Ran::Graded { grades, source, changed } => {
+                return Ok(SubmissionOutcome::Graded { grades, source, not_built, changed });
+            }
+            Ran::Refused(refused) => refused,
+        };
+        // Further stages come late in the catalogue, so the last test need not be of the last lab.
+        let is_tested = |lab: &&str| tests.iter().any(|test| test.lab() == *lab);
+        let last = labs().iter().map(|lab| &*lab.id).rfind(is_tested).unwrap_or_default();
+        tests.retain(|test| test.lab() != last);
+        if tests.is_empty() {
+            return Ok(SubmissionOutcome::Refused(refused));
+        }
+        not_built = Some(NotBuilt { lab: last.into(), errors: refused.errors });
+    }
+}
+
 /// The shares of seeds that tests passed, by their ids.
 type Shares = BTreeMap<String, Share>;
 
@@ -377,12 +385,33 @@ fn is_built_from_submissions(package: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::Share;
+    use super::*;
 
     #[test]
     fn a_share_of_seeds_gives_its_points_unless_safety_was_broken() {
         let share = |passed, broke_safety| Share { passed, asked: 30, broke_safety }.of_points(3);
         assert_eq!([0, 9, 10, 29, 30].map(|passed| share(passed, false)), [0, 0, 1, 2, 3]);
         assert_eq!(share(29, true), 0);
+    }
+
+    #[test]
+    fn a_lab_that_does_not_compile_costs_no_points_of_those_before_it() {
+        let catalog = Catalog::load().unwrap();
+        let tests = catalog.select(&["3a", "2e", "4a"].map(String::from)).unwrap();
+        let not_built = |broken: &str| {
+            let run = |tests: &[&Test]| {
+                Ok(match tests.iter().any(|test| test.lab() >= broken) {
+                    true => Ran::Refused(Refused { status: Status::DoesNotCompile, errors: String::new() }),
+                    false => Ran::Graded { grades: Grades(Vec::new()), source: String::new(), changed: None },
+                })
+            };
+            match as_far_as_built(tests.clone(), run).unwrap() {
+                SubmissionOutcome::Graded { not_built, .. } => {
+                    not_built.map_or("none".into(), |first| first.lab)
+                }
+                _ => "all".into(),
+            }
+        };
+        assert_eq!(["2", "3", "4", "5"].map(not_built), ["all", "3", "4", "none"]);
     }
 }

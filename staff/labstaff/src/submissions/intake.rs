@@ -57,14 +57,16 @@ enum Layout {
 }
 
 impl Layout {
-    /// True if `folder` holds the file of a module in this layout. That of a further stage alone says nothing: Raft may
-    /// have a `lock.rs` of its own.
+    /// True if `folder` holds the file of a module in this layout. Out of its place in the kit, that of a further stage
+    /// says nothing: Raft may have a `lock.rs` or a `replica.rs` of its own.
     fn is_that_of(self, folder: &Path) -> bool {
         let is_there = |file: &str| folder.join(file).symlink_metadata().is_ok();
-        modules().filter(|module| !is_further_module(module)).any(|module| {
-            let place = if let Layout::Flat = self { short(module) } else { module };
-            is_there(&format!("{place}.rs")) || is_there(&format!("{place}/mod.rs"))
-        })
+        modules().filter(|module| matches!(self, Layout::AsInTheKit) || !is_further_module(module)).any(
+            |module| {
+                let place = if let Layout::Flat = self { short(module) } else { module };
+                is_there(&format!("{place}.rs")) || is_there(&format!("{place}/mod.rs"))
+            },
+        )
     }
 }
 

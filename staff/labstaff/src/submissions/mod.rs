@@ -89,7 +89,7 @@ fn quoted(path: &Path) -> String {
 /// Grades a class, or a part of it.
 pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> Result<(), Trouble> {
     let code = arguments.code();
-    let tests = code::that_judge(code, catalog.select(&arguments.names)?, arguments.names.is_empty())?;
+    let tests = code::select(catalog, code, &arguments.names)?;
     let (folder, out) = class::places(kit, arguments)?;
     let submissions = class::submissions_in(&folder)?;
     let names: Vec<String> = submissions.iter().map(|(name, _)| name.clone()).collect();

@@ -12,8 +12,8 @@ pub(super) enum SubmissionOutcome {
         grades: Grades,
         /// The hash of what was built.
         source: String,
-        /// Why lab 3 could not be built, if it could not. Lab 2 is graded all the same.
-        errors: String,
+        /// The first lab that could not be built, if any. Those before it are graded all the same.
+        not_built: Option<NotBuilt>,
         /// A file of the kit that changed while it ran.
         changed: Option<PathBuf>,
     },
@@ -23,6 +23,14 @@ pub(super) enum SubmissionOutcome {
     NothingToGrade,
     /// The kit or the machine failed, not the submission.
     KitTrouble(String),
+}
+
+/// A lab of a submission that could not be built.
+pub(super) struct NotBuilt {
+    /// Its id.
+    pub(super) lab: String,
+    /// The compiler's errors, or the explanation in their place.
+    pub(super) errors: String,
 }
 
 /// The reason why a submission was not built.

@@ -8,7 +8,7 @@ use labgrading::{Catalog, Class, Policy, Test};
 use serde::{Deserialize, Serialize};
 
 use super::deadline::HandedIn;
-use super::outcome::{Status, SubmissionOutcome};
+use super::outcome::{NotBuilt, Status, SubmissionOutcome};
 use super::submission::{NOT_GRADED, Submission};
 use crate::notes::shortened;
 
@@ -231,22 +231,27 @@ fn fault_in(grades: &Grades) -> Option<&Grade> {
     grades.0.iter().find(|grade| grade.class() == Some(Class::KitFault))
 }
 
-/// True if a test reached a function that is still to be written.
-fn has_unwritten(grades: &Grades) -> bool {
-    grades.0.iter().any(|grade| grade.class() == Some(Class::NotStarted))
+/// True if a test reached a function of Raft that is still to be written.
+fn has_unwritten_raft(grades: &Grades) -> bool {
+    let mut failures = grades.0.iter().filter_map(Grade::failure);
+    failures.any(|failure| failure.class == Class::NotStarted && failure.summary.contains("labraft"))
 }
 
 /// A note of a few words.
 fn note(submission: &Submission, outcome: &SubmissionOutcome) -> String {
     match outcome {
-        SubmissionOutcome::Graded { grades, errors, changed, .. } => {
+        SubmissionOutcome::Graded { grades, not_built, changed, .. } => {
             let mut note = match fault_in(grades) {
                 Some(grade) => format!("{} failed because of a fault in the kit itself", grade.test.id),
-                None if submission.lacks_raft() && has_unwritten(grades) => {
+                None if submission.lacks_raft() && has_unwritten_raft(grades) => {
                     "no raft.rs was handed in; --raft reference grades the service alone".into()
                 }
-                None if errors.is_empty() => failures(grades),
-                None => format!("lab 3 was not built: {}", first_error(errors)),
+                None => match not_built {
+                    Some(NotBuilt { lab, errors }) => {
+                        format!("lab {lab} was not built: {}", first_error(errors))
+                    }
+                    None => failures(grades),
+                },
             };
             if let Some(file) = changed {
                 let file = file.file_name().unwrap_or_default().to_string_lossy();

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use super::deadline::HandedIn;
 use super::feedback::{self, FEEDBACK};
-use super::outcome::{Status, SubmissionOutcome};
+use super::outcome::{NotBuilt, Status, SubmissionOutcome};
 use super::plan::Plan;
 use super::report::{Report, out_of};
 use super::{secret, table};
@@ -94,9 +94,9 @@ pub(super) fn write(
     object["schema"] = "raftlab/submission/1".into();
     object["kit_version"] = env!("CARGO_PKG_VERSION").into();
     match outcome {
-        SubmissionOutcome::Graded { grades, errors, .. } => {
+        SubmissionOutcome::Graded { grades, not_built, .. } => {
             object["tests"] = Value::Array(show::tests_json(grades));
-            if !errors.is_empty() {
+            if let Some(NotBuilt { errors, .. }) = not_built {
                 object["errors"] = errors.as_str().into();
             }
         }
@@ -202,14 +202,14 @@ fn text(report: &Report, outcome: &SubmissionOutcome) -> String {
         put(format_args!("ignored  {}: {}\n", left.path, left.why));
     }
     match outcome {
-        SubmissionOutcome::Graded { grades, errors, .. } => {
+        SubmissionOutcome::Graded { grades, not_built, .. } => {
             put(format_args!("\n"));
             grades.0.iter().for_each(|grade| put(format_args!("{}", strip_str(&show::grade_line(grade)))));
             for failure in grades.0.iter().filter_map(|grade| grade.failure()) {
                 put(format_args!("\n{}", failure.report));
             }
-            if !errors.is_empty() {
-                put(format_args!("\nLab 3 was not built.\n\n{errors}"));
+            if let Some(NotBuilt { lab, errors }) = not_built {
+                put(format_args!("\nLab {lab} was not built.\n\n{errors}"));
             }
         }
         SubmissionOutcome::Refused(refused) => put(format_args!("\n{}", refused.errors)),

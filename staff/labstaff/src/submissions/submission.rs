@@ -337,4 +337,13 @@ mod tests {
         let replaced = ["labraft/src/raft.rs", "labraft/src/raft"].map(PathBuf::from);
         assert_eq!(submission.replaces(), replaced);
     }
+
+    #[test]
+    fn lab_4_is_found_alone_but_not_inside_a_raft() {
+        let expected = ["labshard/src/shard_client.rs", "labshard/src/shards.rs"];
+        assert_eq!(read(&expected).0, expected);
+        assert_eq!(read(&["code/shard_client.rs", "code/shards.rs"]).0, expected);
+        let own_replica = ["raft (1).rs", "raft/replica.rs"];
+        assert_eq!(read(&own_replica).0, ["labraft/src/raft.rs", "labraft/src/raft/replica.rs"]);
+    }
 }
