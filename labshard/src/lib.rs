@@ -83,7 +83,7 @@ pub trait ShardService: Send + Sync + Sized + 'static {
     fn install(&self, args: InstallArgs) -> Result<(), WrongLeader>;
 
     /// Stops serving a shard, if the request's number is higher than the shard's. Returns the content as long as the
-    /// shard is frozen with that number, and `None` once it has been deleted (4B).
+    /// shard is frozen with that number, and otherwise `None`: that move is over (4B).
     fn freeze(&self, args: FreezeArgs) -> Result<Option<Content>, WrongLeader>;
 
     /// Drops the content of a shard that is frozen with the request's number. Otherwise does nothing (4B).

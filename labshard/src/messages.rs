@@ -80,17 +80,17 @@ impl Request for ExecuteArgs {
 
 impl Request for FreezeArgs {
     type Reply = Result<Option<Content>, WrongLeader>;
-    const KIND: &'static str = "Freeze";
+    const KIND: &'static str = "FreezeShard";
 }
 
 impl Request for InstallArgs {
     type Reply = Result<(), WrongLeader>;
-    const KIND: &'static str = "Install";
+    const KIND: &'static str = "InstallShard";
 }
 
 impl Request for DeleteArgs {
     type Reply = Result<(), WrongLeader>;
-    const KIND: &'static str = "Delete";
+    const KIND: &'static str = "DeleteShard";
 }
 
 // The formats below appear in traces and reports.

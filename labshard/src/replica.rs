@@ -51,6 +51,7 @@ impl<M: Machine> Replica<M> {
 
     /// Applies what Raft has committed. Runs as long as the server.
     fn apply_all(&self, applied: &Receiver<ApplyMsg>) {
+        // 4C: make snapshots, and take over those that arrive.
         todo!("4A: apply each command to the machine, and pass the reply to whoever waits for its tag")
     }
 

@@ -52,6 +52,7 @@ enum Reply {
 
 impl Group {
     fn install(&mut self, args: InstallArgs) {
+        // 4B: a shard that has moved begins with `args.content`.
         todo!("4A: serve the shard from now on, if the request's number is higher than the shard's")
     }
 

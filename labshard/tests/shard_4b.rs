@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use harness::shard::{Setup, ShardCluster, X, Y, Z};
 use harness::{Graded, Load, MOVE_PAUSE};
-use labrpc::{Effect, InFlight, Leg, Moment, Stalls};
-use labshard::{ExecuteArgs, SHARDS};
+use labrpc::{Effect, InFlight, Leg, Moment, Request, Stalls};
+use labshard::{DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, SHARDS};
 
 // The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/shard_4b.rs"));
@@ -111,7 +111,8 @@ fn leaders_crash(test: Graded) {
     test.with_groups(TWO, |store| {
         let controller = store.open(&[X]);
         let busy = store.work(&store.new_clients(2));
-        for (among, steps) in [(&[X, Y][..], ["Freeze", "Install"]), (&[X], ["Install", "Delete"])] {
+        let [freeze, install, delete] = [FreezeArgs::KIND, InstallArgs::KIND, DeleteArgs::KIND];
+        for (among, steps) in [(&[X, Y][..], [freeze, install]), (&[X], [install, delete])] {
             let leaders = [X, Y].map(|group| (group, store.group(group).check_one_leader()));
             for ((group, leader), kind) in leaders.into_iter().zip(steps) {
                 let mut random = store.random();

@@ -19,8 +19,8 @@ const LIMIT: Option<usize> = Some(1_000);
 const TWO: Setup = Setup { limit: LIMIT, ..Setup::of(&[X, Y]) };
 const THREE: Setup = Setup { groups: &[X, Y, Z], ..TWO };
 
-/// A controller crashes after its nth message, and another one finishes. Twenty seeds in a row try every n of a change
-/// that moves four shards. Then the same happens at a random n, and the next controller has a change of its own.
+/// A controller crashes after its nth message, and another one finishes. Twenty seeds in a row try each n up to 20,
+/// and moving four shards takes about 16. Then the same happens at a random n, and the next controller has a change of its own.
 fn controller_crashes(test: Graded) {
     test.with_groups(TWO, |store| {
         let first = store.open(&[X, Y]);

@@ -10,6 +10,7 @@ mod client;
 mod history;
 mod limits;
 mod load;
+mod marks;
 mod server;
 mod snapshots;
 mod swaps;
@@ -35,9 +36,9 @@ pub(crate) use self::history::{History, Invocation};
 #[cfg(feature = "shard")]
 pub(crate) use self::load::Habit;
 pub use self::load::{Busy, Load, Use};
+pub(crate) use self::marks::marks_of_finder;
 pub(crate) use self::server::{KV_SERVER, MakeService, serve};
 use self::snapshots::SnapshotCount;
-pub(crate) use self::way::marks_of_finder;
 use self::way::way;
 use crate::cluster::Cluster;
 use crate::finding::{Finding, Further, line_in_the_way};

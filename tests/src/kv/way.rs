@@ -1,23 +1,18 @@
 //! The path of an operation through the service: who was asked, where it entered the log, who executed it,
 //! and who answered.
-//!
-//! Only the student's service can read its commands. The harness recognizes one by what every encoding has to
-//! contain: the written value, which is unique in the run. A get or a swap is recognized by its client's number,
-//! its own, and its key, if they are encoded as usual.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use labcheck::{KvInput, OpId};
-use labkv::{GetArgs, SwapArgs};
 use labraft::ServerId;
-use labrpc::Body;
 use labtrace::{
     Deed, EntryId, Event, Index, Line, Outline, Said, Saved, Term, Trace, Way, has_marks, in_columns,
 };
 
 use super::calls::Asked;
 use super::cause::Requested;
+use super::marks::marks;
 use crate::finding::Tale;
 
 /// The number of lines that a report shows, of which this many are the first ones.
@@ -66,27 +61,6 @@ impl Errand {
     fn is_in(&self, command: &[u8]) -> bool {
         has_marks(command, &self.marks)
     }
-}
-
-/// The bytes that the command contains for the get or the swap with this body; `None` if it is something else.
-pub(crate) fn marks_of_finder(body: &dyn Body) -> Option<Vec<Vec<u8>>> {
-    let body = body.as_any();
-    if let Some(GetArgs { key, client, number }) = body.downcast_ref() {
-        return Some(marks(Some((client.0, *number)), [key.as_str()]));
-    }
-    let SwapArgs { key, expected, new, client, number } = body.downcast_ref()?;
-    Some(marks(Some((client.0, *number)), [key, expected, new].map(String::as_str)))
-}
-
-/// The bytes of an operation: the numbers of its client and its own, if they matter, and these texts.
-fn marks<'a>(name: Option<(u64, u64)>, texts: impl IntoIterator<Item = &'a str>) -> Vec<Vec<u8>> {
-    let named = name.into_iter().flat_map(|(client, number)| {
-        let digits = number.to_le_bytes();
-        let used = digits.iter().rposition(|&digit| digit > 0).map_or(1, |last| last + 1);
-        [client.to_le_bytes().into(), digits[..used].into()]
-    });
-    let texts = texts.into_iter().filter(|text| !text.is_empty()).map(|text| text.as_bytes().into());
-    named.chain(texts).collect()
 }
 
 /// The path of these operations, in order of time. Empty if no trace was recorded.
