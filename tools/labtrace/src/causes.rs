@@ -93,7 +93,9 @@ impl Memory {
                 _ => self.news,
             },
             // It begins a term with a vote for itself when its election timeout runs out.
-            Deed::Saved(saved) if saved.vote == event.node.checked_sub(1) && saved.term > self.saved => None,
+            Deed::Saved(saved) if saved.vote == trace.number_of(event.node) && saved.term > self.saved => {
+                None
+            }
             Deed::Saved(_) | Deed::Applied { .. } | Deed::AppliedSnapshot(_) | Deed::Returned { .. } => {
                 self.news
             }

@@ -107,7 +107,7 @@ pub enum Deed {
     Fault,
     /// The test changed the network.
     Network,
-    /// The node can no longer exchange messages with these servers, by number, but with all others.
+    /// The node can no longer exchange messages with these servers, by their numbers in its group, but with all others.
     CutOffFrom(Vec<usize>),
     /// The code on the node, or the test, has written a line.
     Note,
@@ -169,7 +169,7 @@ pub enum Said {
 pub struct Saved {
     /// The server's term.
     pub term: Term,
-    /// The server that has its vote in this term, by number.
+    /// The server that has its vote in this term, by its number in their group.
     pub vote: Option<usize>,
     /// The last entry that the snapshot covers.
     pub covered: EntryId,
@@ -235,4 +235,9 @@ impl Event {
     pub(crate) fn is_change(&self) -> bool {
         matches!(self.deed, Deed::Received { .. } | Deed::Saved(_) | Deed::Started(_) | Deed::Crashed)
     }
+}
+
+/// A time in microseconds, rounded as reports do: both show the same moment by the same number.
+pub fn micros(time: Duration) -> u64 {
+    (time + Duration::from_nanos(500)).as_micros() as u64
 }

@@ -15,15 +15,18 @@
 //! file/                          the trace file
 //! parting                        where two runs go different ways
 //! past  stalls                   what led to an event
-//! row  table                     one event, and the servers at one moment, as text
+//! row  table  group_table        one event, and the servers at one moment, as text
 //! causes  standing  words        one reason for each event, the servers' state, and words for events
 //! trace                          all events in order, and how they are written
-//! event  outline  shards         what happens
+//! groups  shards                 which servers belong together, and which shards they hold
+//! event  outline                 what happens
 //! ```
 
 mod causes;
 mod event;
 mod file;
+mod group_table;
+mod groups;
 mod outline;
 mod parting;
 mod past;
@@ -38,13 +41,14 @@ mod trace;
 mod words;
 
 pub use self::event::{
-    Bytes, Call, Deed, EntryId, Event, Index, Parcel, Said, Saved, Stall, Term, Way, has_marks,
+    Bytes, Call, Deed, EntryId, Event, Index, Parcel, Said, Saved, Stall, Term, Way, has_marks, micros,
 };
-pub use self::file::{Operation, Run, Stretch, TraceFile, Unreadable, Verdict, micros};
+pub use self::file::{Operation, Run, ShardStory, Stretch, TraceFile, Unreadable, Verdict};
+pub use self::groups::{Group, renamed};
 pub use self::outline::{Entries, Outline};
 pub use self::parting::Parting;
 pub use self::past::{Moment, Past};
 pub use self::row::{Kind, Row};
-pub use self::shards::{ShardChange, ShardEvent};
+pub use self::shards::{ShardChange, ShardEvent, Stay};
 pub use self::trace::{Order, Trace, Writer};
 pub use self::words::{Line, cut, in_columns, seconds};

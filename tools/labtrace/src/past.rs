@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::event::{Deed, Event, Index, Said, Term, Way};
+use crate::groups::Group;
 use crate::outline::Outline;
 use crate::trace::Trace;
 use crate::words::{Line, in_columns, seconds};
@@ -34,7 +35,7 @@ pub struct Moment {
     pub node: Option<usize>,
     /// True if the failure is not a single event, but something that did not happen or that cost too much.
     pub is_silence: bool,
-    /// True if a script checks what clients are told, so that the messages between servers are routine.
+    /// True if the failure is about what clients do or are told, so that the messages between servers are routine.
     pub is_about_clients: bool,
     /// Another node that came to lead the same term, and the term.
     pub rival: Option<(usize, Term)>,
@@ -87,10 +88,17 @@ struct Told {
 impl Trace {
     /// The events that led to the failure at `moment`, oldest first.
     pub fn events_before(&self, moment: Moment) -> Past {
+        self.events_in(None, moment)
+    }
+
+    /// The same, but only those that concern `group`, if there is one. The terms and logs of other groups have nothing
+    /// to do with its own.
+    pub fn events_in(&self, group: Option<Group>, moment: Moment) -> Past {
+        let is_foreign = |place: usize| group.is_some_and(|group| !self.concerns(group, place));
         let end = self.events.partition_point(|event| event.at <= moment.at);
         let is_meant = |event: &Event| match moment.node {
             Some(node) => event.node == node,
-            None => event.node > 0,
+            None => group.map_or(event.node > 0, |group| group.has(event.node)),
         };
         let is_meant = |event: &Event| is_meant(event) && !matches!(event.deed, Deed::Stalled(_));
         let Some(last) = self.events[..end].iter().rposition(is_meant) else { return Past::default() };
@@ -98,13 +106,15 @@ impl Trace {
         let causes = self.causes();
         let chain_to = |place: Option<usize>| {
             let mut chain = place.map(|place| self.chain(&causes, place)).unwrap_or_default();
-            chain.drain(..chain.len().saturating_sub(CHAIN_MAX));
+            let own = chain.iter().rev().take_while(|&&place| !is_foreign(place)).count();
+            chain.drain(..chain.len() - own.min(CHAIN_MAX));
             chain
         };
         let chain = chain_to(culprit);
         let rivals = chain_to(moment.rival.and_then(|(node, term)| self.first_act_as_leader(node, term)));
         let story = Story::new(self, end, culprit, chain, rivals, &causes, moment.is_about_clients);
         let mut told = story.told();
+        told.retain(|told| !is_foreign(told.place));
         told.sort_by_key(|told| (told.weight, told.place));
         let news = told.iter().filter(|told| told.weight >= Weight::News).count();
         let shown = news.clamp(LINES_MIN, LINES).min(told.len());
@@ -115,6 +125,20 @@ impl Trace {
             lines: in_columns(&lines),
             told: told.iter().zip(&lines).map(|(told, line)| (told.place, line.without_time())).collect(),
             chain: story.chain,
+        }
+    }
+
+    /// True if an event happens in a group, between it and a client, or to its part of the network.
+    fn concerns(&self, group: Group, place: usize) -> bool {
+        let event = &self.events[self.message(place)];
+        match &event.deed {
+            Deed::Network => self.group_named_in(&event.text).is_none_or(|named| named == group),
+            Deed::Sent(parcel) => {
+                let mut groups =
+                    [event.node, parcel.to].into_iter().filter_map(|node| self.group_of(node)).peekable();
+                groups.peek().is_some() && groups.all(|other| other == group)
+            }
+            _ => group.has(event.node),
         }
     }
 

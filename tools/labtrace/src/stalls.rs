@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::event::{Deed, Event, Stall};
+use crate::groups::Group;
 use crate::trace::{Act, Trace};
 use crate::words::{cut, seconds};
 
@@ -30,12 +31,24 @@ impl Trace {
     /// those after which the thread caused one of the events in `told`, by their places. Then come those after
     /// which it sent or saved anything at once.
     pub fn stalls_behind(&self, end: Duration, except: &str, told: &[usize]) -> Vec<String> {
+        self.stalls_in(None, end, except, told)
+    }
+
+    /// The same, but only those on the servers of `group`, if there is one.
+    pub fn stalls_in(
+        &self,
+        group: Option<Group>,
+        end: Duration,
+        except: &str,
+        told: &[usize],
+    ) -> Vec<String> {
         // A thread that is still stalled has done no harm yet.
         let counts =
             |stall: &Stall| stall.until <= end && stall.then.is_some() && !stall.line.starts_with(except);
         let mut stalls: Vec<(&Event, &Stall)> = self
             .events
             .iter()
+            .filter(|event| group.is_none_or(|group| group.has(event.node)))
             .filter_map(|event| match &event.deed {
                 Deed::Stalled(stall) if counts(stall) => Some((event, &**stall)),
                 _ => None,

@@ -70,13 +70,14 @@ impl Standings {
         Standings { has_disks, sees_applied, ..Standings::default() }
     }
 
-    /// Notes an event. Clients are kept like servers, and never shown.
-    pub(crate) fn see(&mut self, event: &Event) {
+    /// Notes an event. Clients are kept like servers, and never shown. `first_peer` is the node of server 0 in the
+    /// group where it happened.
+    pub(crate) fn see(&mut self, event: &Event, first_peer: usize) {
         self.at = event.at;
         if event.node > 0 {
             let standing = self.servers.entry(event.node).or_default();
             standing.log.changed_from = None;
-            standing.see(event, self.has_disks);
+            standing.see(event, first_peer, self.has_disks);
         }
     }
 
@@ -122,10 +123,10 @@ impl Default for Standing {
 }
 
 impl Standing {
-    fn see(&mut self, event: &Event, has_disks: bool) {
-        let me = event.node - 1;
+    fn see(&mut self, event: &Event, first_peer: usize, has_disks: bool) {
+        let me = event.node - first_peer;
         match &event.deed {
-            Deed::Sent(parcel) => self.sent(me, parcel, has_disks),
+            Deed::Sent(parcel) => self.sent(me, first_peer, parcel, has_disks),
             Deed::Saved(saved) => self.saved(me, saved, has_disks),
             Deed::Took(entry) => {
                 if self.known.is_in(entry.term) {
@@ -174,7 +175,7 @@ impl Standing {
         }
     }
 
-    fn sent(&mut self, me: usize, parcel: &Parcel, has_disks: bool) {
+    fn sent(&mut self, me: usize, first_peer: usize, parcel: &Parcel, has_disks: bool) {
         match &parcel.said {
             Said::Request(request) => {
                 if !self.known.is_in(request.term()) {
@@ -208,7 +209,7 @@ impl Standing {
                     return;
                 }
                 match &**to {
-                    Outline::Vote { .. } => self.known.vote = parcel.to.checked_sub(1),
+                    Outline::Vote { .. } => self.known.vote = parcel.to.checked_sub(first_peer),
                     Outline::Append { entries, .. } => {
                         self.known.role = Role::Follower;
                         if !has_disks {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::event::Index;
+use crate::groups::{Group, PLAIN};
 use crate::standing::{Known, Log, Role, Standing};
 use crate::trace::Trace;
 
@@ -13,17 +14,18 @@ impl Trace {
     /// Draws the first `shown` servers at `at`. Returns no line if nothing is known. `?` stands for what the
     /// run has not shown.
     pub fn standing(&self, at: Duration, shown: usize) -> Vec<String> {
-        let mut then = self.earlier.clone();
-        if then.at > at {
-            return Vec::new();
-        }
-        self.events.iter().take_while(|event| event.at <= at).for_each(|event| then.see(event));
+        self.standing_in(Group { letter: PLAIN, first: 1, servers: shown }, at)
+    }
+
+    /// Draws the servers of one group in the same way.
+    pub fn standing_in(&self, group: Group, at: Duration) -> Vec<String> {
+        let Some(then) = self.standings_at(at) else { return Vec::new() };
         let servers: Vec<Standing> =
-            (1..=shown).map(|node| then.get(node).cloned().unwrap_or_default()).collect();
+            group.nodes().map(|node| then.get(node).cloned().unwrap_or_default()).collect();
         if servers.iter().all(|server| server.known.term.is_none()) {
             return Vec::new();
         }
-        drawn(&servers, then.has_disks, then.sees_applied)
+        drawn(group.letter, &servers, then.has_disks, then.sees_applied)
     }
 }
 
@@ -38,13 +40,13 @@ impl Log {
     }
 }
 
-fn drawn(servers: &[Standing], has_disks: bool, sees_applied: bool) -> Vec<String> {
+fn drawn(letter: char, servers: &[Standing], has_disks: bool, sees_applied: bool) -> Vec<String> {
     let has_commands = servers.iter().any(|server| server.log.last() > 0);
     let mut rows = vec![String::from("    term  role       vote")];
     for (id, Standing { known, .. }) in servers.iter().enumerate() {
         let term = known.term.map_or("?".into(), |term| term.to_string());
-        let vote = known.vote.map_or("-".into(), |vote| format!("S{vote}"));
-        rows.push(format!("S{id} {term:>5}  {:<9}  {vote:<4}", role(known)));
+        let vote = known.vote.map_or("-".into(), |vote| format!("{letter}{vote}"));
+        rows.push(format!("{letter}{id} {term:>5}  {:<9}  {vote:<4}", role(known)));
     }
     if has_commands {
         rows[0].push_str("  commit  applied  ");

@@ -1,5 +1,7 @@
 //! Tests of traces: stories in which the right lines are known.
 
+mod groups;
+
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::event::{Deed, Event, Parcel, Said, Stall, Way};
+use crate::groups::{Group, renamed};
 use crate::outline::Outline;
 use crate::shards::ShardEvent;
 use crate::standing::Standings;
@@ -100,6 +101,48 @@ impl Trace {
         (1..=self.servers).contains(&node)
     }
 
+    /// The groups of the servers; none for a single cluster.
+    pub fn groups(&self) -> impl Iterator<Item = Group> {
+        let names = self.names.get(1..).unwrap_or_default();
+        Group::all(&names[..self.servers.min(names.len())])
+    }
+
+    /// The group of the server on a node.
+    pub(crate) fn group_of(&self, node: usize) -> Option<Group> {
+        self.groups().find(|group| group.has(node))
+    }
+
+    /// The node of the server that the one on `node` knows as number 0.
+    pub(crate) fn first_peer(&self, node: usize) -> usize {
+        self.group_of(node).map_or(1, |group| group.first)
+    }
+
+    /// The number by which its peers know the server on a node.
+    pub(crate) fn number_of(&self, node: usize) -> Option<usize> {
+        node.checked_sub(self.first_peer(node))
+    }
+
+    /// The nodes that a text names, in its order.
+    pub(crate) fn nodes_named_in(&self, text: &str) -> impl Iterator<Item = usize> {
+        let words = text.split(|next: char| !next.is_alphanumeric());
+        words.filter_map(|word| self.names.iter().position(|name| name == word))
+    }
+
+    /// The group whose servers a text names, if it names those of no other.
+    pub fn group_named_in(&self, text: &str) -> Option<Group> {
+        let mut groups = self.nodes_named_in(text).filter_map(|node| self.group_of(node));
+        groups.next().filter(|&first| groups.all(|group| group == first))
+    }
+
+    /// The servers as they stood at `at`; `None` if the trace no longer reaches back so far.
+    pub(crate) fn standings_at(&self, at: Duration) -> Option<Standings> {
+        let mut then = (self.earlier.at <= at).then(|| self.earlier.clone())?;
+        for event in self.events.iter().take_while(|event| event.at <= at) {
+            then.see(event, self.first_peer(event.node));
+        }
+        Some(then)
+    }
+
     /// Forgets the older half of the events. Returns the new place of each, `None` for those that are gone.
     pub(crate) fn forget_half(&mut self) -> Vec<Option<usize>> {
         let events = std::mem::take(&mut self.events);
@@ -107,7 +150,7 @@ impl Trace {
         let mut places = vec![None; events.len()];
         for (place, mut event) in events.into_iter().enumerate() {
             if place < half {
-                self.earlier.see(&event);
+                self.earlier.see(&event, self.first_peer(event.node));
                 continue;
             }
             match &mut event.deed {
@@ -142,17 +185,23 @@ impl Writer {
 
     /// Completes the trace of a run with these nodes.
     pub fn finish(self, names: Vec<String>) -> Trace {
-        Trace { names, ..self.trace }
+        // A run may fail before its later groups are there.
+        let servers = self.trace.servers.min(names.len().saturating_sub(1));
+        Trace { names, servers, ..self.trace }
     }
 
-    /// Adds an event, and returns its place.
+    /// Adds an event, and returns its place. Where a server of a group speaks of `S1`, the trace has that peer's name.
     pub fn add(&mut self, at: Duration, node: usize, text: &str, deed: Deed) -> usize {
         self.make_room();
         let place = self.trace.events.len();
         if matches!(deed, Deed::Called(_)) {
             self.calls.set(node as u64, place);
         }
-        self.trace.events.push(Event { at, node, text: text.into(), deed });
+        let text = match self.trace.group_of(node) {
+            Some(group) => renamed(text, group.letter).into(),
+            None => text.into(),
+        };
+        self.trace.events.push(Event { at, node, text, deed });
         place
     }
 
@@ -218,7 +267,7 @@ impl Writer {
         }
     }
 
-    /// Notes the names of the nodes so far, for a run that may never end.
+    /// Notes the names of the nodes so far: they tell the groups apart, and the run may never end.
     pub fn named(&mut self, names: Vec<String>) {
         self.trace.names = names;
     }

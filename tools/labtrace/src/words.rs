@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::event::{Deed, Said};
+use crate::groups::PLAIN;
 use crate::outline::{Entries, Outline};
 use crate::trace::Trace;
 
@@ -85,7 +86,8 @@ impl Trace {
                 (format!("{me} <- {}", name(sending.node)), what)
             }
             Deed::Saved(saved) => {
-                let vote = saved.vote.map_or("no vote".into(), |of| format!("vote for S{of}"));
+                let letter = self.group_of(event.node).map_or(PLAIN, |group| group.letter);
+                let vote = saved.vote.map_or("no vote".into(), |of| format!("vote for {letter}{of}"));
                 let last = saved.covered.index + saved.kept + saved.log.len();
                 let log = if last == 0 { "no entries".into() } else { format!("entries up to {last}") };
                 (me.into(), format!("saves term {}, {vote}, {log}", saved.term))

@@ -98,12 +98,12 @@ impl Changes {
                 continue;
             }
             let before = brief(now.get(event.node));
-            now.see(event);
+            now.see(event, trace.first_peer(event.node));
             let Some(standing) = now.get(event.node) else { continue };
             let after = brief(Some(standing));
             let distance = (place - last) as u32;
             let count = changes.event.len();
-            let rule = |what| match rule_of(what, event, &before.0, &after.0) {
+            let rule = |what| match rule_of(what, event, trace.number_of(event.node), &before.0, &after.0) {
                 Rule::Stored if after.1 > before.1 => Rule::Snapshot,
                 rule => rule,
             };
@@ -215,8 +215,9 @@ fn brief(standing: Option<&Standing>) -> (Known, Index) {
     standing.map_or_else(|| (Standing::default().known, 0), |standing| (standing.known, standing.log.covered))
 }
 
-fn rule_of(what: Part, event: &Event, before: &Known, after: &Known) -> Rule {
-    let votes_for_itself = after.vote == event.node.checked_sub(1);
+/// `me` is the number of the server in its group.
+fn rule_of(what: Part, event: &Event, me: Option<usize>, before: &Known, after: &Known) -> Rule {
+    let votes_for_itself = after.vote == me;
     match (&event.deed, what) {
         (Deed::Crashed, _) => Rule::Crash,
         (Deed::Started(_), _) => Rule::Restart,

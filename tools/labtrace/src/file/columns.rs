@@ -7,9 +7,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::micros;
 use super::texts::{Reader, Texts};
-use crate::event::{Deed, Way};
+use crate::event::{Deed, Way, micros};
 use crate::row::{Kind, Row};
 use crate::trace::Trace;
 

@@ -34,23 +34,29 @@
 //! `logs` lists the changes of logs. `5 3*2 4` says that from index 5 on, a log now has two entries of term 3
 //! and one of term 4.
 //!
+//! Only a run with groups has `groups`, `stays` and `shard_story`. There, a vote and the bits of `what` 7 count the
+//! servers of one group.
+//!
 //! A program must refuse a `version` that it does not know.
 
 mod changes;
 mod columns;
 mod operations;
+mod shard_story;
 mod texts;
 
 use std::fmt::{self, Display, Formatter};
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use self::changes::Changes;
 pub use self::changes::Stretch;
 use self::columns::Columns;
+pub use self::shard_story::ShardStory;
 use self::texts::Texts;
+use crate::groups::Group;
 use crate::row::Row;
+use crate::shards::Stay;
 use crate::trace::{Order, Trace};
 
 /// The first field of every trace file.
@@ -76,6 +82,15 @@ pub struct TraceFile {
     pub operations: Vec<Operation>,
     /// Orders that explain some of them.
     pub orders: Vec<Order>,
+    /// The groups of the servers; empty for a single cluster.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub groups: Vec<Group>,
+    /// Which group had which shard, and when.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stays: Vec<Stay>,
+    /// The story of the shard that the failure is about, if it is about one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shard_story: Option<ShardStory>,
     texts: Vec<String>,
     events: Columns,
     changes: Changes,
@@ -169,6 +184,10 @@ impl TraceFile {
         let mut texts = Texts::default();
         let events = Columns::of(trace, &mut texts);
         let changes = Changes::of(trace);
+        let operations = operations::of(trace);
+        let stays = Stay::all(&trace.shards);
+        let shard_story =
+            verdict.as_ref().and_then(|verdict| ShardStory::of(trace, verdict, &operations, &stays));
         TraceFile {
             format: FORMAT.into(),
             version: VERSION,
@@ -176,8 +195,11 @@ impl TraceFile {
             names: trace.names.clone(),
             servers: trace.servers,
             verdict,
-            operations: operations::of(trace),
+            operations,
             orders: trace.orders.clone(),
+            groups: trace.groups().collect(),
+            stays,
+            shard_story,
             texts: texts.into_list(),
             events,
             changes,
@@ -243,6 +265,11 @@ impl TraceFile {
         self.changes.stretches(node)
     }
 
+    /// The group of the server on a node.
+    pub fn group_of(&self, node: usize) -> Option<Group> {
+        self.groups.iter().copied().find(|group| group.has(node))
+    }
+
     /// True if all places that it names exist.
     fn is_whole(&self) -> bool {
         let (events, nodes, texts) = (self.len(), self.names.len(), self.texts.len());
@@ -255,10 +282,17 @@ impl TraceFile {
             && self.changes.is_whole(events, self.servers)
             && self.operations.iter().all(has_order)
             && verdict.chain(operations).all(|event| event < events)
+            && self.are_groups_whole()
     }
-}
 
-/// A time in microseconds, rounded as reports do: both show the same moment by the same number.
-pub fn micros(time: Duration) -> u64 {
-    (time + Duration::from_nanos(500)).as_micros() as u64
+    fn are_groups_whole(&self) -> bool {
+        let has_group = |stay: &Stay| self.groups.iter().any(|group| group.letter == stay.group);
+        let is_whole = |story: &ShardStory| {
+            self.verdict.as_ref().is_some_and(|verdict| story.moments_us.contains(&verdict.at_us))
+                && story.messages.iter().all(|&event| event < self.len())
+        };
+        (self.groups.is_empty() || Group::all(&self.names[1..=self.servers]).eq(self.groups.iter().copied()))
+            && self.stays.iter().all(has_group)
+            && self.shard_story.iter().all(is_whole)
+    }
 }

@@ -29,7 +29,7 @@ pub(super) fn of(trace: &Trace) -> Vec<Operation> {
                 }
             }
             // A correct service executes a command before the operation returns.
-            Deed::Applied { index, command } if applied.insert(*index) => {
+            Deed::Applied { index, command } if applied.insert((trace.first_peer(event.node), *index)) => {
                 if let Some((at, _)) = open.values().find(|(_, call)| has_marks(command, &call.marks)) {
                     operations[*at].entry.get_or_insert(*index);
                 }

@@ -1,0 +1,61 @@
+//! The groups of a run. Each has a Raft of its own, and counts its servers from 0.
+//!
+//! The names of the servers tell the groups apart: `X0`, `X1`, `Y0`. Those of a single cluster begin with `S`, and
+//! such a run has no groups.
+
+use std::ops::Range;
+
+use serde::{Deserialize, Serialize};
+
+/// The letter of a single cluster. Messages and saves call the servers of any group by it, too.
+pub(crate) const PLAIN: char = 'S';
+
+/// A group of servers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Group {
+    /// The letter with which the names of its servers begin.
+    pub letter: char,
+    /// The node of its first server.
+    pub first: usize,
+    /// The number of its servers.
+    pub servers: usize,
+}
+
+impl Group {
+    /// The groups of the servers with these names, whose nodes are counted from 1.
+    pub(crate) fn all(names: &[String]) -> impl Iterator<Item = Group> {
+        let letter = |name: &String| name.chars().next().unwrap_or(PLAIN);
+        let mut next = 1;
+        let groups = names.chunk_by(move |one, other| letter(one) == letter(other)).map(move |names| {
+            let group = Group { letter: letter(&names[0]), first: next, servers: names.len() };
+            next += names.len();
+            group
+        });
+        groups.filter(|group| group.letter != PLAIN)
+    }
+
+    /// The nodes of its servers.
+    pub fn nodes(self) -> Range<usize> {
+        self.first..self.first + self.servers
+    }
+
+    /// True if one of its servers runs on this node.
+    pub fn has(self, node: usize) -> bool {
+        self.nodes().contains(&node)
+    }
+}
+
+/// Gives the servers in a text the names that they have in the group with this letter: `S1` becomes `Y1`.
+pub fn renamed(text: &str, letter: char) -> String {
+    let mut renamed = String::with_capacity(text.len());
+    for word in text.split_inclusive(|next: char| !next.is_alphanumeric()) {
+        match word.strip_prefix(PLAIN) {
+            Some(rest) if rest.starts_with(|next: char| next.is_ascii_digit()) => {
+                renamed.push(letter);
+                renamed.push_str(rest);
+            }
+            _ => renamed.push_str(word),
+        }
+    }
+    renamed
+}
