@@ -6,12 +6,13 @@
 use std::fmt::Write as _;
 
 use labgrading::{Class, Test};
-use labtrace::{Moment, Past, Trace, seconds};
+use labtrace::{Group, Moment, Past, Trace, seconds};
 
 use crate::comparison::Compared;
 use crate::finding::Finding;
 use crate::ids::node_of;
-use crate::kit_faults;
+use crate::threads::node_in;
+use crate::{kit_faults, rule};
 
 /// The folder of the harness's own code.
 const HARNESS: &str = "tests/src";
@@ -84,18 +85,41 @@ pub(crate) fn report(
 
 /// The events that led to a finding.
 pub(crate) fn past_of(finding: &Finding, trace: &Trace, is_scripted: bool) -> Past {
-    let mut past = trace.events_before(Moment {
+    let group = group_concerned(finding, trace);
+    let is_between_groups = has_groups(trace) && group.is_none();
+    let moment = Moment {
         at: finding.at,
-        node: finding.evidence.by.map(|server| node_of(server).0 as usize),
+        node: failed_node(finding, trace),
         is_silence: finding.rule.class != Class::Safety,
         // The tester's node comes before the servers.
-        is_about_clients: is_scripted && trace.names.len() > trace.servers + 1,
+        is_about_clients: is_between_groups || (is_scripted && trace.names.len() > trace.servers + 1),
         rival: finding.evidence.rival.map(|(server, term)| (node_of(server).0 as usize, term)),
-    });
+    };
+    let mut past = trace.events_in(group, moment);
     if !finding.evidence.story.told.is_empty() {
         past.told.clone_from(&finding.evidence.story.told);
     }
     past
+}
+
+fn has_groups(trace: &Trace) -> bool {
+    trace.groups().next().is_some()
+}
+
+/// The node that failed on its own, such as by a panic.
+fn failed_node(finding: &Finding, trace: &Trace) -> Option<usize> {
+    if has_groups(trace) && [rule::NO_PANIC, rule::NO_OVERFLOW].contains(&finding.rule) {
+        let name = node_in(&finding.seen)?;
+        return trace.names.iter().position(|known| known == name);
+    }
+    finding.evidence.by.map(|server| node_of(server).0 as usize)
+}
+
+/// The group within which a run has failed, by a check of Raft or a panic. A finding that brings the story of a shard
+/// or of the list is about what happens between groups.
+fn group_concerned(finding: &Finding, trace: &Trace) -> Option<Group> {
+    let text = failed_node(finding, trace).map_or(&finding.seen, |node| &trace.names[node]);
+    trace.group_named_in(text).filter(|_| finding.evidence.story.title.is_none())
 }
 
 /// The parts of a report that come from a recorded run, each with its title.
@@ -104,7 +128,7 @@ fn what_happened(
     trace: &Trace,
     past: &Past,
     details: RunDetails<'_>,
-) -> [(String, Vec<String>); 4] {
+) -> [(String, Vec<String>); 5] {
     let told: Vec<usize> = past.told.iter().map(|(place, _)| *place).chain(past.chain.clone()).collect();
     let story = &finding.evidence.story;
     let (title, events) = if story.title.is_some() || !story.lines.is_empty() {
@@ -116,16 +140,22 @@ fn what_happened(
     } else {
         ("that led to it", past.lines.clone())
     };
-    let shown = if details.is_scripted { 1 } else { trace.servers };
+    let group = group_concerned(finding, trace);
+    let servers = match group {
+        Some(group) => trace.standing_in(group, finding.at),
+        None if has_groups(trace) => Vec::new(),
+        None => trace.standing(finding.at, if details.is_scripted { 1 } else { trace.servers }),
+    };
     let compared = details.compared.map(|compared| (compared.title(), compared.lines.to_vec()));
     [
         (
             "stalled   by the operating system, before this was seen".into(),
-            trace.stalls_behind(finding.at, HARNESS, &told),
+            trace.stalls_in(group, finding.at, HARNESS, &told),
         ),
         (format!("events    {title}"), events),
         compared.unwrap_or_default(),
-        ("servers   at that moment".into(), trace.standing(finding.at, shown)),
+        ("groups    and their shards at that moment".into(), trace.groups_at(finding.at)),
+        ("servers   at that moment".into(), servers),
     ]
 }
 

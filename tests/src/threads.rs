@@ -40,9 +40,15 @@ impl Thread<'_> {
     }
 }
 
-/// The server whose thread is at this place; `None` for the tester and for clients.
+/// The server whose thread is at this place; `None` for the tester, for clients, and for the servers of groups,
+/// whose names do not tell their places in the world: see [`node_in`].
 pub(crate) fn server_at(place: &Place) -> Option<ServerId> {
     place.thread.strip_prefix("node S")?.split(' ').next()?.parse().ok()
+}
+
+/// The name of the node of the first thread that a text describes.
+pub(crate) fn node_in(text: &str) -> Option<&str> {
+    text.split_once("node ")?.1.split(' ').next()
 }
 
 /// A thread without its node, such as `thread 'ticker'`.
@@ -128,6 +134,7 @@ mod tests {
             thread::sleep(Duration::from_millis(100));
             let told = |stuck: &Stuck| format!("{:?} {:?}", Thread::of(&stuck.place), Awaits::of(stuck));
             let waiting = [caller, callee].map(|node| world.waiting_threads(node));
+            assert_eq!(node_in(&waiting[1][0].place.thread), Some("S1"));
             drop(guard);
             waiting.concat().iter().map(told).collect::<Vec<_>>()
         });
