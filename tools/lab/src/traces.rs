@@ -120,6 +120,42 @@ pub fn file_name(id: &str) -> String {
     id.replace("::", "-")
 }
 
+/// A run for tests, in which shard 3 moves from X to Y within 3 ms. Then K0 hangs for 30 s.
+#[cfg(test)]
+pub(crate) fn with_groups() -> TraceFile {
+    use std::time::Duration;
+
+    use labtrace::ShardChange::{Assigned, Deleted, Frozen, Installed};
+    use labtrace::{Deed, Parcel, Run, Said, ShardEvent, Trace, Verdict, Way, Writer};
+
+    let ms = Duration::from_millis;
+    let mut writer = Writer::new(Trace::new(6, true, true));
+    (1..=8).for_each(|node| _ = writer.add(ms(0), node, "started", Deed::Started(1)));
+    let steps = [
+        (1, 'X', Assigned),
+        (1, 'X', Installed),
+        (2, 'Y', Assigned),
+        (2, 'X', Frozen),
+        (2, 'Y', Installed),
+        (2, 'X', Deleted),
+    ];
+    let mut told = Vec::new();
+    for (at, (number, group, change)) in (1..).map(ms).zip(steps) {
+        writer.shard_event(ShardEvent { at, shard: 3, number, group, change });
+        told.push((writer.add(at, 8, "a step", Deed::Note), format!("K0  {change:?}")));
+    }
+    for call in 1..1_000 {
+        let parcel = Parcel { call, to: 1, kind: "Freeze", way: Way::Request, said: Said::Other, lost: None };
+        writer.request(ms(30 * call), 8, "Freeze(shard 3, no. 2)", parcel);
+        writer.request_arrived(ms(30 * call + 1), 1, call, call);
+    }
+    writer.failed_shard(3);
+    let trace =
+        writer.finish(["tester", "X0", "X1", "X2", "Y0", "Y1", "Y2", "kit", "K0"].map(String::from).into());
+    let verdict = Verdict { at_us: 30_000_000, summary: "K0 hangs".into(), told, ..Verdict::default() };
+    TraceFile::new(Run { length_us: verdict.at_us, ..Run::default() }, &trace, Some(verdict))
+}
+
 #[cfg(test)]
 mod tests {
     use labtrace::{Deed, Run, Trace, Writer};

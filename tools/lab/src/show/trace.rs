@@ -3,6 +3,8 @@
 //! Each event has a line of its own. So on a narrow terminal the columns can be close together, and the text of an
 //! event continues across the columns to its right. In a file or a pipe, each event is one whole line that
 //! begins with the time and the server's name.
+//!
+//! The servers of several groups would not fit side by side, so each group has one column, unless it is shown alone.
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -40,7 +42,7 @@ pub(crate) struct Filter {
     /// The first and the last moment, in virtual time.
     pub(crate) from: Option<Duration>,
     pub(crate) to: Option<Duration>,
-    /// The names of the servers; empty for all.
+    /// The names of nodes, or the letters of groups; empty for all.
     pub(crate) only: Vec<String>,
     /// Parts of the names of messages and other events; empty for all.
     pub(crate) kinds: Vec<String>,
@@ -50,11 +52,7 @@ pub(crate) struct Filter {
 
 impl Filter {
     fn lets_through(&self, trace: &TraceFile, row: &Row<'_>) -> bool {
-        let name = &trace.names[row.node];
-        let is_named = |only: &String| {
-            only.eq_ignore_ascii_case(name)
-                || (row.node > trace.servers && only.eq_ignore_ascii_case(CLIENTS))
-        };
+        let is_named = |only: &String| stands_for(trace, only, row.node);
         let kind = row.word().to_lowercase();
         self.from.is_none_or(|from| row.at >= from)
             && self.to.is_none_or(|to| row.at <= to)
@@ -63,6 +61,13 @@ impl Filter {
             && (self.kinds.is_empty() || self.kinds.iter().any(|part| kind.contains(&part.to_lowercase())))
             && self.index.is_none_or(|index| mentions(row.text, index))
     }
+}
+
+/// True if `name` is that of a node, of its group, or of all clients if it is no server.
+fn stands_for(trace: &TraceFile, name: &str, node: usize) -> bool {
+    name.eq_ignore_ascii_case(&trace.names[node])
+        || trace.group_of(node).is_some_and(|group| name.eq_ignore_ascii_case(&group.letter.to_string()))
+        || (node > trace.servers && name.eq_ignore_ascii_case(CLIENTS))
 }
 
 /// True if a text names the entry at `index`, as in `7@2` or `entry 7`, or has left it out of a list, as in `3@1 "a" ..
@@ -91,11 +96,11 @@ fn mentions(text: &str, index: usize) -> bool {
 /// If `filter` names a server that the run does not have.
 pub(crate) fn trace(trace: &TraceFile, filter: &Filter, width: usize) -> Result<String, Trouble> {
     let is_known = |name: &&String| {
-        let mut names = trace.names.iter().skip(1).map(String::as_str).chain([CLIENTS]);
-        names.any(|known| known.eq_ignore_ascii_case(name))
+        name.eq_ignore_ascii_case(CLIENTS) || (1..trace.names.len()).any(|node| stands_for(trace, name, node))
     };
     if let Some(unknown) = filter.only.iter().find(|name| !is_known(name)) {
-        let names = trace.names.iter().skip(1).cloned().collect::<Vec<_>>().join(", ");
+        let groups = trace.groups.iter().map(|group| group.letter.to_string());
+        let names = groups.chain(trace.names.iter().skip(1).cloned()).collect::<Vec<_>>().join(", ");
         return Err(Trouble::Usage(format!("there is no server '{unknown}' in this run; it has {names}")));
     }
     let rows: Vec<Row<'_>> = trace.rows().into_iter().filter(|row| filter.lets_through(trace, row)).collect();
@@ -119,8 +124,8 @@ pub(super) fn table(trace: &TraceFile, rows: &[Row<'_>], width: usize) -> String
         };
         return rows.iter().map(line).collect();
     }
-    let columns = Columns::of(trace, width);
-    let mut text = columns.heading(trace);
+    let columns = Columns::of(trace, rows, width);
+    let mut text = columns.heading();
     rows.iter().for_each(|row| columns.write(trace, row, &mut text));
     text
 }
@@ -130,29 +135,43 @@ struct Columns {
     width: usize,
     /// The distance from one to the next.
     step: usize,
+    /// The first node of each column, and its heading.
+    headings: Vec<(usize, String)>,
 }
 
 impl Columns {
-    fn of(trace: &TraceFile, width: usize) -> Columns {
-        let has_clients = trace.names.len() > trace.servers + 1;
-        let count = trace.servers + usize::from(has_clients);
+    fn of(trace: &TraceFile, rows: &[Row<'_>], width: usize) -> Columns {
+        let server = |node: usize| (node, trace.names[node].clone());
+        let shown = trace.groups.iter().filter(|group| rows.iter().any(|row| group.has(row.node)));
+        let mut headings: Vec<(usize, String)> = match &Vec::from_iter(shown)[..] {
+            _ if trace.groups.is_empty() => (1..=trace.servers).map(server).collect(),
+            [group] => group.nodes().map(server).collect(),
+            groups => groups.iter().map(|group| (group.first, group.letter.to_string())).collect(),
+        };
+        if trace.names.len() > trace.servers + 1 {
+            headings.push((trace.servers + 1, CLIENTS.into()));
+        }
+        let count = headings.len().max(1);
         let even = width.saturating_sub(TIME) / count;
         // Where equal columns would be too narrow, texts continue to the right, and the last column needs room.
         let narrow = width.saturating_sub(TIME + ROOM_MIN) / count.saturating_sub(1).max(1);
         let step = if even >= ROOM_MIN { even } else { narrow }.clamp(3, ROOM_MAX);
-        Columns { width, step }
+        Columns { width, step, headings }
     }
 
-    /// The place of a node's column; all clients share one.
-    fn start(&self, trace: &TraceFile, node: usize) -> usize {
-        TIME + (node.min(trace.servers + 1) - 1) * self.step
+    /// The number of a node's column; all clients share one.
+    fn column(&self, node: usize) -> usize {
+        self.headings.iter().rposition(|(first, _)| *first <= node).unwrap_or(0)
     }
 
-    fn heading(&self, trace: &TraceFile) -> String {
+    fn start(&self, node: usize) -> usize {
+        TIME + self.column(node) * self.step
+    }
+
+    fn heading(&self) -> String {
         let mut line = format!("{:>10}", "t");
-        for (node, name) in trace.names.iter().enumerate().skip(1).take(trace.servers + 1) {
-            let name = if node > trace.servers { CLIENTS } else { name };
-            let gap = self.start(trace, node).saturating_sub(line.chars().count());
+        for (node, name) in &self.headings {
+            let gap = self.start(*node).saturating_sub(line.chars().count());
             write!(line, "{:gap$}{name}", "").expect("a String takes any text");
         }
         format!("{}\n", painted(STRONG, line))
@@ -161,16 +180,17 @@ impl Columns {
     fn write(&self, trace: &TraceFile, row: &Row<'_>, text: &mut String) {
         let event = without_sender(&row.in_words(&trace.names), &trace.names[row.node]);
         let time = format!("{:>10}", seconds(row.at));
-        let (start, style, says) = match row.node {
-            0 => (TIME, DULL, format!("-- {event}")),
-            node if node > trace.servers => {
-                (self.start(trace, node), Style::new(), format!("{}: {event}", trace.names[node]))
-            }
-            node if row.kind == Kind::Crashed => (self.start(trace, node), BAD, event),
-            node => {
-                let colour = COLOURS[(node - 1) % COLOURS.len()].on_default();
-                (self.start(trace, node), colour, event)
-            }
+        let (column, start) = (self.column(row.node), self.start(row.node));
+        let says = match row.node {
+            0 => format!("-- {event}"),
+            node if self.headings[column].1 == trace.names[node] => event,
+            node => format!("{}: {event}", trace.names[node]),
+        };
+        let style = match row.node {
+            0 => DULL,
+            node if node > trace.servers => Style::new(),
+            _ if row.kind == Kind::Crashed => BAD,
+            _ => COLOURS[column % COLOURS.len()].on_default(),
         };
         let room = self.width.saturating_sub(start).min(ROOM_MAX.max(self.step - 2));
         for (number, part) in wrapped(&says, room).into_iter().enumerate() {
@@ -189,7 +209,21 @@ fn without_sender(event: &str, own: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{mentions, without_sender};
+    use super::{Filter, mentions, trace, without_sender};
+    use crate::traces::with_groups;
+
+    #[test]
+    fn a_group_has_one_column_unless_it_is_shown_alone() {
+        let shown = |only: &[&str]| {
+            let filter = Filter { only: only.iter().map(|&name| name.into()).collect(), ..Filter::default() };
+            trace(&with_groups(), &filter, 80)
+        };
+        let all = shown(&[]).unwrap();
+        assert!(all.contains("X0: started") && all.contains("Y2: started"), "{all}");
+        let alone = shown(&["y"]).unwrap();
+        assert!(alone.lines().next().unwrap().contains("Y2") && !alone.contains(": started"), "{alone}");
+        assert!(shown(&["S0"]).is_err());
+    }
 
     #[test]
     fn a_sender_is_not_named_twice() {
