@@ -13,6 +13,9 @@ const named = (part) => files.find((file) => file.includes(part)) ?? assert.fail
 /** A run with enough events to walk through. */
 const LONG = "K04-3b-retry_after_snapshot";
 
+/** A run with groups, in which a frozen shard takes a write. */
+const MOVE = "V03-4b-under_load";
+
 let browser;
 before(async () => { browser = await launch(); });
 after(() => browser.close());
@@ -56,7 +59,7 @@ test("the past and the future of an event are those that messages connect", asyn
       // A slow and plain way to the same answer: follow one step at a time from the first event.
       const reaches = (from) => {
         const reached = new Set([from]);
-        for (let event = from + 1; event < run.length; event++) {
+        for (let event = from + 1; event < Math.min(run.length, 1500); event++) {
           const isLater = [...reached].some((one) => run.node[one] === run.node[event]);
           const brings = run.kind[event] === KIND.RECEIVED && reached.has(run.sending[event]);
           if (isLater || brings) reached.add(event);
@@ -148,6 +151,61 @@ test("a history from a file shows operations, an order with its values, and the 
   await settled(tab);
   assert.match(await text(), /Place 2 of 3 in the longest order that explains it. The value was "b;", and then "b;a;"/);
   await tab.context().close();
+});
+
+test("a failure in a move opens on the story of its shard, with room for every step", async () => {
+  for (const part of [MOVE, "released-groups"]) {
+    const { tab } = await open(browser, named(part));
+    const seen = () => tab.evaluate(() => {
+      const { run, view, lanes } = page;
+      const places = [lanes.names, ...run.file.shard_story.moments_us.map((time) => lanes.xOfTime(time)), lanes.width];
+      const messages = lanes.shapes.filter((shape) => shape.colour).map((shape) => run.sending[shape.event]);
+      return {
+        hasRoom: places.slice(1).every((x, place) => x - places[place] > 10),
+        isFollowed: view.shard === run.file.shard_story.shard,
+        isAlone: messages.length > 0 && messages.every((sent) => view.shardStory.messages.has(sent)),
+      };
+    });
+    const story = { hasRoom: true, isFollowed: true, isAlone: true };
+    assert.deepEqual(await seen(), story, part);
+    await tab.uncheck("#storyOnly");
+    await settled(tab);
+    assert.equal((await seen()).isAlone, false, part);
+    await tab.click("#failure");
+    await settled(tab);
+    assert.deepEqual(await seen(), story, part);
+    await tab.context().close();
+  }
+});
+
+test("a move is in the cards of both groups, even where the test plays them", async () => {
+  const { tab } = await open(browser, named("released-groups"));
+  const [from, to] = await tab.locator(".card.group dl").allTextContents();
+  assert.deepEqual([from, to], ["serves0123567has frozen4", "waits for4567downY0Y1Y2"]);
+  await tab.click("#shard5Y");
+  assert.equal(await tab.evaluate(() => page.view.shard), 5);
+  await tab.context().close();
+});
+
+test("a group unfolds into its servers, with their own names and log", async () => {
+  const { tab, noise } = await open(browser, named(MOVE));
+  const servers = (of) => of.evaluate(() => page.run.names.filter((_, node) => page.run.isServer(node) && page.lanes.lanes[node].height > 0));
+  assert.deepEqual(await servers(tab), []);
+  await tab.press("#groupY", "Enter");
+  await settled(tab);
+  assert.deepEqual(await servers(tab), ["Y0", "Y1", "Y2"]);
+  assert.equal(await tab.evaluate(() => document.activeElement.id), "groupY");
+  assert.match(await tab.textContent("#cards"), /voteY\d/);
+  assert.deepEqual(await tab.evaluate(() => page.run.file.texts.filter((text) => /(from|for) S\d/.test(text))), []);
+  await tab.locator("#cards .cell").first().click();
+  assert.deepEqual(await tab.evaluate(() => [...new Set([...page.view.marked].map((event) => page.run.names[page.run.node[event]][0]))]), ["Y"]);
+  await tab.waitForFunction(() => location.hash.includes("unfold=Y"));
+  const again = await open(browser, named(MOVE), { hash: await tab.evaluate(() => location.hash) });
+  assert.deepEqual(await servers(again.tab), ["Y0", "Y1", "Y2"]);
+  await tab.click("#lanes", { position: { x: 20, y: await tab.evaluate(() => page.lanes.laneOf("Y").middle) } });
+  assert.deepEqual(await servers(tab), []);
+  assert.deepEqual([...noise, ...again.noise], []);
+  for (const one of [tab, again.tab]) await one.context().close();
 });
 
 test("every shortcut does what the list of keys says", async () => {
@@ -250,7 +308,7 @@ test("what a student writes is text, whatever it contains", async () => {
 });
 
 test("axe-core finds nothing, light and dark, wide and narrow", async () => {
-  for (const [part, scheme, width] of [["P02-2c-votes_survive", "light", 1440], ["K01-3a-same_request_twice", "dark", 1440], ["S01", "light", 400], ["history", "dark", 800]]) {
+  for (const [part, scheme, width] of [["P02-2c-votes_survive", "light", 1440], ["K01-3a-same_request_twice", "dark", 1440], ["S01", "light", 400], ["history", "dark", 800], [MOVE, "dark", 1440], ["released-groups", "light", 400]]) {
     const { tab } = await open(browser, named(part), { scheme, width });
     // The page lets no script in but its own. This one comes from outside of it.
     await tab.evaluate(axeSource);

@@ -1,10 +1,16 @@
 //! Still pictures of a part of a run, as SVG, by the rules of the page (`page/lanes.js`).
 
+mod groups;
+mod layout;
+#[cfg(test)]
+mod tests;
+
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use labtrace::{Kind, Operation, Row, Stretch, TraceFile, seconds};
+use labtrace::{Kind, Operation, Row, ShardStory, Stretch, TraceFile, seconds};
 
+use self::layout::Layout;
 use super::look::{Look, Stroke};
 use super::scale::Scale;
 use crate::trouble::Trouble;
@@ -60,6 +66,12 @@ pub(crate) fn draw(
 fn span_of(trace: &TraceFile, rows: &[Row<'_>]) -> (Duration, Duration) {
     let end = Duration::from_micros(trace.run.length_us);
     let Some(verdict) = &trace.verdict else { return (Duration::ZERO, end) };
+    if let Some(ShardStory { moments_us, .. }) = &trace.shard_story
+        && let Some((first, last)) = moments_us.first().zip(moments_us.last())
+    {
+        // The scale widens this margin.
+        return [first.saturating_sub(1), last.saturating_add(1)].map(Duration::from_micros).into();
+    }
     let told = verdict.told.iter().map(|(event, _)| event).chain(&verdict.chain).map(|&event| rows[event].at);
     let failed = Duration::from_micros(verdict.at_us);
     let first = told.min().unwrap_or(failed).max(failed.saturating_sub(Duration::from_millis(1_500)));
@@ -74,23 +86,21 @@ struct Picture<'a> {
     from: Duration,
     to: Duration,
     scale: Scale,
-    /// The top of each node's lane, and of the axis below.
-    tops: Vec<f64>,
+    layout: Layout,
+    /// The story of the failed shard, if some of it is in this part. Then no other messages are drawn.
+    story: Option<&'a ShardStory>,
 }
 
 impl<'a> Picture<'a> {
     fn new(trace: &'a TraceFile, rows: &'a [Row<'a>], from: Duration, to: Duration) -> Picture<'a> {
         let look = Look::read();
-        let mut tops = vec![0.0; trace.names.len() + 1];
-        let mut top = look.lane.test;
-        // Clients are drawn above the servers.
-        for node in (trace.servers + 1..trace.names.len()).chain(1..=trace.servers) {
-            tops[node] = top;
-            top += if node > trace.servers { look.lane.client } else { look.lane.server };
-        }
-        tops[trace.names.len()] = top;
-        let scale = Scale::new(&look.gap, rows.iter().map(|row| row.at), from, to);
-        Picture { look, trace, rows, from, to, scale, tops }
+        let moments =
+            trace.shard_story.iter().flat_map(|story| &story.moments_us).copied().map(Duration::from_micros);
+        let moments = Vec::from_iter(moments.filter(|&moment| from < moment && moment < to));
+        let story = trace.shard_story.as_ref().filter(|_| !moments.is_empty());
+        let layout = Layout::new(&look.lane, trace, rows, story);
+        let scale = Scale::new(&look.gap, rows.iter().map(|row| row.at), from, to).with_steps(&moments);
+        Picture { look, trace, rows, from, to, scale, layout, story }
     }
 
     fn x(&self, time: Duration) -> f64 {
@@ -98,28 +108,29 @@ impl<'a> Picture<'a> {
     }
 
     fn middle(&self, node: usize) -> f64 {
-        let lane = &self.look.lane;
-        let height = match node {
-            0 => lane.test,
-            node if node > self.trace.servers => lane.client,
-            _ => lane.server,
-        };
-        self.tops[node] + height / 2.0
+        self.layout.nodes[node].middle()
     }
 
-    fn bottom(&self) -> f64 {
-        self.tops[self.trace.names.len()]
-    }
-
-    /// The arrivals and losses of messages that were on their way in this part.
+    /// The arrivals and losses of messages that were on their way in this part, except within folded groups.
     fn messages(&self) -> Vec<(&Row<'_>, &Row<'_>)> {
         let ends = self.rows.iter().filter(|row| matches!(row.kind, Kind::Received | Kind::Lost));
-        let with_sending = ends.filter_map(|row| Some((&self.rows[row.sent?], row)));
-        with_sending.filter(|(sent, end)| end.at >= self.from && sent.at <= self.to).collect()
+        let mut ends = Vec::from_iter(ends.filter_map(|row| Some((row.sent?, row))));
+        if let Some(story) = self.story {
+            ends.retain(|(sent, _)| story.messages.contains(sent));
+            // A message that breaks a rule ends the run, and never arrives.
+            let unfinished =
+                story.messages.iter().filter(|&sent| ends.iter().all(|(ended, _)| ended != sent));
+            ends.extend(Vec::from_iter(unfinished.map(|&sent| (sent, &self.rows[sent]))));
+        }
+        let is_seen = |sent: &Row<'_>| self.layout.has_lane(sent.node) || self.layout.has_lane(sent.other);
+        let with_sending = ends.into_iter().map(|(sent, end)| (&self.rows[sent], end));
+        with_sending
+            .filter(|(sent, end)| is_seen(sent) && end.at >= self.from && sent.at <= self.to)
+            .collect()
     }
 
     fn svg(&self, messages: &[(&Row<'_>, &Row<'_>)]) -> String {
-        let height = self.bottom() + AXIS;
+        let height = self.layout.bottom + AXIS;
         let (paper, ink) = (&self.look.paper.light, &self.look.ink.light);
         let mut svg = format!(
             "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {height}\" role=\"img\" \
@@ -133,17 +144,23 @@ impl<'a> Picture<'a> {
             self.look.dark_style(),
             self.look.lane.names,
         );
-        (1..=self.trace.servers).for_each(|node| self.draw_server(&mut svg, node));
+        let has_lane = |node: &usize| self.layout.has_lane(*node);
+        self.draw_groups(&mut svg);
+        (1..=self.trace.servers).filter(has_lane).for_each(|node| self.draw_server(&mut svg, node));
         self.trace.operations.iter().for_each(|operation| self.draw_operation(&mut svg, operation));
-        (self.trace.servers + 1..self.trace.names.len()).for_each(|node| self.draw_notes(&mut svg, node));
+        (self.trace.servers + 1..self.trace.names.len())
+            .filter(has_lane)
+            .for_each(|node| self.draw_notes(&mut svg, node));
         self.draw_messages(&mut svg, messages);
         self.draw_test(&mut svg);
+        self.draw_steps(&mut svg);
         self.draw_axis(&mut svg);
         svg.push_str("</g>\n");
-        for (node, name) in self.trace.names.iter().enumerate() {
+        for (node, name) in self.trace.names.iter().enumerate().filter(|(node, _)| has_lane(node)) {
             let name = if node == 0 { "test" } else { name };
             self.text(&mut svg, 6.0, self.middle(node), name, "font-weight=\"bold\"");
         }
+        self.draw_group_names(&mut svg);
         svg + "</svg>\n"
     }
 
@@ -181,24 +198,29 @@ impl<'a> Picture<'a> {
         put(svg, &format!("<text x=\"{x:.1}\" y=\"{:.1}\" {ink}{attributes}>{text}</text>", y + 4.0));
     }
 
-    /// A server's lane: the term is its colour and a number, the role is the stroke.
-    fn draw_server(&self, svg: &mut String, node: usize) {
+    /// The stretches of a server in this part, each with its left and right edge.
+    fn stretches(&self, node: usize) -> Vec<(Stretch, f64, f64)> {
         let stretches = self.trace.stretches(node);
         let end = Duration::from_micros(self.trace.run.length_us);
         let ends = stretches.iter().skip(1).map(|(event, _)| self.rows[*event].at).chain([end.max(self.to)]);
+        let shown = stretches.iter().zip(ends).filter_map(|(&(event, stretch), to)| {
+            let from = if event == 0 { Duration::ZERO } else { self.rows[event].at };
+            (to >= self.from && from <= self.to)
+                .then(|| (stretch, self.x(from.max(self.from)), self.x(to.min(self.to))))
+        });
+        shown.collect()
+    }
+
+    /// A server's lane: the term is its colour and a number, the role is the stroke.
+    fn draw_server(&self, svg: &mut String, node: usize) {
         let mut free = 0.0;
-        for ((event, stretch), to) in stretches.iter().zip(ends) {
-            let from = if *event == 0 { Duration::ZERO } else { self.rows[*event].at };
-            if to < self.from || from > self.to {
-                continue;
-            }
-            let (left, right) = (self.x(from.max(self.from)), self.x(to.min(self.to)));
-            self.draw_stretch(svg, node, *stretch, left, right);
+        for (stretch, left, right) in self.stretches(node) {
+            self.draw_stretch(svg, node, stretch, left, right);
             let says = match stretch {
                 Stretch { is_up: false, .. } => "down".into(),
                 Stretch { term: 0, .. } => String::new(),
                 Stretch { term, role, .. } => {
-                    format!("{term} {}", ["follower", "candidate", "leader"][*role])
+                    format!("{term} {}", ["follower", "candidate", "leader"][role])
                 }
             };
             // Where there is no room for the role, the stroke shows it.
@@ -206,14 +228,14 @@ impl<'a> Picture<'a> {
             let term = says.split(' ').next().unwrap_or_default();
             let fits = [says.as_str(), term].into_iter().find(|text| right - left >= width(text));
             if let Some(text) = fits.filter(|text| left >= free && !text.is_empty()) {
-                self.text(svg, left + 4.0, self.tops[node] + 13.0, text, "");
+                self.text(svg, left + 4.0, self.layout.nodes[node].top + 13.0, text, "");
                 free = left + width(text);
             }
         }
     }
 
     fn draw_stretch(&self, svg: &mut String, node: usize, stretch: Stretch, left: f64, right: f64) {
-        let (top, height) = (self.tops[node] + 4.0, self.look.lane.server - 8.0);
+        let (top, height) = (self.layout.nodes[node].top + 4.0, self.look.lane.server - 8.0);
         let (middle, width, ink) = (self.middle(node), right - left, &self.look.ink.light);
         if stretch.term > 0 {
             let colour = &self.look.terms[(stretch.term as usize - 1) % self.look.terms.len()];
@@ -259,11 +281,12 @@ impl<'a> Picture<'a> {
         let called = &self.rows[operation.called];
         let end =
             operation.returned.map_or(Duration::from_micros(self.trace.run.length_us), |at| self.rows[at].at);
-        if end < self.from || called.at > self.to {
+        let is_left_out = self.story.is_some_and(|story| !story.operations.contains(&operation.number));
+        if is_left_out || end < self.from || called.at > self.to {
             return;
         }
         let (left, right) = (self.x(called.at.max(self.from)), self.x(end.min(self.to)));
-        let (top, height) = (self.tops[called.node] + 3.0, self.look.lane.client - 6.0);
+        let (top, height) = (self.layout.nodes[called.node].top + 3.0, self.look.lane.client - 6.0);
         let (colour, width) = match operation.is_proof {
             true => (&self.look.bad.light, 2.5),
             false => (&self.look.messages["other"].light, 1.0),
@@ -302,7 +325,7 @@ impl<'a> Picture<'a> {
         let mut notes = self.rows.iter().filter(is_note).peekable();
         let mut free = self.look.lane.names;
         while let Some(row) = notes.next() {
-            let (x, top) = (self.x(row.at), self.tops[node]);
+            let (x, top) = (self.x(row.at), self.layout.nodes[node].top);
             let (from, to) = (top + 5.0, top + self.look.lane.client - 5.0);
             let colour = &self.look.messages["other"].light;
             put(svg, &format!("<path d=\"M{x:.1} {from}V{to}\" stroke=\"{colour}\" stroke-width=\"2\"/>"));
@@ -324,7 +347,7 @@ impl<'a> Picture<'a> {
         let chain: Vec<&Row<'_>> = chain.map(|&event| &self.rows[event]).collect();
         let is_on_way =
             |sent: &Row<'_>, end: &Row<'_>| chain.iter().any(|row| **row == *sent || **row == *end);
-        let has_way = messages.iter().any(|(sent, end)| is_on_way(sent, end));
+        let has_way = self.story.is_none() && messages.iter().any(|(sent, end)| is_on_way(sent, end));
         let mut labels: Vec<(f64, f64)> = Vec::new();
         let (on_way, others): (Vec<_>, Vec<_>) =
             messages.iter().copied().partition(|(sent, end)| is_on_way(sent, end));
@@ -335,7 +358,9 @@ impl<'a> Picture<'a> {
         }
         let all = on_way.len() + others.len();
         for (sent, end) in on_way.iter().chain(others.iter().filter(|_| all <= LABELS_MAX)) {
-            self.draw_label(svg, sent, end, &mut labels);
+            if !self.has_step(sent) {
+                self.draw_label(svg, sent, end, &mut labels);
+            }
         }
     }
 
@@ -413,7 +438,7 @@ impl<'a> Picture<'a> {
 
     /// What the test did to the network, and the failure.
     fn draw_test(&self, svg: &mut String) {
-        let (ink, bad, bottom) = (&self.look.ink.light, &self.look.bad.light, self.bottom());
+        let (ink, bad, bottom) = (&self.look.ink.light, &self.look.bad.light, self.layout.bottom);
         let failure = self.trace.verdict.as_ref().map(|verdict| self.x(Duration::from_micros(verdict.at_us)));
         let mut free = 0.0;
         for row in self.rows.iter().filter(|row| row.node == 0 && row.kind == Kind::Network) {
@@ -449,7 +474,8 @@ impl<'a> Picture<'a> {
         const TICKS: u32 = 8;
         for tick in 0..TICKS {
             let place = (f64::from(tick) + 0.5) / f64::from(TICKS);
-            let (x, bottom) = (self.look.lane.names + place * (WIDTH - self.look.lane.names), self.bottom());
+            let (x, bottom) =
+                (self.look.lane.names + place * (WIDTH - self.look.lane.names), self.layout.bottom);
             put(svg, &format!("<path d=\"M{x:.1} {bottom}v6\" stroke=\"{}\"/>", self.look.ink.light));
             let time = format!("{} s", seconds(self.scale.time(place)));
             self.text(svg, x, bottom + 14.0, &time, "text-anchor=\"middle\"");
@@ -469,32 +495,4 @@ fn put(svg: &mut String, element: &str) {
 /// A text of the run, which may contain anything.
 fn escaped(text: &str) -> String {
     xml::escaped(text, |_| " ")
-}
-
-#[cfg(test)]
-mod tests {
-    use std::path::Path;
-
-    use super::*;
-    use crate::traces::PackedTrace;
-
-    /// In this run, the test does two things right before the failure.
-    #[test]
-    fn what_the_test_did_can_be_read() {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap();
-        let (_, trace) = PackedTrace::read(&root.join("handouts/runs/old-answers-count.trace")).unwrap();
-        let svg = draw(&trace, Some(Duration::from_millis(825)), None).unwrap();
-        let mut texts: Vec<(f64, f64)> = svg
-            .lines()
-            .filter_map(|line| line.strip_prefix("<text x=\"")?.split_once("\" y=\"19.0\""))
-            .map(|(x, rest)| {
-                let (attributes, text) = rest.split_once('>').unwrap();
-                let (x, width) =
-                    (x.parse::<f64>().unwrap(), text.trim_end_matches("</text>").len() as f64 * 6.0);
-                if attributes.contains("end") { (x - width, x) } else { (x, x + width) }
-            })
-            .collect();
-        texts.sort_by(|one, other| one.0.total_cmp(&other.0));
-        assert!(texts.len() > 1 && texts.windows(2).all(|pair| pair[0].1 <= pair[1].0), "{texts:?}");
-    }
 }

@@ -12,7 +12,7 @@ pub(super) const LOOK: &str = include_str!("page/look.json");
 
 #[derive(Debug, Deserialize)]
 pub(super) struct Look {
-    /// The colours of terms, which repeat.
+    /// The colours of terms and of groups, which repeat.
     pub(super) terms: Vec<String>,
     /// The opacity of a term's colour behind a lane.
     pub(super) tint: f64,
@@ -38,6 +38,10 @@ pub(super) struct Lane {
     pub(super) test: f64,
     pub(super) client: f64,
     pub(super) server: f64,
+    pub(super) group: f64,
+    /// The distance between the servers of a folded group.
+    pub(super) folded: f64,
+    pub(super) shard: f64,
     pub(super) names: f64,
 }
 

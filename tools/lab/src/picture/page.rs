@@ -13,10 +13,12 @@ const PAGE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/style.css");
 
 /// The scripts, in the order of their dependencies.
-const SCRIPTS: [&str; 5] = [
+const SCRIPTS: [&str; 7] = [
     include_str!("page/words.js"),
     include_str!("page/run.js"),
+    include_str!("page/groups.js"),
     include_str!("page/lanes.js"),
+    include_str!("page/group_lanes.js"),
     include_str!("page/panels.js"),
     include_str!("page/main.js"),
 ];
@@ -55,7 +57,7 @@ mod tests {
     #[test]
     fn the_page_is_small_and_asks_for_nothing() {
         let page = page(&PackedTrace::of("{}"));
-        assert!(page.len() < 100_000, "the page takes {} bytes without a trace", page.len());
+        assert!(page.len() < 120_000, "the page takes {} bytes without a trace", page.len());
         for outside in ["http://", "https://", "src=", "@import", "url(", "fetch(", "innerHTML"] {
             assert!(!page.contains(outside), "{outside}");
         }

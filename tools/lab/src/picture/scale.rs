@@ -3,6 +3,7 @@
 //! Bursts of events within a millisecond alternate with long pauses. So the gaps between events are evened out:
 //! `look.json` limits their width in both directions. The page does the same.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::look::Gap;
@@ -27,6 +28,21 @@ impl Scale {
             }
         }
         Scale(places)
+    }
+
+    /// The same scale with these moments equally far apart. They are in order, and between its ends.
+    pub(super) fn with_steps(self, moments: &[Duration]) -> Scale {
+        if moments.is_empty() {
+            return self;
+        }
+        let steps = [&[self.0[0].0], moments, &[self.0[self.0.len() - 1].0]].concat();
+        let times = BTreeSet::from_iter(self.0.iter().map(|(time, _)| time).chain(moments).copied());
+        let placed = |time: Duration| {
+            let step = moments.partition_point(|moment| *moment <= time);
+            let (from, to) = (self.place(steps[step]), self.place(steps[step + 1]));
+            (time, step as f64 + (self.place(time) - from) / (to - from))
+        };
+        Scale(times.into_iter().map(placed).collect())
     }
 
     /// The place of a time, from 0 to 1 for those in this part.

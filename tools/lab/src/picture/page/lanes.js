@@ -35,6 +35,10 @@ class Lanes {
     Object.assign(this, { canvas, run, view, drawn: 0, hidden: 0, shapes: [] });
     /** The width of the column with the names of the lanes. */
     this.names = Math.max(LOOK.lane.names, ...run.names.slice(1).map((name) => 8 * name.length + 10));
+    this.layOut();
+  }
+
+  layOut() {
     this.lanes = [];
     let top = 0;
     const add = (node, height) => {
@@ -43,7 +47,7 @@ class Lanes {
     };
     add(0, LOOK.lane.test);
     this.packClients(add);
-    for (let node = 1; node <= run.servers; node++) add(node, LOOK.lane.server);
+    for (let node = 1; node <= this.run.servers; node++) add(node, LOOK.lane.server);
     this.height = top + 22;
   }
 
@@ -107,7 +111,7 @@ class Lanes {
     this.pen.beginPath();
     this.pen.rect(this.names, 0, this.width - this.names, this.height);
     this.pen.clip();
-    for (let node = 1; node <= this.run.servers; node++) this.drawServer(node);
+    this.drawServers();
     this.drawOperations();
     this.drawNotes();
     this.drawMessages();
@@ -147,6 +151,14 @@ class Lanes {
     points.forEach(([x, y], place) => (place === 0 ? this.pen.moveTo(x, y) : this.pen.lineTo(x, y)));
     this.pen.stroke();
     this.pen.setLineDash([]);
+  }
+
+  isDrawn(event) {
+    return this.view.isShown(event);
+  }
+
+  drawServers() {
+    for (let node = 1; node <= this.run.servers; node++) this.drawServer(node);
   }
 
   /** A server's lane: the term is its colour and a number, the role is the stroke. */
@@ -217,7 +229,7 @@ class Lanes {
       const end = run.ends[place];
       if (run.at[end] > this.to + run.longestWay) break;
       const sent = run.sending[end];
-      if (run.at[sent] > this.to || !view.isShown(end)) continue;
+      if (run.at[sent] > this.to || !this.isDrawn(end)) continue;
       visible[run.classOf(end)].push(end);
       count++;
     }
@@ -291,12 +303,12 @@ class Lanes {
 
   /** Small signs for saves, commands, crashes and stalls. */
   drawMarks() {
-    const { run, view } = this;
+    const { run } = this;
     const [first, last] = [run.lastBefore(this.from) + 1, run.lastBefore(this.to)];
     if (last - first > MARKS_MAX) return;
     for (let event = first; event <= last; event++) {
       const [kind, node] = [run.kind[event], run.node[event]];
-      if (!run.isServer(node) || !view.isShown(event)) continue;
+      if (!run.isServer(node) || !this.isDrawn(event)) continue;
       const { middle, top } = this.lanes[node];
       const x = this.x(event);
       this.pen.globalAlpha = this.opacity(event);
@@ -348,14 +360,16 @@ class Lanes {
 
   /** What happened to clients that call no operations: after the moment, or before it if there is more room. */
   drawNotes() {
-    const { run, view } = this;
+    const { run } = this;
     const [first, last] = [run.lastBefore(this.from) + 1, run.lastBefore(this.to)];
-    if (last - first > MARKS_MAX) return;
+    // However long a story is, it matters that a controller paused or crashed.
+    const kinds = last - first <= MARKS_MAX ? NOTES : this.view.story ? [KIND.FAULT, KIND.CRASHED] : [];
+    if (kinds.length === 0) return;
     const busy = new Set(this.operations.map((operation) => run.node[operation.called]));
     const notes = run.names.map(() => []);
     for (let event = first; event <= last; event++) {
       const node = run.node[event];
-      if (node > run.servers && !busy.has(node) && NOTES.includes(run.kind[event]) && view.isShown(event)) notes[node].push(event);
+      if (node > run.servers && !busy.has(node) && kinds.includes(run.kind[event]) && this.isDrawn(event)) notes[node].push(event);
     }
     for (const events of notes) {
       let free = this.names;
@@ -467,6 +481,7 @@ class Lanes {
   drawNames() {
     this.run.names.forEach((name, node) => {
       const lane = this.lanes[node];
+      if (lane.height === 0) return;
       this.text(node === 0 ? words.test : name, 6, lane.middle, { weight: "bold", room: this.names - 10 });
       this.line([[0, lane.top], [this.width, lane.top]], { colour: this.colours.ink, width: 0.15 });
     });

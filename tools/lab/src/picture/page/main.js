@@ -16,6 +16,14 @@ class View {
     this.classes = new Set(CLASSES);
     this.lostOnly = false;
     this.search = "";
+    this.shardStory = run.file.shard_story ? new ShardStory(run, run.file.shard_story) : null;
+    /** The same story while nothing else is shown, the followed shard, and the group whose log `index` is about. */
+    Object.assign(this, { story: null, shard: null, group: run.groups[0], unfolded: new Set() });
+  }
+
+  /** True for a client that has no part in the story that is shown. */
+  leavesOut(node) {
+    return this.story !== null && node > this.run.servers && !this.story.cast.has(node);
   }
 
   timeInWords(time) {
@@ -68,6 +76,8 @@ class View {
   /** The way to an event; if it ends one of the operations that prove a history illegal, the ways to all of them. */
   reasons(event) {
     const { run } = this;
+    // All that is shown of a story leads to the failure.
+    if (this.story && !groupAround(run, event)) return [event];
     const proof = run.file.operations.filter((one) => one.is_proof).map((one) => one.returned ?? one.called);
     return proof.includes(event) ? proof.flatMap((one) => run.reasons(one)) : run.reasons(event);
   }
@@ -77,7 +87,7 @@ class View {
     const { run, event, second } = this;
     this.cone = event === null ? null : run.cone(event);
     this.relation = "";
-    if (this.index !== null) this.marked = new Set(run.life(this.index));
+    if (this.index !== null) this.marked = new Set(run.life(this.index, this.group));
     else this.marked = new Set(event === null ? [] : this.reasons(event));
     if (event === null || second === null) return;
     const [first, last] = [Math.min(event, second), Math.max(event, second)];
@@ -93,7 +103,7 @@ class Page {
   constructor(run) {
     this.run = run;
     this.view = new View(run);
-    this.lanes = new Lanes(element("lanes"), run, this.view);
+    this.lanes = new (run.groups.length > 0 ? GroupLanes : Lanes)(element("lanes"), run, this.view);
     this.minimap = new Minimap(element("minimap"), run, this.view);
     this.list = new EventList(element("events"), run, this.view, (event, isSecond) => this.choose(event, isSecond));
     this.hasSingleKeys = true;
@@ -123,6 +133,9 @@ class Page {
     element("storyBox").hidden = !verdict;
     element("failure").disabled = !verdict;
     element("serversBox").hidden = this.run.servers === 0;
+    element("legend").hidden = this.run.groups.length === 0;
+    element("storyOnlyBox").hidden = !this.view.shardStory;
+    element("storyOnlyWords").textContent = say(words.storyOnly, this.view.shardStory ?? {});
     for (const labelled of document.querySelectorAll("[data-words]")) labelled.textContent = words[labelled.dataset.words];
     for (const labelled of document.querySelectorAll("[data-label]")) labelled.setAttribute("aria-label", words[labelled.dataset.label]);
     element("keys").replaceChildren(...words.help.flatMap(([keys, does]) => [make("dt", {}, keys), make("dd", {}, does)]));
@@ -151,9 +164,13 @@ class Page {
     view.event = number("e", run.length) ?? view.event;
     view.second = number("second", run.length);
     view.index = number("index", Infinity);
+    view.shard = number("shard", Infinity) ?? view.shard;
+    view.group = run.groups.find((group) => group.letter === asked.get("group")) ?? view.group;
+    if (asked.has("unfold")) view.unfolded = new Set(run.groups.filter((group) => asked.get("unfold").includes(group.letter)));
+    if (asked.get("story") === "0" || view.leavesOut(run.node[view.event])) this.showStory(false);
     const [from, to] = [number("from", run.duration + 1), number("to", run.duration + 1)];
     if (from !== null && to !== null) view.showTimes(from, to);
-    else if (view.event !== null) view.reveal(view.event);
+    else if (view.event !== null && view.event !== view.story?.last) view.reveal(view.event);
     if (asked.has("find")) view.search = asked.get("find").toLowerCase();
     if (asked.has("show")) view.classes = new Set(asked.get("show").split(",").filter((name) => CLASSES.includes(name)));
     element("question").textContent = asked.get("ask") ?? "";
@@ -168,6 +185,10 @@ class Page {
     const { view } = this;
     const kept = { e: view.event, second: view.second, index: view.index, from: Math.round(view.scale.time(view.from)), to: Math.round(view.scale.time(view.to)), find: view.search || null };
     if (view.classes.size < CLASSES.length) kept.show = [...view.classes].join(",");
+    if (view.group) Object.assign(kept, { shard: view.shard, group: view.group.letter, unfold: [...view.unfolded].map((group) => group.letter).join("") });
+    if (view.shardStory && !view.story) kept.story = 0;
+    // The margins of a story take no time, so times would not bring them back.
+    if (view.scale.span?.every((place, end) => Math.abs(place - [view.from, view.to][end]) < 1)) kept.from = kept.to = null;
     if (!element("question").hidden) kept.ask = element("question").textContent;
     const address = new URLSearchParams(Object.entries(kept).filter(([, value]) => value !== null));
     this.address = `#${address}`;
@@ -178,6 +199,8 @@ class Page {
     const { run, view } = this;
     const { verdict, operations } = run.file;
     if (!verdict || run.length === 0) return;
+    if (view.shardStory) return this.goToStory();
+    view.unfolded = new Set(verdict.told.map(([event]) => groupAround(run, event)).filter(Boolean));
     const proof = operations.filter((operation) => operation.is_proof);
     const told = [...verdict.told.map(([event]) => event), ...verdict.chain, ...proof.flatMap((one) => [one.called, one.returned ?? one.called])];
     view.event = verdict.chain.at(-1) ?? proof.at(-1)?.returned ?? run.lastBefore(verdict.at_us);
@@ -192,7 +215,46 @@ class Page {
     view.show(last - span * 1.06 - 500, last + span * 0.06 + 500);
   }
 
+  goToStory() {
+    const { view } = this;
+    element("trueTime").checked = false;
+    this.showStory(true);
+    Object.assign(view, { event: view.story.last, second: null, index: null, shard: view.story.shard });
+    view.show(...view.scale.span);
+  }
+
+  /** Shows only the story of the failed shard, or everything. */
+  showStory(isOnly) {
+    this.view.story = isOnly ? this.view.shardStory : null;
+    element("storyOnly").checked = isOnly;
+    this.chooseScale();
+  }
+
+  chooseScale() {
+    const { run, view } = this;
+    view.useScale(element("trueTime").checked ? run.trueScale : view.story?.scale ?? run.evenScale);
+  }
+
+  /** Folds or unfolds a group. */
+  fold(group) {
+    if (!this.view.unfolded.delete(group)) this.view.unfolded.add(group);
+    this.update();
+  }
+
+  followShard(shard) {
+    this.view.shard = shard;
+    this.update();
+  }
+
+  clicked(x, y, isSecond) {
+    const heading = this.lanes.headingAt?.(x, y);
+    if (!heading) this.choose(this.lanes.eventAt(x, y), isSecond);
+    else if (heading.group) this.fold(heading.group);
+    else this.followShard(heading.shard);
+  }
+
   choose(event, isSecond = false) {
+    if ([this.run.node[event], this.run.other[event]].some((node) => this.view.leavesOut(node))) this.showStory(false);
     if (isSecond && this.view.event !== null && event !== this.view.event) this.view.second = event;
     else [this.view.event, this.view.second] = [event, null];
     this.view.reveal(event);
@@ -202,6 +264,7 @@ class Page {
   /** Draws everything anew. Several calls before the next frame count as one. */
   update() {
     this.view.relate();
+    if (this.run.groups.length > 0) this.lanes.layOut();
     this.isStale = true;
     this.drawSoon();
   }
@@ -226,7 +289,7 @@ class Page {
       const events = view.isFiltered() ? this.all.filter((event) => view.isShown(event)) : this.all;
       this.list.update(events);
       element("count").textContent = events.length === 0 ? words.none : say(words.count, { count: events.length, all: run.length });
-      element("cards").replaceChildren(...cards(run, view.event, (index) => this.follow(index)));
+      this.drawCards();
       element("story").replaceChildren(...story(run, view, go));
       element("details").replaceChildren(...details(run, view, go));
     }
@@ -234,10 +297,20 @@ class Page {
     this.addressTimer = setTimeout(() => this.writeAddress(), 200);
   }
 
-  follow(index) {
-    this.view.index = index;
+  drawCards() {
+    const { run, view } = this;
+    const acts = { fold: (group) => this.fold(group), follow: (index, group) => this.follow(index, group), followShard: (shard) => this.followShard(shard) };
+    const focused = element("cards").querySelector(":focus")?.id;
+    element("cards").replaceChildren(...(run.groups.length > 0 ? groupCards(run, view, acts) : cards(run, view.event, acts.follow)));
+    // The button that was pressed has been replaced.
+    if (focused) element(focused)?.focus();
+  }
+
+  follow(index, group = this.run.groupOf(this.run.node[this.view.event]) ?? this.view.group) {
+    Object.assign(this.view, { index, group });
+    if (group && index !== null) this.view.unfolded.add(group);
     element("index").value = index ?? "";
-    const life = index === null ? [] : this.run.life(index);
+    const life = index === null ? [] : this.run.life(index, group);
     if (life.length > 0) {
       const [first, last] = [life[0], life.at(-1)].map((event) => this.view.scale.places[event]);
       const margin = (last - first) * 0.1 + 1000;
@@ -305,9 +378,11 @@ class Page {
       this.follow(index > 0 ? index : null);
     });
     element("lostOnly").addEventListener("change", () => { this.view.lostOnly = element("lostOnly").checked; this.update(); });
-    element("trueTime").addEventListener("change", () => {
-      this.view.useScale(element("trueTime").checked ? this.run.trueScale : this.run.evenScale);
-      this.drawSoon();
+    element("trueTime").addEventListener("change", () => { this.chooseScale(); this.drawSoon(); });
+    element("storyOnly").addEventListener("change", () => {
+      if (element("storyOnly").checked) this.goToStory();
+      else this.showStory(false);
+      this.update();
     });
     element("singleKeys").addEventListener("change", () => { this.hasSingleKeys = element("singleKeys").checked; });
     addEventListener("keydown", (key) => this.pressed(key));
@@ -335,7 +410,7 @@ class Page {
     });
     lanes.addEventListener("pointerup", (pointer) => {
       const box = lanes.getBoundingClientRect();
-      if (drag && !drag.moved) this.choose(this.lanes.eventAt(pointer.clientX - box.left, pointer.clientY - box.top), pointer.shiftKey);
+      if (drag && !drag.moved) this.clicked(pointer.clientX - box.left, pointer.clientY - box.top, pointer.shiftKey);
       drag = null;
     });
     lanes.addEventListener("wheel", (wheel) => {

@@ -82,14 +82,37 @@ class Minimap {
   }
 }
 
+/** A card for each group at the chosen event, and after an unfolded one those of its servers. */
+function groupCards(run, view, { fold, follow, followShard }) {
+  const event = view.event ?? run.length - 1;
+  const states = run.statesAfter(event);
+  return run.groups.flatMap((group, place) => {
+    const [nodes, isUnfolded] = [nodesOf(group), view.unfolded.has(group)];
+    const named = (isMeant) => nodes.filter((node) => isMeant(states[node])).map((node) => make("span", {}, run.names[node]));
+    const button = (shard) => make("button", {
+      type: "button", id: `shard${shard}${group.letter}`, class: `shard term${place % LOOK.terms.length}`, "aria-label": say(words.shard, { shard }), "aria-pressed": String(shard === view.shard), click: () => followShard(shard),
+    }, String(shard));
+    const fields = [
+      ...Object.entries(shardsAt(run, group, run.at[event])).map(([name, shards]) => [words[name], shards.map(button)]),
+      [words.roles[2], named((state) => state.isUp && state.role === 2)],
+      [words.down, named((state) => !state.isUp)],
+    ].filter(([, values]) => values.length > 0);
+    const heading = make("button", { type: "button", id: `group${group.letter}`, "aria-expanded": String(isUnfolded), click: () => fold(group) },
+      make("span", { "aria-hidden": "true" }, isUnfolded ? "▾ " : "▸ "), say(words.group, group));
+    const card = make("section", { class: "card group" }, make("h3", {}, heading),
+      make("dl", {}, ...fields.map(([name, values]) => make("div", {}, make("dt", {}, name), make("dd", {}, ...values)))));
+    card.style.borderLeftColor = LOOK.terms[place % LOOK.terms.length];
+    return [card, ...(isUnfolded ? cards(run, event, (index) => follow(index, group), nodes) : [])];
+  });
+}
+
 /** The servers as the chosen event has left them. What it changed is marked. */
-function cards(run, event, follow) {
+function cards(run, event, follow, nodes = nodesOf({ first: 1, servers: run.servers })) {
   if (event === null) return [];
   const states = run.statesAfter(event);
   const changes = run.changesOf(event);
-  const lastIndex = Math.max(...states.slice(1, run.servers + 1).map((state) => state.lastIndex()), 0);
-  return Array.from({ length: run.servers }, (_, place) => {
-    const node = place + 1;
+  const lastIndex = Math.max(...nodes.map((node) => states[node].lastIndex()), 0);
+  return nodes.map((node) => {
     const state = states[node];
     const changed = new Set(changes.filter((change) => change.server === node).map((change) => change.what));
     const field = (name, value, ...whats) => {
@@ -100,7 +123,7 @@ function cards(run, event, follow) {
     const known = (index) => (index < 0 ? words.unknown : index);
     const fields = make("dl", {},
       field(words.term, state.term || words.unknown, WHAT.TERM),
-      field(words.vote, state.vote < 0 ? "–" : `S${state.vote}`, WHAT.VOTE),
+      field(words.vote, state.vote < 0 ? "–" : run.peerName(node, state.vote), WHAT.VOTE),
       field(words.commit, known(state.commit), WHAT.COMMIT),
       field(words.applied, state.applied, WHAT.APPLIED));
     const role = state.isUp ? words.roles[state.role] : words.down;
@@ -108,7 +131,7 @@ function cards(run, event, follow) {
     const heading = make("h3", {}, `${run.names[node]} `, make("span", { class: isNew ? "role changed" : "role" }, role + (isNew ? " ●" : "")));
     const card = make("section", { class: `card role${state.isUp ? state.role : "down"}` }, heading, fields, log(state, lastIndex, changed.has(WHAT.LOG), follow));
     if (state.cutOffFrom !== 0) {
-      const others = run.names.slice(1, run.servers + 1).filter((_, server) => state.cutOffFrom & (1 << server));
+      const others = nodes.map((peer) => run.names[peer]).filter((_, server) => state.cutOffFrom & (1 << server));
       card.append(make("p", {}, say(words.cutOff, { servers: others.join(", ") })));
     }
     return card;
@@ -144,6 +167,8 @@ function story(run, view, go) {
     const isReason = chain.has(run.sending[event]);
     const step = make("button", { type: "button", class: event === view.event ? "event chosen" : "event", click: () => go(event) },
       make("span", { class: "time" }, view.timeInWords(run.at[event])), ` ${text}`);
+    const number = verdict.told.findIndex((one) => one[0] === event && one[1] === text) + 1;
+    if (view.shardStory) step.prepend(make("span", { class: "number" }, number || ""), " ");
     return make("li", { class: isReason ? "reason" : "" }, step);
   });
 }
@@ -157,7 +182,7 @@ function details(run, view, go) {
   // Where a rule was broken, no rule explains the change.
   const isWrong = event === run.file.verdict?.chain.at(-1);
   for (const change of run.changesOf(event)) {
-    const [old, now] = [change.old, change.value].map((value) => valueInWords(change.what, value));
+    const [old, now] = [change.old, change.value].map((value) => valueInWords(run, change, value));
     const what = change.what === WHAT.LOG ? `${words.log} ${logInWords(change)}` : `${words.what[change.what]} ${old} → ${now}`;
     parts.push(make("p", { class: "change" }, make("strong", {}, what), change.rule && !isWrong ? `: ${words.rules[change.rule]}` : ""));
   }
@@ -177,10 +202,10 @@ function logInWords({ first, value, old }) {
   return value < first ? say(words.logGone, { first, last: old }) : say(words.logNew, { first, last: value });
 }
 
-function valueInWords(what, value) {
+function valueInWords(run, { what, server }, value) {
   if (what === WHAT.ROLE) return words.roles[value];
   if (what === WHAT.UP) return value ? "" : words.down;
-  if (what === WHAT.VOTE) return value < 0 ? "–" : `S${value}`;
+  if (what === WHAT.VOTE) return value < 0 ? "–" : run.peerName(server, value);
   return value < 0 ? words.unknown : String(value);
 }
 

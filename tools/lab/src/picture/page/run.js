@@ -26,10 +26,15 @@ function partitionPoint(length, isBefore) {
   return low;
 }
 
+/** The nodes of a group's servers. */
+const nodesOf = ({ first, servers }) => Array.from({ length: servers }, (_, number) => first + number);
+
 class Run {
   constructor(file) {
     this.file = file;
     this.servers = file.servers;
+    this.groups = file.groups ?? [];
+    this.stays = file.stays ?? [];
     const columns = file.events;
     this.length = columns.at.length;
     this.node = columns.node;
@@ -107,6 +112,8 @@ class Run {
     this.stretches = this.names.map(() => []);
     this.copies = [this.names.map(() => new ServerState())];
     const now = this.names.map(() => new ServerState().values);
+    // A group that the test plays shows no change until it crashes.
+    for (const node of this.groups.flatMap(nodesOf)) this.addStretch(node, 0, now[node]);
     let event = 0;
     let logs = 0;
     for (let number = 0; number < count; number++) {
@@ -137,6 +144,15 @@ class Run {
 
   isServer(node) {
     return node > 0 && node <= this.servers;
+  }
+
+  groupOf(node) {
+    return this.groups.find(({ first, servers }) => node >= first && node < first + servers);
+  }
+
+  /** The name of the server that the one on a node knows by this number. */
+  peerName(node, number) {
+    return `${this.groupOf(node)?.letter ?? "S"}${number}`;
   }
 
   /** The name of the request that a message is or answers; empty for other events. */
@@ -293,8 +309,8 @@ class Run {
     return reasons.reverse();
   }
 
-  /** One entry's life: started, sent, stored, committed, applied, answered. */
-  life(index) {
+  /** One entry's life: started, sent, stored, committed, applied, answered. Each group has a log of its own. */
+  life(index, group) {
     const life = [];
     const seen = new Set();
     const once = (event, ...key) => {
@@ -303,6 +319,7 @@ class Run {
       seen.add(name);
     };
     for (let event = 0; event < this.length; event++) {
+      if (this.groupOf(this.node[event]) !== group) continue;
       const sent = this.sending[event];
       const isAbout = this.first[sent] > 0 && this.first[sent] <= index && index <= this.last[sent];
       const kind = this.kind[event];
@@ -318,7 +335,8 @@ class Run {
       }
     }
     for (const operation of this.file.operations) {
-      if (operation.entry === index) life.push(operation.called, ...(operation.returned === null ? [] : [operation.returned]));
+      // The file does not say in which group's log an operation is.
+      if (!group && operation.entry === index) life.push(operation.called, ...(operation.returned === null ? [] : [operation.returned]));
     }
     return [...new Set(life)].sort((one, other) => one - other);
   }

@@ -1,0 +1,154 @@
+//! Groups, shards and moves in a still picture, by the rules of the page (`page/group_lanes.js`).
+
+use std::time::Duration;
+
+use labtrace::{Kind, Row, Stay};
+
+use super::layout::Lane;
+use super::{Picture, WIDTH, put};
+
+impl Picture<'_> {
+    /// Draws what lies behind the messages. A run without groups has none of it.
+    pub(super) fn draw_groups(&self, svg: &mut String) {
+        self.trace.stays.iter().for_each(|stay| self.draw_stay(svg, stay));
+        for (place, stay) in self.trace.stays.iter().enumerate() {
+            let next = self.trace.stays[place + 1..].iter().find(|next| next.shard == stay.shard);
+            self.draw_move(svg, stay, next.map_or('?', |next| next.group));
+        }
+        for node in (1..=self.trace.servers).filter(|&node| !self.layout.has_lane(node)) {
+            self.draw_folded(svg, node);
+        }
+    }
+
+    /// The lane and the colour of the group with this letter.
+    fn group(&self, letter: char) -> (Lane, &str) {
+        let place = self.layout.groups.iter().position(|(group, _)| group.letter == letter);
+        let place = place.expect("a trace file has the groups that it names");
+        (self.layout.groups[place].1, &self.look.terms[place % self.look.terms.len()])
+    }
+
+    fn is_followed(&self, shard: usize) -> bool {
+        self.trace.shard_story.as_ref().is_some_and(|story| story.shard == shard)
+    }
+
+    /// The left and the right edge of the time from one step to another, if any of it is in the picture.
+    fn edges(&self, from_us: Option<u64>, to_us: Option<u64>) -> Option<(f64, f64)> {
+        let from = Duration::from_micros(from_us?).max(self.from);
+        let to = to_us.map_or(self.to, Duration::from_micros).min(self.to);
+        (from < to).then(|| (self.x(from), self.x(to)))
+    }
+
+    /// A shard has the colour of the group that serves it. The failed one colours the lane of that group, too.
+    fn draw_stay(&self, svg: &mut String, stay: &Stay) {
+        let Some(edges @ (left, right)) = self.edges(stay.installed_us, stay.frozen_us) else { return };
+        let ((lane, colour), row) = (self.group(stay.group), self.layout.shards[&stay.shard]);
+        let tinted = |opacity: f64| format!("fill=\"{colour}\" opacity=\"{opacity}\"");
+        rectangle(svg, edges, row, &tinted(2.0 * self.look.tint));
+        if right - left > 16.0 {
+            self.text(svg, right - 4.0, row.middle(), &stay.group.to_string(), "text-anchor=\"end\"");
+        }
+        if self.is_followed(stay.shard) {
+            rectangle(svg, edges, lane, &tinted(self.look.tint));
+            self.fitted(
+                svg,
+                left + 4.0,
+                lane.top + 12.0,
+                &format!("serves shard {}", stay.shard),
+                right - left - 8.0,
+                "",
+            );
+        }
+    }
+
+    /// A move is a band from Freeze to Delete. It stays blank until Install, because nobody serves the shard.
+    fn draw_move(&self, svg: &mut String, stay: &Stay, to: char) {
+        let Some(edges @ (left, right)) = self.edges(stay.frozen_us, stay.deleted_us) else { return };
+        let ((lane, colour), row) = (self.group(stay.group), self.layout.shards[&stay.shard]);
+        rectangle(svg, edges, row, &format!("fill=\"none\" stroke=\"{}\"", self.look.ink.light));
+        if right - left > 44.0 {
+            self.text(svg, left + 4.0, row.middle(), &format!("{} \u{2192} {to}", stay.group), "");
+        }
+        if self.is_followed(stay.shard) {
+            let top = self.layout.groups[0].1.top;
+            let across = Lane { top, height: row.top + row.height - top };
+            rectangle(svg, edges, across, &format!("fill=\"{}\" opacity=\"0.07\"", self.look.ink.light));
+            let dashed =
+                format!("fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"6 3\"");
+            rectangle(svg, edges, lane, &dashed);
+            let says = format!("shard {} frozen", stay.shard);
+            self.fitted(svg, left + 4.0, lane.top + 12.0, &says, right - left - 8.0, "font-weight=\"bold\"");
+        }
+    }
+
+    /// A server of a folded group is a line: thick while it leads, dashed if links are cut, red dots while it is down.
+    fn draw_folded(&self, svg: &mut String, node: usize) {
+        for (stretch, left, right) in self.stretches(node) {
+            let (colour, width, dash) = match (stretch.is_up, stretch.is_cut_off) {
+                (false, _) => (&self.look.bad.light, 2.0, "2 4"),
+                (true, is_cut_off) => (
+                    &self.look.ink.light,
+                    if stretch.role == 2 { 3.0 } else { 0.6 },
+                    if is_cut_off { "6 5" } else { "none" },
+                ),
+            };
+            let stroke = format!("stroke=\"{colour}\" stroke-width=\"{width}\" stroke-dasharray=\"{dash}\"");
+            put(svg, &format!("<path d=\"M{left:.1} {}H{right:.1}\" {stroke}/>", self.middle(node)));
+        }
+    }
+
+    /// True if a message is or leads to a step of the story, whose word takes the place of its label.
+    pub(super) fn has_step(&self, sent: &Row<'_>) -> bool {
+        let last = self.story.and(self.trace.verdict.as_ref()).and_then(|verdict| verdict.told.last());
+        last.is_some_and(|(event, _)| sent.at <= self.rows[*event].at)
+    }
+
+    /// Marks the events of the report with their numbers, and a word for each.
+    pub(super) fn draw_steps(&self, svg: &mut String) {
+        let Some(verdict) = self.story.and(self.trace.verdict.as_ref()) else { return };
+        let (ink, paper) = (&self.look.ink.light, &self.look.paper.light);
+        let place_of = |event: usize| {
+            let row = &self.rows[event];
+            let lane = self.trace.group_of(row.node).map(|group| self.group(group.letter).0);
+            (self.x(row.at), lane.map_or(self.middle(row.node), |lane| lane.top + lane.height - 12.0))
+        };
+        for (number, (event, line)) in (1..).zip(&verdict.told) {
+            let (x, y) = place_of(*event);
+            put(svg, &format!("<circle cx=\"{x:.1}\" cy=\"{y}\" r=\"8\" fill=\"{ink}\"/>"));
+            let centred = format!("text-anchor=\"middle\" font-size=\"11\" fill=\"{paper}\"");
+            self.text(svg, x, y, &number.to_string(), &centred);
+            // A line of the list, or the number of an operation, says more than the name of the request.
+            let operation = line.rsplit(' ').next().filter(|word| word.starts_with('#'));
+            let word = line.split('`').nth(1).or(operation).unwrap_or(self.rows[*event].word());
+            let mut later = verdict.told[number..].iter().map(|(event, _)| place_of(*event));
+            let end = later.find(|next| next.1 == y).map_or(WIDTH, |next| next.0);
+            self.fitted(svg, x + 11.0, y, word, end - x - 11.0, "");
+        }
+        // After the last step come the attempts of a caller that hangs.
+        let mut messages = self.story.iter().flat_map(|story| &story.messages).map(|&sent| &self.rows[sent]);
+        if let Some(attempt) = messages.rfind(|sent| sent.kind == Kind::Request && !self.has_step(sent)) {
+            let (x, y) = (self.x(Duration::from_micros(verdict.at_us)) + 6.0, self.middle(attempt.node));
+            let red = format!("fill=\"{}\"", self.look.bad.light);
+            self.text(svg, x, y, &format!("{}\u{2026}", attempt.word()), &red);
+        }
+    }
+
+    pub(super) fn draw_group_names(&self, svg: &mut String) {
+        for (group, lane) in &self.layout.groups {
+            rectangle(svg, (0.0, 4.0), *lane, &format!("fill=\"{}\"", self.group(group.letter).1));
+            self.text(svg, 10.0, lane.middle(), &group.letter.to_string(), "font-weight=\"bold\"");
+        }
+        let failed = format!("font-weight=\"bold\" fill=\"{}\"", self.look.bad.light);
+        for (&shard, row) in &self.layout.shards {
+            let attributes = if self.is_followed(shard) { failed.as_str() } else { "" };
+            self.text(svg, 2.0, row.middle(), &format!("shard {shard}"), attributes);
+        }
+    }
+}
+
+fn rectangle(svg: &mut String, (left, right): (f64, f64), lane: Lane, attributes: &str) {
+    let (top, width, height) = (lane.top + 1.0, right - left, lane.height - 2.0);
+    put(
+        svg,
+        &format!("<rect x=\"{left:.1}\" y=\"{top}\" width=\"{width:.1}\" height=\"{height}\" {attributes}/>"),
+    );
+}
