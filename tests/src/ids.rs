@@ -33,9 +33,9 @@ impl Nodes {
         Nodes { letter: 'S', offset: 0, servers, before_clients: servers }
     }
 
-    /// True for the only cluster in its world.
-    pub(crate) fn is_only(self) -> bool {
-        self.before_clients == self.servers
+    /// The end of a line that says which cluster it is about; empty if the world has no other.
+    pub(crate) fn aside(self) -> String {
+        if self.before_clients == self.servers { String::new() } else { format!(" (group {})", self.letter) }
     }
 
     /// Adds the nodes to a world that has only those before them.
@@ -73,13 +73,7 @@ impl Nodes {
 
     /// Gives the servers in a text their names. Checks and storms know of one cluster, and call them `S0`, `S1` and so on.
     pub(crate) fn renamed(self, text: &str) -> String {
-        let rename = |word: &str| match word.strip_prefix('S') {
-            Some(rest) if rest.starts_with(|next: char| next.is_ascii_digit()) => {
-                format!("{}{rest}", self.letter)
-            }
-            _ => word.to_owned(),
-        };
-        text.split_inclusive(|next: char| !next.is_alphanumeric()).map(rename).collect()
+        labtrace::renamed(text, self.letter)
     }
 }
 

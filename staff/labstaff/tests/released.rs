@@ -1,4 +1,5 @@
-//! Files that users stored with earlier releases open whole. They are in `staff/released`, as commit 3866796 wrote them.
+//! Files that users stored with earlier releases open whole. They are in `staff/released`, as commit 3866796 wrote them, or
+//! the first commit that had their format.
 
 #[path = "../../../tools/lab/tests/support/mod.rs"]
 mod support;
@@ -19,6 +20,13 @@ fn said(arguments: &[&str]) -> String {
 fn a_trace_file_shows_the_same_events() {
     let file = workspace().join("staff/released/run.lab");
     assert_snapshot!(said(&["trace", file.to_str().expect("it is text")]));
+}
+
+#[test]
+fn a_trace_file_with_groups_shows_the_steps_of_its_moves() {
+    let file = workspace().join("staff/released/groups.lab");
+    let shown = said(&["trace", file.to_str().expect("it is text")]);
+    assert!(shown.contains("Freeze") && shown.contains("Delete"), "{shown}");
 }
 
 #[test]

@@ -51,7 +51,7 @@ impl Cluster {
                 self.set_link(from, to, if together { Link::Up } else { Link::Cut });
             }
         }
-        self.world().note_network(&format!("divided into {groups:?}"));
+        self.world().note_network(&format!("divided into {groups:?}{}", self.watch.nodes.aside()));
         self.note_change();
     }
 

@@ -75,8 +75,7 @@ impl Cluster {
         let nodes = self.watch.nodes;
         // The faults of the second cluster are numbered from 101, and so on.
         let first = 100 * nodes.offset / nodes.servers + 1;
-        let place = if nodes.is_only() { String::new() } else { format!(" (group {})", nodes.letter) };
-        let named = |text: String| nodes.renamed(&text) + &place;
+        let named = |text: String| nodes.renamed(&text) + &nodes.aside();
         let faults: Vec<(usize, Fault)> =
             (first..).zip(plan.faults).filter(|(number, _)| self.kept_faults.has(*number)).collect();
         self.kept_faults.list(faults.iter().map(|(number, fault)| (*number, named(fault.describe()))));

@@ -207,7 +207,7 @@ pub struct TraceArguments {
     /// The part.
     #[command(flatten)]
     pub part: Part,
-    /// Show only these servers: S0,S2. All clients together are `clients`.
+    /// Show only these servers or groups: S0,S2 or Y. All clients together are `clients`.
     #[arg(long, value_name = "S,...", value_delimiter = ',', num_args = 1)]
     pub only: Vec<String>,
     /// Show only events whose name contains one of these words: vote, append, snapshot, save, crash, note.
