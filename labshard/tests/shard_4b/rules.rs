@@ -192,7 +192,9 @@ fn back_again(script: &mut ServiceScript) -> GroupScript<'_> {
 /// A late Install neither replaces a shard that has come back, nor thaws one that is leaving again.
 pub(super) fn old_install_ignored(test: Graded) {
     test.with_group_script(None, |script| {
-        let mut group = back_again(script);
+        let mut group = written(script);
+        let content = group.give_away(1, 2);
+        group.install(1, 3, &content);
         group.install(1, 1, &Content::default());
         group.check_value(
             1,
@@ -200,7 +202,16 @@ pub(super) fn old_install_ignored(test: Graded) {
             rule::OLD_NUMBER_IGNORED,
             "shard 1 came back with no. 3, and Install no. 1 arrived late",
         );
-        group.install(1, 3, &group.freeze(1, 4));
+        group.execute(&append_to(1, "b", 0xc1, 2));
+        group.install(1, 3, &content);
+        group.check_value(
+            1,
+            "ab",
+            rule::OLD_NUMBER_IGNORED,
+            "\"b\" was appended, and Install no. 3 arrived again",
+        );
+        group.freeze(1, 4);
+        group.install(1, 3, &content);
         group.check_not_here(
             1,
             rule::OLD_NUMBER_IGNORED,

@@ -36,7 +36,7 @@ pub const SHARDS_IN_SNAPSHOT: Rule =
     safety("a snapshot holds each shard's content, number and status", "handout 4C");
 
 // Controllers.
-pub const LIST_DECIDES: Rule = safety("a controller moves only what the list says", "handout 4B");
+pub const LIST_DECIDES: Rule = safety("a controller moves only what the list says", "handouts 4B, 4C");
 pub const CONTENT_ARRIVES: Rule = safety("Install brings what Freeze has returned", "handout 4B");
 pub const INSTALL_BEFORE_DELETE: Rule =
     safety("a shard is deleted only once its new group has installed it", "handout 4B");

@@ -82,6 +82,8 @@ pub(super) enum Topic {
     /// A line with this number.
     List(u64),
     Move(ShardId),
+    /// The answer to an Install that had been answered before.
+    InstalledAgain(ShardId),
     /// The answer to a client's call with this number.
     Answer(NodeId, u64),
     Crash,
@@ -283,8 +285,11 @@ impl Ledger {
     }
 
     fn order_answered(&self, message: &Message<'_>, order: Order, content: Option<&Content>) -> &'static str {
-        self.note(message, Topic::Move(order.shard), || {
-            let again = if self.moves().answered.contains(&order) { " again" } else { "" };
+        let is_repeated = self.moves().answered.contains(&order);
+        let topic =
+            if is_repeated && order.step == Step::Install { Topic::InstalledAgain } else { Topic::Move };
+        self.note(message, topic(order.shard), || {
+            let again = if is_repeated { " again" } else { "" };
             let nothing = if order.step == Step::Freeze { "None" } else { "Ok" };
             format!(
                 "answers {order}{again}: {}",

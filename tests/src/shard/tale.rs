@@ -42,23 +42,35 @@ impl Ledger {
         };
         let notes = self.notes.borrow();
         let since = notes.iter().position(|note| label(note.topic).is_some()).unwrap_or(0);
-        let has_steps = notes[since..].iter().any(|note| note.at <= end && note.topic == Topic::Move(shard));
+        let is_step = |note: &&Note| {
+            note.at <= end && [Topic::Move(shard), Topic::InstalledAgain(shard)].contains(&note.topic)
+        };
+        let steps = Vec::from_iter(notes[since..].iter().filter(is_step).map(|note| note.topic));
         let has_moved = self.moves().last_answered(Step::Freeze, shard).is_some();
         let cause = match witness.anomaly {
-            _ if !has_moved => "an Install that came again was executed again, and has emptied the shard.",
-            Anomaly::DuplicateAppend | Anomaly::ExecutedAgain => {
+            Anomaly::DuplicateAppend | Anomaly::ExecutedAgain if has_moved => {
                 "a repeated request was not recognized. Sessions have to move with their shard, and to be in snapshots."
+            }
+            Anomaly::DuplicateAppend | Anomaly::ExecutedAgain => {
+                "a repeated request was not recognized by its client and number."
+            }
+            _ if steps.contains(&Topic::InstalledAgain(shard)) => {
+                "an Install that came again was executed again, and has replaced newer values. If your server ignores \
+                 it, look for a write that is executed after the content was taken."
             }
             _ => {
                 "a move has lost a write. The content was taken before Freeze had its turn in the log, or the write was \
-                 executed after that. Or a late step has changed the shard."
+                 executed after that."
             }
         };
         let seen = format!(
             "{:?} is in shard {shard}; the events below show what controllers did to it.",
             witness.key
         );
-        (has_steps.then(|| Background { seen, cause: cause.into() }), self.tale(Some(shard), end, label))
+        (
+            (!steps.is_empty()).then(|| Background { seen, cause: cause.into() }),
+            self.tale(Some(shard), end, label),
+        )
     }
 
     /// The events up to `end` that concern a shard: all to which `label` gives the name of an operation, and those
@@ -72,7 +84,7 @@ impl Ledger {
                 number >= moves.done
                     || moves.orders(number).iter().any(|order| shard.is_none_or(|shard| shard == order.shard))
             }
-            Topic::Move(moved) => Some(moved) == shard,
+            Topic::Move(moved) | Topic::InstalledAgain(moved) => Some(moved) == shard,
             Topic::Answer(..) => label(note.topic).is_some(),
             Topic::Crash => true,
         };
@@ -89,7 +101,12 @@ impl Ledger {
         for (place, row) in rows.iter().enumerate() {
             let Note { at, node, topic, who, what } = row[0];
             let others = Vec::from_iter(row[1..].iter().map(|note| note.who.as_str())).join(", ");
+            let events = &trace.trace().events;
+            let event = events.iter().rposition(|event| (event.at, event.node) == (*at, node.0 as usize));
+            let is_lost =
+                event.and_then(|event| events[event].parcel()).is_some_and(|parcel| parcel.lost.is_some());
             let what = match label(*topic) {
+                Some(operation) if is_lost => format!("{what}, answer lost, {operation}"),
                 Some(operation) => format!("{what}, {operation}"),
                 None if !(first..first + LINES).contains(&place) => continue,
                 None if others.is_empty() => what.clone(),
@@ -97,11 +114,6 @@ impl Ledger {
                 None => format!("{what} ({})", times(row.len())),
             };
             let line = Line { at: *at, who: who.clone(), what, end: String::new(), is_marked: false };
-            let event = trace
-                .trace()
-                .events
-                .iter()
-                .rposition(|event| (event.at, event.node) == (*at, node.0 as usize));
             told.extend(event.map(|event| (event, line.without_time())));
             lines.push(line);
         }

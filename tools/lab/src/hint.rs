@@ -36,7 +36,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, id: Option<&str>) -> Result<(), 
         if advice.is_none() {
             let id = &test.id;
             put(format_args!(
-                "{id} tests everything together, and has no hints of its own. Read its report:\n  \
+                "{id} has no hints of its own.\nIt tests everything together, so read its report:\n  \
                  cargo lab replay {id}\n"
             ));
         }

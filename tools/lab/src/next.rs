@@ -105,7 +105,7 @@ impl<'a> Work<'a> {
     }
 
     /// True for a stage that the student need not write. One that the kit came with counts as long as no test of it fails.
-    fn is_given(&self, stage: &Stage) -> bool {
+    pub(crate) fn is_given(&self, stage: &Stage) -> bool {
         let has_failed = || self.last.of_stage(&stage.id).any(|last| last.class.is_some());
         self.replaced.contains(stage.lab()) || (self.given.contains(stage.lab()) && !has_failed())
     }

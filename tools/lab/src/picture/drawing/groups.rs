@@ -118,7 +118,7 @@ impl Picture<'_> {
             self.text(svg, x, y, &number.to_string(), &centred);
             // A line of the list, or the number of an operation, says more than the name of the request.
             let operation = line.rsplit(' ').next().filter(|word| word.starts_with('#'));
-            let word = line.split('`').nth(1).or(operation).unwrap_or(self.rows[*event].word());
+            let word = line.split('`').nth(1).or(operation).unwrap_or(step_of(&self.rows[*event]));
             let mut later = verdict.told[number..].iter().map(|(event, _)| place_of(*event));
             let end = later.find(|next| next.1 == y).map_or(WIDTH, |next| next.0);
             self.fitted(svg, x + 11.0, y, word, end - x - 11.0, "");
@@ -128,7 +128,7 @@ impl Picture<'_> {
         if let Some(attempt) = messages.rfind(|sent| sent.kind == Kind::Request && !self.has_step(sent)) {
             let (x, y) = (self.x(Duration::from_micros(verdict.at_us)) + 6.0, self.middle(attempt.node));
             let red = format!("fill=\"{}\"", self.look.bad.light);
-            self.text(svg, x, y, &format!("{}\u{2026}", attempt.word()), &red);
+            self.text(svg, x, y, &format!("{}\u{2026}", step_of(attempt)), &red);
         }
     }
 
@@ -143,6 +143,11 @@ impl Picture<'_> {
             self.text(svg, 2.0, row.middle(), &format!("shard {shard}"), attributes);
         }
     }
+}
+
+/// The name of a message as the book has it: `Freeze` for `FreezeShard`.
+fn step_of<'a>(row: &'a Row<'_>) -> &'a str {
+    row.word().trim_end_matches("Shard")
 }
 
 fn rectangle(svg: &mut String, (left, right): (f64, f64), lane: Lane, attributes: &str) {

@@ -145,7 +145,7 @@ class GroupLanes extends Lanes {
       const node = run.node[event];
       const lane = this.lanes[node].height > 0 ? this.lanes[node] : this.laneOf(run.groupOf(node).letter);
       // A line of the list, or the number of an operation, says more than the name of the request.
-      const word = line.split("`")[1] ?? line.match(/#\d+$/)?.[0] ?? (run.nameOf(event) || words.crash);
+      const word = line.split("`")[1] ?? line.match(/#\d+$/)?.[0] ?? (this.stepOf(event) || words.crash);
       return { event, word, x: this.x(event), y: lane.top + lane.height - 12 };
     });
     steps.forEach(({ event, word, x, y }, place) => {
@@ -161,8 +161,13 @@ class GroupLanes extends Lanes {
     // After the last step come the attempts of a caller that hangs.
     const attempt = [...this.view.story.messages].findLast((sent) => run.kind[sent] === KIND.REQUEST);
     if (attempt > (steps.at(-1)?.event ?? -1)) {
-      this.text(`${run.nameOf(attempt)}…`, this.xOfTime(run.file.verdict.at_us) + 12, this.lanes[run.node[attempt]].middle, { colour: this.colours.bad });
+      this.text(`${this.stepOf(attempt)}…`, this.xOfTime(run.file.verdict.at_us) + 12, this.lanes[run.node[attempt]].middle, { colour: this.colours.bad });
     }
+  }
+
+  /** The name of a message as the book has it: `Freeze` for `FreezeShard`. */
+  stepOf(event) {
+    return this.run.nameOf(event)?.replace(/Shard$/, "");
   }
 
   drawNames() {

@@ -87,7 +87,7 @@ const WORDS = {
     shardFrozen: "shard {shard} frozen",
     crash: "crash",
     storyOnly: "only the story of shard {shard}",
-    legend: "A shard has the colour of the group that serves it. A framed band is a move, from Freeze to Delete. A group has a line for each server: thick for the leader, red dots while it is down. Click a group's name to unfold it, or a shard to follow it.",
+    legend: "K0 is a controller, and kit holds the list, in which 2 XXXXYYYY names the group of each shard. A shard has the colour of the group that serves it. A framed band is a move, from Freeze to Delete. A group has a line for each server: thick for the leader, red dots while it is down. Click a group's name to unfold it, or a shard to follow it.",
     what: ["state", "term", "role", "vote", "commit", "applied", "snapshot", "links", "log"],
     rules: [
       "",
@@ -205,7 +205,7 @@ const WORDS = {
     shardFrozen: "分片 {shard} 已冻结",
     crash: "崩溃",
     storyOnly: "仅分片 {shard} 的经过",
-    legend: "分片的颜色就是负责它的组的颜色。带框的条带是一次迁移，从 Freeze 到 Delete。组内每台服务器一条线：粗线是领导者，红色点线表示宕机。点击组名可展开，点击分片可跟踪。",
+    legend: "K0 是控制器，列表保存在 kit 上，其中 2 XXXXYYYY 依次给出每个分片所属的组。分片的颜色就是负责它的组的颜色。带框的条带是一次迁移，从 Freeze 到 Delete。组内每台服务器一条线：粗线是领导者，红色点线表示宕机。点击组名可展开，点击分片可跟踪。",
     what: ["状态", "任期", "角色", "投票", "已提交", "已应用", "快照", "连接", "日志"],
     rules: [
       "",
