@@ -98,7 +98,7 @@ pub fn run(catalog: &Catalog, arguments: &Arguments) -> Result<u8, Trouble> {
 pub fn stand(catalog: &Catalog, kit: &Kit, codes: &[Code]) -> Result<u8, Trouble> {
     let last = status::read(kit)?;
     let work = Work::read(catalog, kit, &last, codes)?;
-    put(show::status(catalog, &last, &work, terminal::width()));
+    put(show::status(catalog, &last, work.stage(), |stage| work.is_given(stage), terminal::width()));
     if work.has_old_grades() {
         put("\nSome of these grades are older than your last edit.\n");
     }

@@ -122,8 +122,13 @@ fn the_progress_in_the_middle_of_a_stage() {
     for test in catalog.tests_of("2b") {
         last.tests.insert(test.id.clone(), remembered(outcome(&test.id)));
     }
-    check("screen-status", &status(&catalog, &last, catalog.stage("2b"), WIDTH));
-    check("screen-status-at-first", &status(&catalog, &LastGrades::default(), catalog.stage("2a"), WIDTH));
+    check("screen-status", &status(&catalog, &last, catalog.stage("2b"), |_| false, WIDTH));
+    check(
+        "screen-status-at-first",
+        &status(&catalog, &LastGrades::default(), catalog.stage("2a"), |_| false, WIDTH),
+    );
+    let with_raft = status(&catalog, &LastGrades::default(), None, |stage| stage.lab() == "2", WIDTH);
+    assert_eq!(with_raft.matches("comes with the kit").count(), 4, "{with_raft}");
 }
 
 fn remembered(outcome: Outcome) -> Remembered {

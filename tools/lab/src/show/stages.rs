@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use labgrading::{Catalog, Class, Stage, Test};
 
-use crate::next::{self, Work};
+use crate::next;
 use crate::status::{LastGrades, Remembered};
 use crate::terminal::{BAD, DULL, GOOD, STRONG, painted, wrapped};
 
@@ -15,29 +15,36 @@ const SHOWN: usize = 5;
 const NAMES: usize = 15;
 const TITLES: usize = 46;
 
-/// Formats the progress for a terminal of this width, with the tests of the current stage.
-pub(crate) fn status(catalog: &Catalog, last: &LastGrades, work: &Work<'_>, width: usize) -> String {
+/// Formats the progress for a terminal of this width, with the tests of the `current` stage.
+pub(crate) fn status(
+    catalog: &Catalog,
+    last: &LastGrades,
+    current: Option<&Stage>,
+    is_given: impl Fn(&Stage) -> bool,
+    width: usize,
+) -> String {
     let (counting, further): (Vec<&Stage>, Vec<&Stage>) =
         catalog.stages.iter().partition(|stage| last.counts(stage));
-    let mut text: String = counting.into_iter().map(|stage| line(catalog, last, work, stage)).collect();
+    let mut text: String =
+        counting.into_iter().map(|stage| line(catalog, last, stage, is_given(stage))).collect();
     for Stage { id, title, .. } in further {
         let begin = painted(DULL, format!("further: cargo lab test {id}"));
         writeln!(text, "{}  {title:<30}  {begin}", id.to_uppercase()).expect("a String takes any text");
     }
-    if let Some(stage) = work.stage() {
+    if let Some(stage) = current {
         text.push_str(&expanded(catalog, last, stage, width));
     }
     text
 }
 
 /// The line of a stage.
-fn line(catalog: &Catalog, last: &LastGrades, work: &Work<'_>, stage: &Stage) -> String {
+fn line(catalog: &Catalog, last: &LastGrades, stage: &Stage, is_given: bool) -> String {
     let judged: Vec<&Test> = catalog.tests_of(&stage.id).filter(|test| last.is_judged(&test.id)).collect();
     let passed: Vec<&&Test> = judged.iter().filter(|test| last.has_passed(&test.id)).collect();
     let possible: u32 = judged.iter().map(|test| test.points).sum();
     let scored: u32 = passed.iter().map(|test| test.points).sum();
     let heading = painted(STRONG, format!("{}  {:<30}", stage.id.to_uppercase(), stage.title));
-    if passed.is_empty() && work.is_given(stage) {
+    if passed.is_empty() && is_given {
         return format!("{heading}  {}\n", painted(DULL, "comes with the kit"));
     }
     let points = format!("{scored}/{possible}");
