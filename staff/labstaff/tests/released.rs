@@ -25,8 +25,11 @@ fn a_trace_file_shows_the_same_events() {
 #[test]
 fn a_trace_file_with_groups_shows_the_steps_of_its_moves() {
     let file = workspace().join("staff/released/groups.lab");
-    let shown = said(&["trace", file.to_str().expect("it is text")]);
-    assert!(shown.contains("Freeze") && shown.contains("Delete"), "{shown}");
+    let output = lab(&["trace", file.to_str().expect("it is text")]);
+    let shown = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(code(&output), 1, "it is a run that fails");
+    assert!(shown.contains("K0    -> X2 #18 Freeze(shard 4, no. 2)"), "{shown}");
+    assert!(shown.contains("FAIL  K0 has sent Delete(shard 4, no. 2) to X"), "{shown}");
 }
 
 #[test]
