@@ -26,13 +26,17 @@ by the tests of these stages only. A step names its stage itself.
   cargo lab bugs E01 --stage 2b,2c --seeds 100
   cargo lab bugs E01 --stage all
 
+A bug may be caught on seed 1 by luck. --ranges tries bugs on several ranges of seeds, each as long as the bug's \
+limit, and shows how many seeds each range took. A bug counts as caught if most ranges catch it.
+  cargo lab bugs bugs --ranges 5
+
 `cargo lab bugs mutants` tries small changes to the reference instead, made by a program: a statement left out, \
 a condition turned round, a lock that is open for a moment. It names those that the tests miss, unless \
 staff/bugs/mutants.toml gives a reason, and writes staff/bugs/MUTANTS.md. It takes about half an hour; \
 --every 20 tries one mutant in twenty.
 
 A patch that is malformed, does not fit the reference, or does not compile is named, and the others are \
-still tried. A run without --seeds and --stage updates the table (staff/bugs/TABLE.md) and the examples \
+still tried. A run without --seeds, --stage and --ranges updates the table (staff/bugs/TABLE.md) and the examples \
 (REPORTS.md) for the bugs that it tried, unless something could not be tried.
 
 Exit codes: 0 all bugs caught and all variants passed; 1 not so; 2 wrong usage; 3 something could not be \
@@ -51,6 +55,9 @@ pub(crate) struct BugsArguments {
     /// tests only.
     #[arg(long, value_name = "STAGE,...", value_delimiter = ',', num_args = 1)]
     pub(crate) stage: Option<Vec<String>>,
+    /// Try bugs on N ranges of seeds (1 to 20, 21 to 40, ...), and show the median of the seeds that they took.
+    #[arg(long, value_name = "N", value_parser = parse_count, conflicts_with = "traces")]
+    pub(crate) ranges: Option<u64>,
     /// Try only one in N of the `mutants`.
     #[arg(long, value_name = "N", default_value = "1")]
     pub(crate) every: NonZero<usize>,

@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use lab::Trouble;
-use lab::build;
+use lab::build::{self, Binaries};
 use lab::grade::{self, Grades};
 use lab::kit::Code;
 use lab::terminal::{BAD, GOOD, painted, put};
@@ -26,14 +26,24 @@ pub(super) fn grade_tree(
     laid: &LaidCode,
     seeds: u64,
 ) -> Result<Grades, Trouble> {
+    let binaries = build_tree(catalog, tree, tests, laid)?;
+    grade::all(tests, &binaries, |_| SeedRange { first: 1, last: seeds }, |_| {})
+}
+
+/// Builds `tests` with the code in the work tree. The compiler's output is shown only if that fails.
+pub(super) fn build_tree(
+    catalog: &Catalog,
+    tree: &WorkTree,
+    tests: &[&Test],
+    laid: &LaidCode,
+) -> Result<Binaries, Trouble> {
     let mut log = String::new();
     let binaries = build::whatever_it_reaches(catalog, tree.kit(), tests, laid.code, Some(&mut log))
         .inspect_err(|_| {
             // If standard error is closed, the exit code still reports the result.
             let _ = std::io::stderr().write_all(log.as_bytes());
         })?;
-    let binaries = binaries.replayed_with(&laid.replay_suffix);
-    grade::all(tests, &binaries, |_| SeedRange { first: 1, last: seeds }, |_| {})
+    Ok(binaries.replayed_with(&laid.replay_suffix))
 }
 
 /// Prints one line for a bug, variant or step.

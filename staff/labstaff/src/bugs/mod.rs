@@ -5,12 +5,13 @@
 //! that leaves the reference correct. A step (`steps.rs`), under `staff/steps`, is the reference cut down to
 //! what a student has written so far, and names the rules of the stage that must pass at that point. Each is
 //! laid over a work tree and graded exactly like a student's work. The table of which test caught which bug,
-//! and when (`table.rs`), measures the suite.
+//! and when (`table.rs`), measures the suite. `ranges.rs` shows how much of that is luck.
 
 mod args;
 mod collection;
 mod laid;
 mod patch;
+mod ranges;
 mod steps;
 mod table;
 mod trial;
@@ -18,7 +19,7 @@ mod variants;
 
 use std::fmt::Display;
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use lab::Trouble;
 use lab::build::{self, Binaries};
@@ -28,12 +29,13 @@ use lab::terminal::put;
 use lab::traces::file_name;
 use labgrading::{Catalog, Test};
 
-use self::collection::Collection;
+use self::collection::{Bug, Collection};
 use self::laid::{LaidCode, say};
 use self::patch::patches_in;
+use self::ranges::try_ranges;
 use self::steps::{STEPS, try_step};
 use self::table::{Table, reports_of, said_of};
-use self::trial::{lay_bug, try_bug};
+use self::trial::{Trial, lay_bug, tests_of, try_bug};
 use self::variants::{REFERENCE, VARIANTS, lay_variant, try_variant};
 use crate::code::{self, SOLUTION};
 use crate::folder::name_of;
@@ -117,9 +119,9 @@ impl Tally {
 ///
 /// If a name is unknown, or if something could not be tried. In the latter case, everything else was.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Result<bool, Trouble> {
-    let BugsArguments { names, seeds, stage, traces, every } = arguments;
+    let BugsArguments { names, seeds, stage, ranges, traces, every } = arguments;
     if names.iter().any(|name| name.eq_ignore_ascii_case(ALL_MUTANTS)) {
-        if names.len() > 1 || seeds.is_some() || stage.is_some() || traces.is_some() {
+        if names.len() > 1 || seeds.is_some() || stage.is_some() || ranges.is_some() || traces.is_some() {
             return Err(Trouble::Usage("`mutants` takes no other names, and no option but --every".into()));
         }
         return mutants::run(catalog, kit, every.get());
@@ -145,25 +147,18 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
     for bug in collection.bugs.iter().filter(|bug| is_selected(ALL_BUGS, &bug.id)) {
         let own_stage = [bug.stage.clone()];
         let stages = stages.as_deref().unwrap_or(&own_stage);
-        let went = try_bug(catalog, kit, &tree, bug, stages, seeds.unwrap_or(bug.seeds)).and_then(|trial| {
-            if let Some(folder) = traces {
-                for (test, trace) in &trial.traces {
-                    trace.write(&folder.join(format!("{}-{}.trace", bug.id, file_name(test))))?;
-                }
-            }
-            let is_right = trial.is_right(bug);
-            say(&bug.id, &bug.name, is_right, &said_of(bug, &trial));
-            table.add(bug, &trial);
-            if let (false, Some(catch)) = (names.is_empty(), &trial.catch) {
-                put(reports_of(catch));
-            }
-            Ok(is_right)
-        });
+        let seeds = seeds.unwrap_or(bug.seeds);
+        let went = match ranges {
+            Some(ranges) => try_ranges(catalog, kit, &tree, bug, stages, seeds, *ranges),
+            None => try_bug(catalog, kit, &tree, bug, stages, seeds).and_then(|trial| {
+                table.add(bug, &trial);
+                show(bug, &trial, !names.is_empty(), traces.as_deref())
+            }),
+        };
         tally.note(&bug.id, &bug.name, went)?;
     }
-    let is_of_stage =
-        |test: &&Test| stages.as_ref().is_none_or(|stages| stages.iter().any(|stage| stage == test.stage()));
-    let tests: Vec<&Test> = catalog.tests.iter().filter(is_of_stage).collect();
+    let tests =
+        stages.as_ref().map_or_else(|| catalog.tests.iter().collect(), |stages| tests_of(catalog, stages));
     if is_selected(ALL_VARIANTS, REFERENCE) {
         let went = variants::try_reference(catalog, &tree, &tests, *seeds);
         tally.note("variant", REFERENCE, went)?;
@@ -178,7 +173,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
     for step in steps.iter().filter(|file| stages.is_none() && is_selected(ALL_STEPS, &name_of(file))) {
         tally.note("step", &name_of(step), try_step(catalog, kit, &tree, step, *seeds))?;
     }
-    let is_for_the_table = seeds.is_none() && stages.is_none();
+    let is_for_the_table = seeds.is_none() && stages.is_none() && ranges.is_none();
     if !tally.not_tried.is_empty() {
         let unwritten = if is_for_the_table { "; the table was not written" } else { "" };
         return Err(Trouble::Kit(format!("not tried: {}{unwritten}", tally.not_tried.join(", "))));
@@ -187,6 +182,21 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
         table.write(kit, &collection.bugs)?;
     }
     Ok(!tally.has_failed)
+}
+
+/// Prints how a bug's trial went, and writes its traces into the folder `traces`. Returns true if it was caught.
+fn show(bug: &Bug, trial: &Trial, with_reports: bool, traces: Option<&Path>) -> Result<bool, Trouble> {
+    if let Some(folder) = traces {
+        for (test, trace) in &trial.traces {
+            trace.write(&folder.join(format!("{}-{}.trace", bug.id, file_name(test))))?;
+        }
+    }
+    let is_right = trial.is_right(bug);
+    say(&bug.id, &bug.name, is_right, &said_of(bug, trial));
+    if let Some(catch) = trial.catch.as_ref().filter(|_| with_reports) {
+        put(reports_of(catch));
+    }
+    Ok(is_right)
 }
 
 /// The ids of the requested stages.

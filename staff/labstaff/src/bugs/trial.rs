@@ -44,7 +44,7 @@ pub(super) struct Sighting {
 }
 
 impl Sighting {
-    fn of(grade: &Grade) -> Option<Sighting> {
+    pub(super) fn of(grade: &Grade) -> Option<Sighting> {
         let failure = grade.failure()?;
         let seeds = grade.failed_seed().unwrap_or(grade.last_seed());
         let (test, report) = (grade.test.id.clone(), failure.report.clone());
@@ -96,9 +96,7 @@ pub(super) fn try_bug(
     seeds: u64,
 ) -> Result<Trial, Trouble> {
     let laid = lay_bug(kit, tree, bug)?;
-    let is_of_stage = |test: &&Test| stages.iter().any(|stage| stage == test.stage());
-    let tests: Vec<&Test> = catalog.tests.iter().filter(is_of_stage).collect();
-    let grades = grade_tree(catalog, tree, &tests, &laid, seeds)?;
+    let grades = grade_tree(catalog, tree, &tests_of(catalog, stages), &laid, seeds)?;
     let catch = Catch::of(bug, grades.0.iter().filter_map(Sighting::of).collect());
     let first = catch.as_ref().map(|catch| catch.first.test.clone());
     let is_shown = |grade: &&Grade| {
@@ -107,6 +105,11 @@ pub(super) fn try_bug(
     let shown = grades.0.iter().filter(is_shown);
     let traces = shown.filter_map(|grade| Some((grade.test.id.clone(), grade.trace()?.clone()))).collect();
     Ok(Trial { stages: stages.to_vec(), seeds, catch, traces })
+}
+
+/// The tests of `stages`, in the catalogue's order.
+pub(super) fn tests_of<'a>(catalog: &'a Catalog, stages: &[String]) -> Vec<&'a Test> {
+    catalog.tests.iter().filter(|test| stages.iter().any(|stage| stage == test.stage())).collect()
 }
 
 /// Puts `bug` into the work tree.
