@@ -108,8 +108,10 @@ impl Calls {
 
     /// The requests of a client among the calls with these numbers.
     pub(crate) fn of_client(&self, client: NodeId, calls: Range<u64>) -> Vec<Asked> {
-        let is_meant = |asked: &&Asked| asked.client == client && calls.contains(&asked.call);
-        self.seen.borrow().asked.iter().filter(is_meant).cloned().collect()
+        let all = &self.seen.borrow().asked;
+        let first = all.partition_point(|asked| asked.call < calls.start);
+        let during = all[first..].iter().take_while(|asked| asked.call < calls.end);
+        during.filter(|asked| asked.client == client).cloned().collect()
     }
 
     /// The requests that a client has sent for an operation.

@@ -1,6 +1,6 @@
 //! Busy clients, and faults while they use the service.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -47,6 +47,24 @@ pub(crate) trait Habit: Clone + 'static {
 
     /// The mean pause between two operations, in virtual time.
     fn rest(&self) -> Duration;
+
+    /// Has `client` do one operation after the other on the current thread, until `stop` is set. `perform` carries one
+    /// out, and returns its value.
+    fn keep_working(
+        mut self,
+        client: usize,
+        history: &RefCell<History>,
+        mut random: Stream,
+        stop: &Cell<bool>,
+        mut perform: impl FnMut(&Invocation) -> Option<String>,
+    ) {
+        while !stop.get() {
+            let operation = self.next(client, &mut history.borrow_mut(), &mut random);
+            let value = perform(&operation);
+            self.returned(operation, value);
+            thread::sleep(random.duration(&(Duration::ZERO..self.rest() * 2)));
+        }
+    }
 }
 
 /// Clients at work: see [`KvCluster::work`].
@@ -98,17 +116,13 @@ impl KvCluster {
         for &client in clients {
             let node = self.clients[client.0].clone();
             let (world, history) = (self.servers.world().clone(), self.history.clone());
-            let mut random = world.stream(Purpose::Workload, self.turns << 16 | node.number as u64);
+            let random = world.stream(Purpose::Workload, self.turns << 16 | node.number as u64);
             let (stop, working) = (busy.stop.clone(), Working(busy.working.clone()));
-            let mut habit = habit.clone();
+            let habit = habit.clone();
             self.servers.world().spawn_on(node.node, "client", move || {
                 let _working = working;
-                while !stop.get() {
-                    let operation = habit.next(node.number, &mut history.borrow_mut(), &mut random);
-                    let value = node.perform(&world, &history, &operation);
-                    habit.returned(operation, value);
-                    thread::sleep(random.duration(&(Duration::ZERO..habit.rest() * 2)));
-                }
+                let perform = |operation: &Invocation| node.perform(&world, &history, operation);
+                habit.keep_working(node.number, &history, random, &stop, perform);
             });
         }
         busy
@@ -235,8 +249,14 @@ impl KvCluster {
         let recovered = self.servers.storm_over(scene, span, count);
         self.heal();
         self.stop_work(&busy);
+        self.read_from_each(recovered);
+    }
+
+    /// Has these servers lead one after the other, and reads every key from each. What a server has lost or executed twice
+    /// shows only when it answers.
+    pub fn read_from_each(&mut self, servers: impl IntoIterator<Item = ServerId>) {
         let reader = self.new_client();
-        for server in recovered {
+        for server in servers {
             self.servers.have_lead(server);
             self.read_all(reader);
         }

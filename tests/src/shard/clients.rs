@@ -5,7 +5,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use labcheck::KvInput;
-use labrpc::{NodeId, Purpose, thread};
+use labrpc::{NodeId, Purpose};
 use labshard::{SHARDS, ShardClient, ShardId, shard_of};
 
 use super::ledger::{Asked, Ledger};
@@ -34,8 +34,8 @@ pub struct Busy {
 }
 
 impl Client {
-    /// Carries out an operation on the current thread, and records it. Returns the time that it took.
-    fn perform(&self, operation: &Invocation) -> Duration {
+    /// Carries out an operation on the current thread, and records it. Returns its value, and the time that it took.
+    fn perform(&self, operation: &Invocation) -> (Option<String>, Duration) {
         let (world, key) = (&self.ledger.world, &operation.key);
         let begun = world.now();
         let id = self.history.borrow_mut().invoked(operation, self.node, begun);
@@ -46,7 +46,7 @@ impl Client {
             KvInput::Append(more) => self.code.append(key, more),
         }
         self.history.borrow().show_returned(id, operation, value.as_ref());
-        self.history.borrow_mut().returned(id, value, world.now());
+        self.history.borrow_mut().returned(id, value.clone(), world.now());
         if !self.ledger.take_confirmation(self.node) {
             let (efforts, _) = self.ledger.efforts(self.node, self.history.borrow().calls_during(id).1.start);
             let seen = format!("{operation} has returned, but no group has executed it.{efforts}");
@@ -57,7 +57,7 @@ impl Client {
             );
             self.ledger.fail(finding, Some(shard_of(key)));
         }
-        world.now() - begun
+        (value, world.now() - begun)
     }
 
     /// How often it has asked for the list.
@@ -108,18 +108,18 @@ impl ShardCluster {
     }
 
     /// The same with another load.
-    pub fn work_with(&self, clients: &[Client], mut load: Load) -> Busy {
+    pub fn work_with(&self, clients: &[Client], load: Load) -> Busy {
         let stop = Rc::new(Cell::new(false));
         let begin = |client: &Client| {
             let (client, stop) = (client.clone(), stop.clone());
-            let mut random = self.world.stream(Purpose::Workload, self.random().next_u64());
+            let random = self.world.stream(Purpose::Workload, self.random().next_u64());
             self.begin(client.node, "work", rule::CLIENT_FINDS_GROUP, move || {
                 let mut longest = Duration::ZERO;
-                while !stop.get() {
-                    let operation = load.next(client.number, &mut client.history.borrow_mut(), &mut random);
-                    longest = longest.max(client.perform(&operation));
-                    thread::sleep(random.duration(&(Duration::ZERO..load.rest * 2)));
-                }
+                load.keep_working(client.number, &client.history, random, &stop, |operation| {
+                    let (value, took) = client.perform(operation);
+                    longest = longest.max(took);
+                    value
+                });
                 longest
             })
         };
@@ -149,7 +149,7 @@ impl ShardCluster {
         let operation = self.history.borrow_mut().new_operation(client.number, key, input);
         let client = client.clone();
         self.begin(client.node, &operation.call(), rule::CLIENT_FINDS_GROUP, move || {
-            client.perform(&operation)
+            client.perform(&operation).1
         })
     }
 }

@@ -75,8 +75,7 @@ impl ShardCluster {
         let among = BTreeSet::from_iter(among.iter().copied());
         let what = format!("change({among:?})");
         let call = format!("{} {what}", self.ledger.name(controller.node));
-        let (code, ledger, sees_list) =
-            (controller.code.clone(), self.ledger.clone(), !self.nodes.contains_key(&LIST));
+        let (code, ledger) = (controller.code.clone(), self.ledger.clone());
         let before = self.listed().map_or(0, |config| config.number);
         self.begin(controller.node, &what, rule::CONTROLLER_RETURNS, move || {
             let config = code.change(&among);
@@ -88,7 +87,7 @@ impl ShardCluster {
                 let expected = "a controller tries again until a line with its groups counts";
                 ledger.fail(Finding::new(rule::FIRST_LINE_COUNTS, expected, seen), None);
             }
-            check_done(&ledger, &call, config.number, sees_list);
+            check_done(&ledger, &call, config.number);
             config
         })
     }
@@ -96,12 +95,11 @@ impl ShardCluster {
     /// Calls `finish`, and does not wait.
     pub fn begin_finish(&self, controller: &Controller) -> Job<()> {
         let call = format!("{} finish()", self.ledger.name(controller.node));
-        let (code, ledger, sees_list) =
-            (controller.code.clone(), self.ledger.clone(), !self.nodes.contains_key(&LIST));
+        let (code, ledger) = (controller.code.clone(), self.ledger.clone());
         let number = self.listed().map_or(0, |config| config.number);
         self.begin(controller.node, "finish()", rule::CONTROLLER_RETURNS, move || {
             code.finish();
-            check_done(&ledger, &call, number, sees_list);
+            check_done(&ledger, &call, number);
         })
     }
 
@@ -132,11 +130,13 @@ impl ShardCluster {
 
 /// Checks that a configuration is done when `call` returns. In the student's own store, the line that says so is not seen
 /// before somebody reads it.
-fn check_done(ledger: &Ledger, call: &str, number: u64, sees_list: bool) {
+fn check_done(ledger: &Ledger, call: &str, number: u64) {
     let missing = ledger.moves().missing(number);
     let why = match missing {
         Some(order) => format!("{} has not answered {order}", order.group),
-        None if sees_list && ledger.moves().done < number => format!("the list has no line `{number} done`"),
+        None if ledger.sees_whole_list() && ledger.moves().done < number => {
+            format!("the list has no line `{number} done`")
+        }
         None => return,
     };
     let expected = format!("an answer to every step, then `{number} done`");

@@ -13,6 +13,7 @@ use labshard::{
 };
 use labtrace::{ShardChange, ShardEvent};
 
+use super::LIST;
 use super::moves::{Moves, Order, Step};
 use super::played::Played;
 use crate::finding::{Finding, Findings, end_run};
@@ -124,6 +125,11 @@ impl Ledger {
 
     pub(super) fn group_of(&self, node: NodeId) -> Option<GroupId> {
         self.groups.iter().find(|(_, nodes)| nodes.server_on(node).is_some()).map(|(&group, _)| group)
+    }
+
+    /// True if the kit plays the store of the list, and so knows of each line at once.
+    pub(super) fn sees_whole_list(&self) -> bool {
+        !self.groups.contains_key(&LIST)
     }
 
     /// True if a client has been told `Executed` since this was last called.

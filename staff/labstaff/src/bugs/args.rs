@@ -22,9 +22,10 @@ bug, so that it runs the wrong implementation and not the reference:
   cargo lab trace  2a::split_vote --seed 3 --bug E01
 
 --stage grades bugs by the tests of other stages than their own, to see which others catch them, and variants \
-by the tests of these stages only. A step names its stage itself.
+by the tests of these stages only. It also takes single tests. A step names its stage itself.
   cargo lab bugs E01 --stage 2b,2c --seeds 100
   cargo lab bugs E01 --stage all
+  cargo lab bugs variants --stage 2a::split_vote --seeds 1000
 
 A bug may be caught on seed 1 by luck. --ranges tries bugs on several ranges of seeds, each as long as the bug's \
 limit, and shows how many seeds each range took. A bug counts as caught if most ranges catch it.
@@ -51,7 +52,7 @@ pub(crate) struct BugsArguments {
     /// Run seeds 1 to N instead of the number each bug allows.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = parse_count)]
     pub(crate) seeds: Option<u64>,
-    /// Grade bugs by the tests of these stages (2b,2c, or all) instead of their own, and variants by these
+    /// Grade bugs by the tests of these stages (2b,2c, all, or single tests) instead of their own, and variants by these
     /// tests only.
     #[arg(long, value_name = "STAGE,...", value_delimiter = ',', num_args = 1)]
     pub(crate) stage: Option<Vec<String>>,

@@ -199,7 +199,7 @@ fn show(bug: &Bug, trial: &Trial, with_reports: bool, traces: Option<&Path>) -> 
     Ok(is_right)
 }
 
-/// The ids of the requested stages.
+/// The ids of the requested stages and single tests.
 fn read_stages(catalog: &Catalog, names: &[String]) -> Result<Vec<String>, Trouble> {
     let mut stages = Vec::new();
     for name in names {
@@ -207,12 +207,10 @@ fn read_stages(catalog: &Catalog, names: &[String]) -> Result<Vec<String>, Troub
             return Ok(catalog.stages.iter().map(|stage| stage.id.clone()).collect());
         }
         let id = name.to_lowercase();
-        if let Some(test) = catalog.test(&id) {
-            let stage = test.stage();
-            return Err(Trouble::Usage(format!("{id} is a test, and --stage takes stages: --stage {stage}")));
+        if catalog.stage(&id).is_none() && catalog.test(&id).is_none() {
+            return Err(catalog.unknown(name).into());
         }
-        let stage = catalog.stage(&id).ok_or_else(|| catalog.unknown(name))?;
-        stages.push(stage.id.clone());
+        stages.push(id);
     }
     Ok(stages)
 }

@@ -107,9 +107,9 @@ pub(super) fn try_bug(
     Ok(Trial { stages: stages.to_vec(), seeds, catch, traces })
 }
 
-/// The tests of `stages`, in the catalogue's order.
+/// The tests of `stages`, in the catalogue's order. The id of a test stands for that test alone.
 pub(super) fn tests_of<'a>(catalog: &'a Catalog, stages: &[String]) -> Vec<&'a Test> {
-    catalog.tests.iter().filter(|test| stages.iter().any(|stage| stage == test.stage())).collect()
+    catalog.tests.iter().filter(|test| stages.iter().any(|id| id == test.stage() || *id == test.id)).collect()
 }
 
 /// Puts `bug` into the work tree.

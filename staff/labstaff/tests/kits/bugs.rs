@@ -22,7 +22,7 @@ fn what_is_not_in_the_catalogue_is_refused() {
     };
     refused(&["bugs", "E00"], 2, "there is no bug, variant or step called 'E00'");
     refused(&["bugs", "E01", "--stage", "2x"], 2, "there is no stage or test called '2x'");
-    refused(&["bugs", "E01", "--stage", "2a::initial_election"], 2, "--stage takes stages: --stage 2a");
+    refused(&["bugs", "E01", "--stage", "2a::none"], 2, "there is no stage or test called '2a::none'");
     refused(&["bugs", "2a-1-voter", "--stage", "2a"], 2, "a step names its stage itself; leave out --stage");
     let replay = ["replay", "2a::vote_table", "--seed", "1"];
     let with = |more: &[&'static str]| [&replay[..], more].concat();
@@ -31,6 +31,18 @@ fn what_is_not_in_the_catalogue_is_refused() {
     refused(&with(&["--variant", "kv_channels"]), 2, "2a::vote_table grades your own Raft");
     refused(&with(&["--bug", "E01", "--solution"]), 2, "cannot be used with");
     refused(&with(&["--bug", "E01", "--variant", "event_loop"]), 2, "cannot be used with");
+}
+
+#[test]
+fn a_bug_is_tried_by_single_tests_on_several_ranges() {
+    let _alone = ONE_COPY.lock().unwrap_or_else(PoisonError::into_inner);
+    let tried = |test: &str| lab(&["bugs", "E01", "--stage", test, "--seeds", "2", "--ranges", "3"]);
+    let caught = tried("2a::vote_table");
+    assert!(printed(&caught).ends_with("median 1 of 1 1 1\n"), "{}", printed(&caught));
+    assert_eq!(code(&caught), 0);
+    let missed = tried("2a::starts_as_follower");
+    assert!(printed(&missed).ends_with("NOT CAUGHT often enough: - - -\n"), "{}", printed(&missed));
+    assert_eq!(code(&missed), 1);
 }
 
 #[test]
