@@ -306,8 +306,8 @@ your entry was applied. Compare the term, or the entry applied at the index.",
             let new = kv.servers.check_one_leader();
             kv.servers.connect(leader);
             kv.servers.sleep(Duration::from_millis(300));
-            // One of the remaining two leads; in about every second round it is the first leader.
             kv.servers.disconnect(new);
+            kv.servers.have_lead(leader);
             let left: Vec<usize> = (0..3).filter(|server| *server != new).collect();
             kv.connect_client(of_new, &left);
             kv.append(of_new, "0");

@@ -227,17 +227,22 @@ the whole state: the data, and the sessions that record executed operations.",
 const STALLS: Stalls = Stalls { one_in: 40, span: Duration::from_millis(4)..Duration::from_millis(50) };
 
 /// The servers' threads stall now and then while clients work and the servers make snapshots. Then all
-/// servers crash and restart from these.
+/// servers crash and restart from these. Now and then, each of them leads and is read.
 fn stalled_snapshots(test: Graded) {
     test.with_service(3, LIMIT, |kv| {
         let clients = kv.new_clients(4);
-        for _ in 0..20 {
+        // A put would hide that a snapshot lacks an append.
+        let load = Load { keys: 8, gets: 0.1, puts: 0.0, ..DENSE };
+        for round in 1..=16 {
             kv.servers.stall_all(&STALLS);
-            let busy = kv.work(&clients, DENSE);
+            let busy = kv.work(&clients, load);
             kv.servers.sleep(Duration::from_millis(200));
             (0..3).for_each(|server| kv.servers.crash1(server));
             kv.heal();
             kv.stop_work(&busy);
+            if round % 4 == 0 {
+                kv.read_from_each(0..3);
+            }
         }
     });
 }

@@ -16,7 +16,7 @@ mod stalls;
 use std::time::Duration;
 
 use harness::{Cluster, Graded, LEADER_WITHIN, Mix, node_of};
-use labrpc::{Effect, InFlight, Leg, LinkRule, Links, Moment, long_reordering};
+use labrpc::{Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, long_reordering};
 
 // The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/raft_2c.rs"));
@@ -210,10 +210,21 @@ fn crash_points(test: Graded) {
     });
 }
 
-/// Disks take up to twenty milliseconds for a save, and servers crash in between.
+/// Disks take up to twenty milliseconds for a save, and servers crash in between. In the later rounds, a copy of a request
+/// arrives during the save that the first one has begun.
 fn slow_disks(test: Graded) {
     test.with_cluster(3, |cluster| {
-        for _ in 0..6 {
+        for round in 0..8 {
+            if round >= 6 {
+                let effect =
+                    Effect::Duplicate { chance: 0.5, delay: Duration::ZERO..Duration::from_millis(10) };
+                cluster.add_rule(LinkRule {
+                    links: Links::All,
+                    kinds: Kinds::All,
+                    leg: Some(Leg::Request),
+                    effect,
+                });
+            }
             (0..3).for_each(|server| cluster.slow_disk(server, Duration::ZERO..Duration::from_millis(20)));
             for _ in 0..4 {
                 cluster.start_everywhere();

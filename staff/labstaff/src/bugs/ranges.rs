@@ -53,7 +53,9 @@ pub(super) fn try_ranges(
     for first in (0..ranges).map(|range| range * seeds + 1) {
         let mut caught = Vec::new();
         // Most bugs are caught on the first seed, by the tests that caught them before. That saves all other runs.
-        for (tests, last) in [(&proven, first), (&tests, first), (&tests, first + seeds - 1)] {
+        let mut attempts = vec![(&proven, first), (&tests, first), (&tests, first + seeds - 1)];
+        attempts.dedup_by_key(|(tests, last)| (tests.len(), *last));
+        for (tests, last) in attempts {
             if caught.is_empty() && !tests.is_empty() {
                 let grades = grade::all(tests, &binaries, |_| SeedRange { first, last }, |_| {})?;
                 caught

@@ -40,7 +40,7 @@ fn a_bug_is_tried_by_single_tests_on_several_ranges() {
     let caught = tried("2a::vote_table");
     assert!(printed(&caught).ends_with("median 1 of 1 1 1\n"), "{}", printed(&caught));
     assert_eq!(code(&caught), 0);
-    let missed = tried("2a::starts_as_follower");
+    let missed = tried("2a::old_leader_rejected");
     assert!(printed(&missed).ends_with("NOT CAUGHT often enough: - - -\n"), "{}", printed(&missed));
     assert_eq!(code(&missed), 1);
 }
