@@ -88,6 +88,8 @@ pub(super) enum Topic {
     /// The answer to a client's call with this number.
     Answer(NodeId, u64),
     Crash,
+    /// A controller or a client is paused, or goes on.
+    Pause,
 }
 
 impl Ledger {
@@ -150,6 +152,14 @@ impl Ledger {
                 _ => format!("{} -> {}", self.name(node), self.name(message.to)),
             };
             self.notes.borrow_mut().push(Note { at, node, topic, who, what: what() });
+        }
+    }
+
+    /// Notes what the test has done to a node.
+    fn note_fault(&self, node: NodeId, topic: Topic, what: &str) {
+        if self.world.is_recording() {
+            let (at, who) = (self.world.now(), self.name(node));
+            self.notes.borrow_mut().push(Note { at, node, topic, who, what: what.into() });
         }
     }
 
@@ -356,15 +366,12 @@ impl Observer for Ledger {
                 Leg::Reply => self.reply(message, (*body).as_any()),
             },
             What::NodeStarted { incarnation: 1, .. } => *self.names.borrow_mut() = self.world.names(),
-            What::NodeCrashed { node, .. } if self.world.is_recording() => {
-                let note = Note {
-                    at: event.at,
-                    node,
-                    topic: Topic::Crash,
-                    who: self.name(node),
-                    what: "crashes".into(),
-                };
-                self.notes.borrow_mut().push(note);
+            What::NodeCrashed { node, .. } => self.note_fault(node, Topic::Crash, "crashes"),
+            What::NodePaused { node } if self.group_of(node).is_none() => {
+                self.note_fault(node, Topic::Pause, "is paused")
+            }
+            What::NodeResumed { node } if self.group_of(node).is_none() => {
+                self.note_fault(node, Topic::Pause, "goes on")
             }
             _ => {}
         }

@@ -244,6 +244,7 @@ impl Observer for Watches {
             What::Saved { node, .. } => [node, node],
             What::NodeStarted { node, .. } | What::NodeCrashed { node, .. } => [node, NodeId::TESTER],
             What::Network { .. } => return self.watches.iter().for_each(|watch| watch.note_network()),
+            What::NodePaused { .. } | What::NodeResumed { .. } => return self.ledger.observe(event),
             _ => return,
         };
         let watch_of = |node| self.watches.iter().find(|watch| watch.nodes.server_on(node).is_some());

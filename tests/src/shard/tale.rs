@@ -86,7 +86,7 @@ impl Ledger {
             }
             Topic::Move(moved) | Topic::InstalledAgain(moved) => Some(moved) == shard,
             Topic::Answer(..) => label(note.topic).is_some(),
-            Topic::Crash => true,
+            Topic::Crash | Topic::Pause => true,
         };
         let shown: Vec<&Note> = notes.iter().filter(is_shown).collect();
         // Crashes in a row share a line, and so do repetitions.
