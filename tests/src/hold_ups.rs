@@ -39,6 +39,11 @@ impl HoldUps {
         self.aims.borrow_mut().push(aim);
     }
 
+    /// The number of aims that have begun and not ended.
+    pub(crate) fn count(&self) -> usize {
+        self.aims.borrow().len()
+    }
+
     /// Stalls the running thread at one of its next steps.
     pub(crate) fn stall_here(&self, span: Duration) {
         self.world.stall_here(step(&mut self.random.borrow_mut()), span);

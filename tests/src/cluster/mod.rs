@@ -49,6 +49,8 @@ pub struct Cluster {
     faults: Stream,
     /// The rules of the network that excuse a cluster from making progress.
     lossy_rules: Vec<LinkRuleId>,
+    /// The number of faults that stall threads over certain messages.
+    aims: usize,
     /// When a fault last began or ended, and the number of the last call made before.
     changed: (Duration, u64),
     /// The start of the current fair window: see [`Cluster::fair_window`].
@@ -113,6 +115,7 @@ impl Cluster {
             members: (0..servers).map(member).collect(),
             faults,
             lossy_rules: Vec::new(),
+            aims: 0,
             changed: (Duration::ZERO, 0),
             fair_since: None,
             has_readers: false,
@@ -273,7 +276,14 @@ impl Cluster {
         self.tell_links();
         self.changed = (self.world.now(), self.world.calls_made());
         self.fair_since = None;
-        self.watch.note_change(self.is_hindered());
+        self.note_aims(self.aims);
+    }
+
+    /// Notes how many faults stall threads over certain messages now. Costs are not judged meanwhile: a thread that stalls
+    /// with a lock can silence its server, and then no event shows the stall.
+    pub(crate) fn note_aims(&mut self, aims: usize) {
+        self.aims = aims;
+        self.watch.note_change(self.is_hindered() || aims > 0);
     }
 
     /// Records which servers cannot exchange messages, if that has changed.

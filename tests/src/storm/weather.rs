@@ -174,6 +174,7 @@ impl Weather<'_> {
                 let aim = |server| Aim { node: self.nodes.of(server), kind, leg: *leg, span: *span };
                 let aims: Vec<Aim> = targets.into_iter().map(aim).collect();
                 aims.iter().for_each(|aim| self.hold_ups.begin(*aim));
+                self.cluster.note_aims(self.hold_ups.count());
                 Undo::Aims(aims)
             }
             Kind::Crashed(target, in_flight) => {
@@ -221,7 +222,10 @@ impl Weather<'_> {
             Undo::Relieve(servers, strain) => {
                 servers.into_iter().for_each(|server| self.relieve(server, &strain))
             }
-            Undo::Aims(aims) => aims.into_iter().for_each(|aim| self.hold_ups.end(aim)),
+            Undo::Aims(aims) => {
+                aims.into_iter().for_each(|aim| self.hold_ups.end(aim));
+                self.cluster.note_aims(self.hold_ups.count());
+            }
             Undo::Start(servers) => servers.into_iter().for_each(|server| self.cluster.start1(server)),
             Undo::Nothing => {}
         }
