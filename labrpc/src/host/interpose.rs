@@ -14,7 +14,7 @@
 
 #![allow(unsafe_code)]
 
-use std::ffi::{c_int, c_uint, c_void};
+use std::ffi::{CStr, c_int, c_uint, c_void};
 use std::ptr;
 use std::sync::atomic::{AtomicPtr, Ordering};
 
@@ -27,6 +27,17 @@ use crate::sim::here;
 /// Returns the kernel if simulated code is calling, and `None` if labrpc itself is.
 fn simulation() -> Option<Current<Kernel>> {
     current().filter(|kernel| !kernel.is_outside())
+}
+
+/// Returns the C library's own function of this name, and keeps it in `found`. Null if there is none.
+fn original(name: &CStr, found: &AtomicPtr<c_void>) -> *mut c_void {
+    let mut function = found.load(Ordering::Relaxed);
+    if function.is_null() {
+        // SAFETY: the name ends in a zero byte.
+        function = unsafe { libc::dlsym(libc::RTLD_NEXT, name.as_ptr()) };
+        found.store(function, Ordering::Relaxed);
+    }
+    function
 }
 
 /// # Safety
@@ -63,6 +74,8 @@ unsafe extern "C" fn write(file: c_int, buffer: *const c_void, length: usize) ->
     unsafe { libc::syscall(libc::SYS_write, file, buffer, length) as isize }
 }
 
+type ClockGettime = unsafe extern "C" fn(libc::clockid_t, *mut libc::timespec) -> c_int;
+
 /// # Safety
 ///
 /// As for the C library's function of this name: `time` must be valid for a write.
@@ -70,8 +83,18 @@ unsafe extern "C" fn write(file: c_int, buffer: *const c_void, length: usize) ->
 unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, time: *mut libc::timespec) -> c_int {
     let shown = matches!(clock, libc::CLOCK_MONOTONIC | libc::CLOCK_REALTIME | libc::CLOCK_BOOTTIME);
     match simulation().filter(|_| shown) {
-        // SAFETY: the caller vouches for `time`.
-        None => unsafe { libc::syscall(libc::SYS_clock_gettime, clock, time) as c_int },
+        None => {
+            // The C library reads the clock without a system call, and a real server reads it many times for a request.
+            static REAL: AtomicPtr<c_void> = AtomicPtr::new(ptr::null_mut());
+            let real = original(c"clock_gettime", &REAL);
+            // SAFETY: the C library's function has this signature, and the caller vouches for `time`.
+            unsafe {
+                match std::mem::transmute::<*mut c_void, Option<ClockGettime>>(real) {
+                    Some(read) => read(clock, time),
+                    None => libc::syscall(libc::SYS_clock_gettime, clock, time) as c_int,
+                }
+            }
+        }
         Some(kernel) => {
             let now = std::time::Duration::from_nanos(kernel.local_now());
             // SAFETY: the caller vouches for `time`.
@@ -169,13 +192,8 @@ unsafe extern "C" fn pthread_create(
         return libc::EAGAIN;
     }
     static REAL: AtomicPtr<c_void> = AtomicPtr::new(ptr::null_mut());
-    let mut real = REAL.load(Ordering::Relaxed);
-    if real.is_null() {
-        // SAFETY: the name ends in a zero byte.
-        real = unsafe { libc::dlsym(libc::RTLD_NEXT, c"pthread_create".as_ptr()) };
-        assert!(!real.is_null(), "the C library has no pthread_create");
-        REAL.store(real, Ordering::Relaxed);
-    }
+    let real = original(c"pthread_create", &REAL);
+    assert!(!real.is_null(), "the C library has no pthread_create");
     // SAFETY: this pointer comes from the C library, whose function has this signature.
     let create = unsafe { std::mem::transmute::<*mut c_void, PthreadCreate>(real) };
     // SAFETY: the caller vouches for the arguments.
