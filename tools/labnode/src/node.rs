@@ -22,8 +22,8 @@ use crate::further;
 use crate::rpc::{Itself, Network, Remote, Secret};
 use crate::trouble::Trouble;
 
-/// The maximum number of commands on their way to the service.
-const COMMANDS_MAX: usize = 256;
+/// The maximum number of commands in each of the two channels between Raft and the service.
+const COMMANDS_MAX: usize = 128;
 
 /// The options of `labnode node`.
 #[derive(Args, Debug)]
@@ -119,8 +119,8 @@ pub(crate) fn start(
     let mut ways: Vec<Arc<dyn Transport>> = peers.iter().enumerate().map(remote).collect();
     let peers = ways.iter().cloned().map(Peer::remote).collect();
 
-    let (committed, commits) = channel::bounded(0);
-    // Raft has to wait until a command is received, which happens as soon as it has been counted.
+    // With room in both channels, a thread hands over many commands before the next one has to run.
+    let (committed, commits) = channel::bounded(COMMANDS_MAX);
     let (apply, applied) = channel::bounded(COMMANDS_MAX);
     let raft = Raft::make(peers, *id, persister.clone(), committed);
     let service = KvServer::make(raft.clone(), applied, persister.clone(), Some(arguments.snapshot_at));

@@ -5,7 +5,7 @@
 //! durable. So nobody can ever rely on a write that a crash undoes: to everybody else, the server crashed just before
 //! that write. This is known as output commit, or external synchrony (Nightingale and others, OSDI 2006).
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::Duration;
 
@@ -23,16 +23,16 @@ pub(super) struct Batch {
     queue: Mutex<Queue>,
     /// Notified when there is something to write.
     filled: Condvar,
-    /// Notified when more is durable.
-    written: Condvar,
 }
 
 #[derive(Default)]
 struct Queue {
     writes: Vec<DiskWrite>,
-    /// The number of writes since the start: all that the server has made, and those that are durable.
+    /// Set once the latest write is durable. Each batch has its own, and so wakes only the threads that wait for it, all
+    /// at once.
+    written: Option<Arc<OnceLock<()>>>,
+    /// The number of writes since the start.
     made: u64,
-    durable: u64,
     /// The last write with a large snapshot, and the last one after which nothing was left to do.
     large: u64,
     settled: u64,
@@ -50,10 +50,9 @@ impl Batch {
 
     /// Waits until everything that the server has saved so far is durable.
     pub(super) fn wait(&self) {
-        let mut queue = self.queue.lock();
-        let made = queue.made;
-        while queue.durable < made {
-            self.written.wait(&mut queue);
+        let written = self.queue.lock().written.clone();
+        if let Some(written) = written {
+            written.wait();
         }
     }
 
@@ -65,13 +64,13 @@ impl Batch {
                 self.filled.wait(&mut queue);
             }
             let (writes, made) = (std::mem::take(&mut queue.writes), queue.made);
+            let written = queue.written.clone();
             drop(queue);
             // No message leaves the server in the meantime, so its timeouts have to wait as well.
             let _still = ClockStop::after(WRITE_TIME);
-            if !writes.is_empty() {
+            if let Some(written) = written.filter(|_| !writes.is_empty()) {
                 disk.write(&writes);
-                self.queue.lock().durable = made;
-                self.written.notify_all();
+                written.set(()).expect("a batch is written once");
             }
             has_more = disk.go_on();
             if !has_more {
@@ -91,6 +90,9 @@ pub(super) struct ToBatch {
 impl Storage for ToBatch {
     fn write(&self, write: &DiskWrite) {
         let mut queue = self.batch.queue.lock();
+        if queue.writes.is_empty() {
+            queue.written = Some(Arc::default());
+        }
         queue.writes.push(write.clone());
         queue.made += 1;
         if write.blob.as_ref().is_some_and(|blob| blob.len() >= LARGE_BYTES) {

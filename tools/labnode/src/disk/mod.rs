@@ -216,10 +216,34 @@ fn log_bytes(sizes: &Sizes) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::FileExt;
+
     use labkv::{EntryId, Persister};
     use labraft::{Command, Entry, PersistentState};
 
     use super::*;
+
+    #[test]
+    fn a_wait_ends_only_when_all_earlier_writes_are_durable() {
+        let folder = tempfile::tempdir().expect("there is room");
+        let owner = Owner { cluster: "a".into(), server: 0, servers: 1 };
+        let (disk, durable) = open(folder.path(), &owner, true).expect("the folder is empty");
+        let persister = Persister::new(disk);
+        let file = File::open(folder.path().join(STORE)).expect("it was created");
+        let mut state = PersistentState::default();
+        // The longer bursts are spread over several batches.
+        for burst in 1..=40 {
+            for _ in 0..burst {
+                state.current_term += 1;
+                persister.save(&state);
+            }
+            durable.wait();
+            // The mark at the beginning of the file counts the writes that have been synced.
+            let mut mark = [0; 8];
+            file.read_exact_at(&mut mark, 0).expect("it has a mark");
+            assert_eq!(u64::from_le_bytes(mark), state.current_term);
+        }
+    }
 
     #[test]
     fn a_service_that_catches_up_makes_few_large_snapshots() {
