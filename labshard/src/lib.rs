@@ -82,8 +82,8 @@ pub trait ShardService: Send + Sync + Sized + 'static {
     /// Takes a shard over and serves it, if the request's number is higher than the shard's. Otherwise does nothing.
     fn install(&self, args: InstallArgs) -> Result<(), WrongLeader>;
 
-    /// Stops serving a shard, if the request's number is higher than the shard's. Returns the content as long as the
-    /// shard is frozen with that number, and otherwise `None`: that move is over (4B).
+    /// Freezes a shard, if it is served and the request's number is higher than the shard's. Returns the content as long
+    /// as the shard is frozen with that number, and otherwise `None`: that move is over (4B).
     fn freeze(&self, args: FreezeArgs) -> Result<Option<Content>, WrongLeader>;
 
     /// Drops the content of a shard that is frozen with the request's number. Otherwise does nothing (4B).

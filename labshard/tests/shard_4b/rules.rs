@@ -253,7 +253,7 @@ pub(super) fn old_delete_ignored(test: Graded) {
             1,
             "a",
             rule::OLD_NUMBER_IGNORED,
-            "Delete no. 2 arrived late, while shard 1 was frozen with no. 4",
+            "shard 1 was frozen with no. 4; Delete no. 2 arrived late, and then Freeze no. 4 again",
         );
     });
 }

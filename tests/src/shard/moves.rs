@@ -145,19 +145,8 @@ impl Moves {
         let mut needed = self.orders(order.number);
         needed.retain(|other| other.shard == order.shard);
         if !needed.contains(&order) {
-            let why = match (self.config(order.number), &needed[..]) {
-                (None, _) => format!("the list has no configuration {}", order.number),
-                (Some(config), [from, to, _]) => {
-                    format!("`{config}` moves it from {} to {}", from.group, to.group)
-                }
-                (Some(config), [to]) => format!("`{config}` only installs it, at {}", to.group),
-                (Some(config), _) => format!("`{config}` does not move that shard"),
-            };
-            return broken(
-                rule::LIST_DECIDES,
-                "only the steps that the first line with this number needs",
-                &why,
-            );
+            let (expected, why) = self.instead_of(order, &needed);
+            return broken(rule::LIST_DECIDES, &expected, &why);
         }
         match (content, &needed[..]) {
             (Some(content), [_]) if !content.0.is_empty() => {
@@ -190,6 +179,28 @@ impl Moves {
         }
         self.sent.insert(order);
         Ok(())
+    }
+
+    /// What was expected instead of `order`, and why. The list asks for the steps `needed` for its shard.
+    fn instead_of(&self, order: Order, needed: &[Order]) -> (String, String) {
+        let Some(config) = self.config(order.number) else {
+            let why = format!("the list has no configuration {}", order.number);
+            return ("the configuration is in the list before its first step".into(), why);
+        };
+        match needed {
+            [Order { group: from, .. }, Order { group: to, .. }, _] => (
+                format!("Freeze and Delete go to {from}, and Install to {to}"),
+                format!("`{config}` moves it from {from} to {to}"),
+            ),
+            [Order { group: to, .. }] => (
+                format!("Install goes to {to}; a new shard needs no other step"),
+                format!("`{config}` only installs it, at {to}"),
+            ),
+            _ => (
+                format!("no step for it; only the first line with no. {} counts", order.number),
+                format!("`{config}` does not move that shard"),
+            ),
+        }
     }
 
     /// Judges the answer to a Freeze. Returns the step that it shows to have taken effect.

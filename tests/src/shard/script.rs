@@ -28,6 +28,8 @@ pub struct GroupScript<'a> {
     pub term: Term,
     /// The number of the last operation of the script's own clients.
     number: u64,
+    /// What S0 plays since its disk was emptied, if it was.
+    role: Option<&'static str>,
 }
 
 /// A client's append to the key of a shard, such as `k3`.
@@ -39,7 +41,7 @@ pub fn append_to(shard: ShardId, value: &str, client: u64, number: u64) -> Execu
 impl GroupScript<'_> {
     /// Makes S0 the leader, and installs these new shards with number 1.
     pub fn serving<'a>(script: &'a mut ServiceScript, shards: &[ShardId]) -> GroupScript<'a> {
-        let group = GroupScript { term: script.raft.elect(), script, number: 0 };
+        let group = GroupScript { term: script.raft.elect(), script, number: 0, role: None };
         shards.iter().for_each(|&shard| group.install(shard, 1, &Content::default()));
         group
     }
@@ -84,7 +86,7 @@ impl GroupScript<'_> {
         self.raft.fail(
             rule::OWNER_SERVES,
             format!("S0 executes {call}"),
-            format!("{story}; now {call} gets `NotHere`"),
+            self.with_role(format!("{story}; now {call} gets `NotHere`")),
         )
     }
 
@@ -92,7 +94,7 @@ impl GroupScript<'_> {
     pub fn check_value(&mut self, shard: ShardId, expected: &str, rule: Rule, story: &str) {
         let get = self.get(shard);
         let (value, call) = (self.execute_after(story, &get), call_of(&get));
-        let seen = format!("{story}; now {call} returns {value:?}");
+        let seen = self.with_role(format!("{story}; now {call} returns {value:?}"));
         self.raft.expect(rule, format!("{call} returns {expected:?}"), value == expected, seen);
     }
 
@@ -105,7 +107,7 @@ impl GroupScript<'_> {
                 rule,
                 format!("{call} gets `NotHere`"),
                 is_refused,
-                format!("{story}, but S0 executes {call}"),
+                self.with_role(format!("{story}, but S0 executes {call}")),
             );
         }
     }
@@ -140,7 +142,7 @@ impl GroupScript<'_> {
 
     /// Replaces S0 with the leader of another group, which is new.
     pub fn next_group(&mut self) {
-        self.start_anew();
+        self.start_anew("the new group");
         self.term = self.script.raft.elect_after(self.term);
     }
 
@@ -148,7 +150,7 @@ impl GroupScript<'_> {
     pub fn next_server(&mut self) {
         self.raft.crash();
         let (last, snapshot) = (self.raft.disk().last_included, self.raft.disk_snapshot());
-        self.start_anew();
+        self.start_anew("another server of its group");
         self.raft.install_snapshot(
             1,
             InstallSnapshotArgs { snapshot, ..crate::script::snapshot(self.term, 1, last) },
@@ -156,10 +158,17 @@ impl GroupScript<'_> {
         self.term = self.script.raft.elect_after(self.term);
     }
 
-    fn start_anew(&mut self) {
+    fn start_anew(&mut self, role: &'static str) {
         self.replace();
+        self.role = Some(role);
         self.term += 10;
         self.raft.append_entries(1, heartbeat(self.term, 1));
+    }
+
+    /// Adds S0's role to what a check has seen. Otherwise the events of a report read as if Raft had lost its state.
+    fn with_role(&self, seen: String) -> String {
+        let Some(role) = self.role else { return seen };
+        format!("{seen}\nThe test has emptied the disk of S0, which now plays {role}.")
     }
 
     fn get(&mut self, shard: ShardId) -> ExecuteArgs {
