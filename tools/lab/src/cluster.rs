@@ -56,7 +56,7 @@ Options:
   --nodes N    the number of servers; 3
   --scene NAME the only scene to play, such as figure-8
   --locks      have more clients take turns with your lock (3E), and pause some that hold it
-  --batch      make many writes durable at once
+  --no-batch   save each write alone, and let everything wait for it
   --seed S     the seed of the plan; without one, a new one
   --out DIR    the folder for the plan, the history and the verdict
 

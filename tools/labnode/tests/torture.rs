@@ -69,6 +69,11 @@ fn clusters_without_a_majority_to_spare_are_tortured_too() {
 }
 
 #[test]
+fn a_cluster_that_saves_each_write_alone_passes_too() {
+    torture("--seed 1 --no-batch --kills 4 --pauses 1 --cuts 1");
+}
+
+#[test]
 fn a_scene_that_cannot_be_played_is_refused() {
     for options in ["--nodes 1", "--cuts 0"] {
         let mut command = Command::new(LABNODE);

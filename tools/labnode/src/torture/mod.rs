@@ -69,8 +69,11 @@ pub(crate) struct TortureArguments {
     /// Have more clients take turns with your lock (3E), and pause some of them while they hold it.
     #[arg(long)]
     locks: bool,
-    /// Make many writes durable at once.
+    /// Make each write durable on its own.
     #[arg(long)]
+    no_batch: bool,
+    /// Make many writes durable at once, which is the default.
+    #[arg(long, hide = true, overrides_with = "no_batch")]
     batch: bool,
     /// The seed of the plan; random by default.
     #[arg(long, value_name = "S")]
@@ -108,7 +111,7 @@ pub(crate) fn run(arguments: &TortureArguments) -> Result<u8, Trouble> {
     let (said, heard) = mpsc::channel();
     // With a log this short, a snapshot is always in progress.
     let mut options = vec!["--snapshot-at", "10000"];
-    options.extend(arguments.batch.then_some("--batch"));
+    options.extend(arguments.no_batch.then_some("--no-batch"));
     let cluster = Cluster::start(&data, Some(nodes.into()), None, &options, said);
     let mut cluster =
         cluster.map_err(|trouble| Trouble { text: with_what_was_said(&trouble, &heard), ..trouble })?;
