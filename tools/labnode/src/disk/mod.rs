@@ -223,12 +223,17 @@ mod tests {
 
     use super::*;
 
+    /// Opens a new disk whose writes return before they are durable.
+    fn batched(folder: &Path) -> (Persister, Durable) {
+        let owner = Owner { cluster: "a".into(), server: 0, servers: 1 };
+        let (disk, durable) = open(folder, &owner, true).expect("the folder is empty");
+        (Persister::new(disk), durable)
+    }
+
     #[test]
     fn a_wait_ends_only_when_all_earlier_writes_are_durable() {
         let folder = tempfile::tempdir().expect("there is room");
-        let owner = Owner { cluster: "a".into(), server: 0, servers: 1 };
-        let (disk, durable) = open(folder.path(), &owner, true).expect("the folder is empty");
-        let persister = Persister::new(disk);
+        let (persister, durable) = batched(folder.path());
         let file = File::open(folder.path().join(STORE)).expect("it was created");
         let mut state = PersistentState::default();
         // The longer bursts are spread over several batches.
@@ -248,9 +253,7 @@ mod tests {
     #[test]
     fn a_service_that_catches_up_makes_few_large_snapshots() {
         let folder = tempfile::tempdir().expect("there is room");
-        let owner = Owner { cluster: "a".into(), server: 0, servers: 1 };
-        let (disk, _durable) = open(folder.path(), &owner, true).expect("the folder is empty");
-        let persister = Persister::new(disk);
+        let (persister, _durable) = batched(folder.path());
         let entry = |_| Entry { term: 1, command: Command(vec![7; 64 << 10].into()) };
         let mut state = PersistentState { log: (0..200).map(entry).collect(), ..PersistentState::default() };
         persister.save(&state);
