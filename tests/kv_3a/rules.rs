@@ -131,8 +131,10 @@ pub(super) fn lone_leader_lets_go(test: Graded) {
     });
 }
 
-/// An append that arrives again takes no effect again, even after a later operation of its client.
+/// An append that arrives again takes no effect again, even after a later operation of its client, or after many
+/// operations of other clients.
 pub(super) fn repeated_request_once(test: Graded) {
+    const OTHER_CLIENTS: u64 = 300;
     test.with_service_script(3, None, |script| {
         script.raft.elect();
         let (first, second) = (append_of(0xc1, 1, "k", "a"), append_of(0xc1, 2, "k", "b"));
@@ -144,6 +146,15 @@ pub(super) fn repeated_request_once(test: Graded) {
         let late = script.send(&first);
         script.raft.wait_until(Duration::from_secs(2), Duration::from_millis(10), || late.is_over());
         check_value(script, 2, "ab", "append(\"k\", \"a\") arrived once more, after append(\"k\", \"b\")");
+        // A client that was cut off for a while still needs its session.
+        for other in 0..OTHER_CLIENTS {
+            script.ask(&put_of(0x1000 + other, 1, "other", "x"));
+        }
+        script.ask(&second);
+        let story = format!(
+            "append(\"k\", \"b\") arrived once more, after {OTHER_CLIENTS} other clients had written"
+        );
+        check_value(script, 3, "ab", &story);
     });
 }
 

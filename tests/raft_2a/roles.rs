@@ -9,6 +9,7 @@ use std::time::Duration;
 use harness::{Arrived, DEPOSED_WITHIN, POLL_INTERVAL, SILENCE_MAX, Script, heartbeat, rule, vote_request};
 use labgrading::Class;
 use labraft::{RequestVoteReply, ServerId, Term};
+use labrpc::Leg;
 
 /// A term far above any that S0 can have reached on its own.
 const TERM: Term = 1_000;
@@ -86,6 +87,40 @@ pub(super) fn refused_candidate_adopts(script: &mut Script) {
         adopts,
         format_args!("S0 is still in term {now}: it ignores the later term in replies to RequestVote"),
     );
+}
+
+/// The votes for S0 arrive in time, but the threads that count them stall, and meanwhile S2 wins a later term. A
+/// stall falls between two given steps in about one round of eight.
+pub(super) fn stalled_votes(script: &mut Script) {
+    const STALL: Duration = Duration::from_millis(50);
+    const DELIVERY: Duration = Duration::from_millis(5);
+    let mut term = TERM;
+    script.append_entries(2, heartbeat(term, 2));
+    for _ in 0..24 {
+        script.hold_replies(1);
+        script.hold_replies(2);
+        let (_, granted) = stands_after(script, term);
+        script.sleep(DELIVERY);
+        script.stall_over(Leg::Reply, "RequestVote", STALL, || {
+            script.release();
+            script.sleep(DELIVERY);
+        });
+        term += 100;
+        script.wait_for_stalls(|| {
+            script.append_entries(2, heartbeat(term, 2));
+        });
+        let claims = |arrived: &Arrived| arrived.request.is_leaders() && arrived.request.term() == term;
+        let leads = script.arrived().iter().any(claims);
+        script.expect(
+            rule::VOTE_COUNTS_IN_ITS_TERM,
+            format_args!("S0 does not lead term {term}, which S2 has won"),
+            !leads,
+            format_args!(
+                "S0 sent AppendEntries of term {term}, but its votes were for term {granted}. Does a thread give \
+                 up the lock, and go on without checking the term again?"
+            ),
+        );
+    }
 }
 
 /// S1 and S2 have elected S0, one of five servers. S4 stood in the same term, and its request arrives late.

@@ -211,7 +211,7 @@ pub(super) fn counts_votes(test: Graded) {
     });
 }
 
-/// Votes that arrive after the candidate has moved to a later term do not count there.
+/// Votes that arrive, or are counted, after the candidate has moved to a later term do not count there.
 pub(super) fn late_votes(test: Graded) {
     test.with_script(3, |script| {
         let (_, first) = script.wait_for_candidate(0);
@@ -238,6 +238,7 @@ pub(super) fn late_votes(test: Graded) {
         }
         // Votes that arrive in time do count.
         script.elect();
+        roles::stalled_votes(script);
     });
 }
 
