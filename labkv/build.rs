@@ -1,5 +1,5 @@
-//! Records which source files this crate was built from, so that `cargo lab` can prove that a verdict is
-//! about the files it was asked to grade.
+//! Records which source files this crate was built from, so that `cargo lab` can check that a verdict belongs to the
+//! files being graded.
 
 #[allow(dead_code, unreachable_pub)]
 #[path = "../tools/labgrading/src/source.rs"]
@@ -8,6 +8,6 @@ mod source;
 fn main() {
     source::note_lab();
     source::note_used("has_read_index", "read_index");
-    // The checkpoints that come before the guard do without one.
+    // The checkpoints of earlier tasks run without a guard.
     source::note_written("has_guard", "admits");
 }

@@ -1,5 +1,5 @@
-//! Records which source files this crate was built from, so that `cargo lab` can prove that a verdict is
-//! about the files it was asked to grade.
+//! Records which source files this crate was built from, so that `cargo lab` can check that a verdict
+//! belongs to the files being graded.
 
 #[allow(dead_code, unreachable_pub)]
 #[path = "../tools/labgrading/src/source.rs"]

@@ -1,4 +1,4 @@
-//! Your client of the key-value service. One of the two files you edit in lab 3.
+//! Your client of the key-value service. You edit this file and `server.rs` in lab 3.
 //!
 //! Read first: the chapter on 3A in `handouts/`. The file may grow into a folder `client/`.
 //!
@@ -13,16 +13,16 @@ use crate::{ClientId, GetArgs, KvClient, Peer, PutAppendArgs, Write, WrongLeader
 
 /// A client of the service.
 pub struct Client {
-    /// All servers. `servers[i].call(&args)` returns the reply, or `None` if none came.
+    /// All servers. `servers[i].call(&args)` returns the reply, or `None` if the call failed.
     servers: Vec<Peer>,
-    /// Everything that changes.
+    /// All mutable state.
     state: Mutex<State>,
 }
 
 /// The state that a client keeps from one operation to the next.
 #[derive(Debug, Default)]
 struct State {
-    /// The server that answered last.
+    /// The last known leader.
     leader: usize,
 }
 
@@ -32,14 +32,14 @@ impl KvClient for Client {
     }
 
     fn get(&self, key: &str) -> String {
-        todo!("3A: ask one server after another until one replies with the value")
+        todo!("3A: try each server in turn until one replies with the value")
     }
 
     fn put(&self, key: &str, value: &str) {
-        todo!("3A: send `Write::Put` as `append` sends `Write::Append`")
+        todo!("3A: like `append`, but with `Write::Put`")
     }
 
     fn append(&self, key: &str, value: &str) {
-        todo!("3A: ask one server after another until one has done it, always with the same number")
+        todo!("3A: try each server in turn until one succeeds; keep the same sequence number")
     }
 }

@@ -1,19 +1,19 @@
 //! Lab 3: the contract of a key-value service on top of Raft, and of its client.
 //!
-//! Read this file, edit `server.rs` and `client.rs`. The first two traits list what a server and a client must be
-//! able to do, `messages.rs` holds the messages between them. The tests know nothing else about your code.
+//! Read this file, then edit `server.rs` and `client.rs`. The first two traits define the server and the client, and
+//! `messages.rs` defines the messages between them. The tests use only these interfaces.
 //!
-//! The other two traits are the contract of a lock on top of the store, which is optional (3E). Its file is `lock.rs`.
+//! The other two traits define the optional distributed lock (3E), which you write in `lock.rs`.
 //!
 //! Read first: the chapter on your stage in `handouts/`, then section 8 of the Raft paper.
 
-// A service needs no unsafe code, and could use it to change what a test holds in memory.
+// A service needs no unsafe code, and could use it to tamper with a test's memory.
 #![forbid(unsafe_code)]
 
 mod messages;
 
-// Until they are complete, the skeletons have imports and parameters for later stages. How students divide and document
-// their code is up to them.
+// The skeletons have imports and parameters that only later stages use. How students organize and document their code
+// is up to them.
 #[cfg_attr(has_todo, allow(dead_code, unused_imports, unused_variables, unreachable_code))]
 #[allow(missing_docs, unreachable_pub)]
 // release: omit begin
@@ -56,20 +56,20 @@ pub const SOURCE_HASH: &str = env!("LABKV_SOURCE");
 /// True if the student's service calls Raft's `read_index` (3C).
 pub const HAS_READ_INDEX: bool = cfg!(has_read_index);
 
-/// True unless the student's guard is still to be written (3E).
+/// False while the student's `Guard::admits` is still a stub (3E).
 pub const HAS_GUARD: bool = cfg!(has_guard);
 
-/// One server of the service, on top of one Raft server. Together, the servers look to clients like a single
-/// store that never fails.
+/// One server of the service, on top of one Raft server. To clients, the servers together behave like a single store
+/// that never fails.
 pub trait KvService: Send + Sync + Sized + 'static {
-    /// Creates the server on top of `raft` and starts its threads. Returns without waiting for anything.
+    /// Creates the server on top of `raft` and starts its threads. Must not block.
     ///
-    /// Every committed command arrives from `applied`, in log order. The server must keep receiving as long
-    /// as it lives. After a crash it is created anew: `persister` holds its last snapshot, and the commands
-    /// after that arrive from `applied` again.
+    /// Committed commands arrive on `applied`, in log order, and the server must keep receiving them for as long as
+    /// it runs. After a crash, `make` is called again: `persister` has the last snapshot, and the commands that
+    /// follow it are redelivered on `applied`.
     ///
-    /// With `Some(limit)`, the server makes a snapshot whenever [`Persister::log_bytes`] reaches `limit`, in
-    /// bytes; with `None` it never does (3B).
+    /// With `Some(limit)`, the server takes a snapshot whenever [`Persister::log_bytes`] reaches `limit` bytes. With
+    /// `None`, it takes no snapshots (3B).
     fn make(
         raft: Arc<Raft>,
         applied: Receiver<ApplyMsg>,
@@ -77,20 +77,19 @@ pub trait KvService: Send + Sync + Sized + 'static {
         limit: Option<usize>,
     ) -> Arc<Self>;
 
-    /// Answers a client that reads. Runs on its own thread, and returns once the operation has been executed,
-    /// or else [`WrongLeader`].
+    /// Handles a read, on its own thread. Blocks until the operation has been applied, or fails with [`WrongLeader`].
     fn get(&self, args: GetArgs) -> GetReply;
 
-    /// Answers a client that writes, as [`KvService::get`] does.
+    /// Handles a write, like [`KvService::get`].
     fn put_append(&self, args: PutAppendArgs) -> PutAppendReply;
 
-    /// Answers a client that swaps a value, as [`KvService::get`] does (3D).
+    /// Handles a compare-and-swap, like [`KvService::get`] (3D).
     #[allow(unused_variables)]
     fn swap(&self, args: SwapArgs) -> SwapReply {
         todo!("3D: `swap`, in labkv/src/server.rs")
     }
 
-    /// Offers the three handlers above to clients.
+    /// Registers the three RPC handlers above.
     fn handlers(self: &Arc<Self>) -> Handlers {
         let (reader, writer, swapper) = (self.clone(), self.clone(), self.clone());
         Handlers::new()
@@ -103,55 +102,54 @@ pub trait KvService: Send + Sync + Sized + 'static {
 /// A client of the service. It runs one operation at a time. Operations never fail: each retries until it
 /// succeeds.
 pub trait KvClient: Send + Sync + Sized + 'static {
-    /// Creates a client. `servers[i]` calls server `i`; the client does not know which of them leads.
+    /// Creates a client. `servers[i]` calls server `i`; the client does not know which one is the leader.
     fn make(servers: Vec<Peer>) -> Self;
 
-    /// Returns the value of `key`; empty if it has none.
+    /// Returns the value of `key`, or an empty string if the key does not exist.
     fn get(&self, key: &str) -> String;
 
     /// Sets the value of `key`.
     fn put(&self, key: &str, value: &str);
 
-    /// Appends `value` to the value of `key`, which is empty if it has none.
+    /// Appends `value` to the value of `key`. A missing key counts as empty.
     fn append(&self, key: &str, value: &str);
 
-    /// Replaces the value of `key` by `new` if it is `expected`, in one step, and returns the value that was there. A key
-    /// without a value has an empty one (3D).
+    /// Compare-and-swap: atomically sets `key` to `new` if its value is `expected`, and returns the previous value. A
+    /// missing key counts as empty (3D).
     #[allow(unused_variables)]
     fn swap(&self, key: &str, expected: &str, new: &str) -> String {
         todo!("3D: `swap`, in labkv/src/client.rs")
     }
 }
 
-/// Numbers those who hold a lock, in the order in which they hold it.
+/// A fencing token: a number that increases with each new holder of a lock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Token(pub u64);
 
-/// A lock that programs on different machines share through the store (3E).
+/// A distributed lock, which clients on different machines share through the store (3E).
 ///
-/// One thread at a time uses a handle, except for [`KvLock::is_held`], which any thread may call at any moment.
+/// Only one thread at a time uses a handle, but any thread may call [`KvLock::is_held`] at any time.
 ///
-/// It is a *lease*: a holder that is not heard from for a while loses the lock, and is not told. So whatever the lock
-/// protects has to look at the token ([`KvGuard`]).
+/// The lock is a *lease*: a holder that stops renewing it loses the lock without being notified. The protected
+/// resource must therefore check the fencing token ([`KvGuard`]).
 pub trait KvLock: Send + Sync + Sized + 'static {
-    /// Creates a handle on the lock `name`, whose state is the value of that key. Returns without waiting for anything.
-    /// `servers` are those of the store, and `lease` is the same in all programs.
+    /// Creates a handle for the lock `name`, whose state is stored under that key. Must not block. `servers` are the
+    /// store's servers, and all clients use the same `lease`.
     fn make(servers: Vec<Peer>, name: &str, lease: Duration) -> Arc<Self>;
 
-    /// Waits until this handle holds the lock, and keeps it until [`KvLock::release`]. The token is higher than that of
-    /// every holder before.
+    /// Blocks until this handle holds the lock, and keeps renewing it until [`KvLock::release`]. The fencing token is
+    /// higher than any previous holder's.
     fn acquire(self: &Arc<Self>) -> Token;
 
-    /// True if nobody else can hold the lock at this moment, as far as this machine's clock can tell. Clocks run up to
-    /// 20 % fast or slow.
+    /// True if, by this machine's clock, no other client can hold the lock now. Clocks run up to 20 % fast or slow.
     fn is_held(&self) -> bool;
 
-    /// Gives the lock back. Does nothing if it is lost already.
+    /// Releases the lock. Does nothing if the lock is already lost.
     fn release(&self);
 }
 
-/// What the thing that a lock protects remembers of its holders (3E).
+/// The fencing check at the resource that a lock protects (3E).
 pub trait KvGuard: Default + Send + 'static {
-    /// True if a holder with this token may still write: no later one has written.
+    /// True if the holder of this token may access the resource: no higher token has been accepted.
     fn admits(&mut self, token: Token) -> bool;
 }

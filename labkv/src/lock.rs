@@ -1,7 +1,7 @@
-//! Your lock on top of the store. The file that you edit in 3E.
+//! Your distributed lock, on top of the store. This is the file you edit in 3E.
 //!
-//! Read first: the chapter on 3E in `handouts/`, and the contract of `KvLock` and `KvGuard` in `lib.rs`. You can change
-//! everything here except the signatures that the two traits ask for.
+//! Read first: the chapter on 3E in `handouts/`, and the contract of `KvLock` and `KvGuard` in `lib.rs`. You can
+//! change anything here except the signatures that the two traits require.
 //!
 //! Use `thread`, `sync`, `channel`, `time` and `rng` from `labrpc`, never std's.
 
@@ -14,15 +14,15 @@ use labrpc::{rng, thread};
 
 use crate::{Client, KvClient, KvGuard, KvLock, Peer, Token};
 
-/// A handle on a lock.
+/// A client's handle for a lock.
 pub struct Lock {
-    /// The key that holds the lock's record.
+    /// The key under which the lock's record is stored.
     name: String,
-    /// How long a holder may stay silent.
+    /// How long the lock stays valid without a renewal.
     lease: Duration,
-    /// All servers of the store. A client runs one operation at a time, so each thread needs one of its own.
+    /// All servers of the store. A `Client` runs one operation at a time, so each thread needs its own.
     servers: Vec<Peer>,
-    /// Everything that changes.
+    /// All mutable state.
     state: Mutex<State>,
 }
 
@@ -33,23 +33,23 @@ struct State {}
 /// The value of the lock's key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Record {
-    /// The token of the last holder.
+    /// The fencing token of the latest holder.
     token: u64,
-    /// A random number that stands for the handle that holds the lock; 0 if it is free.
+    /// The random ID of the handle that holds the lock; 0 if the lock is free.
     holder: u64,
-    /// How often the holder has been heard from since it got the lock.
+    /// How many times the holder has renewed its lease.
     beats: u64,
 }
 
 impl Display for Record {
-    /// Writes the record as a value for the store.
+    /// Formats the record as a value for the store.
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         write!(f, "{} {} {}", self.token, self.holder, self.beats)
     }
 }
 
 impl Record {
-    /// Reads a record from a value of the store. Without a value, nobody has ever held the lock.
+    /// Parses a value from the store. An empty value means that the lock has never been held.
     fn parse(value: &str) -> Record {
         let mut numbers = value.split(' ').map(|number| number.parse().unwrap_or_default());
         let mut next = || numbers.next().unwrap_or_default();
@@ -63,11 +63,11 @@ impl KvLock for Lock {
     }
 
     fn acquire(self: &Arc<Lock>) -> Token {
-        todo!("3E: look at the record until the lock is free, then swap in a record of your own")
+        todo!("3E: poll the record until the lock is free, then swap in your own record")
     }
 
     fn is_held(&self) -> bool {
-        todo!("3E: only while nobody else can have taken the lock over")
+        todo!("3E: true only while the lease cannot have expired")
     }
 
     fn release(&self) {
@@ -75,12 +75,12 @@ impl KvLock for Lock {
     }
 }
 
-/// What the thing that the lock protects remembers.
+/// The state of the fencing check at the protected resource.
 #[derive(Debug, Default)]
 pub struct Guard {}
 
 impl KvGuard for Guard {
     fn admits(&mut self, token: Token) -> bool {
-        todo!("3E: refuse a holder if a later one has written")
+        todo!("3E: reject a fencing token that is lower than one already accepted")
     }
 }

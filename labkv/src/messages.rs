@@ -1,14 +1,14 @@
 //! The messages between the clients and the servers of the service.
 //!
-//! A client may have to send a request several times, to several servers. The pair of client and number
-//! identifies the operation.
+//! A client may have to send a request several times, to several servers. The client ID and the sequence number
+//! together identify the operation.
 
 use std::fmt::{self, Debug, Formatter};
 
 use labrpc::Request;
 use serde::{Deserialize, Serialize};
 
-/// Identifies a client: any number that no other client uses.
+/// A client ID: any number that is unique to the client.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ClientId(pub u64);
 
@@ -17,14 +17,13 @@ pub struct ClientId(pub u64);
 pub struct GetArgs {
     /// The key.
     pub key: String,
-    /// The client that asks.
+    /// The ID of the sending client.
     pub client: ClientId,
-    /// The operation's number among those of this client. It grows with each operation, and stays the same
-    /// when a request is sent again.
+    /// The client's sequence number. It increases with each operation, and stays the same on a retry.
     pub number: u64,
 }
 
-/// The reply to [`GetArgs`]: the value, empty if the key has none.
+/// The reply to [`GetArgs`]: the value, or an empty string if the key does not exist.
 pub type GetReply = Result<String, WrongLeader>;
 
 /// A client changes the value of a key.
@@ -34,44 +33,44 @@ pub struct PutAppendArgs {
     pub key: String,
     /// The change to make.
     pub write: Write,
-    /// The client that asks.
+    /// The ID of the sending client.
     pub client: ClientId,
-    /// The operation's number; see [`GetArgs::number`].
+    /// The sequence number; see [`GetArgs::number`].
     pub number: u64,
 }
 
-/// A change of one value.
+/// An update to one value.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Write {
     /// Replaces the value.
     Put(String),
-    /// Adds to the end of the value.
+    /// Appends to the value.
     Append(String),
 }
 
 /// The reply to [`PutAppendArgs`].
 pub type PutAppendReply = Result<(), WrongLeader>;
 
-/// A client replaces the value of a key if it is the expected one (3D).
+/// A compare-and-swap request (3D).
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SwapArgs {
     /// The key.
     pub key: String,
-    /// The value to replace; empty if the key should have none.
+    /// The expected value; an empty string also matches a missing key.
     pub expected: String,
-    /// The value to put in its place.
+    /// The new value.
     pub new: String,
-    /// The client that asks.
+    /// The ID of the sending client.
     pub client: ClientId,
-    /// The operation's number; see [`GetArgs::number`].
+    /// The sequence number; see [`GetArgs::number`].
     pub number: u64,
 }
 
-/// The reply to [`SwapArgs`]: the value that was there before. If it was the expected one, the new value has replaced it.
+/// The reply to [`SwapArgs`]: the previous value. The swap succeeded if this is the expected value.
 pub type SwapReply = Result<String, WrongLeader>;
 
-/// The server is not the leader, or the outcome of the operation is unknown: it may still be executed. The
-/// client asks another server.
+/// The server is not the leader, or the outcome is unknown: the operation may still take effect. The client retries
+/// at another server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WrongLeader;
 
@@ -93,7 +92,7 @@ impl Request for SwapArgs {
 // The formats below appear in traces and reports.
 
 impl Debug for ClientId {
-    /// Shows hexadecimal digits, only the first four of a long number.
+    /// Prints the ID in hexadecimal, shortening a long one to four digits.
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let digits = format!("{:x}", self.0);
         match digits.get(..4) {
@@ -105,7 +104,7 @@ impl Debug for ClientId {
 
 impl Debug for GetArgs {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "Get({:?}), no. {} of client {:?}", self.key, self.number, self.client)
+        write!(f, "Get({:?}), seq {} of client {:?}", self.key, self.number, self.client)
     }
 }
 
@@ -115,14 +114,14 @@ impl Debug for PutAppendArgs {
             Write::Put(value) => ("Put", value),
             Write::Append(value) => ("Append", value),
         };
-        write!(f, "{name}({:?}, {value:?}), no. {} of client {:?}", self.key, self.number, self.client)
+        write!(f, "{name}({:?}, {value:?}), seq {} of client {:?}", self.key, self.number, self.client)
     }
 }
 
 impl Debug for SwapArgs {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         let SwapArgs { key, expected, new, client, number } = self;
-        write!(f, "Swap({key:?}, {expected:?}, {new:?}), no. {number} of client {client:?}")
+        write!(f, "Swap({key:?}, {expected:?}, {new:?}), seq {number} of client {client:?}")
     }
 }
 

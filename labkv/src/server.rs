@@ -1,8 +1,7 @@
-//! Your server of the key-value service. One of the two files you edit in lab 3.
+//! Your server of the key-value service. You edit this file and `client.rs` in lab 3.
 //!
-//! Read first: the chapter on your stage in `handouts/`. Replace each `todo!` when its stage comes. You can
-//! change everything here except the signatures that the trait asks for. The file may grow into a folder
-//! `server/`.
+//! Read first: the chapter on your stage in `handouts/`. Replace each `todo!` when you reach its stage. You can
+//! change anything here except the signatures that the trait requires. The file may grow into a folder `server/`.
 //!
 //! Use `thread`, `sync`, `channel`, `time` and `rng` from `labrpc`, never std's.
 
@@ -23,17 +22,17 @@ use crate::{
 
 /// One server of the service.
 pub struct KvServer {
-    /// The Raft server below.
+    /// The underlying Raft server.
     raft: Arc<Raft>,
-    /// Holds the last snapshot, and knows the size of the log. From 3B on.
+    /// Provides the last snapshot and the size of the log. From 3B on.
     persister: Persister,
-    /// The size of the log, in bytes, at which to make a snapshot; `None` for never. From 3B on.
+    /// The log size, in bytes, at which to take a snapshot; `None` disables snapshots. From 3B on.
     limit: Option<usize>,
-    /// Everything that changes.
+    /// All mutable state.
     state: Mutex<State>,
 }
 
-/// The state machine: the same on all servers that have applied the same part of the log.
+/// The state machine. It is identical on all servers that have applied the same log prefix.
 #[derive(Default, Serialize, Deserialize)]
 struct State {
     /// The store.
@@ -42,7 +41,7 @@ struct State {
     last_applied: Index,
 }
 
-/// An operation. Encoded, it is a command in the log.
+/// An operation, which is encoded as a command in the log.
 #[derive(Debug, Serialize, Deserialize)]
 struct Operation {
     client: ClientId,
@@ -59,50 +58,50 @@ impl KvService for KvServer {
         persister: Persister,
         limit: Option<usize>,
     ) -> Arc<KvServer> {
-        let state = State::default(); // 3B: the state in the saved snapshot
+        let state = State::default(); // 3B: restore the saved snapshot
         let server = Arc::new(KvServer { raft, persister, limit, state: Mutex::new(state) });
         todo!("3A: start a thread that runs `apply_all`, then return `server`")
     }
 
     fn get(&self, args: GetArgs) -> GetReply {
-        todo!("3A: put the get into the log like a write; its reply is the value that it finds there")
+        todo!("3A: send the get through the log like a write; reply with the value when it is applied")
     }
 
     fn put_append(&self, args: PutAppendArgs) -> PutAppendReply {
-        todo!("3A: give the write to Raft as a command; reply `WrongLeader` if Raft does not take it")
+        todo!("3A: submit the write to Raft as a command; reply `WrongLeader` if Raft rejects it")
     }
 }
 
 impl KvServer {
-    /// Executes what Raft has committed. Runs on its own thread, as long as the server.
+    /// Applies committed commands. Runs on its own thread for the lifetime of the server.
     fn apply_all(self: Arc<Self>, applied: Receiver<ApplyMsg>) {
-        todo!("3A: execute each command in order, and wake whoever waits for it")
+        todo!("3A: apply each command in order, and wake the handler that is waiting for it")
     }
 
-    /// True while a handler may go on waiting for `entry`, which it has given to Raft at `since`.
+    /// True while a handler should keep waiting for `entry`, which it submitted to Raft at `since`.
     fn may_wait_for(&self, entry: EntryId, since: Instant) -> bool {
-        todo!("3A: only while this server leads that term, and only for some hundred milliseconds")
+        todo!("3A: only while this server is leader in that term, and for a few hundred milliseconds")
     }
 
-    /// Makes a snapshot if the log has become too long.
+    /// Takes a snapshot if the log has grown too large.
     fn make_snapshot_if_due(&self) {
-        todo!("3B: when `log_bytes()` has reached `limit`, encode the state and give it to Raft")
+        todo!("3B: when `log_bytes()` has reached `limit`, encode the state and pass it to Raft")
     }
 }
 
 impl State {
-    /// True if an operation has been executed before, so that it must not be executed again.
+    /// True if the operation is a duplicate, which must not be applied again.
     fn is_repeated(&self, operation: &Operation) -> bool {
-        todo!("3A: compare its number with that of its client's last operation")
+        todo!("3A: compare its sequence number with the last one applied for its client")
     }
 
-    /// The state that a saved snapshot holds.
+    /// Restores the state from a saved snapshot.
     fn restore(snapshot: &[u8]) -> State {
-        todo!("3B: decode it; on a new server it is empty, and so is the state")
+        todo!("3B: decode the snapshot; on a new server it is empty, which means an empty state")
     }
 
-    /// Takes over the snapshot of another server.
+    /// Installs a snapshot from another server.
     fn install(&mut self, snapshot: &[u8]) {
-        todo!("3B: replace all of the state by what the snapshot holds")
+        todo!("3B: replace the whole state with the snapshot's")
     }
 }

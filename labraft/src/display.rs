@@ -1,4 +1,4 @@
-//! Formats messages and state for traces and reports, briefly and in the paper's words.
+//! Formats messages and state concisely for traces and reports, in the paper's terms.
 //!
 //! `5@2` is the log entry with index 5 and term 2.
 
@@ -9,10 +9,10 @@ use crate::{
     InstallSnapshotArgs, InstallSnapshotReply, PersistentState, RequestVoteArgs, RequestVoteReply,
 };
 
-/// The shortest text for which the bytes around it are left out.
+/// The minimum length of an embedded string that is shown without the surrounding bytes.
 const TEXT_MIN: usize = 5;
 
-/// Longer lists of entries show only the first and the last of them.
+/// Longer lists of entries are abbreviated to their first and last entries.
 const ENTRIES_SHOWN: usize = 6;
 
 impl Display for EntryId {
@@ -31,8 +31,8 @@ impl Debug for ApplyMsg {
 }
 
 impl Debug for Command {
-    /// Shows a short text as it is. Of other commands, it shows the text that they contain or, if there is
-    /// none, the length and the first bytes.
+    /// Prints a short string as is. For any other command, prints the string embedded in it or, failing that, its
+    /// length and first bytes.
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         const SHOWN: usize = 24;
         match std::str::from_utf8(&self.0) {
@@ -50,7 +50,7 @@ impl Debug for Command {
     }
 }
 
-/// The longest text in `bytes`. Most encodings leave texts as they are.
+/// The longest printable run in `bytes`. Most encodings store strings verbatim.
 fn text_in(bytes: &[u8]) -> &str {
     let is_control = |byte: &u8| !(b' '..=b'~').contains(byte);
     let longest = bytes.split(is_control).rev().max_by_key(|part| part.len()).unwrap_or_default();
@@ -87,7 +87,7 @@ impl Debug for RequestVoteArgs {
 
 impl Debug for RequestVoteReply {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
-        let answer = if self.vote_granted { "granted" } else { "refused" };
+        let answer = if self.vote_granted { "granted" } else { "denied" };
         write!(f, "vote {answer}, term {}", self.term)
     }
 }
@@ -104,7 +104,7 @@ impl Debug for AppendEntriesArgs {
 
 impl Debug for AppendEntriesReply {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
-        let answer = if self.success { "stored" } else { "refused" };
+        let answer = if self.success { "stored" } else { "rejected" };
         write!(f, "entries {answer}, term {}", self.term)?;
         self.conflict.map_or(Ok(()), |hint| write!(f, ", conflict {hint:?}"))
     }

@@ -1,21 +1,21 @@
 //! Lab 2: the contract between a Raft server and everything around it.
 //!
-//! Read this file, edit `raft.rs`. The two traits list what your server must be able to do. `messages.rs`
-//! holds the messages of the paper's Figure 2, `persister.rs` the disk. The service above your server and the
-//! tests know nothing else about it.
+//! Read this file, then edit `raft.rs`. The two traits define your server's interface. `messages.rs` has the messages
+//! of the paper's Figure 2, and `persister.rs` has the disk. The service above your server and the tests use only
+//! these interfaces.
 //!
 //! Read first: the chapter on your stage in `handouts/`, then sections 5.1 and 5.2 of the Raft paper.
 
-// A server needs no unsafe code, and could use it to change what a test holds in memory.
+// A server needs no unsafe code, and could use it to tamper with a test's memory.
 #![forbid(unsafe_code)]
 
 mod display;
 mod messages;
 mod persister;
 
-// Until it is complete, the skeleton has imports and parameters for later stages.
+// The skeleton has imports and parameters that only later stages use.
 #[cfg_attr(has_todo, allow(dead_code, unused_imports, unused_variables, unreachable_code))]
-// How students divide and document their code is up to them.
+// How students organize and document their code is up to them.
 #[allow(missing_docs, unreachable_pub)]
 // release: omit begin
 #[cfg_attr(feature = "solution", path = "../../staff/solutions/raft/mod.rs")]
@@ -38,20 +38,19 @@ pub use self::raft::Raft;
 /// The hash of the files this crate was built from.
 pub const SOURCE_HASH: &str = env!("LABRAFT_SOURCE");
 
-/// True if the student's files have a `read_index`, which is written last (2E).
+/// True if the student's files implement `read_index` (2E).
 pub const HAS_READ_INDEX: bool = cfg!(has_read_index);
 
 /// A Raft server, as the service above it sees it.
 pub trait RaftServer: Send + Sync + Sized + 'static {
-    /// Creates the server and starts its threads. Returns without waiting for anything.
+    /// Creates the server and starts its threads. Must not block.
     ///
-    /// The cluster has `peers.len()` servers. `peers[i]` calls server `i`; `peers[me]` is not used. In a cluster
-    /// of one, this server is a majority by itself. After a crash the server is created anew, and `persister`
-    /// holds what it saved before.
+    /// The cluster has `peers.len()` servers. `peers[i]` calls server `i`; `peers[me]` is not used. In a
+    /// single-server cluster, this server alone is a majority. After a crash, `make` is called again, and `persister`
+    /// has the state that was saved.
     ///
-    /// The server sends every committed command to `apply`, in log order. A send blocks until the service
-    /// takes the message, so hold no lock while you send: the service may be calling
-    /// [`RaftServer::snapshot`].
+    /// The server sends every committed command to `apply`, in log order. A send blocks until the service receives
+    /// the message, so do not hold a lock while sending: the service may be calling [`RaftServer::snapshot`].
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Self>;
 
     /// Returns the server's current term, and whether it believes it is the leader of that term.
@@ -59,64 +58,64 @@ pub trait RaftServer: Send + Sync + Sized + 'static {
 
     /// Starts agreement on `command` and returns the index and term of its log entry.
     ///
-    /// Returns at once, before the entry is committed. The entry can still be lost if the leader fails; a
+    /// Returns immediately, before the entry is committed. The entry can still be lost if the leader fails; a
     /// caller that needs to know watches the apply channel.
     ///
-    /// Indexes count commands: the first command has index 1, and each leader continues after the last one in
-    /// its log. A design whose leaders add other entries (a "no-op" after an election, say) hides them: they
-    /// take no index, here, on the apply channel or in [`RaftServer::snapshot`], and the service never
-    /// receives them.
+    /// Indexes count commands: the first command has index 1, and each leader continues after the last one in its
+    /// log. If your leaders append other entries, such as a no-op after an election, hide them: they must not use up
+    /// an index here, on the apply channel or in [`RaftServer::snapshot`], and the service must never receive them.
     ///
     /// # Errors
     ///
     /// If this server is not the leader.
     fn start(self: &Arc<Self>, command: Command) -> Result<EntryId, NotLeader>;
 
-    /// Returns how far a service must be to answer a read that begins now (2E).
+    /// Returns the read index: the log index that a service must apply before it serves a read that starts now (2E).
     ///
-    /// The index covers every command that any service had received before this call. A service that has
-    /// executed that much answers from its own state, and the read needs no log entry.
+    /// The index covers every command that any service had received before this call. Once the service has applied
+    /// it, the service can serve the read from its own state, without a log entry.
     ///
-    /// Blocks until a majority, this server included, has shown that it had not moved on to a later term when
-    /// this call began. Hold no lock meanwhile. A design that relies on clocks allows for some that run up to
-    /// 20 % too fast or too slow.
+    /// Blocks until a majority, including this server, has confirmed that it had not moved to a higher term when this
+    /// call began. Do not hold a lock while waiting. A design that relies on clocks must tolerate clocks that run up
+    /// to 20 % fast or slow.
     ///
     /// # Errors
     ///
-    /// If this server does not lead, has committed nothing in its term yet, or hears from no majority within a
-    /// few hundred milliseconds (tests allow 5 s). The service then puts the read into the log, as in 3A.
+    /// If this server is not the leader, has not yet committed an entry in its term, or does not hear from a majority
+    /// within a few hundred milliseconds (tests allow 5 s). The service then sends the read through the log, as in
+    /// 3A.
     fn read_index(self: &Arc<Self>) -> Result<Index, NoReadIndex> {
         Err(NoReadIndex)
     }
 
-    /// Replaces the log up to and including `index` by `snapshot`, which the service has made of its state.
+    /// Compacts the log: replaces the entries up to and including `index` with `snapshot`, the service's state at
+    /// that index.
     /// The service may call this as soon as it has received `index`.
     fn snapshot(&self, index: Index, snapshot: Bytes);
 }
 
 /// A Raft server, as the other servers see it. Each call runs on its own thread.
 pub trait RaftHandlers: RaftServer {
-    /// Answers a candidate that asks for a vote (Raft Figure 2, RequestVote RPC).
+    /// Handles a candidate's vote request (Raft Figure 2, RequestVote RPC).
     ///
-    /// A server handles every request, even while it hears from its leader. The end of section 6 of the paper
-    /// has it ignore them, but only for clusters whose members change.
+    /// A server handles every request, even while it is receiving heartbeats. Section 6 of the paper suggests
+    /// ignoring such requests, but that is needed only with membership changes.
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply;
 
-    /// Answers a leader's heartbeat or entries (Raft Figure 2, AppendEntries RPC).
+    /// Handles a leader's heartbeat or entries (Raft Figure 2, AppendEntries RPC).
     fn append_entries(&self, args: AppendEntriesArgs) -> AppendEntriesReply;
 
-    /// Answers a leader that sends a snapshot (Raft Figure 13, InstallSnapshot RPC).
+    /// Handles a leader's snapshot (Raft Figure 13, InstallSnapshot RPC).
     fn install_snapshot(&self, args: InstallSnapshotArgs) -> InstallSnapshotReply;
 
-    /// Offers the three handlers above to the other servers.
+    /// Registers the three RPC handlers above.
     ///
-    /// A design with different messages overrides this. Nobody else can read its messages, so the tests judge
-    /// it only by what the service sees, and its score counts only the tests that apply. Its servers must
-    /// still learn about each other from messages alone, and after a crash from their disks: the tests watch
-    /// that without reading any message.
+    /// A design with its own messages overrides this. The tests cannot decode those messages, so they check only what
+    /// the service sees, and the score counts only the tests that apply. The servers must still communicate only
+    /// through messages, and recover only from their disks; the tests check this without decoding any message.
     ///
-    /// A design may also add messages to these three, such as PreVote. Where one of them goes to a server that
-    /// a test plays, nobody answers it, and the test does not count.
+    /// A design may also add messages to these three, such as PreVote. A scripted peer does not reply to such a
+    /// message, and a test in which it receives one does not count.
     fn handlers(self: &Arc<Self>) -> Handlers {
         let (voter, follower, receiver) = (self.clone(), self.clone(), self.clone());
         Handlers::new()
@@ -130,7 +129,7 @@ pub trait RaftHandlers: RaftServer {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NotLeader;
 
-/// The error of [`RaftServer::read_index`]: put the read into the log.
+/// The error of [`RaftServer::read_index`]: the read must go through the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NoReadIndex;
 
@@ -145,7 +144,7 @@ pub enum ApplyMsg {
         /// The entry's command.
         command: Command,
     },
-    /// Another server's service made this snapshot. It replaces the service's state (2D).
+    /// A snapshot taken by another server's service. It replaces this service's state (2D).
     Snapshot {
         /// The last index that the snapshot covers.
         index: Index,

@@ -1,6 +1,6 @@
 //! Raft's vocabulary as types: terms, log entries, persistent state, and the messages of Figure 2.
 //!
-//! Read it beside Figures 2 and 13 of the Raft paper. The fields have the paper's names.
+//! Read it alongside Figures 2 and 13 of the Raft paper. The fields have the paper's names.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use labrpc::{Bytes, Request};
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// A server's number, counting from 0.
+/// A server's ID, starting at 0.
 pub type ServerId = usize;
 
 /// A term, Raft's logical clock (5.1). The first election begins term 1; 0 means none yet.
@@ -27,7 +27,7 @@ pub struct EntryId {
     pub term: Term,
 }
 
-/// A client's request to the service. Raft never looks into these bytes. Cheap to clone.
+/// A client's request to the service. The bytes are opaque to Raft. Cheap to clone.
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Command(#[serde(with = "as_bytes")] pub Bytes);
 
@@ -52,7 +52,7 @@ pub struct PersistentState {
     /// The last entry that the snapshot covers; index and term are 0 without a snapshot. From 2D on.
     ///
     /// The index is the one that the service passed to [`RaftServer::snapshot`](crate::RaftServer::snapshot),
-    /// even in a design whose log holds more than commands: it says which command the service receives next.
+    /// even if the log also has other entries: it determines which command the service receives next.
     pub last_included: EntryId,
 }
 
@@ -72,7 +72,7 @@ pub struct RequestVoteArgs {
 /// The reply to [`RequestVoteArgs`].
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestVoteReply {
-    /// The voter's current term, which may be later than the candidate's.
+    /// The voter's current term, which may be higher than the candidate's.
     pub term: Term,
     /// True if the candidate received the vote.
     pub vote_granted: bool,
@@ -98,15 +98,15 @@ pub struct AppendEntriesArgs {
 /// The reply to [`AppendEntriesArgs`].
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AppendEntriesReply {
-    /// The follower's current term, which may be later than the leader's.
+    /// The follower's current term, which may be higher than the leader's.
     pub term: Term,
     /// True if the follower's log matched at `prev_log_index` and now contains all the new entries.
     pub success: bool,
-    /// After a mismatch, optionally, where the leader should look next (end of 5.3).
+    /// After a mismatch, an optional hint for where the leader should retry (end of 5.3).
     pub conflict: Option<ConflictHint>,
 }
 
-/// Lets a leader skip back over a whole term at once, rather than one entry per message (end of 5.3).
+/// Lets a leader backtrack by a whole term, rather than by one entry per message (end of 5.3).
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ConflictHint {
     /// The term of the follower's entry at `prev_log_index`; `None` if its log is too short.
@@ -134,7 +134,7 @@ pub struct InstallSnapshotArgs {
 /// The reply to [`InstallSnapshotArgs`].
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InstallSnapshotReply {
-    /// The follower's current term, which may be later than the leader's.
+    /// The follower's current term, which may be higher than the leader's.
     pub term: Term,
 }
 
@@ -153,7 +153,7 @@ impl Request for InstallSnapshotArgs {
     const KIND: &'static str = "InstallSnapshot";
 }
 
-/// Encodes bytes as one piece rather than one by one.
+/// Serializes bytes as one block rather than as a sequence.
 mod as_bytes {
     use super::*;
 

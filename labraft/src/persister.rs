@@ -1,11 +1,11 @@
-//! A server's disk, as its Raft server and its service use it.
+//! A server's stable storage, which Raft and the service share.
 //!
 //! Each save is atomic: a crash leaves either the state before it or the state after it. A save writes only
 //! what has changed since the last one, so saving a long log after a small change is cheap.
 //!
-//! Tests and the service read the disk too. A service starts from [`Persister::snapshot`] and continues with
-//! the command after `last_included`, so both are in the service's terms: its bytes, and its index. How the
-//! rest of the log looks concerns only a server whose messages are the kit's.
+//! Tests and the service also read the disk. A service starts from [`Persister::snapshot`] and continues with the
+//! command after `last_included`, so both must be exactly what the service passed to Raft. The layout of the rest of
+//! the log matters only if the server uses the kit's messages.
 
 use labrpc::codec::{decode, encode, encode_shared};
 use labrpc::sync::{Arc, Mutex};
@@ -28,11 +28,11 @@ struct Saved {
     last_included: Index,
 }
 
-/// The part of the state that every save writes anew, as the disk's header encodes it.
+/// The disk's header: the part of the state that every save rewrites.
 pub type Header = (Term, Option<ServerId>, EntryId);
 
 impl Persister {
-    /// Creates a persister that saves to `disk`, which may hold a state already.
+    /// Creates a persister that saves to `disk`, which may already contain state.
     pub fn new(disk: Disk) -> Persister {
         let persister = Persister { disk, saved: Arc::default() };
         let state = persister.load();
@@ -40,7 +40,7 @@ impl Persister {
         persister
     }
 
-    /// Returns the state that was saved last; that of a new server if none was.
+    /// Returns the most recently saved state, or the initial state if there is none.
     pub fn load(&self) -> PersistentState {
         let content = self.disk.read();
         if content.header.is_empty() {
@@ -53,13 +53,13 @@ impl Persister {
         PersistentState { current_term, voted_for, log: log.collect(), last_included }
     }
 
-    /// Returns the snapshot that was saved last; empty if none was.
+    /// Returns the most recently saved snapshot, which is empty if there is none.
     pub fn snapshot(&self) -> Bytes {
         self.disk.read_blob()
     }
 
     /// Returns the size of everything on the disk except the snapshot, in bytes. On a real cluster, a log that
-    /// is small next to the snapshot counts as empty, because a new snapshot would not be worth its cost.
+    /// is small relative to the snapshot counts as empty, because a new snapshot would not be worth its cost.
     pub fn log_bytes(&self) -> usize {
         self.disk.bytes_without_blob()
     }
@@ -90,7 +90,7 @@ impl Persister {
         let mut saved = self.saved.lock();
         let drop_front = match state.last_included.index.checked_sub(saved.last_included) {
             Some(covered) => covered.min(saved.log.len()),
-            // The new log begins earlier than the one on disk: none of that can stay.
+            // The new log starts before the one on disk, so nothing can be reused.
             None => saved.log.len(),
         };
         let stays_aligned = saved.last_included + drop_front == state.last_included.index;
@@ -110,7 +110,7 @@ impl Persister {
     }
 }
 
-/// Counts the entries at the front that both logs have in common, and lets them share their bytes from now on.
+/// Returns the length of the logs' common prefix, and makes its entries share their bytes.
 fn common_prefix(old: &mut [Entry], new: &[Entry]) -> usize {
     let len = old.len().min(new.len());
     // Every save compares the whole log here, and without optimization iterators cost twice as much.
@@ -120,8 +120,8 @@ fn common_prefix(old: &mut [Entry], new: &[Entry]) -> usize {
         if old.term != new.term {
             break;
         }
-        // Clones share their bytes, so most entries need no comparison of content. Those that were read from the disk
-        // need one, once.
+        // Clones share their bytes, so a pointer comparison usually suffices. Entries loaded from disk are compared
+        // by content, once.
         if !Arc::ptr_eq(&old.command.0, &new.command.0) {
             if old.command != new.command {
                 break;

@@ -1,9 +1,9 @@
 //! Your Raft server. This is the file you edit in lab 2.
 //!
-//! Read first: the chapter on your stage in `handouts/`, beside Figure 2 of the Raft paper. Replace each
-//! `todo!` when its stage comes: `todo!("2A: ...")` belongs to stage 2A. You can change everything here
-//! except the signatures that the two traits ask for; a design with channels in place of the lock, say, is
-//! just as good. The file may grow into a folder `raft/`.
+//! Read first: the chapter on your stage in `handouts/`, alongside Figure 2 of the Raft paper. Replace each `todo!`
+//! when you reach its stage: `todo!("2A: ...")` belongs to stage 2A. You can change anything here except the
+//! signatures that the two traits require; for example, you may use channels instead of the lock. The file may grow
+//! into a folder `raft/`.
 //!
 //! Use `thread`, `sync`, `channel`, `time` and `rng` from `labrpc`, never std's: only then can the kit run
 //! your server in virtual time and replay a failure.
@@ -23,25 +23,25 @@ use crate::{
 
 /// One Raft server.
 pub struct Raft {
-    /// This server's number.
+    /// This server's ID.
     me: ServerId,
     /// All servers; `peers[me]` is not used.
     peers: Vec<Peer>,
     /// Saves what must survive a crash. From 2C on.
     persister: Persister,
-    /// Takes committed commands to the service. From 2B on.
+    /// Delivers committed commands to the service. From 2B on.
     apply: Sender<ApplyMsg>,
-    /// Everything that changes.
+    /// All mutable state.
     state: Mutex<State>,
 }
 
 /// Figure 2, "State".
 struct State {
-    /// `current_term`, `voted_for` and `log`. From 2C on, saved before anyone hears of a change.
+    /// `current_term`, `voted_for` and `log`. From 2C on, persist each change before sending any message.
     persistent: PersistentState,
     /// This server's role in the current term (5.1).
     role: Role,
-    /// When to start an election unless a leader is heard from before (5.2).
+    /// The election deadline: when to start an election unless a leader resets it (5.2).
     election_due: Instant,
     /// The highest index known to be committed. From 2B on.
     commit_index: Index,
@@ -66,7 +66,7 @@ impl RaftServer for Raft {
         let state = State {
             persistent: persister.load(),
             role: Role::Follower,
-            election_due: Instant::now(), // 2A: after a random time, drawn anew each time
+            election_due: Instant::now(), // 2A: add a random timeout, and pick a new one each time
             commit_index: 0,
             last_applied: 0,
             next_index: vec![1; peers.len()],
@@ -77,7 +77,7 @@ impl RaftServer for Raft {
     }
 
     fn get_state(&self) -> (Term, bool) {
-        todo!("2A: return the current term, and whether this server leads it")
+        todo!("2A: return the current term, and whether this server is its leader")
     }
 
     fn start(self: &Arc<Self>, command: Command) -> Result<EntryId, NotLeader> {
@@ -85,7 +85,7 @@ impl RaftServer for Raft {
     }
 
     fn snapshot(&self, index: Index, snapshot: Bytes) {
-        todo!("2D: drop the log up to `index`, and save the rest together with the snapshot")
+        todo!("2D: discard the log up to `index`, and save the rest together with the snapshot")
     }
 }
 
@@ -99,65 +99,65 @@ impl RaftHandlers for Raft {
     }
 
     fn install_snapshot(&self, args: InstallSnapshotArgs) -> InstallSnapshotReply {
-        todo!("2D: replace the log by the snapshot, unless this server is ahead of it")
+        todo!("2D: replace the log with the snapshot, unless this server is ahead of it")
     }
 }
 
 impl Raft {
-    /// Starts an election whenever one is due (5.2). Runs on its own thread, as long as the server.
+    /// Starts an election on each timeout (5.2). Runs on its own thread for the lifetime of the server.
     fn election_timer(self: Arc<Self>) {
-        todo!("2A: sleep until the election is due; start it unless a leader was heard from meanwhile")
+        todo!("2A: sleep until `election_due`; start an election unless the timer has been reset")
     }
 
-    /// Begins a new term as a candidate and asks every other server for its vote (5.2).
+    /// Starts a new term as a candidate, and requests a vote from every other server (5.2).
     fn start_election(self: &Arc<Self>) {
-        todo!("2A: become a candidate, ask all others at once, count the votes of this term")
+        todo!("2A: become a candidate, request votes in parallel, and count the votes for this term")
     }
 
-    /// Sends heartbeats while this server leads `term`, so that no other starts an election (5.2).
+    /// Sends heartbeats while this server is the leader of `term`, to prevent elections (5.2).
     fn send_heartbeats(self: Arc<Self>, term: Term) {
-        todo!("2A: send AppendEntries to all others at once, then about 10 times a second")
+        todo!("2A: send AppendEntries to all peers immediately, then about 10 times a second")
     }
 
-    /// Sends committed commands to the service (5.3). Runs on its own thread, as long as the server.
+    /// Sends committed commands to the service (5.3). Runs on its own thread for the lifetime of the server.
     fn apply_committed(self: Arc<Self>) {
-        todo!("2B: wait until more is committed than applied; send that to `apply`, without the lock")
+        todo!("2B: wait for newly committed entries; send them to `apply` without holding the lock")
     }
 
-    /// Sends its snapshot to a server that needs an entry which is no longer in the log (7).
+    /// Sends the snapshot to a server that needs an entry that has been compacted (7).
     fn send_snapshot(self: Arc<Self>, server: ServerId, term: Term) {
-        todo!("2D: send it with the index and term of its last entry, then send what follows")
+        todo!("2D: send it with the index and term of its last entry, then send the entries after it")
     }
 }
 
 impl State {
     /// Adopts the term of a message if it is higher than this server's (5.1).
     fn observe_term(&mut self, term: Term) {
-        todo!("2A: adopt a higher term, forget the vote in the old one, become a follower")
+        todo!("2A: adopt a higher term, clear the vote, and become a follower")
     }
 
-    /// True if a candidate whose log ends with `last` may have this server's vote (5.4.1).
+    /// True if a candidate whose log ends with `last` is at least as up to date as this server (5.4.1).
     fn is_up_to_date(&self, last: EntryId) -> bool {
         todo!("2B: compare the terms of the last entries, then their indexes")
     }
 
     /// Stores a leader's entries. Returns false if the log does not match right before them (5.3).
     fn store(&mut self, args: &AppendEntriesArgs) -> bool {
-        todo!("2B: check the entry before the new ones; then replace what conflicts, and nothing else")
+        todo!("2B: check the entry before the new ones; then replace only the conflicting entries")
     }
 
     /// On a leader: commits what a majority has stored (5.3, 5.4.2).
     fn advance_commit_index(&mut self) {
-        todo!("2B: find the highest index that a majority has; its entry must be of this term")
+        todo!("2B: find the highest index stored on a majority; its entry must be from this term")
     }
 
-    /// On a leader: goes back in the log of a server that refused `args` (5.3).
+    /// On a leader: backtracks in the log of a server that rejected `args` (5.3).
     fn back_up(&mut self, server: ServerId, args: &AppendEntriesArgs, reply: &AppendEntriesReply) {
-        todo!("2B: lower `next_index` of that server, but never below `match_index + 1`")
+        todo!("2B: lower that server's `next_index`, but never below `match_index + 1`")
     }
 
     /// Saves what must survive a crash (Figure 2, "Persistent state"). From 2C on.
     fn persist(&self, persister: &Persister) {
-        todo!("2C: save the persistent state, and call this wherever it has changed")
+        todo!("2C: save the persistent state, and call this after every change to it")
     }
 }

@@ -1,4 +1,4 @@
-//! Shards, groups, and the list that says which group serves which shard.
+//! Shards, groups, and the configuration log, which records which group serves which shard.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Display, Formatter};
@@ -8,10 +8,10 @@ use labrpc::Peer;
 /// The number of shards.
 pub const SHARDS: usize = 8;
 
-/// The key of the lab 3 store whose value is the list. Controllers only append to it.
+/// The key under which a lab 3 store keeps the configuration log. Controllers only append to it.
 pub const CONFIGURATIONS: &str = "configurations";
 
-/// A shard: a number below [`SHARDS`].
+/// A shard ID: a number below [`SHARDS`].
 pub type ShardId = usize;
 
 /// Returns the shard of a key. It depends on the last byte, so that `k3` and `early3` are in shard 3.
@@ -19,7 +19,7 @@ pub fn shard_of(key: &str) -> ShardId {
     key.bytes().last().map_or(0, |last| usize::from(last) % SHARDS)
 }
 
-/// A group of servers that share a log, named by a capital letter. Reports call the servers of X `X0`, `X1` and `X2`.
+/// A Raft group, named by a capital letter. In reports, the servers of group X are `X0`, `X1` and `X2`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct GroupId(pub char);
 
@@ -29,23 +29,23 @@ pub type Directory = BTreeMap<GroupId, Vec<Peer>>;
 /// A configuration: which group serves which shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// Counts configurations, from 1.
+    /// The configuration number, starting at 1.
     pub number: u64,
-    /// The group of each shard.
+    /// The group that owns each shard.
     pub owners: [GroupId; SHARDS],
 }
 
-/// A line of the list.
+/// A line of the configuration log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Line {
-    /// `3 XYYXZZXY`. If several lines have the same number, only the first one counts.
+    /// `3 XYYXZZXY`. If several lines have the same configuration number, the first one wins.
     Config(Config),
-    /// `3 done`: each shard is where this configuration says, and nowhere else. The line may appear again later.
+    /// `3 done`: all migrations for this configuration have completed. The line may be repeated later.
     Done(u64),
 }
 
 impl Line {
-    /// Returns the text to append to the list, with its line break.
+    /// Returns the text to append to the configuration log, including the newline.
     pub fn to_text(self) -> String {
         match self {
             Line::Config(config) => format!("{config}\n"),
@@ -53,7 +53,7 @@ impl Line {
         }
     }
 
-    /// Reads one line. `text.lines().filter_map(Line::parse)` reads a whole list.
+    /// Parses one line. `text.lines().filter_map(Line::parse)` parses the whole configuration log.
     pub fn parse(line: &str) -> Option<Line> {
         let (number, rest) = line.trim_end().split_once(' ')?;
         let number = number.parse().ok()?;

@@ -1,4 +1,4 @@
-//! Your controller. It decides which group serves which shard, and moves the shards.
+//! Your controller. It assigns shards to groups, and migrates them.
 //!
 //! Read first: the chapter on your stage in `handouts/`.
 
@@ -23,7 +23,7 @@ impl ShardController for Controller {
     }
 
     fn divide(last: Option<Config>, among: &BTreeSet<GroupId>) -> Config {
-        todo!("4A: work out how many shards each group gets, and move only those beyond that")
+        todo!("4A: compute each group's share of the shards, and move only the surplus")
     }
 
     fn newest(&self) -> Option<Config> {
@@ -31,17 +31,17 @@ impl ShardController for Controller {
     }
 
     fn change(&self, among: &BTreeSet<GroupId>) -> Config {
-        todo!("4A: add the next configuration to the list, bring each shard there, then add `done`")
+        todo!("4A: append the next configuration, install each shard at its group, then append `done`")
     }
 
     fn finish(&self) {
-        todo!("4C: if the newest configuration is not done, repeat all its moves, then add `done`")
+        todo!("4C: if the newest configuration is not done, repeat its migrations, then append `done`")
     }
 }
 
 impl Controller {
-    /// Moves a shard for the configuration with this number.
+    /// Migrates a shard for configuration `number`.
     fn move_shard(&self, shard: ShardId, number: u64, from: GroupId, to: GroupId) {
-        todo!("4B: send Freeze, Install and Delete, each until it is answered")
+        todo!("4B: send Freeze, Install and Delete, retrying each until it succeeds")
     }
 }

@@ -1,22 +1,23 @@
-//! Lab 4: the contract of a store whose keys are divided among several Raft groups.
+//! Lab 4: the contract of a store that is sharded across several Raft groups.
 //!
-//! Keys belong to shards, and each shard to one group. A controller decides which, writes that into a list, and moves
-//! the shards. Clients read the list to find a key's group. The list is a value in a store of lab 3.
+//! Each key belongs to a shard, and each shard to one group. A controller assigns shards to groups, records the
+//! assignment in the configuration log, and migrates the shards. Clients read the configuration log to find a key's
+//! group. That log is a value in a lab 3 store.
 //!
-//! Read this file, `config.rs` and `messages.rs`, and edit the other five. The three traits list what a server, a
-//! client and a controller must be able to do. The tests know nothing else about your code.
+//! Read this file, `config.rs` and `messages.rs`, then edit the other five. The three traits define the server, the
+//! client and the controller. The tests use only these interfaces.
 //!
 //! Read first: the chapter on your stage in `handouts/`.
 
-// A store needs no unsafe code, and could use it to change what a test holds in memory.
+// A store needs no unsafe code, and could use it to tamper with a test's memory.
 #![forbid(unsafe_code)]
-// Until they are complete, the skeletons have imports and parameters for later stages.
+// The skeletons have imports and parameters that only later stages use.
 #![cfg_attr(has_todo, allow(dead_code, unused_imports, unused_variables, unreachable_code))]
 
 mod config;
 mod messages;
 
-// How students divide and document their code is up to them.
+// How students organize and document their code is up to them.
 #[allow(missing_docs, unreachable_pub)]
 // release: omit begin
 #[cfg_attr(feature = "solution", path = "../../staff/solutions/shard/controller.rs")]
@@ -61,13 +62,15 @@ pub use self::shards::ShardServer;
 /// The hash of the files this crate was built from.
 pub const SOURCE_HASH: &str = env!("LABSHARD_SOURCE");
 
-/// One server of a group. It serves the shards that were installed, and knows neither the list nor other groups.
+/// One server of a group. It serves the installed shards, and never reads the configuration log or contacts another
+/// group.
 ///
-/// Each handler runs on its own thread. It returns once its request has been executed in log order, or else
-/// [`WrongLeader`]. Any request may arrive late, or again. So a group remembers, for each shard, the highest number with
-/// which it has installed or frozen it: the shard's number, at first 0.
+/// Each handler runs on its own thread. It blocks until its request has been applied in log order, or fails with
+/// [`WrongLeader`]. Any request may be delayed or duplicated, so a group keeps a configuration number for each shard:
+/// the highest with which it has installed or frozen the shard, initially 0.
 pub trait ShardService: Send + Sync + Sized + 'static {
-    /// Creates the server, as [`labkv::KvService::make`] does. A new group serves nothing. Before 4C, `limit` is `None`.
+    /// Creates the server, like [`labkv::KvService::make`]. A new group serves no shards. Before 4C, `limit` is
+    /// `None`.
     fn make(
         raft: Arc<Raft>,
         applied: Receiver<ApplyMsg>,
@@ -75,21 +78,24 @@ pub trait ShardService: Send + Sync + Sized + 'static {
         limit: Option<usize>,
     ) -> Arc<Self>;
 
-    /// Executes a client's operation if the group serves the key's shard. A write takes effect once, even if it is
-    /// sent again to the shard's next group.
+    /// Executes a client's operation if the group serves the key's shard. A write takes effect exactly once, even if
+    /// it is retried at the shard's next owner.
     fn execute(&self, args: ExecuteArgs) -> Result<Outcome, WrongLeader>;
 
-    /// Takes a shard over and serves it, if the request's number is higher than the shard's. Otherwise does nothing.
+    /// Installs a shard and starts serving it, if the request's configuration number is higher than the shard's.
+    /// Otherwise does nothing.
     fn install(&self, args: InstallArgs) -> Result<(), WrongLeader>;
 
-    /// Freezes a shard, if it is served and the request's number is higher than the shard's. Returns the content as long
-    /// as the shard is frozen with that number, and otherwise `None`: that move is over (4B).
+    /// Freezes a shard, if it is served and the request's configuration number is higher than the shard's. Returns
+    /// the shard's data while it is frozen with that number. Otherwise returns `None`: that migration has completed
+    /// (4B).
     fn freeze(&self, args: FreezeArgs) -> Result<Option<Content>, WrongLeader>;
 
-    /// Drops the content of a shard that is frozen with the request's number. Otherwise does nothing (4B).
+    /// Deletes the data of a shard that is frozen with the request's configuration number. Otherwise does nothing
+    /// (4B).
     fn delete(&self, args: DeleteArgs) -> Result<(), WrongLeader>;
 
-    /// Offers the four handlers above to clients and controllers.
+    /// Registers the four RPC handlers above.
     fn handlers(self: &Arc<Self>) -> Handlers {
         let [executor, installer, freezer, deleter] = [(); 4].map(|()| self.clone());
         Handlers::new()
@@ -102,36 +108,38 @@ pub trait ShardService: Send + Sync + Sized + 'static {
 
 /// A client. It runs one operation at a time. Operations never fail: each retries until it succeeds.
 pub trait ShardClient: Send + Sync + Sized + 'static {
-    /// Creates a client, without waiting for anything. `store` are the servers of the lab 3 store that holds the list,
-    /// which may still be empty.
+    /// Creates a client. Must not block. `store` lists the servers of the configuration store, a lab 3 store; its
+    /// configuration log may still be empty.
     fn make(store: Vec<Peer>, groups: Directory) -> Self;
 
-    /// Returns the value of `key`; empty if it has none.
+    /// Returns the value of `key`, or an empty string if the key does not exist.
     fn get(&self, key: &str) -> String;
 
     /// Sets the value of `key`.
     fn put(&self, key: &str, value: &str);
 
-    /// Appends `value` to the value of `key`, which is empty if it has none.
+    /// Appends `value` to the value of `key`. A missing key counts as empty.
     fn append(&self, key: &str, value: &str);
 }
 
-/// Decides which group serves which shard, and moves shards. It runs one call at a time.
+/// Assigns shards to groups, and migrates them. It runs one call at a time.
 ///
-/// From 4C on, it may crash at any moment, and other controllers may work at the same time.
+/// From 4C on, it may crash at any time, and other controllers may run concurrently.
 pub trait ShardController: Send + Sync + Sized + 'static {
-    /// Creates a controller, as [`ShardClient::make`] creates a client.
+    /// Creates a controller. The arguments are the same as for [`ShardClient::make`].
     fn make(store: Vec<Peer>, groups: Directory) -> Self;
 
-    /// Returns the configuration after `last`, or the first one. It divides the shards among 1 to [`SHARDS`] groups, so
-    /// that none has two more than another, and moves as few as possible. The result depends only on the arguments.
+    /// Returns the configuration after `last`, or the first one. It assigns the shards to 1 to [`SHARDS`] groups,
+    /// with shares that differ by at most one, and moves as few shards as possible. The result depends only on the
+    /// arguments.
     fn divide(last: Option<Config>, among: &BTreeSet<GroupId>) -> Config;
 
-    /// Returns the newest configuration in the list, done or not.
+    /// Returns the newest configuration in the configuration log, whether or not it is done.
     fn newest(&self) -> Option<Config>;
 
-    /// Divides the shards among these groups, and returns that configuration once the list says that it is done. Groups
-    /// without a shard may then be switched off for good. Adds no configuration if the newest one has these groups.
+    /// Rebalances the shards across these groups, and returns the configuration once it is marked done. Groups
+    /// without a shard may then be decommissioned. Appends no configuration if the newest one already has these
+    /// groups.
     fn change(&self, among: &BTreeSet<GroupId>) -> Config;
 
     /// Finishes the newest configuration, if a controller has left it unfinished (4C).

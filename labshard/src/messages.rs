@@ -1,4 +1,4 @@
-//! The messages that a group answers: one from clients, and the three steps of a move from controllers.
+//! The requests that a group handles: one from clients, and the three migration steps from controllers.
 
 use std::fmt::{self, Debug, Formatter};
 
@@ -13,12 +13,12 @@ use crate::config::ShardId;
 pub struct ExecuteArgs {
     /// The key.
     pub key: String,
-    /// What to do with it.
+    /// The operation on the key.
     pub action: Action,
-    /// The client that asks.
+    /// The ID of the sending client.
     pub client: ClientId,
-    /// The operation's number among those of this client. It grows with each operation, and stays the same when a
-    /// request is sent again, to whichever group.
+    /// The client's sequence number. It increases with each operation, and stays the same on a retry, even at another
+    /// group.
     pub number: u64,
 }
 
@@ -31,45 +31,46 @@ pub enum Action {
     Write(Write),
 }
 
-/// A group's answer to [`ExecuteArgs`].
+/// A group's reply to [`ExecuteArgs`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {
-    /// The operation has been executed. The text is the value for a get, and empty for a write.
+    /// The operation was executed. The string is the value for a get, and empty for a write.
     Executed(String),
-    /// The group does not serve the key's shard, so this request had no effect. The client reads the list again.
+    /// The group does not serve the key's shard, so this request had no effect. The client rereads the configuration
+    /// log.
     NotHere,
 }
 
-/// Everything that moves with a shard, encoded as your server likes. It is empty for a new shard.
+/// A shard's data and sessions, in an encoding of your choice. It is empty for a new shard.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Content(pub Bytes);
 
-/// The first step of a move: the old group stops serving a shard, and returns its content.
+/// The first step of a migration: the old group stops serving a shard, and returns its data.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FreezeArgs {
     /// The shard.
     pub shard: ShardId,
-    /// The number of the configuration that moves it.
+    /// The number of the configuration that reassigns the shard.
     pub number: u64,
 }
 
-/// The second step of a move, and the only one for a new shard: the new group begins to serve it.
+/// The second step of a migration, and the only one for a new shard: the new group starts serving it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InstallArgs {
     /// The shard.
     pub shard: ShardId,
-    /// The number of the configuration that moves it.
+    /// The number of the configuration that reassigns the shard.
     pub number: u64,
-    /// What the old group has answered to Freeze.
+    /// The data that the old group returned for Freeze.
     pub content: Content,
 }
 
-/// The last step of a move: the old group drops its copy.
+/// The last step of a migration: the old group deletes its copy.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeleteArgs {
     /// The shard.
     pub shard: ShardId,
-    /// The number of the configuration that moves it.
+    /// The number of the configuration that reassigns the shard.
     pub number: u64,
 }
 
@@ -103,7 +104,7 @@ impl Debug for ExecuteArgs {
             Action::Write(Write::Put(value)) => write!(f, "Put({key:?}, {value:?})"),
             Action::Write(Write::Append(value)) => write!(f, "Append({key:?}, {value:?})"),
         }?;
-        write!(f, ", no. {number} of client {client:?}")
+        write!(f, ", seq {number} of client {client:?}")
     }
 }
 
@@ -115,18 +116,18 @@ impl Debug for Content {
 
 impl Debug for FreezeArgs {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "Freeze(shard {}, no. {})", self.shard, self.number)
+        write!(f, "Freeze(shard {}, config {})", self.shard, self.number)
     }
 }
 
 impl Debug for InstallArgs {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "Install(shard {}, no. {}, {:?})", self.shard, self.number, self.content)
+        write!(f, "Install(shard {}, config {}, {:?})", self.shard, self.number, self.content)
     }
 }
 
 impl Debug for DeleteArgs {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "Delete(shard {}, no. {})", self.shard, self.number)
+        write!(f, "Delete(shard {}, config {})", self.shard, self.number)
     }
 }

@@ -1,5 +1,5 @@
-//! What your client and your controller share: reading the list, and asking a group. The tests never call it, so you
-//! can change everything here.
+//! Code that your client and controller share: reading the configuration log, and calling a group. The tests never
+//! call it directly, so you can change anything here.
 //!
 //! Read first: the chapter on your stage in `handouts/`.
 
@@ -11,23 +11,23 @@ use labrpc::sync::Mutex;
 
 use crate::{CONFIGURATIONS, Config, Directory, GroupId, KvClient, Line, Peer, WrongLeader};
 
-/// The pause before a group is asked again.
+/// The delay before retrying a group.
 pub const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The list and the groups, as one client or controller reaches them.
+/// One client's or controller's access to the configuration store and the groups.
 pub struct Remote {
     store: labkv::Client,
     groups: Directory,
-    /// The server of each group that answered last.
+    /// The last known leader of each group.
     leaders: Mutex<BTreeMap<GroupId, usize>>,
 }
 
-/// What the list said when it was read.
+/// The parsed configuration log.
 #[derive(Default)]
 pub struct List {
-    /// The configurations that count, in order.
+    /// The winning configurations, in order.
     pub configs: Vec<Config>,
-    /// The highest number that is done.
+    /// The highest configuration number that is marked done.
     pub done: u64,
 }
 
@@ -36,19 +36,19 @@ impl Remote {
         Remote { store: labkv::Client::make(store), groups, leaders: Mutex::default() }
     }
 
-    /// Reads the list.
+    /// Reads the configuration log.
     pub fn list(&self) -> List {
-        todo!("4A: get `CONFIGURATIONS` from the store; of the lines with one number, the first counts")
+        todo!("4A: get `CONFIGURATIONS` from the store; the first line per configuration number wins")
     }
 
-    /// Appends a line to the list.
+    /// Appends a line to the configuration log.
     pub fn add(&self, line: Line) {
         self.store.append(CONFIGURATIONS, &line.to_text());
     }
 
-    /// Asks each server of a group at most once. Returns `None` if none has answered Ok.
+    /// Tries each server of a group at most once. Returns `None` if none replies Ok.
     pub fn ask<T, R: Request<Reply = Result<T, WrongLeader>>>(&self, group: GroupId, args: &R) -> Option<T> {
-        todo!("4A: ask one server after another, beginning with the one that answered last")
+        todo!("4A: try each server in turn, starting with the last known leader")
     }
 }
 

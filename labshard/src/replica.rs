@@ -1,5 +1,5 @@
-//! Your replica: the part of your lab 3 server that works for any state machine. The tests never call it, so you can
-//! change everything here.
+//! Your replica: the part of your lab 3 server that works for any state machine. The tests never call it directly, so
+//! you can change anything here.
 //!
 //! Read first: the chapter on your stage in `handouts/`.
 
@@ -15,7 +15,7 @@ use serde::de::DeserializeOwned;
 
 use crate::{ApplyMsg, Command, Index, Persister, Raft, RaftServer, WrongLeader};
 
-/// A state machine: the same requests in the same order lead to the same state and the same replies.
+/// A deterministic state machine: the same requests in the same order produce the same state and replies.
 pub trait Machine: Default + Serialize + DeserializeOwned + Send + 'static {
     type Request: Serialize + DeserializeOwned;
     type Reply: Send;
@@ -39,28 +39,28 @@ impl<M: Machine> Replica<M> {
         persister: Persister,
         limit: Option<usize>,
     ) -> Arc<Replica<M>> {
-        let machine = Mutex::new(M::default()); // 4C: the machine in the saved snapshot
+        let machine = Mutex::new(M::default()); // 4C: restore the saved snapshot
         let replica = Arc::new(Replica { raft, persister, limit, machine });
         todo!("4A: start a thread that runs `apply_all`, then return `replica`")
     }
 
-    /// Puts a request into the log, and returns what the machine has replied to this very entry.
+    /// Appends a request to the log, and returns the state machine's reply to that entry.
     pub fn submit(&self, request: M::Request) -> Result<M::Reply, WrongLeader> {
-        todo!("4A: give Raft the request with a random tag, and wait a while for the reply to that tag")
+        todo!("4A: submit the request with a random tag, and wait for that tag's reply with a timeout")
     }
 
-    /// Applies what Raft has committed. Runs as long as the server.
+    /// Applies committed commands. Runs for the lifetime of the server.
     fn apply_all(&self, applied: &Receiver<ApplyMsg>) {
-        // 4C: make snapshots, and take over those that arrive.
-        todo!("4A: apply each command to the machine, and pass the reply to whoever waits for its tag")
+        // 4C: take snapshots, and install those that arrive.
+        todo!("4A: apply each command, and send the reply to the handler that is waiting for its tag")
     }
 
-    /// Makes a snapshot up to `index` if the log has become too long.
+    /// Takes a snapshot at `index` if the log has grown too large.
     fn make_snapshot_if_due(&self, index: Index) {
-        todo!("4C: when `log_bytes()` has reached `limit`, encode the machine and give it to Raft")
+        todo!("4C: when `log_bytes()` has reached `limit`, encode the machine and pass it to Raft")
     }
 
-    /// Returns the machine that a snapshot holds; a new one without a snapshot.
+    /// Restores the state machine from a snapshot, or creates a new one if the snapshot is empty.
     fn restore(snapshot: &[u8]) -> M {
         todo!("4C: decode the snapshot; on a new server it is empty")
     }

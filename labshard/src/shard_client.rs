@@ -18,9 +18,9 @@ pub struct Client {
 /// The state that a client keeps from one operation to the next.
 #[derive(Default)]
 struct State {
-    /// The newest configuration that it has seen.
+    /// The cached configuration.
     config: Option<Config>,
-    /// The number of the last operation.
+    /// The sequence number of the last operation.
     number: u64,
 }
 
@@ -43,8 +43,8 @@ impl ShardClient for Client {
 }
 
 impl Client {
-    /// Has the key's group execute an operation, and returns the value.
+    /// Sends an operation to the key's group, and returns the result.
     fn execute(&self, key: &str, action: Action) -> String {
-        todo!("4A: ask the key's group; if it answers `NotHere` or nothing, read the list and try again")
+        todo!("4A: call the key's group; on `NotHere` or no reply, refresh the configuration and retry")
     }
 }

@@ -1,5 +1,5 @@
-//! Your server of a group. You write its state machine, which is plain code without threads. The handlers at the end
-//! put each request into the log.
+//! Your shard server. You write its state machine, which is sequential code. The handlers at the end send each
+//! request through the log.
 //!
 //! Read first: the chapter on your stage in `handouts/`.
 
@@ -27,14 +27,14 @@ struct Group {
     shards: [Shard; SHARDS],
 }
 
-/// What a group knows of a shard. Add what you need.
+/// A group's state for one shard. Add the fields that you need.
 #[derive(Default, Serialize, Deserialize)]
 struct Shard {
-    /// The highest number with which it was installed or frozen here.
+    /// The highest configuration number with which the shard was installed or frozen here.
     number: u64,
 }
 
-/// A request, as the log holds it.
+/// A request, as stored in the log.
 #[derive(Serialize, Deserialize)]
 enum Request {
     Execute(ExecuteArgs),
@@ -43,7 +43,7 @@ enum Request {
     Delete(DeleteArgs),
 }
 
-/// What the state machine replies to a request.
+/// The state machine's reply to a request.
 enum Reply {
     Outcome(Outcome),
     Content(Option<Content>),
@@ -52,20 +52,20 @@ enum Reply {
 
 impl Group {
     fn install(&mut self, args: InstallArgs) {
-        // 4B: a shard that has moved begins with `args.content`.
-        todo!("4A: serve the shard from now on, if the request's number is higher than the shard's")
+        // 4B: a migrated shard starts from `args.content`.
+        todo!("4A: start serving the shard, if the configuration number is higher than the shard's")
     }
 
     fn execute(&mut self, args: ExecuteArgs) -> Outcome {
-        todo!("4A: `NotHere` unless the key's shard is served; otherwise as in lab 3, each write once")
+        todo!("4A: `NotHere` unless the key's shard is served; otherwise as in lab 3, with deduplication")
     }
 
     fn freeze(&mut self, args: FreezeArgs) -> Option<Content> {
-        todo!("4B: stop serving the shard, and return everything that its next group needs")
+        todo!("4B: stop serving the shard, and return everything that its next owner needs")
     }
 
     fn delete(&mut self, args: DeleteArgs) {
-        todo!("4B: drop the content if the shard is frozen with this number, but keep the number")
+        todo!("4B: delete the data if frozen with this configuration number, but keep the number")
     }
 }
 
@@ -97,7 +97,7 @@ impl ShardService for ShardServer {
     fn execute(&self, args: ExecuteArgs) -> Result<Outcome, WrongLeader> {
         match self.replica.submit(Request::Execute(args))? {
             Reply::Outcome(outcome) => Ok(outcome),
-            _ => unreachable!("`submit` has returned the reply to another entry"),
+            _ => unreachable!("`submit` returned another entry's reply"),
         }
     }
 
@@ -108,7 +108,7 @@ impl ShardService for ShardServer {
     fn freeze(&self, args: FreezeArgs) -> Result<Option<Content>, WrongLeader> {
         match self.replica.submit(Request::Freeze(args))? {
             Reply::Content(content) => Ok(content),
-            _ => unreachable!("`submit` has returned the reply to another entry"),
+            _ => unreachable!("`submit` returned another entry's reply"),
         }
     }
 

@@ -1,7 +1,7 @@
 //! The reference lock: a lease, kept as a record in the store.
 //!
-//! The holder changes its record every third of a lease. Whoever waits looks at the record, and takes the lock over once
-//! it has not changed for a whole lease, by the clock of the one who waits. So no two clocks are ever compared.
+//! The holder renews its record every third of a lease. A waiter polls the record, and takes over the lock once the
+//! record has been unchanged for a full lease by the waiter's own clock. No two clocks are ever compared.
 
 use std::fmt::{self, Display, Formatter};
 use std::time::Duration;
@@ -12,33 +12,33 @@ use labrpc::{rng, thread};
 
 use crate::{Client, KvClient, KvGuard, KvLock, Peer, Token};
 
-/// A handle on a lock.
+/// A client's handle for a lock.
 pub struct Lock {
     name: String,
     lease: Duration,
     servers: Vec<Peer>,
-    /// Stands for this handle in the record.
+    /// This handle's ID in the record.
     me: u64,
     /// For `acquire` and `release`.
     client: Client,
-    /// What this handle holds.
+    /// The lease, while this handle holds the lock.
     held: Mutex<Option<Held>>,
 }
 
 #[derive(Clone, Copy)]
 struct Held {
     record: Record,
-    /// Until when nobody else can hold the lock.
+    /// The earliest time at which another client can hold the lock.
     until: Instant,
 }
 
-/// The value of the lock's key. No two changes leave the same record.
+/// The value of the lock's key. Every update produces a new value, which rules out ABA problems.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 struct Record {
     token: u64,
     /// The handle that holds the lock; 0 if it is free.
     holder: u64,
-    /// How often the holder has been heard from.
+    /// How many times the holder has renewed its lease.
     beats: u64,
 }
 
@@ -49,7 +49,7 @@ impl Display for Record {
 }
 
 impl Record {
-    /// Reads a record. A lock that nobody has ever held has an empty value.
+    /// Parses a record. The value is empty if the lock has never been held.
     fn parse(text: &str) -> Record {
         let mut numbers = text.split(' ').map(|number| number.parse().unwrap_or_default());
         let mut next = || numbers.next().unwrap_or_default();
@@ -73,7 +73,7 @@ impl KvLock for Lock {
                 (seen, seen_at) = (value, Instant::now());
             }
             let record = Record::parse(&seen);
-            // The record of this handle is left over from an attempt whose answer came too late.
+            // A record with this handle's ID is left over from an attempt whose reply arrived too late.
             let is_free = record.holder == 0 || record.holder == self.me;
             if (is_free || seen_at.elapsed() >= self.lease)
                 && let Some(token) = self.take(record, &seen)
@@ -90,7 +90,7 @@ impl KvLock for Lock {
 
     fn release(&self) {
         let Some(Held { mut record, .. }) = self.held.lock().take() else { return };
-        // A beat may still be on its way, so the record can be a later one than this handle knows.
+        // A renewal may still be in flight, so the stored record can be newer than this one.
         while record.holder == self.me {
             let free = Record { holder: 0, beats: 0, ..record };
             let found = self.client.swap(&self.name, &record.to_string(), &free.to_string());
@@ -103,8 +103,8 @@ impl KvLock for Lock {
 }
 
 impl Lock {
-    /// Puts this handle into the record, which `value` shows. Returns `None` if another one was quicker, or if the answer
-    /// took so long that the lock may be lost again.
+    /// Swaps this handle into `record`, which was parsed from `value`. Returns `None` if another client won the race,
+    /// or if the reply took so long that the lease may have expired.
     fn take(self: &Arc<Lock>, record: Record, value: &str) -> Option<Token> {
         let record = Record { token: record.token + 1, holder: self.me, beats: 0 };
         let until = self.end_of_lease();
@@ -117,15 +117,15 @@ impl Lock {
         Some(Token(record.token))
     }
 
-    /// Until when nobody takes the lock over if the record changes after this moment. A third of a lease is left for
-    /// clocks that run at different speeds.
+    /// The time until which the lock is safe if the record changes after now. A third of the lease is a margin for
+    /// clock drift.
     fn end_of_lease(&self) -> Instant {
         Instant::now() + self.lease * 2 / 3
     }
 
-    /// Changes the record again and again, until the lock is released or lost.
+    /// Renews the lease until the lock is released or lost.
     fn keep(&self, mut record: Record) {
-        // A client runs one operation at a time, and that of the handle may be busy.
+        // A client runs one operation at a time, and the handle's client may be busy.
         let client = Client::make(self.servers.clone());
         loop {
             thread::sleep(self.lease / 3);
@@ -144,13 +144,13 @@ impl Lock {
         }
     }
 
-    /// True if the lock has been neither released nor lost since its record was this one.
+    /// True if the lock has been neither released nor lost since `record` was written.
     fn holds(&self, record: Record) -> bool {
         self.held.lock().is_some_and(|held| held.record == record)
     }
 }
 
-/// Remembers the latest holder that has written.
+/// Tracks the highest fencing token that it has accepted.
 #[derive(Default)]
 pub struct Guard {
     latest: Token,

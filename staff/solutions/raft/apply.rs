@@ -11,7 +11,7 @@ use super::{Raft, State};
 use crate::{ApplyMsg, EntryId};
 
 impl Raft {
-    /// Hands over whatever is committed. Runs as long as the server.
+    /// Delivers committed entries to the service. Runs for the lifetime of the server.
     pub(super) fn apply_committed(self: Arc<Self>) {
         loop {
             let messages = {
@@ -32,7 +32,7 @@ impl Raft {
 }
 
 impl State {
-    /// Takes what the service receives next, and counts it as applied.
+    /// Returns the next messages for the service, and advances `last_applied`.
     fn take_committed(&mut self) -> Vec<ApplyMsg> {
         let EntryId { index, term } = self.persistent.last_included;
         if self.last_applied < index {

@@ -14,20 +14,20 @@ use crate::{RequestVoteArgs, RequestVoteReply, ServerId};
 /// lost heartbeat, and the range is wide enough that one server usually wins before the next one times out.
 const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(300)..Duration::from_millis(600);
 
-/// Draws a new time for the next election. If the timeouts were fixed, servers that split a vote once could
+/// Picks a new random election deadline. If the timeouts were fixed, servers that split a vote once could
 /// split it every time.
 pub(super) fn draw_election_due() -> Instant {
     Instant::now() + rng::duration(ELECTION_TIMEOUT)
 }
 
 impl Raft {
-    /// Starts an election whenever one is due. Runs as long as the server; while it leads, to no effect.
+    /// Starts an election on each timeout, unless this server is the leader. Runs for the lifetime of the server.
     pub(super) fn election_timer(self: Arc<Self>) {
         loop {
             let election_due = self.state.lock().election_due;
             thread::sleep(election_due - Instant::now());
             let mut state = self.state.lock();
-            // If the server has heard from a leader meanwhile, the election is due later.
+            // A leader may have reset the timer in the meantime.
             if state.election_due <= Instant::now() {
                 state.election_due = draw_election_due();
                 if state.role != Role::Leader {
@@ -37,7 +37,7 @@ impl Raft {
         }
     }
 
-    /// Begins a new term as a candidate and asks every other server for its vote.
+    /// Starts a new term as a candidate, and requests a vote from every other server.
     fn start_election(self: &Arc<Self>, mut state: StateGuard<'_>) {
         state.become_candidate(self.me);
         let args = RequestVoteArgs {
@@ -47,7 +47,7 @@ impl Raft {
             last_log_term: state.persistent.last_term(),
         };
         self.count_vote(&mut state, self.me);
-        // The new term and the candidate's own vote are saved here, before any other server hears of them.
+        // This persists the new term and the candidate's own vote before any request is sent.
         drop(state);
         for voter in self.others() {
             let (raft, args) = (self.clone(), args.clone());
@@ -84,14 +84,14 @@ impl State {
         let State { persistent, .. } = self;
         let current_term = persistent.current_term;
         let may_vote = persistent.voted_for.is_none_or(|candidate| candidate == args.candidate_id);
-        // A candidate whose log ends earlier than this one may lack committed entries (5.4.1).
+        // A candidate whose log is less up to date than this one may lack committed entries (5.4.1).
         let ours = (persistent.last_term(), persistent.last_index());
         let is_up_to_date = (args.last_log_term, args.last_log_index) >= ours;
         let vote_granted = args.term == current_term && may_vote && is_up_to_date;
         if vote_granted {
             assert!(self.role == Role::Follower, "candidates and leaders have voted for themselves");
             self.persistent.voted_for = Some(args.candidate_id);
-            // Leaves the candidate time to win.
+            // Gives the candidate time to win.
             self.election_due = draw_election_due();
         }
         RequestVoteReply { term: current_term, vote_granted }

@@ -1,4 +1,4 @@
-//! Log replication, seen by a follower (5.3).
+//! The follower's side of log replication (5.3).
 
 use super::{Role, State};
 use crate::{AppendEntriesArgs, AppendEntriesReply};
@@ -12,21 +12,21 @@ impl State {
             return AppendEntriesReply { term, success: false, conflict: None };
         }
         self.follow();
-        // If the logs match here, they match everywhere before (5.3, consistency check).
+        // If the logs match here, they match at every earlier index (5.3, consistency check).
         if !self.persistent.matches(args.prev_log_index, args.prev_log_term) {
             let conflict = Some(self.persistent.conflict_at(args.prev_log_index));
             return AppendEntriesReply { term, success: false, conflict };
         }
         self.store(args);
-        // The log is known to be the leader's only up to here. Entries after that may be another leader's. By
-        // Figure 2 alone, a late message could lower the commit index.
+        // The log is known to match the leader's only up to here; later entries may be another leader's. With Figure
+        // 2's rule alone, a delayed message could lower the commit index.
         let last_new = args.prev_log_index + args.entries.len();
         self.commit_index = self.commit_index.max(args.leader_commit.min(last_new));
         AppendEntriesReply { term, success: true, conflict: None }
     }
 
-    /// Stores the entries that the log lacks. Only a conflicting entry removes what follows it: messages can
-    /// arrive out of order, and a newer one may have brought more entries already.
+    /// Stores the missing entries. The log is truncated only at a conflict: messages can arrive out of order, and a
+    /// newer one may already have added more entries.
     fn store(&mut self, args: &AppendEntriesArgs) {
         let Some(first) = self.persistent.first_new(args.prev_log_index, &args.entries) else { return };
         let index = args.prev_log_index + 1 + first;

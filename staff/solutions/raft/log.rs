@@ -1,4 +1,4 @@
-//! The log (5.3), and what is left of it after a snapshot (7).
+//! The log (5.3), and its compaction (7).
 //!
 //! An entry keeps its index forever. `log[0]` is the first entry after the snapshot, so only this file turns
 //! indexes into positions in the vector.
@@ -26,7 +26,7 @@ impl PersistentState {
         }
     }
 
-    /// Returns the entries from `index` on, none of which the snapshot may cover.
+    /// Returns the entries from `index` on, which must not have been compacted.
     pub(super) fn entries_from(&self, index: Index) -> &[Entry] {
         &self.log[self.position(index)..]
     }
@@ -37,7 +37,7 @@ impl PersistentState {
         index < self.last_included.index || self.term_at(index) == Some(term)
     }
 
-    /// Tells a leader where to look next if the log does not match at `index`.
+    /// Builds the conflict hint for a mismatch at `index`.
     pub(super) fn conflict_at(&self, index: Index) -> ConflictHint {
         match self.term_at(index) {
             None => ConflictHint { term: None, index: self.last_index() + 1 },
@@ -55,14 +55,14 @@ impl PersistentState {
         (self.term_at(index) == Some(term)).then_some(index)
     }
 
-    /// Returns the position in `entries`, which follow `prev`, of the first one that the log does not have.
-    /// It has those that the snapshot covers.
+    /// Returns the position of the first of `entries`, which follow `prev`, that is missing from the log. Compacted
+    /// entries count as present.
     pub(super) fn first_new(&self, prev: Index, entries: &[Entry]) -> Option<usize> {
         let covered = self.last_included.index.saturating_sub(prev);
         (covered..entries.len()).find(|&new| self.term_at(prev + 1 + new) != Some(entries[new].term))
     }
 
-    /// Replaces all entries from `index` on by `entries`.
+    /// Replaces all entries from `index` on with `entries`.
     pub(super) fn replace_from(&mut self, index: Index, entries: &[Entry]) {
         let position = self.position(index);
         self.log.truncate(position);
@@ -70,8 +70,8 @@ impl PersistentState {
         self.log.extend_from_slice(entries);
     }
 
-    /// Drops the entries that a snapshot up to `last_included` covers. Later ones stay if the log agrees with
-    /// the snapshot there.
+    /// Discards the entries that a snapshot up to `last_included` covers. Later entries are kept if the log matches
+    /// the snapshot's last entry.
     pub(super) fn discard_through(&mut self, last_included: EntryId) {
         if self.term_at(last_included.index) == Some(last_included.term) {
             self.log.drain(..self.position(last_included.index + 1));

@@ -1,40 +1,39 @@
-//! The reference Raft, to be read beside the extended Raft paper. Section numbers are the paper's.
+//! The reference Raft, to be read alongside the extended Raft paper. Section numbers are the paper's.
 //!
 //! # Design
 //!
-//! One lock guards all state. Its guard saves what has changed before it releases the lock, so nobody hears
-//! of anything that a crash could undo. No thread holds the lock while it calls a peer or waits for the
-//! service.
+//! One lock protects all state. Its guard persists any change before releasing the lock, so no message reveals state
+//! that a crash could undo. No thread holds the lock while it calls a peer or waits for the service.
 //!
-//! An election timer and an applier run as long as the server, a leader's thread until its term is over.
+//! The election timer and the applier run for the lifetime of the server, and a leader's thread until its term ends.
 //! Calls to different peers run on different threads, because a call to a dead peer can take seconds.
 //!
 //! # Files, in the paper's order
 //!
 //! - `mod.rs`: the state of Figure 2, and the rule that a higher term wins (5.1).
-//! - `storage.rs`: the lock, and the save that comes before its release.
+//! - `storage.rs`: the lock, which persists the state on release.
 //! - `election.rs`: the election timer, the candidate, and the voter (5.2, 5.4.1).
 //! - `replication.rs`: how a leader replicates its log and commits entries (5.3, 5.4.2).
 //! - `follower.rs`: how a follower stores its leader's entries (5.3).
 //! - `log.rs`: the log and its indexes (5.3, 7).
 //! - `apply.rs`: how committed commands reach the service (5.3).
-//! - `snapshot.rs`: how a snapshot replaces the log that led to it (7).
-//! - `reads.rs`: how a read does without a log entry (8).
+//! - `snapshot.rs`: log compaction (7).
+//! - `reads.rs`: ReadIndex, which serves a read without a log entry (8).
 //!
 //! # What it leaves out
 //!
 //! - A **no-op entry at the start of a term** (8). Entries of earlier terms are committed with the first
-//!   command of the new one (5.4.2). A client that waits for its reply tries again, and so supplies one.
-//! - **Pre-vote**. A server that comes back from a partition brings a higher term and so deposes a healthy
+//!   command of the new one (5.4.2). A waiting client retries, which supplies that command.
+//! - **PreVote**. A server that rejoins after a partition has a higher term, and so deposes a healthy
 //!   leader. That costs an election, but never safety.
-//! - **Pipelining**. While a follower owes an answer, new commands wait, and leave together. That costs
-//!   latency, but keeps the code short and the messages few.
+//! - **Pipelining**. While a request to a follower is in flight, new commands wait and are sent as a batch. That
+//!   costs latency, but keeps the code short and the message count low.
 //! - **One sender for each peer**. Every heartbeat to a dead peer starts a thread, which waits until the call
-//!   gives up. Threads are cheap here; a production server would keep one connection and one queue.
-//! - **Snapshots in chunks** (7). A follower that needs the snapshot gets it whole with every heartbeat until
-//!   it answers.
-//! - **Vote requests that are sent again** (5.1). If one is lost, the next election asks anew.
-//! - **Membership changes** (6). A cluster keeps the servers that it starts with.
+//!   times out. Threads are cheap here; a production server would keep one connection and one queue.
+//! - **Chunked snapshots** (7). A follower that needs the snapshot is sent all of it with every heartbeat until
+//!   it replies.
+//! - **Retrying vote requests** (5.1). If one is lost, the next election sends a new one.
+//! - **Membership changes** (6). The set of servers is fixed.
 
 mod apply;
 mod election;
@@ -69,11 +68,11 @@ pub struct Raft {
     committed: Condvar,
     /// Notified when a leader has more to send.
     appended: Condvar,
-    /// Notified when a follower has answered its leader.
+    /// Notified when a follower has replied to this leader.
     answered: Condvar,
 }
 
-/// The state of Figure 2, and what this implementation keeps beside it.
+/// The state of Figure 2, plus this implementation's own.
 struct State {
     /// `current_term`, `voted_for` and `log`.
     persistent: PersistentState,
@@ -84,11 +83,11 @@ struct State {
     role: Role,
     /// On a candidate: for each server, whether it has granted its vote in this term.
     votes: Vec<bool>,
-    /// When to start an election unless a leader is heard from before (5.2).
+    /// The election deadline: when to start an election unless a leader resets it (5.2).
     election_due: Instant,
     /// The highest index known to be committed.
     commit_index: Index,
-    /// The highest index that has gone to the service, or is on its way there.
+    /// The highest index that has been, or is being, sent to the service.
     last_applied: Index,
     /// On a leader: for each server, the index of the next entry to send to it.
     next_index: Vec<Index>,
@@ -96,9 +95,9 @@ struct State {
     match_index: Vec<Index>,
     /// For each server, the number of messages that this one has sent to it as a leader.
     sent: Vec<u64>,
-    /// For each server, the last of these messages that it has answered.
+    /// For each server, the last of these messages that it has replied to.
     answered: Vec<u64>,
-    /// For each server, the message whose answer confirms the latest read.
+    /// For each server, the message whose reply confirms the latest read.
     confirming: Vec<u64>,
 }
 
@@ -189,8 +188,8 @@ impl RaftHandlers for Raft {
 impl Raft {
     /// Locks the state if this server is still in `term` and has `role`.
     ///
-    /// While the lock was free, anything may have happened: a reply can arrive long after the term in which
-    /// the request was sent.
+    /// Anything may have changed while the lock was released: a reply can arrive long after the term in which the
+    /// request was sent.
     fn lock_in_term(&self, term: Term, role: Role) -> Option<StateGuard<'_>> {
         let state = self.state.lock();
         (state.persistent.current_term == term && state.role == role).then_some(state)
@@ -209,8 +208,7 @@ impl Raft {
 }
 
 impl State {
-    /// Adopts a higher term and becomes a follower: others have moved on without this server (5.1). Every
-    /// message goes through this rule before all others.
+    /// Adopts a higher term and becomes a follower (5.1). This rule applies to every message, before any other rule.
     fn observe_term(&mut self, term: Term) {
         if term > self.persistent.current_term {
             self.persistent.current_term = term;
@@ -226,7 +224,7 @@ impl State {
         self.election_due = election::draw_election_due();
     }
 
-    /// Asserts what holds whenever the lock is free.
+    /// Asserts the invariants that hold whenever the lock is released.
     fn check_invariants(&self) {
         let State { persistent, saved, commit_index, last_applied, .. } = self;
         assert!(persistent.current_term >= saved.current_term, "the current term never decreases");
@@ -239,7 +237,7 @@ impl State {
     }
 }
 
-/// Starts a thread. Reports show it by its name.
+/// Spawns a thread, with a name for reports.
 fn spawn(name: &str, body: impl FnOnce() + Send + 'static) {
     thread::Builder::new().name(name).spawn(body).expect("a thread can be started");
 }

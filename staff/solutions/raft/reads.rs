@@ -1,8 +1,8 @@
-//! How a read does without a log entry (8; section 6.4 of Ongaro's thesis).
+//! ReadIndex: serving a read without a log entry (8; section 6.4 of Ongaro's thesis).
 //!
-//! A leader knows what it has committed, but a later leader may have committed more. So before a read is answered, a
-//! majority has to show that it still followed this leader when the read began. Only answers to messages that left
-//! after that prove it.
+//! A leader knows what it has committed, but a newer leader may have committed more. So before a read is served, a
+//! majority must confirm that it still followed this leader when the read started. Only replies to messages sent
+//! after that point prove it.
 
 use std::time::Duration;
 
@@ -15,13 +15,13 @@ use crate::Index;
 const CONFIRMED_WITHIN: Duration = Duration::from_millis(300);
 
 impl Raft {
-    /// Returns the commit index once it is certain that no later leader had committed more when this call began.
+    /// Returns the commit index once it is certain that no newer leader had committed more when this call started.
     pub(super) fn confirmed_commit_index(&self) -> Option<Index> {
         let deadline = Instant::now() + CONFIRMED_WITHIN;
         let mut state = self.state.lock();
         let (term, index) = (state.persistent.current_term, state.commit_index);
-        // A new leader has every committed entry, but learns which ones these are when it commits one of its own
-        // term (5.4.2).
+        // A new leader has every committed entry, but knows the commit index only after it commits an entry from its
+        // own term (5.4.2).
         if state.role != Role::Leader || state.persistent.term_at(index) != Some(term) {
             return None;
         }
@@ -39,7 +39,7 @@ impl Raft {
 }
 
 impl State {
-    /// True if a majority, this server included, has answered the messages that confirm a read, or later ones.
+    /// True if a majority, including this server, has replied to the messages in `confirming` or to later ones.
     fn is_confirmed(&self, confirming: &[u64], me: usize) -> bool {
         let has_answered = |&server: &usize| server == me || self.answered[server] >= confirming[server];
         (0..confirming.len()).filter(has_answered).count() > confirming.len() / 2

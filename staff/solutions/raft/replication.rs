@@ -15,8 +15,8 @@ use crate::{
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Raft {
-    /// Brings all followers up to date: at once, then whenever there is something new, and with every
-    /// heartbeat. Runs until the term is over.
+    /// Brings all followers up to date: immediately, whenever there are new entries, and with every heartbeat. Runs
+    /// until the term ends.
     pub(super) fn replicate(self: Arc<Self>, term: Term) {
         let mut heartbeat_due = Instant::now();
         while let Some(mut state) = self.lock_in_term(term, Role::Leader) {
@@ -35,7 +35,7 @@ impl Raft {
         }
     }
 
-    /// Sends `follower` the entries that it lacks, or the snapshot that has replaced them, as message `number`.
+    /// Sends `follower` its missing entries, or the snapshot that has replaced them, as message `number`.
     fn replicate_to(&self, follower: ServerId, term: Term, number: u64) {
         let Some(state) = self.lock_in_term(term, Role::Leader) else { return };
         if state.next_index[follower] <= state.persistent.last_included.index {
@@ -72,7 +72,7 @@ impl Raft {
         self.note_answer(&mut state, follower, number);
     }
 
-    /// Notes that `follower` has answered message `number`. What it still lacks can leave now.
+    /// Records that `follower` has replied to message `number`, so that its next batch can be sent.
     fn note_answer(&self, state: &mut State, follower: ServerId, number: u64) {
         state.answered[follower] = state.answered[follower].max(number);
         self.answered.notify_all();
@@ -102,7 +102,7 @@ impl State {
         Ok(EntryId { index, term })
     }
 
-    /// True if `follower` owes no answer, and lacks entries or has to confirm a read.
+    /// True if no request to `follower` is in flight, and it lacks entries or must confirm a read.
     fn has_news_for(&self, follower: ServerId) -> bool {
         let (sent, answered) = (self.sent[follower], self.answered[follower]);
         let lacks_entries = self.next_index[follower] <= self.persistent.last_index();
@@ -124,7 +124,7 @@ impl State {
         }
     }
 
-    /// Notes that `follower` has stored everything up to `index`. Replies may arrive out of order, so a
+    /// Records that `follower` has stored everything up to `index`. Replies may arrive out of order, so a
     /// success never lowers either index.
     fn note_match(&mut self, follower: ServerId, index: Index) {
         assert!(index <= self.persistent.last_index(), "a follower stores only what its leader has sent");
@@ -133,12 +133,12 @@ impl State {
         self.next_index[follower] = self.next_index[follower].max(match_index + 1);
     }
 
-    /// Handles a refusal: the logs differ at `prev_log_index`, so the leader goes back to where they may
-    /// agree (end of 5.3).
+    /// Handles a rejection: the logs differ at `prev_log_index`, so the leader backtracks to where they may match
+    /// (end of 5.3).
     fn back_up(&mut self, follower: ServerId, args: &AppendEntriesArgs, reply: &AppendEntriesReply) {
         let (next_index, match_index) = (self.next_index[follower], self.match_index[follower]);
         if next_index != args.prev_log_index + 1 || args.prev_log_index <= match_index {
-            // The reply is late: another one has moved the index since.
+            // The reply is stale: another one has already moved the index.
             return;
         }
         let suggested = match reply.conflict {

@@ -1,13 +1,13 @@
-//! Log compaction (7): a snapshot of the service's state replaces the log that led to it.
+//! Log compaction (7): a snapshot of the service's state replaces the entries that it covers.
 
 use super::{Role, State};
 use crate::{Bytes, EntryId, Index, InstallSnapshotArgs, InstallSnapshotReply, ServerId};
 
 impl State {
-    /// Replaces the log up to `index` by the service's own snapshot.
+    /// Replaces the log up to `index` with the service's own snapshot.
     pub(super) fn compact(&mut self, index: Index, snapshot: Bytes) {
         if index <= self.persistent.last_included.index {
-            // A later snapshot has come from the leader meanwhile.
+            // A newer snapshot has arrived from the leader in the meantime.
             return;
         }
         assert!(index <= self.last_applied, "the service snapshots only what it has received");
@@ -16,7 +16,7 @@ impl State {
         self.snapshot = snapshot;
     }
 
-    /// Builds the InstallSnapshot request for a follower that lacks entries which only the snapshot covers.
+    /// Builds the InstallSnapshot request for a follower that needs compacted entries.
     pub(super) fn install_snapshot_args(&self, me: ServerId) -> InstallSnapshotArgs {
         assert!(self.role == Role::Leader, "only a leader sends snapshots");
         InstallSnapshotArgs {
@@ -36,7 +36,7 @@ impl State {
             return InstallSnapshotReply { term };
         }
         self.follow();
-        // A snapshot that ends earlier is late: the service gets those entries from the log.
+        // An older snapshot is stale: the service gets those entries from the log.
         if args.last_included_index > self.commit_index {
             let last_included = EntryId { index: args.last_included_index, term: args.last_included_term };
             self.persistent.discard_through(last_included);

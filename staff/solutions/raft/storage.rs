@@ -1,8 +1,7 @@
-//! The lock around the state, and the save that comes before its release (Figure 2, "Persistent state").
+//! The lock around the state, which persists the state on release (Figure 2, "Persistent state").
 //!
-//! No other file asks for a save, so none can forget it. They change the state under the lock, and the guard
-//! saves what has changed before it lets go. A reply or a request that is sent after that says nothing that a
-//! crash could undo.
+//! No other file saves explicitly, so none can forget to. They change the state under the lock, and the guard saves
+//! any change before releasing it. A reply or request sent afterwards reveals nothing that a crash could undo.
 
 use std::ops::{Deref, DerefMut};
 use std::time::Duration;
@@ -24,8 +23,8 @@ pub(super) struct StateGuard<'a> {
     persister: &'a Persister,
 }
 
-/// Tells the persistent states of a server apart. The last entry stands for the whole log: if two logs agree
-/// in one entry, they agree in all entries before it (5.3, Log Matching Property).
+/// Identifies a version of the persistent state. The last entry identifies the whole log: if two logs agree in one
+/// entry, they agree in all entries before it (5.3, Log Matching Property).
 #[derive(PartialEq, Eq)]
 pub(super) struct Version {
     pub(super) current_term: Term,
@@ -46,14 +45,14 @@ impl SharedState {
 }
 
 impl StateGuard<'_> {
-    /// Releases the lock, waits for a notification, and takes the lock again.
+    /// Releases the lock, waits for a notification, and reacquires the lock.
     #[track_caller]
     pub(super) fn wait(&mut self, notification: &Condvar) {
         self.save();
         notification.wait(&mut self.state);
     }
 
-    /// Waits as [`StateGuard::wait`] does, but no longer than `limit`.
+    /// Like [`StateGuard::wait`], but waits no longer than `limit`.
     #[track_caller]
     pub(super) fn wait_for(&mut self, notification: &Condvar, limit: Duration) -> WaitTimeoutResult {
         self.save();
@@ -77,7 +76,7 @@ impl StateGuard<'_> {
 
 impl Drop for StateGuard<'_> {
     fn drop(&mut self) {
-        // A crash can end a thread in the middle of a change. Half a change must not be saved.
+        // A crash can stop a thread in the middle of a change, and a partial change must not be saved.
         if !std::thread::panicking() {
             self.save();
         }

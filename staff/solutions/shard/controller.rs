@@ -1,7 +1,7 @@
 //! The reference controller.
 //!
-//! It keeps no state: the list says what is to be done, and every step of a move may be repeated. So any controller can
-//! finish what another has begun, even while that one is still at work.
+//! It is stateless: the configuration log records what must be done, and every migration step is idempotent. So any
+//! controller can finish what another has started, even while that one is still running.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -26,7 +26,7 @@ impl ShardController for Controller {
 
     fn divide(last: Option<Config>, among: &BTreeSet<GroupId>) -> Config {
         let old = last.map_or([None; SHARDS], |last| last.owners.map(Some));
-        // One place for each shard. If some groups get one more, it is those that have the most.
+        // One slot per shard. Any extra slots go to the groups that own the most shards now.
         let mut groups = Vec::from_iter(among.iter().copied());
         groups.sort_by_key(|&group| Reverse(old.iter().filter(|&&owner| owner == Some(group)).count()));
         let mut places: Vec<GroupId> = groups.into_iter().cycle().take(SHARDS).collect();
@@ -51,7 +51,7 @@ impl ShardController for Controller {
                 return last;
             }
             self.remote.add(Line::Config(next));
-            // Another controller's line may have come first.
+            // Another controller's line may have won.
             let list = self.remote.list();
             if list.get(next.number) == Some(next) {
                 self.carry_out(&list);
@@ -66,7 +66,7 @@ impl ShardController for Controller {
 }
 
 impl Controller {
-    /// Brings every shard to where the newest configuration of `list` says, unless that is done.
+    /// Migrates every shard to its owner in the newest configuration of `list`, unless that configuration is done.
     fn carry_out(&self, list: &List) {
         let Some(Config { number, owners }) = list.newest().filter(|new| new.number > list.done) else {
             return;
@@ -83,7 +83,7 @@ impl Controller {
         self.remote.add(Line::Done(number));
     }
 
-    /// Moves a shard, unless another controller has.
+    /// Migrates a shard, unless another controller already has.
     fn move_shard(&self, shard: ShardId, number: u64, from: GroupId, to: GroupId) {
         if let Some(content) = self.insist(from, number, &FreezeArgs { shard, number }).flatten() {
             self.insist(to, number, &InstallArgs { shard, number, content });
@@ -91,8 +91,8 @@ impl Controller {
         }
     }
 
-    /// Asks a group until it answers. Returns `None` if configuration `number` is done before that, because the group
-    /// may then be switched off.
+    /// Retries a request until the group replies. Returns `None` if configuration `number` is done first, because the
+    /// group may then have been decommissioned.
     fn insist<T, R>(&self, group: GroupId, number: u64, args: &R) -> Option<T>
     where
         R: Request<Reply = Result<T, WrongLeader>>,

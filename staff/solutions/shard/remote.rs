@@ -1,4 +1,4 @@
-//! How the reference client and controller reach other machines: the list, and the groups.
+//! The reference client's and controller's access to the configuration store and the groups.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,23 +8,23 @@ use labrpc::sync::Mutex;
 
 use crate::{CONFIGURATIONS, Config, Directory, GroupId, KvClient, Line, Peer, WrongLeader};
 
-/// The pause before a group is asked again.
+/// The delay before retrying a group.
 pub const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The list and the groups, as one client or controller reaches them.
+/// One client's or controller's access to the configuration store and the groups.
 pub struct Remote {
     store: labkv::Client,
     groups: Directory,
-    /// The server of each group that answered last.
+    /// The last known leader of each group.
     leaders: Mutex<BTreeMap<GroupId, usize>>,
 }
 
-/// What the list said when it was read.
+/// The parsed configuration log.
 #[derive(Default)]
 pub struct List {
-    /// The configurations that count, in order.
+    /// The winning configurations, in order.
     pub configs: Vec<Config>,
-    /// The highest number that is done.
+    /// The highest configuration number that is marked done.
     pub done: u64,
 }
 
@@ -33,7 +33,7 @@ impl Remote {
         Remote { store: labkv::Client::make(store), groups, leaders: Mutex::default() }
     }
 
-    /// Reads the list.
+    /// Reads the configuration log.
     pub fn list(&self) -> List {
         let mut list = List::default();
         for line in self.store.get(CONFIGURATIONS).lines().filter_map(Line::parse) {
@@ -46,12 +46,12 @@ impl Remote {
         list
     }
 
-    /// Appends a line to the list.
+    /// Appends a line to the configuration log.
     pub fn add(&self, line: Line) {
         self.store.append(CONFIGURATIONS, &line.to_text());
     }
 
-    /// Asks each server of a group at most once. Returns `None` if none has answered Ok.
+    /// Tries each server of a group at most once. Returns `None` if none replies Ok.
     pub fn ask<T, R: Request<Reply = Result<T, WrongLeader>>>(&self, group: GroupId, args: &R) -> Option<T> {
         let servers = &self.groups[&group];
         let first = self.leaders.lock().get(&group).copied().unwrap_or(0);

@@ -1,7 +1,7 @@
 //! The reference replica: the server of lab 3, for any state machine.
 //!
-//! Each entry carries a random tag, by which its handler gets the reply. The index alone would prove nothing, because
-//! another leader's entry may take it.
+//! Each entry carries a random tag, which routes the reply to its handler. The index alone would prove nothing,
+//! because another leader's entry may replace this one.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,10 +15,10 @@ use serde::de::DeserializeOwned;
 
 use crate::{ApplyMsg, Command, Index, Persister, Raft, RaftServer, WrongLeader};
 
-/// How long a handler waits for its entry. A leader that is cut off does not know that it has been replaced.
+/// How long a handler waits for its entry. An isolated leader does not know that it has been replaced.
 const PATIENCE: Duration = Duration::from_millis(500);
 
-/// A state machine: the same requests in the same order lead to the same state and the same replies.
+/// A deterministic state machine: the same requests in the same order produce the same state and replies.
 pub trait Machine: Default + Serialize + DeserializeOwned + Send + 'static {
     type Request: Serialize + DeserializeOwned;
     type Reply: Send;
@@ -32,7 +32,7 @@ pub struct Replica<M: Machine> {
     persister: Persister,
     limit: Option<usize>,
     machine: Mutex<M>,
-    /// The handlers that wait, by the tags of their entries.
+    /// The waiting handlers, keyed by the tags of their entries.
     waiting: Mutex<BTreeMap<u64, Sender<M::Reply>>>,
 }
 
@@ -51,7 +51,7 @@ impl<M: Machine> Replica<M> {
         replica
     }
 
-    /// Puts a request into the log, and returns what the machine has replied to this very entry.
+    /// Appends a request to the log, and returns the state machine's reply to that entry.
     pub fn submit(&self, request: M::Request) -> Result<M::Reply, WrongLeader> {
         let tag = rng::next_u64();
         let (sender, receiver) = channel::bounded(1);
@@ -63,7 +63,7 @@ impl<M: Machine> Replica<M> {
         reply.ok_or(WrongLeader)
     }
 
-    /// Applies what Raft has committed. Runs as long as the server.
+    /// Applies committed commands. Runs for the lifetime of the server.
     fn apply_all(&self, applied: &Receiver<ApplyMsg>) {
         for message in applied.iter() {
             match message {
@@ -87,7 +87,7 @@ impl<M: Machine> Replica<M> {
         }
     }
 
-    /// Returns the machine that a snapshot holds; a new one without a snapshot.
+    /// Restores the state machine from a snapshot, or creates a new one if the snapshot is empty.
     fn restore(snapshot: &[u8]) -> M {
         if snapshot.is_empty() { M::default() } else { decode(snapshot).expect("a replica made it") }
     }

@@ -1,7 +1,7 @@
 //! The reference client of the sharded store.
 //!
-//! Its configuration is only a hint, because a group refuses keys that it does not serve. So the client reads the list
-//! again only when a group refuses, or is silent: that group may have been switched off.
+//! Its cached configuration is only a hint, because a group rejects keys that it does not serve. So the client
+//! refreshes it only when a group rejects a request or does not respond; that group may have been decommissioned.
 
 use labrpc::sync::Mutex;
 use labrpc::{rng, thread};
@@ -19,9 +19,9 @@ pub struct Client {
 /// The state that a client keeps from one operation to the next.
 #[derive(Default)]
 struct State {
-    /// The newest configuration that it has seen.
+    /// The cached configuration.
     config: Option<Config>,
-    /// The number of the last operation.
+    /// The sequence number of the last operation.
     number: u64,
 }
 
@@ -44,9 +44,9 @@ impl ShardClient for Client {
 }
 
 impl Client {
-    /// Has the key's group execute an operation, and returns the value.
+    /// Sends an operation to the key's group, and returns the result.
     fn execute(&self, key: &str, action: Action) -> String {
-        // A client runs one operation at a time, so nobody waits for this lock.
+        // A client runs one operation at a time, so this lock is uncontended.
         let mut state = self.state.lock();
         state.number += 1;
         let args = ExecuteArgs { key: key.into(), action, client: self.id, number: state.number };

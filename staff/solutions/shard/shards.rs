@@ -1,7 +1,7 @@
-//! The reference server of a group: its state machine, and handlers that put each request into the log.
+//! The reference shard server: its state machine, and handlers that send each request through the log.
 //!
-//! A shard is a small store of lab 3, with its own sessions. They move with it, so that its next group recognizes a
-//! repeated write.
+//! A shard is a small lab 3 store with its own sessions. They migrate with it, so that its next owner can detect a
+//! duplicate write.
 
 use std::collections::BTreeMap;
 
@@ -27,10 +27,10 @@ struct Group {
     shards: [Shard; SHARDS],
 }
 
-/// What a group knows of a shard.
+/// A group's state for one shard.
 #[derive(Default, Serialize, Deserialize)]
 struct Shard {
-    /// The highest number with which it was installed or frozen here. It stays when the shard leaves.
+    /// The highest configuration number with which the shard was installed or frozen here. It outlives the data.
     number: u64,
     status: Status,
     store: Store,
@@ -44,15 +44,15 @@ enum Status {
     Frozen,
 }
 
-/// Everything that moves with a shard.
+/// The data that migrates with a shard.
 #[derive(Default, Serialize, Deserialize)]
 struct Store {
     data: BTreeMap<String, String>,
-    /// The number of each client's last write. A get may be executed again.
+    /// The sequence number of each client's last write. Gets need no deduplication.
     sessions: BTreeMap<ClientId, u64>,
 }
 
-/// A request, as the log holds it.
+/// A request, as stored in the log.
 #[derive(Serialize, Deserialize)]
 enum Request {
     Execute(ExecuteArgs),
@@ -61,7 +61,7 @@ enum Request {
     Delete(DeleteArgs),
 }
 
-/// What the state machine replies to a request.
+/// The state machine's reply to a request.
 enum Reply {
     Outcome(Outcome),
     Content(Option<Content>),
@@ -161,7 +161,7 @@ impl ShardService for ShardServer {
     fn execute(&self, args: ExecuteArgs) -> Result<Outcome, WrongLeader> {
         match self.replica.submit(Request::Execute(args))? {
             Reply::Outcome(outcome) => Ok(outcome),
-            _ => unreachable!("`submit` has returned the reply to another entry"),
+            _ => unreachable!("`submit` returned another entry's reply"),
         }
     }
 
@@ -172,7 +172,7 @@ impl ShardService for ShardServer {
     fn freeze(&self, args: FreezeArgs) -> Result<Option<Content>, WrongLeader> {
         match self.replica.submit(Request::Freeze(args))? {
             Reply::Content(content) => Ok(content),
-            _ => unreachable!("`submit` has returned the reply to another entry"),
+            _ => unreachable!("`submit` returned another entry's reply"),
         }
     }
 

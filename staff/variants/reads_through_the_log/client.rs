@@ -1,7 +1,7 @@
 //! The client of the service beside it, the same as the reference.
 //!
-//! An operation keeps its number through all attempts, so that servers recognize a duplicate. The client
-//! first asks the server that answered last.
+//! An operation keeps its sequence number across retries, so that servers can detect duplicates. The client tries the
+//! last known leader first.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use labrpc::{Request, rng, thread};
 
 use crate::{ClientId, GetArgs, KvClient, Peer, PutAppendArgs, Write, WrongLeader};
 
-/// The pause after every server has been asked. Most elections take longer.
+/// The delay after every server has been tried. Most elections take longer.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A client of the service.
@@ -22,9 +22,9 @@ pub struct Client {
 
 /// The state that a client keeps from one operation to the next.
 struct State {
-    /// The server that answered last.
+    /// The last known leader.
     leader: usize,
-    /// The number of the last operation.
+    /// The sequence number of the last operation.
     number: u64,
 }
 
@@ -60,8 +60,8 @@ impl Client {
         state.number
     }
 
-    /// Sends the same request to one server after another until one has executed it. Silence proves nothing,
-    /// so it leads to the next server, as a refusal does.
+    /// Sends the same request to each server in turn until one executes it. A lost reply proves nothing, so the
+    /// client treats it like a rejection and tries the next server.
     fn ask<T, R: Request<Reply = Result<T, WrongLeader>>>(&self, request: &R) -> T {
         let mut server = self.state.lock().leader;
         for attempt in 1.. {

@@ -17,11 +17,11 @@ use crate::{
     PutAppendReply, Raft, RaftServer, Write, WrongLeader,
 };
 
-/// How often a waiting handler checks that this server still leads.
+/// How often a waiting handler checks that this server is still the leader.
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// After how many checks a handler gives up, and its client tries another server. A leader that is cut off
-/// from the others does not know that it has been replaced.
+/// The number of checks after which a handler gives up, so that its client tries another server. An isolated leader
+/// does not know that it has been replaced.
 const LOOKS_MAX: u32 = 10;
 
 /// One server of the service.
@@ -34,10 +34,10 @@ pub struct KvServer {
     applied: Condvar,
 }
 
-/// The state machine. A snapshot holds all of it.
+/// The state machine. A snapshot contains all of it.
 #[derive(Default, Serialize, Deserialize)]
 struct State {
-    /// The index of the last command that was executed.
+    /// The index of the last command that was applied.
     last_applied: Index,
     data: BTreeMap<String, String>,
     sessions: BTreeMap<ClientId, Session>,
@@ -51,7 +51,7 @@ struct Session {
     reply: String,
 }
 
-/// An operation, as the log holds it.
+/// An operation, as stored in the log.
 #[derive(Serialize, Deserialize)]
 struct Operation {
     client: ClientId,
@@ -105,7 +105,7 @@ impl KvServer {
             let mut state = self.state.lock();
             let is_behind = |state: &mut State| state.last_applied < entry.index;
             let is_pending = self.applied.wait_while_for(&mut state, is_behind, LOOK_INTERVAL).timed_out();
-            // The index alone proves nothing: another leader's entry may have taken it. The session tells.
+            // The index alone proves nothing: another leader's entry may have replaced ours. Check the session.
             if let Some(reply) = state.reply_to(operation) {
                 return Ok(reply);
             }
@@ -117,7 +117,7 @@ impl KvServer {
         Err(WrongLeader)
     }
 
-    /// Executes committed operations, and makes a snapshot when the log has grown too long. Runs as long as
+    /// Applies committed operations, and takes a snapshot when the log has grown too large. Runs for the lifetime of
     /// the server.
     fn apply_all(&self, messages: &Receiver<ApplyMsg>) {
         for message in messages.iter() {
@@ -148,7 +148,7 @@ impl KvServer {
 }
 
 impl State {
-    /// Returns the state that a snapshot holds; an empty store without one.
+    /// Restores the state from a snapshot, or creates an empty store if there is none.
     fn restore(snapshot: &[u8]) -> State {
         if snapshot.is_empty() {
             return State::default();
@@ -156,7 +156,7 @@ impl State {
         decode(snapshot).expect("the service itself made the snapshot")
     }
 
-    /// Executes an operation, unless it is a duplicate.
+    /// Applies an operation, unless it is a duplicate.
     fn apply(&mut self, index: Index, operation: Operation) {
         assert!(index == self.last_applied + 1, "Raft hands over every command once, in order");
         self.last_applied = index;
@@ -178,7 +178,7 @@ impl State {
         self.sessions.insert(client, Session { number, reply });
     }
 
-    /// Returns the reply to an operation if it is the last that its client had executed.
+    /// Returns the cached reply if this is the client's most recently applied operation.
     fn reply_to(&self, operation: &Operation) -> Option<String> {
         let session = self.sessions.get(&operation.client)?;
         (session.number == operation.number).then(|| session.reply.clone())
