@@ -1,11 +1,10 @@
 //! Stage 3A: a key-value service on Raft.
 //!
 //! Each test drives a service and its clients with the methods of `KvCluster`, and the servers with those of
-//! `Cluster`. The harness records everything that clients see and reads every key once more at the
-//! end. Then the checker decides whether a single copy of the store could have given the same answers. Below
-//! the service, all checks of lab 2 apply.
+//! `Cluster`. The harness records every client operation, reads every key once more at the end, and checks the
+//! history for linearizability. All lab 2 checks apply to the underlying Raft.
 //!
-//! Tests that share a name with one in MIT's 6.824 do the same, with random choices that come from the seed.
+//! Tests named after one in MIT's 6.824 run the same scenario, with random choices derived from the seed.
 
 #![cfg(all(feature = "kv", in_catalog = "kv_3a"))]
 
@@ -29,20 +28,19 @@ fn speed(test: Graded) {
     test.with_service(3, None, KvCluster::measure_speed);
 }
 
-/// Five clients use the service at the same time.
+/// Five clients use the service concurrently.
 fn concurrent(test: Graded) {
     test.with_service(5, None, |kv| kv.use_service(Use { clients: 5, ..Use::default() }));
 }
 
-/// The same over a network that loses a tenth of the messages each way.
+/// Five concurrent clients, over a network that drops 10% of messages in each direction.
 fn unreliable(test: Graded) {
     test.with_service(5, None, |kv| {
         kv.use_service(Use { clients: 5, unreliable: true, ..Use::default() });
     });
 }
 
-/// Clients append to one key as fast as they can, over the same network: no append is lost, and none takes
-/// effect twice.
+/// Clients append to one key as fast as they can over an unreliable network. No append is lost or applied twice.
 fn unreliable_one_key(test: Graded) {
     test.with_service(3, None, |kv| {
         let load = Load { keys: 1, gets: 0.1, puts: 0.0, rest: Duration::from_millis(2) };
@@ -50,9 +48,9 @@ fn unreliable_one_key(test: Graded) {
     });
 }
 
-/// The leader is cut off with one other server. Clients that reach the other three continue. Clients that
-/// reach only these two wait until the network heals, even for a get, and even if the leader hears late what the others had
-/// answered before.
+/// The leader and one follower are partitioned from the rest. Clients connected to the majority make progress.
+/// Clients connected only to the minority block until the partition heals, even for a get, and even if the leader
+/// receives delayed replies that the majority sent before the partition.
 fn one_partition(test: Graded) {
     test.with_service(5, None, |kv| {
         let [first, of_majority, reader, writer] = [(); 4].map(|()| kv.new_client());
@@ -75,7 +73,7 @@ fn one_partition(test: Graded) {
         let write = kv.begin_append(writer, "1");
         let read = kv.begin_get(reader, "1");
         kv.servers.sleep(Duration::from_millis(300));
-        // On a cut link they would be lost.
+        // The held replies would be dropped on a cut link.
         majority.iter().for_each(|&server| kv.servers.mend(server, leader));
         kv.servers.release(|_| true);
         kv.servers.sleep(Duration::from_millis(5));
@@ -95,49 +93,49 @@ fn one_partition(test: Graded) {
     });
 }
 
-/// The network splits the servers in two at random, again and again, with one client.
+/// Repeated random two-way partitions, with one client.
 fn many_partitions_one_client(test: Graded) {
     test.with_service(5, None, |kv| {
         kv.use_service(Use { clients: 1, partitions: true, ..Use::default() });
     });
 }
 
-/// The same with five clients.
+/// Repeated random two-way partitions, with five clients.
 fn many_partitions_many_clients(test: Graded) {
     test.with_service(5, None, |kv| {
         kv.use_service(Use { clients: 5, partitions: true, ..Use::default() });
     });
 }
 
-/// All servers crash and come back, with one client.
+/// All servers crash and restart, with one client.
 fn persist_one_client(test: Graded) {
     test.with_service(5, None, |kv| {
         kv.use_service(Use { clients: 1, crashes: true, ..Use::default() });
     });
 }
 
-/// The same with five clients.
+/// All servers crash and restart, with five clients.
 fn persist_concurrent(test: Graded) {
     test.with_service(5, None, |kv| {
         kv.use_service(Use { clients: 5, crashes: true, ..Use::default() });
     });
 }
 
-/// The same over a network that loses a tenth of the messages each way.
+/// All servers crash and restart, with five clients and a network that drops 10% of messages in each direction.
 fn persist_concurrent_unreliable(test: Graded) {
     test.with_service(5, None, |kv| {
         kv.use_service(Use { clients: 5, crashes: true, unreliable: true, ..Use::default() });
     });
 }
 
-/// All servers crash and come back, and in between the network splits them at random.
+/// All servers crash and restart, with random partitions in between.
 fn persist_partition(test: Graded) {
     test.with_service(5, None, |kv| {
         kv.use_service(Use { clients: 5, crashes: true, partitions: true, ..Use::default() });
     });
 }
 
-/// The same over a network that loses a tenth of the messages each way.
+/// Crashes and random partitions, over a network that drops 10% of messages in each direction.
 fn persist_partition_unreliable(test: Graded) {
     test.with_service(5, None, |kv| {
         kv.use_service(Use {
@@ -150,7 +148,7 @@ fn persist_partition_unreliable(test: Graded) {
     });
 }
 
-/// The same with seven servers and fifteen clients on few keys.
+/// Crashes, partitions and an unreliable network, with seven servers and fifteen clients on a few keys.
 fn persist_partition_unreliable_linearizable(test: Graded) {
     test.with_service(7, None, |kv| {
         let load = Load { keys: 2, rest: Duration::from_millis(80), ..Load::default() };
@@ -158,8 +156,8 @@ fn persist_partition_unreliable_linearizable(test: Graded) {
     });
 }
 
-/// Leaders crash around the commit of an operation, mostly before its client has the answer: right after they
-/// have saved the operation, sent it to followers, or sent the answer, which is lost with them.
+/// Leaders crash around the time an operation commits, usually before the client has the reply: right after
+/// persisting the operation, sending it to followers, or sending a reply that is lost in the crash.
 fn crash_before_reply(test: Graded) {
     test.with_service(3, None, |kv| {
         let (writer, reader) = (kv.new_client(), kv.new_client());
@@ -184,8 +182,8 @@ fn crash_before_reply(test: Graded) {
     });
 }
 
-/// A leader sends an operation to its followers, hears no answer, and crashes. The client retries at the next
-/// leader, which already has the operation in its log, uncommitted: so the log holds it twice.
+/// A leader replicates an operation, receives no reply, and crashes. The client retries at the next leader, which
+/// already has the uncommitted operation in its log, so the log ends up containing it twice.
 fn same_request_twice(test: Graded) {
     test.with_service(3, None, |kv| {
         let client = kv.new_client();
@@ -208,7 +206,7 @@ fn same_request_twice(test: Graded) {
     });
 }
 
-/// Most requests arrive twice, the second time up to a second later, when their clients have moved on.
+/// Most requests are duplicated. The duplicate arrives up to a second later, after the client has moved on.
 fn late_duplicates(test: Graded) {
     test.with_service(3, None, |kv| {
         let late = Effect::Duplicate { chance: 0.7, delay: Duration::ZERO..Duration::from_secs(1) };
@@ -230,8 +228,8 @@ fn late_duplicates(test: Graded) {
     });
 }
 
-/// Cuts the leader of three servers off from the other two, and returns it. The clients `of_old` reach only
-/// that leader, and `of_new` only the other two.
+/// Isolates the leader of a three-server cluster and returns it. The clients `of_old` can reach only that leader, and
+/// `of_new` only the other two servers.
 fn cut_leader_off(kv: &mut KvCluster, of_old: &[Client], of_new: Client) -> usize {
     kv.append(of_new, "0");
     let leader = kv.servers.check_one_leader();
@@ -244,23 +242,23 @@ fn cut_leader_off(kv: &mut KvCluster, of_old: &[Client], of_new: Client) -> usiz
     leader
 }
 
-/// A leader that is cut off accepts operations and waits for them, while the others commit different ones at
-/// the same indexes. When it hears of those, none of its own operations has been executed.
+/// An isolated leader accepts operations and waits for them, while the other servers commit different entries at the
+/// same indexes. When it rejoins and applies those entries, none of its own operations has been executed.
 fn index_taken(test: Graded) {
     test.with_service(3, None, |kv| {
         let [of_old, reader, of_new] = [(); 3].map(|()| kv.new_client());
         kv.explain(
             "
-This test cuts a leader off. The leader accepts an operation and waits at the
-index that `start` returned. Then another leader's entries are applied there.
-So reaching the index proves nothing: was your entry the one applied there? If
-not, the operation was not executed, and a value read at that moment may be
-older than writes that have already returned.",
+This test isolates a leader. The leader accepts an operation and waits for the
+index that `start` returned. Then a new leader's entry is applied at that
+index. Reaching the index is therefore not enough: check that the applied
+entry is yours. If it is not, the operation was not executed, and a value read
+at that point may miss writes that have already completed.",
         );
         for _ in 0..4 {
             let leader = cut_leader_off(kv, &[of_old, reader], of_new);
-            // These writes have returned. The old leader learns of them one by one, and a read must show them
-            // all.
+            // These writes complete first. The old leader applies them one by one, and a read must reflect all of
+            // them.
             for _ in 0..8 {
                 kv.append(of_new, "0");
             }
@@ -269,7 +267,7 @@ older than writes that have already returned.",
             for _ in 0..7 {
                 kv.append(of_new, "0");
             }
-            // By now both have found the server that they reach.
+            // By now both clients have found the only server that they can reach.
             kv.servers.sleep(Duration::from_millis(200));
             kv.servers.connect(leader);
             kv.servers.sleep(Duration::from_millis(300));
@@ -280,19 +278,19 @@ older than writes that have already returned.",
     });
 }
 
-/// A leader that is cut off accepts a write, and its handler stalls. Meanwhile another leader commits
-/// different entries at the same indexes and goes away. The first server has followed it, and leads again
-/// when its handler continues.
+/// An isolated leader accepts a write, and its handler stalls. Meanwhile a new leader commits different entries at
+/// the same indexes and is then disconnected. The first server follows it, and is leader again by the time its
+/// handler resumes.
 fn leads_again(test: Graded) {
     test.with_service(3, None, |kv| {
         let [of_old, reader, of_new] = [(); 3].map(|()| kv.new_client());
         kv.explain(
             "
-This test cuts a leader off. The leader accepts an operation, and the thread
-that serves it stalls. Meanwhile the server follows another leader, whose
-entries take the index that `start` returned, and then it leads again. So the
-index has been applied and the server is the leader, but neither proves that
-your entry was applied. Compare the term, or the entry applied at the index.",
+This test isolates a leader. The leader accepts an operation, and its handler
+stalls. Meanwhile the server follows a new leader, which overwrites the entry
+at the index that `start` returned, and then it is elected again. The index
+has been applied and the server is leader, but neither proves that your entry
+was applied. Compare the term, or the entry applied at that index.",
         );
         for _ in 0..4 {
             let leader = cut_leader_off(kv, &[of_old, reader], of_new);
@@ -317,8 +315,8 @@ your entry was applied. Compare the term, or the entry applied at the index.",
     });
 }
 
-/// A leader is cut off from the other servers, but not from its clients, and still believes that it leads. It
-/// must release the waiting clients, so that the other servers can serve them.
+/// A leader is partitioned from the other servers but not from its clients, and still considers itself leader. It
+/// must fail pending requests so that the clients can retry elsewhere.
 fn cut_off_leader_lets_go(test: Graded) {
     test.with_service(5, None, |kv| {
         let [writer, reader, of_majority] = [(); 3].map(|()| kv.new_client());
@@ -332,10 +330,11 @@ fn cut_off_leader_lets_go(test: Graded) {
             kv.connect_client(writer, &[leader]);
             kv.connect_client(reader, &[leader]);
             let write = kv.begin_append(writer, "0");
-            // The others have a leader when this is over, so no lease lets the old one answer reads any more.
+            // Once this append completes, the majority has a new leader, so any read lease of the old one has
+            // expired.
             kv.append(of_majority, "0");
             let read = kv.begin_get(reader, "0");
-            // Both clients find the server that they reach.
+            // Both clients find the only server that they can reach.
             kv.servers.sleep(Duration::from_secs(1));
             kv.check_not_over(&write);
             kv.check_not_over(&read);
@@ -348,8 +347,8 @@ fn cut_off_leader_lets_go(test: Graded) {
     });
 }
 
-/// A leader crashes as soon as a client has the answer to a write. The next leader has the write but does not
-/// know that it is committed, and a client asks it for the value.
+/// A leader crashes as soon as a client receives the reply to a write. The next leader has the write but does not yet
+/// know that it is committed, and a client reads from it.
 fn new_leader_reads(test: Graded) {
     test.with_service(3, None, |kv| {
         let (writer, reader) = (kv.new_client(), kv.new_client());
@@ -368,8 +367,8 @@ fn new_leader_reads(test: Graded) {
 /// Longer than it takes to commit and apply an operation.
 const STALLS: Stalls = Stalls { one_in: 60, span: Duration::from_millis(1)..Duration::from_millis(60) };
 
-/// The servers' threads stall now and then while a client waits for one operation. Then the stalls end, and
-/// no other operation arrives.
+/// Server threads stall at random while a client waits for one operation. Then the stalls end, and no other operation
+/// arrives.
 fn stalled_handlers(test: Graded) {
     test.with_service(3, None, |kv| {
         let client = kv.new_client();
@@ -384,8 +383,8 @@ fn stalled_handlers(test: Graded) {
     });
 }
 
-/// Fifteen seconds of random faults hit servers, network and clients, whose numbers the seed picks. Some
-/// clients give up in the middle of an operation, which may or may not take effect.
+/// Fifteen seconds of random faults in the servers, network and clients. The seed picks the number of servers and
+/// clients. Some clients crash in the middle of an operation, which may or may not take effect.
 fn fault_storm(test: Graded) {
     test.with_any_service(None, |kv| kv.storm_under_load(Duration::from_secs(15), 20));
 }

@@ -1,8 +1,8 @@
 //! The rules of stage 3A, one checkpoint each, in the order in which students encounter them.
 //!
-//! First the student's client among scripted servers, then the student's server above a Raft whose peers are
-//! scripted: see `ServiceScript`. A client of the second kind has a number such as `c1`, and its operations
-//! count from 1.
+//! The first checkpoints run the student's client against scripted servers. The rest run the student's server on a
+//! Raft with scripted peers: see `ServiceScript`. Scripted clients have IDs such as `c1`, and their sequence numbers
+//! start at 1.
 
 mod log;
 
@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use harness::{Answer, Graded, ServiceScript, Tried, append_of, get_of, put_of, rule};
 
-/// The client asks server after server, whether they refuse or say nothing, until one has executed its
-/// operation. That may take a while.
+/// The client tries each server in turn, whether they reject the request or do not respond, until one executes the
+/// operation. That may take many attempts.
 pub(super) fn client_finds_leader(test: Graded) {
     test.with_client_script(3, |script| {
         let client = script.new_client();
@@ -29,7 +29,7 @@ pub(super) fn client_finds_leader(test: Graded) {
     });
 }
 
-/// An operation has the same client and number whenever it is sent, and no other operation has them.
+/// Every retry of an operation has the same client ID and sequence number, and no other operation shares them.
 pub(super) fn requests_keep_their_number(test: Graded) {
     test.with_client_script(3, |script| {
         let clients = [script.new_client(), script.new_client()];
@@ -45,10 +45,10 @@ pub(super) fn requests_keep_their_number(test: Graded) {
             if let Some(earlier) = known.insert(named(first), operation.clone()) {
                 script.expect(
                     rule::OWN_NUMBER,
-                    "a client that no other one is called, and a new number for each operation",
+                    "a unique ID for each client, and a new sequence number for each operation",
                     false,
                     format_args!(
-                        "{earlier} and {operation} are both number {} of client {:?}",
+                        "{earlier} and {operation} both have sequence number {} and client ID {:?}",
                         first.number, first.client
                     ),
                 );
@@ -57,7 +57,7 @@ pub(super) fn requests_keep_their_number(test: Graded) {
     });
 }
 
-/// A client that has found the leader asks it first the next time.
+/// A client that has found the leader tries it first for the next operation.
 pub(super) fn client_remembers_leader(test: Graded) {
     test.with_client_script(5, |script| {
         const OPERATIONS: usize = 10;
@@ -73,56 +73,56 @@ pub(super) fn client_remembers_leader(test: Graded) {
             .count();
         script.expect(
             rule::LEADER_REMEMBERED,
-            format_args!("C0 asks S{leader} first, which has executed its last operation"),
+            format_args!("C0 first tries S{leader}, which executed its last operation"),
             in_vain < OPERATIONS,
             format_args!(
-                "S{leader} leads, but in {OPERATIONS} operations C0 has sent {in_vain} requests to other \
+                "S{leader} is leader, but in {OPERATIONS} operations C0 sent {in_vain} requests to other \
                  servers"
             ),
         );
     });
 }
 
-/// A server that does not lead refuses clients, whether they write or read.
+/// A server that is not the leader rejects both writes and reads.
 pub(super) fn only_leader_answers(test: Graded) {
     test.with_service_script(3, None, |script| {
         let write = script.send(&put_of(0xc1, 1, "k", "a"));
         let read = script.send(&get_of(0xc2, 1, "k"));
-        let why = "S0 does not lead";
+        let why = "S0 is not the leader";
         check_refused(script, "put", script.wait_let_go(&write, why).is_ok(), why);
         check_refused(script, "get", script.wait_let_go(&read, why).is_ok(), why);
     });
 }
 
-/// A leader puts a client's write into the log, which takes it to the other servers.
+/// A leader appends a client's write to its log and replicates it.
 pub(super) fn writes_are_logged(test: Graded) {
     test.with_service_script(3, None, log::writes_are_logged);
 }
 
-/// A write is not answered with Ok before a majority has it, and is answered then.
+/// A write is acknowledged once a majority has stored it, and not before.
 pub(super) fn answers_after_commit(test: Graded) {
     test.with_service_script(3, None, log::answers_after_commit);
 }
 
-/// A get returns what was written before it. A leader that hears from no majority cannot know that, and
-/// answers no get.
+/// A get reflects all earlier writes. A leader that cannot reach a majority cannot guarantee that, so it serves no
+/// get.
 pub(super) fn reads_need_majority(test: Graded) {
     test.with_service_script(3, None, log::reads_need_majority);
 }
 
-/// Another leader's entry takes the index at which a handler waits. The handler does not answer Ok, and does
-/// not wait forever.
+/// A new leader overwrites the entry that a handler is waiting for. The handler must neither reply Ok nor wait
+/// forever.
 pub(super) fn answers_for_its_own(test: Graded) {
     test.with_service_script(3, None, log::answers_for_its_own);
 }
 
-/// A leader that hears from nobody lets its clients go. It may answer reads for a while, if it has a lease.
+/// An isolated leader fails pending requests. It may serve reads for a while if it has a lease.
 pub(super) fn lone_leader_lets_go(test: Graded) {
     test.with_service_script(3, None, |script| {
         script.raft.elect();
         script.ask(&put_of(0xc1, 1, "k", "a"));
         script.raft.lose_requests();
-        let why = "S0 reaches no other server";
+        let why = "S0 cannot reach any other server";
         let write = script.send(&put_of(0xc1, 2, "k", "b"));
         script.raft.sleep(log::LEASE_IS_OVER);
         let read = script.send(&get_of(0xc2, 1, "k"));
@@ -131,8 +131,8 @@ pub(super) fn lone_leader_lets_go(test: Graded) {
     });
 }
 
-/// An append that arrives again takes no effect again, even after a later operation of its client, or after many
-/// operations of other clients.
+/// A duplicate append has no effect, even after a later operation from the same client or many operations from other
+/// clients.
 pub(super) fn repeated_request_once(test: Graded) {
     const OTHER_CLIENTS: u64 = 300;
     test.with_service_script(3, None, |script| {
@@ -142,39 +142,38 @@ pub(super) fn repeated_request_once(test: Graded) {
         script.ask(&first);
         check_value(script, 1, "a", "append(\"k\", \"a\") arrived twice");
         script.ask(&second);
-        // Nobody waits for the answer to this copy.
+        // No client is waiting for the reply to this duplicate.
         let late = script.send(&first);
         script.raft.wait_until(Duration::from_secs(2), Duration::from_millis(10), || late.is_over());
-        check_value(script, 2, "ab", "append(\"k\", \"a\") arrived once more, after append(\"k\", \"b\")");
-        // A client that was cut off for a while still needs its session.
+        check_value(script, 2, "ab", "a duplicate append(\"k\", \"a\") arrived after append(\"k\", \"b\")");
+        // A client that was partitioned for a while still needs its session.
         for other in 0..OTHER_CLIENTS {
             script.ask(&put_of(0x1000 + other, 1, "other", "x"));
         }
         script.ask(&second);
-        let story = format!(
-            "append(\"k\", \"b\") arrived once more, after {OTHER_CLIENTS} other clients had written"
-        );
+        let story =
+            format!("append(\"k\", \"b\") was retried after {OTHER_CLIENTS} other clients had written");
         check_value(script, 3, "ab", &story);
     });
 }
 
-/// An append that is in the log twice, because it arrived again before it was committed, takes effect once.
+/// An append that is in the log twice, because it was retried before it was committed, takes effect once.
 pub(super) fn logged_twice_executed_once(test: Graded) {
     test.with_service_script(3, None, log::logged_twice_executed_once);
 }
 
-/// Checks that the answer to an operation was not Ok; `why` says why it cannot be.
+/// Checks that the reply to an operation was not Ok; `why` explains why it must not be.
 fn check_refused(script: &ServiceScript, operation: &str, is_ok: bool, why: &str) {
     script.raft.expect(
         rule::OPERATION_NEEDS_MAJORITY,
-        "S0 answers WrongLeader",
+        "S0 replies WrongLeader",
         !is_ok,
-        format_args!("S0 answered a {operation} with Ok, though {why}"),
+        format_args!("S0 replied Ok to a {operation}, although {why}"),
     );
 }
 
-/// Reads `k` as client `c2`, whose operation has this number, and compares the value. `after` tells the
-/// story.
+/// Reads `k` as client `c2` with sequence number `number`, and checks the value. `after` describes the preceding
+/// events.
 fn check_value(script: &ServiceScript, number: u64, expected: &str, after: &str) {
     let value = script.ask(&get_of(0xc2, number, "k"));
     script.raft.expect(

@@ -1,9 +1,9 @@
 //! Stage 3B: the service with snapshots.
 //!
-//! As in 3A, the harness records and judges everything that clients see. The servers make a snapshot
-//! when their logs reach a limit, and restart from it.
+//! As in 3A, the harness records and checks every client operation. Servers take a snapshot when their logs reach a
+//! limit, and restart from it.
 //!
-//! Tests that share a name with one in MIT's 6.824 do the same, with random choices that come from the seed.
+//! Tests named after one in MIT's 6.824 run the same scenario, with random choices derived from the seed.
 
 #![cfg(all(feature = "kv", in_catalog = "kv_3b"))]
 
@@ -17,13 +17,13 @@ use labrpc::{Effect, Kinds, Leg, LinkRule, Links, Stalls};
 // The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/kv_3b.rs"));
 
-/// The log size in bytes at which a server makes a snapshot, as in the classic tests.
+/// The log size in bytes at which a server takes a snapshot, as in the classic tests.
 const LIMIT: Option<usize> = Some(1_000);
 
-/// The largest size in bytes of a snapshot of two short values, as in the classic test.
+/// The maximum size in bytes of a snapshot with two short values, as in the classic test.
 const SNAPSHOT_BYTES_MAX: usize = 500;
 
-/// A server that was cut off receives a snapshot from the others, and then forms a majority with one of them.
+/// A server that was partitioned receives a snapshot, and then forms a majority with one other server.
 fn snapshot_rpc(test: Graded) {
     test.with_service(3, LIMIT, |kv| {
         let client = kv.new_client();
@@ -52,7 +52,7 @@ fn snapshot_rpc(test: Graded) {
     });
 }
 
-/// Snapshots hold the current contents of the store, not its history.
+/// Snapshots contain the current state of the store, not its history.
 fn snapshot_size(test: Graded) {
     test.with_service(3, LIMIT, |kv| {
         let client = kv.new_client();
@@ -68,7 +68,7 @@ fn snapshot_size(test: Graded) {
             kv.servers.expect(
                 rule::SNAPSHOT_IS_SMALL,
                 format_args!(
-                    "a snapshot of two short values and one client has at most {SNAPSHOT_BYTES_MAX} bytes"
+                    "a snapshot with two short values and one client is at most {SNAPSHOT_BYTES_MAX} bytes"
                 ),
                 bytes <= SNAPSHOT_BYTES_MAX,
                 format_args!("snapshot size too large: S{server} has a snapshot of {bytes} bytes"),
@@ -77,40 +77,40 @@ fn snapshot_size(test: Graded) {
     });
 }
 
-/// Snapshots do not delay a single client.
+/// Snapshots do not slow down a sequential client.
 fn speed(test: Graded) {
     test.with_service(3, LIMIT, KvCluster::measure_speed);
 }
 
-/// All servers crash and come back from their snapshots, with one client.
+/// All servers crash and restart from their snapshots, with one client.
 fn snapshot_recover(test: Graded) {
     test.with_service(5, LIMIT, |kv| {
         kv.use_service(Use { clients: 1, load: DENSE, crashes: true, ..Use::default() });
     });
 }
 
-/// The same with ten clients.
+/// All servers crash and restart from their snapshots, with ten clients.
 fn snapshot_recover_many_clients(test: Graded) {
     test.with_service(5, LIMIT, |kv| {
         kv.use_service(Use { clients: 10, crashes: true, ..Use::default() });
     });
 }
 
-/// Five clients over a network that loses a tenth of the messages each way.
+/// Five clients over a network that drops 10% of messages in each direction.
 fn snapshot_unreliable(test: Graded) {
     test.with_service(5, LIMIT, |kv| {
         kv.use_service(Use { clients: 5, unreliable: true, ..Use::default() });
     });
 }
 
-/// The same, and all servers crash and come back.
+/// Five clients over an unreliable network, while all servers crash and restart.
 fn snapshot_unreliable_recover(test: Graded) {
     test.with_service(5, LIMIT, |kv| {
         kv.use_service(Use { clients: 5, unreliable: true, crashes: true, ..Use::default() });
     });
 }
 
-/// The same, and in between the network splits the servers at random.
+/// An unreliable network and crashes, with random partitions in between.
 fn snapshot_unreliable_recover_concurrent_partition(test: Graded) {
     test.with_service(5, LIMIT, |kv| {
         kv.use_service(Use {
@@ -123,7 +123,7 @@ fn snapshot_unreliable_recover_concurrent_partition(test: Graded) {
     });
 }
 
-/// The same with seven servers and fifteen clients on few keys.
+/// An unreliable network, crashes and partitions, with seven servers and fifteen clients on a few keys.
 fn snapshot_unreliable_recover_concurrent_partition_linearizable(test: Graded) {
     test.with_service(7, LIMIT, |kv| {
         let load = Load { keys: 2, rest: Duration::from_millis(80), ..Load::default() };
@@ -131,16 +131,16 @@ fn snapshot_unreliable_recover_concurrent_partition_linearizable(test: Graded) {
     });
 }
 
-/// A write and a read are executed, but their answers are lost, so the two clients retry again and again.
+/// A write and a read are executed, but their replies are lost, so both clients keep retrying.
 /// Meanwhile a snapshot covers both operations, and all servers restart from it.
 fn retry_after_snapshot(test: Graded) {
     test.with_service(3, LIMIT, |kv| {
         kv.explain(
             "
-In this test, the service executes an append and a get, but the answers are
+In this test, the service executes an append and a get, but the replies are
 lost. A snapshot covers both entries, all servers restart from it, and the
 clients retry. Each client's last operation and its result are part of the
-service's state: a snapshot has to hold both.",
+service's state, so a snapshot must contain both.",
         );
         let [writer, reader, other] = [(); 3].map(|()| kv.new_client());
         for _ in 0..3 {
@@ -169,8 +169,8 @@ fn retry_after_install(test: Graded) {
     test.with_service(3, LIMIT, |kv| {
         kv.explain(
             "
-In this test, the service executes an append while one server is cut off, and
-the answer is lost. That server receives a snapshot from another one, becomes
+In this test, the service executes an append while one server is isolated, and
+the reply is lost. That server receives a snapshot from another one, becomes
 leader, and the client retries the append there. An installed snapshot replaces
 the whole state: the data, and the sessions that record executed operations.",
         );
@@ -187,14 +187,14 @@ the whole state: the data, and the sessions that record executed operations.",
             }
             kv.servers.slow(behind, Duration::ZERO..Duration::from_millis(20));
             kv.servers.connect(behind);
-            // These follow the snapshot.
+            // These entries come after the snapshot.
             for _ in 0..20 {
                 kv.append(other, "2");
             }
             kv.servers.sleep(Duration::from_secs(1));
             kv.servers.slow(behind, Duration::ZERO..Duration::ZERO);
             kv.servers.disconnect(leader);
-            // So that the server with the new snapshot wins the election.
+            // Ensures that the server with the new snapshot wins the election.
             let (links, kinds) = (Links::From(node_of(third)), Kinds::Only("RequestVote"));
             kv.servers.add_rule(LinkRule {
                 links,
@@ -209,7 +209,7 @@ the whole state: the data, and the sessions that record executed operations.",
                 kv.servers.sleep(Duration::from_millis(100));
             }
             kv.heal();
-            // If it leads, the client gets its answer there.
+            // If that server is leader, it handles the client's retry.
             kv.connect_client(deaf, &[behind]);
             kv.give_time(&write, Duration::from_secs(3));
             kv.heal();
@@ -225,12 +225,12 @@ the whole state: the data, and the sessions that record executed operations.",
 /// Longer than it takes to commit and apply an operation.
 const STALLS: Stalls = Stalls { one_in: 40, span: Duration::from_millis(4)..Duration::from_millis(50) };
 
-/// The servers' threads stall now and then while clients work and the servers make snapshots. Then all
-/// servers crash and restart from these. Now and then, each of them leads and is read.
+/// Server threads stall at random while clients run and servers take snapshots. Then all servers crash and restart
+/// from those snapshots. Periodically, each server is made leader and every key is read from it.
 fn stalled_snapshots(test: Graded) {
     test.with_service(3, LIMIT, |kv| {
         let clients = kv.new_clients(4);
-        // A put would hide that a snapshot lacks an append.
+        // A put would mask an append that is missing from a snapshot.
         let load = Load { keys: 8, gets: 0.1, puts: 0.0, ..DENSE };
         for round in 1..=16 {
             kv.servers.stall_all(&STALLS);
@@ -246,10 +246,11 @@ fn stalled_snapshots(test: Graded) {
     });
 }
 
-/// As in 3A, while servers make snapshots every ten operations or so. Some restart with another limit, or with none.
+/// The 3A storm, with a snapshot about every ten operations. Some servers restart with a different limit or with
+/// none.
 fn fault_storm(test: Graded) {
     test.with_any_service(Some(250), |kv| kv.storm_under_load(Duration::from_secs(15), 20));
 }
 
-/// The load of one client that works as fast as several.
+/// A load under which one client issues as many operations as several normally would.
 const DENSE: Load = Load { keys: 3, gets: 0.4, puts: 0.15, rest: Duration::from_millis(6) };

@@ -1,6 +1,6 @@
 //! The rules of stage 3B, one checkpoint each, in the order in which students encounter them.
 //!
-//! The student's server runs on a Raft whose peers are scripted, and the script plays its clients: see
+//! The student's server runs on a Raft with scripted peers, and the script simulates its clients: see
 //! `ServiceScript`.
 
 use harness::{Graded, Rule, ServiceScript, append_of, get_of, heartbeat, rule};
@@ -12,7 +12,7 @@ const EARLY: u64 = 0xc1;
 /// The client that writes until there is a snapshot.
 const BUSY: u64 = 0xc2;
 
-/// A server makes a snapshot when its log has reached the limit.
+/// A server takes a snapshot when its log reaches the limit.
 pub(super) fn snapshot_at_limit(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         script.raft.elect();
@@ -20,20 +20,20 @@ pub(super) fn snapshot_at_limit(test: Graded) {
     });
 }
 
-/// After a restart, the service has what its snapshot covers.
+/// After a restart, the service restores the state in its snapshot.
 pub(super) fn starts_from_snapshot(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         restart_from_snapshot(script);
-        check_early(script, rule::STARTS_FROM_SNAPSHOT, "S0 made a snapshot and was restarted");
+        check_early(script, rule::STARTS_FROM_SNAPSHOT, "S0 took a snapshot and restarted");
     });
 }
 
-/// After a restart, a client repeats the last append that the snapshot covers.
+/// After a restart, a client retries the last append that the snapshot covers.
 pub(super) fn sessions_survive_restart(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         restart_from_snapshot(script);
         script.ask(&append_of(EARLY, 2, "early", "b"));
-        let story = "S0 made a snapshot and was restarted, and append(\"early\", \"b\") arrived again";
+        let story = "S0 took a snapshot and restarted, and append(\"early\", \"b\") was retried";
         check_early(script, rule::SESSIONS_IN_SNAPSHOT, story);
     });
 }
@@ -42,21 +42,22 @@ pub(super) fn sessions_survive_restart(test: Graded) {
 pub(super) fn snapshot_becomes_state(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         receive_snapshot(script);
-        check_early(script, rule::SNAPSHOT_BECOMES_STATE, "S0 was new and received a snapshot");
+        check_early(script, rule::SNAPSHOT_BECOMES_STATE, "S0 started empty and received a snapshot");
     });
 }
 
-/// A client repeats the last append that another server's snapshot covers.
+/// A client retries the last append that another server's snapshot covers.
 pub(super) fn sessions_arrive_with_snapshot(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         receive_snapshot(script);
         script.ask(&append_of(EARLY, 2, "early", "b"));
-        let story = "S0 was new and received a snapshot, and append(\"early\", \"b\") arrived again";
+        let story = "S0 started empty and received a snapshot, and append(\"early\", \"b\") was retried";
         check_early(script, rule::SESSIONS_IN_SNAPSHOT, story);
     });
 }
 
-/// S0 leads and executes two appends; then it makes a snapshot, and is restarted, perhaps without a limit. It leads again.
+/// As leader, S0 executes two appends and takes a snapshot. It then restarts, possibly without a limit, and is
+/// re-elected.
 fn restart_from_snapshot(script: &mut ServiceScript) {
     let term = lead_with_snapshot(script);
     if script.raft.random().chance(0.5) {
@@ -66,9 +67,9 @@ fn restart_from_snapshot(script: &mut ServiceScript) {
     script.raft.elect_after(term);
 }
 
-/// S0 is new and receives a snapshot that covers two appends. Then it leads.
+/// S0 starts empty, receives a snapshot that covers two appends, and is elected.
 fn receive_snapshot(script: &mut ServiceScript) {
-    // Only the student's service can make a snapshot that it understands, so S0 makes it in an earlier life.
+    // Only the student's service can encode a snapshot that it can decode, so an earlier incarnation of S0 takes it.
     let led = lead_with_snapshot(script);
     script.raft.crash();
     let (last, snapshot) = (script.raft.disk().last_included, script.raft.disk_snapshot());
@@ -81,7 +82,7 @@ fn receive_snapshot(script: &mut ServiceScript) {
     script.raft.elect_after(term);
 }
 
-/// S0 leads, executes two appends and makes a snapshot that covers them. Returns its term.
+/// S0 is elected, executes two appends and takes a snapshot that covers them. Returns its term.
 fn lead_with_snapshot(script: &mut ServiceScript) -> Term {
     let term = script.raft.elect();
     script.ask(&append_of(EARLY, 1, "early", "a"));
@@ -90,8 +91,7 @@ fn lead_with_snapshot(script: &mut ServiceScript) -> Term {
     term
 }
 
-/// Checks that each append that the snapshot covers has taken effect once. `story` says what has happened
-/// since.
+/// Checks that each append covered by the snapshot took effect exactly once. `story` describes the events since then.
 fn check_early(script: &ServiceScript, rule: Rule, story: &str) {
     let value = script.ask(&get_of(EARLY, 3, "early"));
     script.raft.expect(

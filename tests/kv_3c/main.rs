@@ -1,6 +1,6 @@
-//! Stage 3C: a service whose gets leave no log entries.
+//! Stage 3C: read-only requests that bypass the log.
 //!
-//! As in 3A, the harness records and judges everything that clients see.
+//! As in 3A, the harness records and checks every client operation.
 
 #![cfg(all(feature = "kv", in_catalog = "kv_3c"))]
 
@@ -14,18 +14,18 @@ use labrpc::{Effect, Leg, LinkRule, Links, Stalls};
 // The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/kv_3c.rs"));
 
-/// The log size in bytes at which a server makes a snapshot, as in 3B.
+/// The log size in bytes at which a server takes a snapshot, as in 3B.
 const LIMIT: Option<usize> = Some(1_000);
 
-/// The share of gets among the operations: nine for each write.
+/// The fraction of operations that are gets: nine for each write.
 const GETS: f64 = 0.9;
 
-/// Many clients read at the same time. A get takes about one round trip, and no space in the log.
+/// Many clients read concurrently. A get takes about one round trip and appends no log entry.
 fn read_speed(test: Graded) {
     test.with_service(3, None, |kv| kv.measure_reads(64));
 }
 
-/// All servers restart, and clients read while the services are still executing the log: threads stall now and then.
+/// All servers restart, and clients read while the services are still replaying the log. Threads stall at random.
 fn reads_after_restart(test: Graded) {
     const STALLS: Stalls = Stalls { one_in: 50, span: Duration::from_millis(20)..Duration::from_millis(200) };
     test.with_service(3, None, |kv| {
@@ -44,10 +44,10 @@ fn reads_after_restart(test: Graded) {
     });
 }
 
-/// A leader reaches one other server, which crashes, restarts, and is asked for its vote at once. If the leader answers gets
-/// under a lease that its followers grant, that server has forgotten it.
+/// A leader can reach only one follower, which crashes, restarts, and immediately receives a RequestVote. If the
+/// leader serves gets under a lease granted by its followers, that follower has forgotten the lease.
 fn voter_restarts(test: Graded) {
-    /// Long enough for the third server to stand, because it hears from no leader.
+    /// Long enough for the third server to time out and start an election.
     const STANDS_WITHIN: Duration = Duration::from_secs(1);
     test.with_service(3, None, |kv| {
         let (writer, reader) = (kv.new_client(), kv.new_client());
@@ -86,7 +86,7 @@ fn fault_storm(test: Graded) {
     test.with_any_service(None, |kv| kv.storm_over_reads(Duration::from_secs(15), 20, GETS));
 }
 
-/// The same while the servers make snapshots.
+/// Fifteen seconds of random faults with a read-heavy load, while the servers take snapshots.
 fn snapshot_storm(test: Graded) {
     test.with_any_service(LIMIT, |kv| kv.storm_over_reads(Duration::from_secs(15), 20, GETS));
 }

@@ -1,12 +1,12 @@
 //! The rules of stage 3C, one checkpoint each, in the order in which students encounter them.
 //!
-//! S0 has the student's Raft and service; the harness plays its peers and the clients: see `ServiceScript`.
+//! S0 runs the student's Raft and service; the harness simulates its peers and clients: see `ServiceScript`.
 
 use std::time::Duration;
 
 use harness::{Graded, ServiceScript, get_of, put_of, rule};
 
-/// A leader that everybody answers needs no log entry to answer a get.
+/// A leader whose peers all respond serves a get without a log entry.
 pub(super) fn gets_leave_no_entry(test: Graded) {
     test.with_service_script(3, None, |script| {
         const GETS: u64 = 20;
@@ -14,30 +14,32 @@ pub(super) fn gets_leave_no_entry(test: Graded) {
         script.ask(&put_of(1, 1, "k", "a"));
         let before = script.raft.disk().log.len();
         for number in 1..=GETS {
-            check_value(script, number, "a", "put(\"k\", \"a\") has returned");
+            check_value(script, number, "a", "put(\"k\", \"a\") completed");
         }
         let entries = script.raft.disk().log.len() - before;
-        // A leader may miss a majority now and then.
+        // A leader may occasionally fail to reach a majority in time.
         script.raft.expect(
             rule::GETS_LEAVE_NO_ENTRY,
-            format_args!("S0, whose peers answer at once, puts hardly any of {GETS} gets into its log"),
+            format_args!(
+                "S0, whose peers reply immediately, appends few or none of the {GETS} gets to its log"
+            ),
             entries <= GETS as usize / 4,
-            format_args!("{GETS} gets have left {entries} entries in the log of S0"),
+            format_args!("{GETS} gets appended {entries} entries to S0's log"),
         );
     });
 }
 
-/// A new leader cannot tell a read index before it has committed an entry of its term. The get itself can be that entry.
+/// A new leader has no read index until it commits an entry in its own term. The get itself can be that entry.
 pub(super) fn falls_back_to_log(test: Graded) {
     test.with_service_script(3, None, |script| {
         script.raft.elect();
-        check_value(script, 1, "", "S0 has just been elected");
+        check_value(script, 1, "", "S0 was just elected");
         script.ask(&put_of(1, 1, "k", "a"));
-        check_value(script, 2, "a", "put(\"k\", \"a\") has returned");
+        check_value(script, 2, "a", "put(\"k\", \"a\") completed");
     });
 }
 
-/// S0 has restarted, and its service has not yet received what Raft knows to be committed.
+/// S0 has restarted, and its service has not yet received the entries that Raft has committed.
 pub(super) fn waits_until_executed(test: Graded) {
     test.with_service_script(3, None, |script| {
         let term = script.raft.elect();
@@ -46,7 +48,7 @@ pub(super) fn waits_until_executed(test: Graded) {
         script.hold_service();
         script.raft.restart();
         script.raft.elect_after(term);
-        // This write commits everything before it, and stays unanswered for now.
+        // This write commits all earlier entries, but gets no reply yet.
         script.send(&put_of(3, 1, "other", "c"));
         script.raft.sleep(Duration::from_millis(50));
         let get = script.send(&get_of(2, 1, "k"));
@@ -59,16 +61,16 @@ pub(super) fn waits_until_executed(test: Graded) {
             "get(\"k\") returns \"b\" or WrongLeader",
             value.as_deref().is_none_or(|value| value == "b"),
             format_args!(
-                "put(\"k\", \"b\") had returned, but get(\"k\") returned {:?}: S0's service had not executed the put again \
-                 since S0 restarted",
+                "put(\"k\", \"b\") had completed, but get(\"k\") returned {:?}: S0's service had not \
+                 reapplied the put since the restart",
                 value.as_deref().unwrap_or_default()
             ),
         );
-        check_value(script, 2, "b", "put(\"k\", \"b\") has returned");
+        check_value(script, 2, "b", "put(\"k\", \"b\") completed");
     });
 }
 
-/// Reads `k` as client 2, whose operation has this number, and compares the value. `after` tells the story.
+/// Reads `k` as client 2 with sequence number `number`, and checks the value. `after` describes the preceding events.
 fn check_value(script: &ServiceScript, number: u64, expected: &str, after: &str) {
     let value = script.ask(&get_of(2, number, "k"));
     script.raft.expect(

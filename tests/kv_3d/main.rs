@@ -1,6 +1,6 @@
-//! Stage 3D: a service that compares and swaps.
+//! Stage 3D: compare-and-swap.
 //!
-//! As in 3A, the harness records and judges everything that clients see.
+//! As in 3A, the harness records and checks every client operation.
 
 #![cfg(all(feature = "kv", in_catalog = "kv_3d"))]
 
@@ -14,17 +14,17 @@ use labrpc::{InFlight, Leg, Moment};
 // The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/kv_3d.rs"));
 
-/// The log size in bytes at which a server makes a snapshot, as in 3B.
+/// The log size in bytes at which a server takes a snapshot, as in 3B.
 const LIMIT: Option<usize> = Some(1_000);
 
-/// Five clients add 1 to a counter by get and swap, over a network that loses a tenth of the messages each way. The sum is
-/// the number of swaps that succeeded.
+/// Five clients increment a counter with get and swap, over a network that drops 10% of messages in each direction.
+/// The final count equals the number of successful swaps.
 fn counter(test: Graded) {
     test.with_service(3, None, |kv| kv.count_up(5, Duration::from_secs(3)));
 }
 
-/// Two clients swap the same value, and one of them wins. The leader crashes around the commit, mostly before they have
-/// their answers, so they have to ask again.
+/// Two clients race to swap the same value, and one wins. The leader crashes around the commit, usually before they
+/// have their replies, so they must retry.
 fn lost_answers(test: Graded) {
     test.with_service(3, None, |kv| {
         let clients = kv.new_clients(2);
@@ -53,7 +53,7 @@ fn lost_answers(test: Graded) {
     });
 }
 
-/// Fifteen seconds of random faults while clients swap values and servers make snapshots.
+/// Fifteen seconds of random faults while clients swap values and servers take snapshots.
 fn swap_storm(test: Graded) {
     test.with_any_service(LIMIT, |kv| kv.storm_over_swaps(Duration::from_secs(15), 20));
 }

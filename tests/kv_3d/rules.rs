@@ -1,6 +1,6 @@
 //! The rules of stage 3D, one checkpoint each, in the order in which students encounter them.
 //!
-//! S0 has the student's Raft and service; the harness plays its peers and the clients: see `ServiceScript`.
+//! S0 runs the student's Raft and service; the harness simulates its peers and clients: see `ServiceScript`.
 
 use harness::{Graded, ServiceScript, get_of, put_of, rule, swap_of};
 use labkv::SwapArgs;
@@ -8,8 +8,8 @@ use labkv::SwapArgs;
 /// The value before a swap, the expected one, the new one, and the value after the swap.
 type Row<'a> = (&'a str, &'a str, &'a str, &'a str);
 
-/// A swap replaces the value if it is the expected one, and returns the value that was there. A key without a value has an
-/// empty one.
+/// A swap replaces the value if it equals the expected value, and returns the previous value. A missing key counts as
+/// the empty string.
 pub(super) fn swap_table(test: Graded) {
     test.with_service_script(3, None, |script| {
         script.raft.elect();
@@ -29,8 +29,8 @@ pub(super) fn swap_table(test: Graded) {
     });
 }
 
-/// Swaps arrive again when others have changed the value, also after a restart from a snapshot. Each gets the answer that it
-/// got before, and changes nothing.
+/// Swaps are retried after other clients have changed the value, and after a restart from a snapshot. Each retry gets
+/// the original reply and has no effect.
 pub(super) fn repeated_swap(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         let term = script.raft.elect();
@@ -40,16 +40,16 @@ pub(super) fn repeated_swap(test: Graded) {
         let swaps: Vec<_> = swaps.into_iter().zip(answers).collect();
         check_repeated(script, &swaps, 1, "a", "the value is still \"a\"");
         script.ask(&put_of(3, 1, "k", ""));
-        check_repeated(script, &swaps, 2, "", "in between, a put had brought the first value back");
+        check_repeated(script, &swaps, 2, "", "in between, a put restored the original value");
         script.make_snapshot(4);
         script.raft.restart();
         script.raft.elect_after(term);
-        check_repeated(script, &swaps, 3, "", "in between, S0 had made a snapshot and was restarted");
+        check_repeated(script, &swaps, 3, "", "in between, S0 took a snapshot and restarted");
     });
 }
 
-/// Sends each of these swaps again. It gets the same answer as before, and the value stays what it is. `round` numbers
-/// the calls, from 1.
+/// Retries each of these swaps, and checks that it gets the original reply and leaves the value unchanged. `round`
+/// counts the calls to this function, starting at 1.
 fn check_repeated(
     script: &ServiceScript,
     swaps: &[(SwapArgs, String)],
@@ -61,22 +61,22 @@ fn check_repeated(
         let answer = script.ask(swap);
         script.raft.expect(
             rule::REPEATED_SWAP,
-            format_args!("{swap:?} returns {first:?} whenever it arrives"),
+            format_args!("every retry of {swap:?} returns {first:?}"),
             answer == *first,
-            format_args!("{swap:?} returned {first:?}, arrived again, and returned {answer:?}; {story}"),
+            format_args!("{swap:?} returned {first:?}, but its retry returned {answer:?}; {story}"),
         );
         let now = script.ask(&get_of(reader, round, "k"));
         script.raft.expect(
             rule::REPEATED_SWAP,
-            format_args!("{swap:?} changes nothing when it arrives again"),
+            format_args!("a retry of {swap:?} has no effect"),
             now == value,
-            format_args!("{swap:?} arrived again, and the value {value:?} became {now:?}; {story}"),
+            format_args!("a retry of {swap:?} changed the value from {value:?} to {now:?}; {story}"),
         );
     }
 }
 
-/// The client asks server after server until one has answered, always with the same number, and returns the value that was
-/// there.
+/// The client tries each server in turn, always with the same sequence number, until one replies Ok. It returns the
+/// previous value.
 pub(super) fn client_swaps(test: Graded) {
     test.with_client_script(3, |script| {
         let client = script.new_client();
@@ -89,30 +89,28 @@ pub(super) fn client_swaps(test: Graded) {
             script.check_number_kept(&operation, &tried);
             script.expect(
                 rule::SWAPS_THE_EXPECTED,
-                format_args!("{operation} returns the value that S{leader} answers"),
+                format_args!("{operation} returns the value in S{leader}'s reply"),
                 found == held,
-                format_args!(
-                    "S{leader} answered {operation} with {held:?}, but the client returned {found:?}"
-                ),
+                format_args!("S{leader} replied {held:?} to {operation}, but the client returned {found:?}"),
             );
         }
     });
 }
 
-/// Swaps `k` as client 1, whose operation has this number, and compares the reply and the value after it.
+/// Swaps `k` as client 1 with sequence number `number`, and checks the reply and the resulting value.
 fn check_swap(script: &ServiceScript, number: u64, (before, expected, new, after): Row<'_>) {
     let found = script.ask(&swap_of(1, number, "k", expected, new));
     let call = format!("swap(\"k\", {expected:?}, {new:?})");
     script.raft.expect(
         rule::SWAPS_THE_EXPECTED,
-        format_args!("{call} returns {before:?}, the value that was there"),
+        format_args!("{call} returns {before:?}, the previous value"),
         found == before,
         format_args!("the value was {before:?}, but {call} returned {found:?}"),
     );
     let value = script.ask(&get_of(3, number, "k"));
     script.raft.expect(
         rule::SWAPS_THE_EXPECTED,
-        format_args!("{call} leaves {after:?}"),
+        format_args!("the value after {call} is {after:?}"),
         value == after,
         format_args!("the value was {before:?}, and after {call} it is {value:?}"),
     );

@@ -1,8 +1,8 @@
-//! Stage 3E: a lock on top of the service.
+//! Stage 3E: a distributed lock on top of the service.
 //!
-//! Programs on different machines share the student's lock, which protects a number in a vault: see `Programs`. In every
-//! run, the harness judges the tokens, whatever `is_held` says, and the guard. So a test only has to have the programs
-//! meet at the right moments.
+//! Clients on different machines share the student's lock, which protects a counter on a separate node, the resource:
+//! see `Programs`. In every run, the harness checks the fencing tokens, every result of `is_held`, and the fencing
+//! check, so a test only has to set up the contention.
 
 #![cfg(all(feature = "kv", in_catalog = "kv_3e"))]
 
@@ -16,8 +16,8 @@ use labrpc::{Effect, Kinds, Leg, LinkRule, Links};
 // The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/kv_3e.rs"));
 
-/// Five programs take twenty turns each, and nothing goes wrong. The lock alone keeps them from losing an update: the vault
-/// admits everybody.
+/// Five clients take twenty turns each, without faults. The resource has no fencing check, so the lock alone must
+/// prevent lost updates.
 fn takes_turns(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::without_guard(kv, 5);
@@ -26,7 +26,8 @@ fn takes_turns(test: Graded) {
     });
 }
 
-/// A holder crashes, or a program that is about to get the lock. Whoever waits gets it within two leases.
+/// A client crashes while holding the lock or just before acquiring it. A waiting client acquires it within two
+/// leases.
 fn crashed_holder(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut has_lock = false;
@@ -44,8 +45,8 @@ fn crashed_holder(test: Graded) {
     });
 }
 
-/// A holder has read the number, and is paused for three leases. Another program writes meanwhile. Then the first one
-/// resumes, and goes on as if nothing had happened.
+/// A holder reads the counter and is then paused for three leases, while another client writes. The stale holder then
+/// resumes and tries to write.
 fn paused_writer(test: Graded) {
     test.with_service(3, None, |kv| {
         in_turns(kv, 3, |programs, first, next| {
@@ -59,7 +60,8 @@ fn paused_writer(test: Graded) {
     });
 }
 
-/// A holder does not reach the store any more, but it reaches the vault. Another program gets the lock and writes.
+/// A holder is disconnected from the store but can still reach the resource. Another client acquires the lock and
+/// writes.
 fn cut_off_holder(test: Graded) {
     test.with_service(3, None, |kv| {
         in_turns(kv, 3, |programs, first, next| {
@@ -74,15 +76,15 @@ fn cut_off_holder(test: Graded) {
     });
 }
 
-/// Starts three programs. In each round, another one of them has the lock first, and the one after it is the next.
+/// Starts three clients and runs `round` repeatedly, rotating which client holds the lock first and which is next.
 fn in_turns(kv: &mut KvCluster, rounds: usize, mut round: impl FnMut(&mut Programs<'_>, usize, usize)) {
     let mut programs = Programs::new(kv, 3);
     programs.ask_all_the_time();
     (0..rounds).for_each(|number| round(&mut programs, number % 3, (number + 1) % 3));
 }
 
-/// The answer that tells a program that it has the lock is lost. The next one takes longer than a lease, and another program
-/// has taken the lock over meanwhile. The last one takes half a lease, and then the holder is cut off.
+/// The reply that confirms an acquisition is lost. The next such reply is delayed by more than a lease, while another
+/// client takes over the lock. The last is delayed by half a lease, and then the holder is disconnected.
 fn slow_answer(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::new(kv, 2);
@@ -119,8 +121,8 @@ fn slow_answer(test: Graded) {
     });
 }
 
-/// Requests to swap are late, and overtake each other: a renewal may be on its way when its holder releases the lock. Then all
-/// requests arrive twice, the second time up to two leases later, when the lock is free.
+/// Swap requests are delayed and reordered, so a renewal may be in flight when its holder releases the lock. Then all
+/// requests are duplicated; the duplicate arrives up to two leases later, when the lock is free.
 fn late_request(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::new(kv, 4);
@@ -149,8 +151,7 @@ fn late_request(test: Graded) {
     });
 }
 
-/// The clocks of some programs run 20 % fast, and those of others 20 % slow. Each holder is cut off from the store after a
-/// while.
+/// Some clients' clocks run 20% fast and others 20% slow. Each holder is disconnected from the store after a while.
 fn drifting_clocks(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::new(kv, 4);
@@ -172,7 +173,8 @@ fn drifting_clocks(test: Graded) {
     });
 }
 
-/// Thirty programs want the lock. Whenever it is released, few of them try to take it: the others see that somebody has.
+/// Thirty clients contend for the lock. A release must not cause a thundering herd: only a few try to swap, and the
+/// rest see that the lock is taken again.
 fn herd(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::without_guard(kv, 30);
@@ -181,7 +183,7 @@ fn herd(test: Graded) {
     });
 }
 
-/// Twenty seconds of random faults hit programs, servers and network.
+/// Twenty seconds of random faults in the clients, servers and network.
 fn fault_storm(test: Graded) {
     test.with_any_service(None, |kv| {
         let count = kv.servers.faults().range(2..7) as usize;

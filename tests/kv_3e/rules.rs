@@ -1,11 +1,11 @@
 //! The rules of stage 3E, one checkpoint each, in the order in which students encounter them.
 //!
-//! Programs on different machines share the student's lock: see `Programs`.
+//! Clients on different machines share the student's lock: see `Programs`.
 
 use harness::{Doing, Graded, LEASE, Programs, rule};
 use labkv::{Guard, KvGuard, Token};
 
-/// Five programs want a free lock at the same moment. One gets it.
+/// Five clients request a free lock simultaneously. Exactly one acquires it.
 pub(super) fn one_holder(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::new(kv, 5);
@@ -15,7 +15,7 @@ pub(super) fn one_holder(test: Graded) {
     });
 }
 
-/// The lock goes from hand to hand, with a higher token each time. It is taken soon after each release.
+/// The lock changes hands repeatedly, with a higher fencing token each time. It is acquired soon after each release.
 pub(super) fn tokens_grow(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::new(kv, 3);
@@ -35,8 +35,8 @@ pub(super) fn tokens_grow(test: Graded) {
     });
 }
 
-/// A holder crashes, and another one is paused. Each time, the next one gets the lock. The paused one is resumed and releases
-/// the lock, which it has lost.
+/// One holder crashes, and the next is paused. Each time, another client takes over the lock. The paused client then
+/// resumes and releases the lock that it has already lost.
 pub(super) fn takes_over(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::new(kv, 4);
@@ -54,8 +54,8 @@ pub(super) fn takes_over(test: Graded) {
     });
 }
 
-/// Three programs wait for a holder that has crashed. When one of them gets the lock, the others have waited for more than a
-/// lease, but the new holder has only just begun.
+/// Three clients wait for a crashed holder. When one of them acquires the lock, the others have waited for more than
+/// a lease, but the new holder's lease has only just started.
 pub(super) fn leaves_alone(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::new(kv, 4);
@@ -74,9 +74,9 @@ pub(super) fn leaves_alone(test: Graded) {
     });
 }
 
-/// A program holds the lock for several leases while another one waits, and releases it while it is being renewed. Nobody renews
-/// it any more after the release, or after a crash. Then a program that has taken many quick turns keeps the lock, and does not
-/// renew it more often than others.
+/// A client holds the lock for several leases while another waits, and releases it during a renewal. Renewals must
+/// stop after a release or a crash. Finally, a client that has acquired and released the lock many times holds it,
+/// and must not renew it more often than usual.
 pub(super) fn renews(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::new(kv, 3);
@@ -103,8 +103,8 @@ pub(super) fn renews(test: Graded) {
     });
 }
 
-/// A holder says that it has the lock as long as nobody else can have it: not after it was cut off from the store or paused,
-/// and not after its release.
+/// `is_held` returns true only while no other client can hold the lock: not after the holder has been disconnected
+/// from the store or paused, and not after a release.
 pub(super) fn knows_it_is_lost(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::new(kv, 3);
@@ -128,22 +128,23 @@ pub(super) fn knows_it_is_lost(test: Graded) {
     });
 }
 
-/// The guard admits the latest holder as often as it likes, and nobody before it.
+/// The fencing check accepts the highest token any number of times, and rejects lower ones.
 pub(super) fn guard_table(test: Graded) {
     test.with_service(1, None, |kv| {
-        // Without a lock, there is nothing to guard.
+        // The fencing check is only meaningful once the lock works.
         Programs::new(kv, 1).acquire(0);
         let mut guard = Guard::default();
         let rows =
             [(3, true), (3, true), (5, true), (3, false), (5, true), (4, false), (9, true), (8, false)];
         for (place, &(token, is_admitted)) in rows.iter().enumerate() {
             let before: Vec<u64> = rows[..place].iter().map(|&(token, _)| token).collect();
-            let (expected, seen) = if is_admitted { ("admits", "refuses") } else { ("refuses", "admits") };
+            let (expected, seen) =
+                if is_admitted { ("accepts", "rejected") } else { ("rejects", "accepted") };
             kv.servers.expect(
                 rule::GUARD_ADMITS_THE_LATEST,
-                format_args!("the guard {expected} token {token}"),
+                format_args!("the fencing check {expected} token {token}"),
                 guard.admits(Token(token)) == is_admitted,
-                format_args!("the guard {seen} token {token} after the tokens {before:?}"),
+                format_args!("the fencing check {seen} token {token} after the tokens {before:?}"),
             );
         }
     });

@@ -1,5 +1,5 @@
-//! ZooKeeper's recipe for a lock: clients stand in line, and the first one holds it. The others watch somebody in front
-//! of them. It matters whom.
+//! ZooKeeper's lock recipe: clients form a queue, and the first one holds the lock. Each of the others watches a
+//! client ahead of it. Which one it watches determines the cost of a release.
 
 use std::time::Duration;
 
@@ -13,42 +13,42 @@ use tracing::info;
 /// A client works for this long under the lock.
 const WORK: Duration = Duration::from_secs(1);
 
-/// No step of the story takes longer.
+/// The time limit for each step of the example.
 const STEP: Duration = Duration::from_secs(60);
 
-/// What the holder says of itself before it lets go.
-const LETS_GO: &str = "lets go";
+/// What the holder logs before it releases the lock.
+const LETS_GO: &str = "releases the lock";
 
-/// Whom a client watches while it waits.
+/// Which client a waiting client watches.
 #[derive(Clone, Copy)]
 pub(crate) enum Watched {
-    /// The one who holds the lock.
+    /// The lock holder.
     Holder,
-    /// The one just in front.
+    /// Its predecessor in the queue.
     Neighbour,
 }
 
-/// A client joins the line, and gets its number.
+/// Joins the queue; the reply is the client's sequence number.
 #[derive(Debug, Serialize, Deserialize)]
 struct Join;
 
-/// Asks who stands in the line.
+/// Lists the queue.
 #[derive(Debug, Serialize, Deserialize)]
 struct Who;
 
-/// Asks to be told when this number has left the line.
+/// Waits until the client with this sequence number has left the queue.
 #[derive(Debug, Serialize, Deserialize)]
 struct Watch(u64);
 
-/// The client with this number leaves the line.
+/// Removes the client with this sequence number from the queue.
 #[derive(Debug, Serialize, Deserialize)]
 struct Leave(u64);
 
-/// A reply that says no more than that it is done.
+/// An empty acknowledgement.
 #[derive(Debug, Serialize, Deserialize)]
 struct Done;
 
-/// The reply to [`Watch`], which can take long.
+/// The reply to [`Watch`], which may take a long time.
 #[derive(Debug, Serialize, Deserialize)]
 struct Gone(u64);
 
@@ -72,12 +72,12 @@ impl Request for Leave {
     const KIND: &'static str = "leave";
 }
 
-/// The line, as the server keeps it.
+/// The queue on the server.
 #[derive(Default)]
 struct Line {
     last: u64,
     numbers: Vec<u64>,
-    /// The number that each waiting client watches.
+    /// The sequence number that each waiting client watches.
     watched: Vec<u64>,
 }
 
@@ -93,7 +93,7 @@ impl Server {
         line.last += 1;
         let number = line.last;
         line.numbers.push(number);
-        info!("in line: {:?}", line.numbers);
+        info!("queue: {:?}", line.numbers);
         number
     }
 
@@ -111,12 +111,12 @@ impl Server {
         let mut line = self.line.lock();
         line.numbers.retain(|&other| other != number);
         line.watched.retain(|&other| other != number);
-        info!("in line: {:?}", line.numbers);
+        info!("queue: {:?}", line.numbers);
         self.changed.notify_all();
         Done
     }
 
-    /// Waits until so many clients watch somebody.
+    /// Waits until `count` clients have set a watch.
     fn wait_for_watchers(&self, count: usize) {
         self.changed.wait_while(&mut self.line.lock(), |line| line.watched.len() != count);
     }
@@ -132,13 +132,13 @@ fn start(world: &World, node: NodeId) -> Arc<Server> {
             .with(move |Watch(number)| watched.watch(number))
             .with(move |Leave(number)| left.leave(number))
     });
-    started.expect("the server starts at once");
+    started.expect("the server starts immediately");
     server
 }
 
-/// Joins the line, and returns when this client is the first. Returns its number.
+/// Joins the queue and waits until this client is first. Returns its sequence number.
 fn acquire(server: &Peer, watched: Watched) -> u64 {
-    const REACHED: &str = "no message is lost in this story";
+    const REACHED: &str = "no message is lost in this example";
     let own = server.call(&Join).expect(REACHED);
     loop {
         let line = server.call(&Who).expect(REACHED);
@@ -156,8 +156,8 @@ fn acquire(server: &Peer, watched: Watched) -> u64 {
     }
 }
 
-/// C1 holds the lock, and others wait. C1 lets go. The story ends when the next one holds the lock, and all others wait
-/// again.
+/// C1 holds the lock while other clients wait, and then releases it. The example ends when the next client holds the
+/// lock and all others are waiting again.
 pub(crate) fn release(world: &World, waiters: usize, watched: Watched) {
     let node = world.add_node("server");
     let server = start(world, node);
@@ -166,11 +166,11 @@ pub(crate) fn release(world: &World, waiters: usize, watched: Watched) {
         (1..=waiters + 1).map(|number| world.add_node(&format!("C{number}"))).collect();
     for (place, &client) in clients.iter().enumerate() {
         let holds = holds.clone();
-        world.start(client, STEP, Handlers::new).expect("a client starts at once");
+        world.start(client, STEP, Handlers::new).expect("a client starts immediately");
         world.spawn_on(client, "client", move || {
-            holds.send(acquire(&Peer::simulated(node), watched)).expect("the story listens");
+            holds.send(acquire(&Peer::simulated(node), watched)).expect("the receiver is alive");
         });
-        // The next one joins when this one holds the lock or waits.
+        // The next client joins once this one holds the lock or is waiting.
         if place == 0 {
             holders.recv().expect("the lock is free");
         } else {
@@ -182,16 +182,16 @@ pub(crate) fn release(world: &World, waiters: usize, watched: Watched) {
         info!("{LETS_GO}");
         Peer::simulated(node).call(&Leave(1))
     });
-    left.expect("the server answers").expect("no message is lost");
-    holders.recv().expect("somebody waits");
+    left.expect("the server replies").expect("no message is lost");
+    holders.recv().expect("a client is waiting");
     server.wait_for_watchers(waiters - 1);
     thread::sleep(WORK);
 }
 
-/// Counts the messages of a release, with few and with many who wait.
+/// Tabulates the number of messages per release, for different numbers of waiting clients.
 pub(crate) fn table() -> String {
     let mut table =
-        String::from("clients that wait   all watch the holder   each watches the one in front\n");
+        String::from("  waiting clients   all watch the holder    each watches its predecessor\n");
     for waiters in [2, 10, 30] {
         let [all, one] = [Watched::Holder, Watched::Neighbour].map(|watched| messages(waiters, watched));
         table += &format!("{waiters:>17}   {all:>20}   {one:>29}\n");
@@ -199,7 +199,7 @@ pub(crate) fn table() -> String {
     table
 }
 
-/// The number of messages from the release to the end of the story.
+/// The number of messages from the release to the end of the example.
 fn messages(waiters: usize, watched: Watched) -> usize {
     let trace = record_example("release", 1, move |world| release(&world, waiters, watched));
     let rows = trace.rows();
@@ -214,7 +214,7 @@ mod tests {
     #[test]
     fn a_release_wakes_all_who_watch_the_holder_but_only_one_neighbour() {
         let of = |watched| [2, 10, 30].map(|waiters| messages(waiters, watched));
-        // Each of the others is told, asks who is in the line, hears it, and watches again.
+        // Each remaining waiter costs four messages: a notification, a list request, its reply, and a new watch.
         assert_eq!(of(Watched::Holder), [2, 10, 30].map(|waiters| 4 * waiters + 1));
         assert_eq!(of(Watched::Neighbour), [5, 5, 5]);
     }

@@ -1,4 +1,4 @@
-//! RedLock, the recipe of Redis for a lock on five independent stores, and two accidents after which two clients hold it.
+//! RedLock, Redis's algorithm for a lock across five independent stores, and two faults that let two clients hold it.
 
 use std::time::Duration;
 
@@ -8,19 +8,19 @@ use labrpc::{Handlers, NodeId, Peer, Request, World, channel, thread};
 use serde::{Deserialize, Serialize};
 use tracing::info;
 
-/// A client has the lock for this long, unless it asks again.
+/// A client holds the lock for this long unless it renews it.
 const LEASE: Duration = Duration::from_secs(10);
 
 /// A client works for this long under the lock, far less than a lease.
 const WORK: Duration = Duration::from_secs(1);
 
-/// No step of the story takes longer.
+/// The time limit for each step of the example.
 const STEP: Duration = Duration::from_secs(60);
 
 const STORES: usize = 5;
 const MAJORITY: usize = STORES / 2 + 1;
 
-/// Sets the key of the lock to the client's name if there is no such key, for the time of a lease.
+/// Sets the lock key to the client's name if the key does not exist. The key expires after one lease.
 #[derive(Debug, Serialize, Deserialize)]
 struct SetIfAbsent {
     client: String,
@@ -40,14 +40,14 @@ impl Request for SetIfAbsent {
 /// A store with a single key, in memory.
 #[derive(Default)]
 struct Store {
-    /// The value of the key, and the time at which it vanishes.
+    /// The value of the key, and its expiry time.
     lock: Option<(String, Instant)>,
     /// How far this machine's clock was set ahead.
     ahead: Duration,
 }
 
 impl Store {
-    /// The time of day. Unlike an `Instant` alone, it jumps when somebody sets the clock.
+    /// The wall-clock time. Unlike a plain `Instant`, it jumps when the clock is set.
     fn now(&self) -> Instant {
         Instant::now() + self.ahead
     }
@@ -75,7 +75,7 @@ impl Store {
     }
 }
 
-/// Starts a store, for the first time or after a crash. Returns what it remembers.
+/// Starts a store, for the first time or after a crash. Returns its state.
 fn start(world: &World, node: NodeId) -> Arc<Mutex<Store>> {
     let store = Arc::new(Mutex::new(Store::default()));
     let shared = store.clone();
@@ -83,21 +83,21 @@ fn start(world: &World, node: NodeId) -> Arc<Mutex<Store>> {
         info!("free");
         Handlers::new().with(move |ask: SetIfAbsent| shared.lock().set_if_absent(ask.client))
     });
-    started.expect("a store starts at once");
+    started.expect("a store starts immediately");
     store
 }
 
-/// Asks all stores for the lock. The client holds it if a majority says yes before the lease is over. Otherwise, the
-/// recipe also gives back what it got, which this story does not need.
+/// Requests the lock from all stores. The client holds it if a majority grants it before the lease expires. Otherwise
+/// the full algorithm also releases any partial grants, which this example omits.
 fn acquire(client: &str, stores: Vec<NodeId>) -> bool {
-    info!("asks for the lock");
+    info!("requests the lock");
     let asked = Instant::now();
     let (answer, answers) = channel::unbounded();
     for (number, store) in stores.into_iter().enumerate() {
         let (answer, client) = (answer.clone(), client.to_owned());
         thread::spawn(move || {
             let said = Peer::simulated(store).call(&SetIfAbsent { client });
-            // Nobody listens once there is a majority.
+            // The receiver is dropped once there is a majority.
             let _ = answer.send((said == Some(Answer::Yes)).then(|| format!("M{number}")));
         });
     }
@@ -111,25 +111,25 @@ fn acquire(client: &str, stores: Vec<NodeId>) -> bool {
             return true;
         }
     }
-    info!("does not get the lock");
+    info!("fails to acquire the lock");
     false
 }
 
-/// C1 gets the lock from M0, M1 and M2. Something happens to M2, and C2 asks for the lock.
+/// C1 acquires the lock from M0, M1 and M2. Then a fault hits M2, and C2 requests the lock.
 fn story(world: &World, happens: impl FnOnce(NodeId, Arc<Mutex<Store>>)) {
     let first = world.add_node("C1");
     let nodes: Vec<NodeId> = (0..STORES).map(|number| world.add_node(&format!("M{number}"))).collect();
     let second = world.add_node("C2");
     let stores: Vec<_> = nodes.iter().map(|&node| start(world, node)).collect();
     for client in [first, second] {
-        world.start(client, STEP, Handlers::new).expect("a client starts at once");
+        world.start(client, STEP, Handlers::new).expect("a client starts immediately");
     }
     for &node in &nodes[MAJORITY..] {
         world.cut(first, node);
     }
     let ask = |client, name: &'static str| {
         let nodes = nodes.clone();
-        world.on(client, STEP, move || acquire(name, nodes)).expect("there is an answer")
+        world.on(client, STEP, move || acquire(name, nodes)).expect("`acquire` returns")
     };
     let has_first = ask(first, "C1");
     thread::sleep(WORK);
@@ -141,7 +141,7 @@ fn story(world: &World, happens: impl FnOnce(NodeId, Arc<Mutex<Store>>)) {
     }
 }
 
-/// M2's clock jumps ahead by a lease, so the key vanishes there.
+/// M2's clock jumps ahead by a lease, so its key expires early.
 pub(crate) fn clock_jumps(world: World) {
     story(&world, |node, store| {
         world.note_network("M2's clock jumps 10 s ahead");
@@ -149,7 +149,7 @@ pub(crate) fn clock_jumps(world: World) {
     });
 }
 
-/// M2 crashes and starts again, without the key.
+/// M2 crashes and restarts without the key.
 pub(crate) fn restart_forgets(world: World) {
     story(&world, |node, _| {
         world.note_network("M2 crashes, and forgets");
@@ -168,9 +168,9 @@ mod tests {
     fn two_clients_hold_the_lock_only_after_an_accident() {
         for seed in 1..=50 {
             let fails = |story: fn(World)| record_example("redlock", seed, story).verdict.is_some();
-            assert!(!fails(|world| story(&world, |_, _| ())), "seed {seed}: without an accident");
+            assert!(!fails(|world| story(&world, |_, _| ())), "seed {seed}: without a fault");
             let stays_away: fn(World) = |world| story(&world, |node, _| world.crash(node));
-            assert!(!fails(stays_away), "seed {seed}: M2 does not come back");
+            assert!(!fails(stays_away), "seed {seed}: M2 does not restart");
             assert!(fails(clock_jumps) && fails(restart_forgets), "seed {seed}");
         }
     }

@@ -1,8 +1,8 @@
-//! Small programs that the book tells of. They use `labrpc` as your code does, and are not graded: change them as you
-//! like.
+//! Small example programs from the book. They use `labrpc` just as your code does, and are not graded, so feel free
+//! to change them.
 //!
-//! `cargo run -q --example stories -- redlock-clock` runs one, and prints what happens. With the name of a file after
-//! that, it writes the run to the file, for `cargo lab view FILE`.
+//! `cargo run -q --example stories -- redlock-clock` runs one and prints its events. Add a file name to write the
+//! trace to that file instead, for `cargo lab view FILE`.
 
 mod line;
 mod redlock;
@@ -15,15 +15,15 @@ use labtrace::{TraceFile, seconds};
 
 use self::line::Watched;
 
-/// Every run starts from the same seed, so that the book can speak of it.
+/// Every run uses the same seed, so that the output matches the book.
 const SEED: u64 = 1;
 
-/// Prints a table from many runs instead of showing one.
+/// The name of the example that prints a table from many runs instead of a single trace.
 const MESSAGES: &str = "lock-messages";
 
 type Story = fn(World);
 
-/// The programs, by the names of their runs.
+/// The examples, by name.
 const STORIES: [(&str, Story); 4] = [
     ("redlock-clock", redlock::clock_jumps),
     ("redlock-restart", redlock::restart_forgets),
@@ -40,7 +40,7 @@ fn main() -> ExitCode {
     }
     let Some((_, story)) = STORIES.iter().find(|(known, _)| *known == name) else {
         let names: Vec<&str> = STORIES.iter().map(|(name, _)| *name).collect();
-        eprintln!("name one of these after `--`: {}, {MESSAGES}", names.join(", "));
+        eprintln!("specify one of these after `--`: {}, {MESSAGES}", names.join(", "));
         return ExitCode::from(2);
     };
     let trace = record_example(name, SEED, *story);

@@ -1,6 +1,7 @@
-//! The graded tests of stage 4A: keys on several groups. No shard moves yet.
+//! The graded tests of stage 4A: keys sharded across several groups. No shard migrates yet.
 //!
-//! `ShardCluster` has the methods that tests call. Every run ends with a read of all keys, and the checker judges the history.
+//! `ShardCluster` has the methods that tests call. Every run ends with a read of all keys and a linearizability
+//! check.
 
 #![cfg(in_catalog = "shard_4a")]
 
@@ -19,7 +20,7 @@ include!(concat!(env!("OUT_DIR"), "/shard_4a.rs"));
 const TWO: Setup = Setup::of(&[X, Y]);
 const THREE: Setup = Setup::of(&[X, Y, Z]);
 
-/// Two clients get, put and append, on several keys of each shard. They begin before there is a configuration.
+/// Two clients get, put and append on several keys of each shard. They start before the first configuration exists.
 fn three_groups(test: Graded) {
     test.with_groups(THREE, |store| {
         let busy = store.work_with(&store.new_clients(2), Load { keys: 16, puts: 0.3, ..Load::default() });
@@ -29,7 +30,7 @@ fn three_groups(test: Graded) {
     });
 }
 
-/// A group is down. Its keys wait for it, and all others are served.
+/// One group is down. Operations on its keys block, while all other keys are served.
 fn one_group_down(test: Graded) {
     test.with_groups(THREE, |store| {
         let owners = store.change(&store.new_controller(), &[X, Y, Z]).owners;
@@ -45,7 +46,7 @@ fn one_group_down(test: Graded) {
     });
 }
 
-/// A tenth of all messages is lost, from the first configuration on.
+/// The network drops 10% of all messages, starting before the first configuration.
 fn unreliable(test: Graded) {
     test.with_groups(TWO, |store| {
         store.make_unreliable();
@@ -57,7 +58,7 @@ fn unreliable(test: Graded) {
     });
 }
 
-/// Each group's leader is cut off from its followers. Clients still reach it, and have to find the next one.
+/// Each group's leader is partitioned from its followers. Clients can still reach it, and must find the new leader.
 fn leaders_change(test: Graded) {
     test.with_groups(TWO, |store| {
         store.open(&[X, Y]);
@@ -74,7 +75,7 @@ fn leaders_change(test: Graded) {
     });
 }
 
-/// Most requests arrive again, up to a second later: those of clients, and those that installed the shards.
+/// Most client requests and Installs are duplicated, with a delay of up to a second.
 fn late_duplicates(test: Graded) {
     test.with_groups(TWO, |store| {
         let again = Effect::Duplicate { chance: 0.8, delay: Duration::ZERO..Duration::from_secs(1) };
@@ -88,7 +89,8 @@ fn late_duplicates(test: Graded) {
     });
 }
 
-/// A client that reads the list for each operation makes one store the bottleneck of all groups.
+/// A client must cache the configuration. Reading it for every operation would make the configuration store a
+/// bottleneck for all groups.
 fn list_read_seldom(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         const WRITES: usize = 40;
@@ -100,10 +102,10 @@ fn list_read_seldom(test: Graded) {
         let reads = client.list_reads() - before;
         store.expect(
             rule::LIST_READ_SELDOM,
-            "C0 remembers the configuration",
+            "C0 caches the configuration",
             reads <= WRITES / 4,
             format_args!(
-                "C0 has read the list {reads} times for {WRITES} writes, though nothing has changed"
+                "C0 read the configuration log {reads} times for {WRITES} writes, although it had not changed"
             ),
         );
     });

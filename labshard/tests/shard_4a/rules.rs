@@ -1,6 +1,7 @@
 //! The rules of stage 4A, one checkpoint each, in the order in which students encounter them.
 //!
-//! A server runs alone, above a Raft whose peers are scripted. A client or a controller has groups that the kit plays.
+//! A server runs alone, on a Raft with scripted peers. Clients and controllers run against groups simulated by the
+//! harness.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,34 +11,34 @@ use harness::{Graded, rule};
 use labrpc::{Effect, Leg};
 use labshard::{Config, Content, ExecuteArgs, GroupId, InstallArgs, SHARDS, ShardId};
 
-/// Every group gets shards, and none gets two more than another.
+/// Every group gets shards, and the shard counts differ by at most one.
 pub(super) fn divides_evenly(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| divide_often(store, |_, _, _| ()));
 }
 
-/// No even division moves fewer shards.
+/// No balanced assignment moves fewer shards.
 pub(super) fn moves_few(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         divide_often(store, |last, _, next| store.check_few_moves(last, next))
     });
 }
 
-/// The same arguments give the same division.
+/// The same arguments produce the same assignment.
 pub(super) fn same_division_again(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         divide_often(store, |last, among, next| {
             let again = store.divide(Some(last), among);
             store.expect(
                 rule::SAME_DIVISION,
-                "the same result; the order of a `HashMap` or `HashSet` differs each time",
+                "the same result; the iteration order of a `HashMap` or `HashSet` is not deterministic",
                 again == next,
-                format_args!("divide(`{last}`, {among:?}) has returned `{next}`, and then `{again}`"),
+                format_args!("divide(`{last}`, {among:?}) returned `{next}`, and then `{again}`"),
             );
         });
     });
 }
 
-/// Divides the shards among random groups again and again, and shows `check` the arguments and the result.
+/// Repeatedly rebalances the shards across random groups, and passes the arguments and the result to `check`.
 fn divide_often(store: &ShardCluster, check: impl Fn(Config, &BTreeSet<GroupId>, Config)) {
     let mut last = store.divide(None, &[X, Y].into());
     for round in 0..20 {
@@ -52,7 +53,7 @@ fn divide_often(store: &ShardCluster, check: impl Fn(Config, &BTreeSet<GroupId>,
     }
 }
 
-/// An Install is not answered with Ok before a majority has it, and is answered then.
+/// An Install is acknowledged once a majority has stored it, and not before.
 pub(super) fn answers_after_commit(test: Graded) {
     test.with_group_script(None, |script| {
         script.raft.elect();
@@ -61,39 +62,39 @@ pub(super) fn answers_after_commit(test: Graded) {
         script.raft.sleep(Duration::from_secs(2));
         script.raft.expect(
             rule::ANSWERED_AFTER_COMMIT,
-            "S0 does not answer Ok, because it alone has stored the Install",
+            "S0 does not reply Ok, because no other server has stored the Install",
             sent.answer() != Some(Ok(())),
-            "S0 answered Install with Ok, though no other server has acknowledged its entry",
+            "S0 replied Ok to Install, although no other server had acknowledged its entry",
         );
         script.raft.release();
         script.ask(&new_shard(1));
     });
 }
 
-/// Another leader's entry takes the index at which a handler waits. The handler does not answer Ok.
+/// A new leader overwrites the entry that a handler is waiting for. The handler must not reply Ok.
 pub(super) fn answers_for_its_own(test: Graded) {
     test.with_group_script(None, |script| {
         let answer = script.displace("request", &new_shard(1), &new_shard(2));
         script.raft.expect(
             rule::ANSWERS_FOR_ITS_OWN,
-            "S0 answers WrongLeader, because its entry is lost",
+            "S0 replies WrongLeader, because its entry was overwritten",
             answer.is_err(),
-            "S0 answered the Install of shard 2 with Ok, but a new leader's entry has taken its index",
+            "S0 replied Ok to the Install of shard 2, but a new leader had overwritten its entry",
         );
     });
 }
 
-/// A leader that hears from nobody lets its callers go.
+/// An isolated leader fails pending requests.
 pub(super) fn lone_leader_lets_go(test: Graded) {
     test.with_group_script(None, |script| {
         let group = GroupScript::serving(script, &[1]);
         group.raft.lose_requests();
-        let answer = group.wait_let_go(&group.send(&new_shard(2)), "S0 reaches no other server");
+        let answer = group.wait_let_go(&group.send(&new_shard(2)), "S0 cannot reach any other server");
         group.raft.expect(
             rule::OPERATION_NEEDS_MAJORITY,
-            "S0 answers WrongLeader",
+            "S0 replies WrongLeader",
             answer.is_err(),
-            "S0 answered Install with Ok, though it reaches no other server",
+            "S0 replied Ok to Install, although it cannot reach any other server",
         );
     });
 }
@@ -102,7 +103,7 @@ fn new_shard(shard: ShardId) -> InstallArgs {
     InstallArgs { shard, number: 1, content: Content::default() }
 }
 
-/// A group refuses all keys until it is given their shards.
+/// A group rejects every key until its shard is installed.
 pub(super) fn new_group_serves_nothing(test: Graded) {
     test.with_group_script(None, |script| {
         GroupScript::serving(script, &[]).check_not_here(0, rule::ONE_OWNER, "no shard has been installed");
@@ -113,32 +114,32 @@ pub(super) fn new_group_serves_nothing(test: Graded) {
 pub(super) fn installed_shard_serves(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = GroupScript::serving(script, &[1]);
-        group.check_value(1, "", rule::READS_WHAT_IS_WRITTEN, "shard 1 has been installed");
+        group.check_value(1, "", rule::READS_WHAT_IS_WRITTEN, "shard 1 was installed");
         group.execute(&append_to(1, "a", 0xc1, 1));
         group.check_value(1, "a", rule::READS_WHAT_IS_WRITTEN, "\"a\" was appended");
         group.check_not_here(2, rule::ONE_OWNER, "only shard 1 has been installed");
     });
 }
 
-/// A write that arrives again has no effect, even after a later one of its client.
+/// A duplicate write has no effect, even after a later write from the same client.
 pub(super) fn repeated_write_once(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = GroupScript::serving(script, &[1]);
         let (first, second) = (append_to(1, "a", 0xc1, 1), append_to(1, "b", 0xc1, 2));
         [&first, &first, &second].into_iter().for_each(|write| _ = group.execute(write));
-        // Nobody waits for the answer to this copy.
+        // No client is waiting for the reply to this duplicate.
         let late = group.send(&first);
         group.raft.wait_until(Duration::from_secs(2), Duration::from_millis(10), || late.is_over());
         group.check_value(
             1,
             "ab",
             rule::EXECUTED_ONCE,
-            "the append of \"a\" arrived twice before that of \"b\", and once after it",
+            "the append of \"a\" arrived twice before the append of \"b\", and once after it",
         );
     });
 }
 
-/// An Install that arrives again does not empty the shard.
+/// A duplicate Install does not reset the shard.
 pub(super) fn installed_twice_once(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = GroupScript::serving(script, &[1]);
@@ -148,12 +149,12 @@ pub(super) fn installed_twice_once(test: Graded) {
             1,
             "a",
             rule::OLD_NUMBER_IGNORED,
-            "\"a\" was appended, and Install no. 1 arrived again",
+            "\"a\" was appended, then a duplicate Install for config 1 arrived",
         );
     });
 }
 
-/// A write that was refused is executed when it arrives again after its shard.
+/// A rejected write is executed when it is retried after its shard has been installed.
 pub(super) fn refusal_uses_no_number(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = GroupScript::serving(script, &[]);
@@ -165,12 +166,12 @@ pub(super) fn refusal_uses_no_number(test: Graded) {
             1,
             "a",
             rule::REFUSAL_HAS_NO_EFFECT,
-            "the append of \"a\" arrived before its shard, and again after it",
+            "the append of \"a\" was sent before its shard was installed, and retried afterwards",
         );
     });
 }
 
-/// A line whose number the list already has does not count, wherever it stands.
+/// A line is ignored if an earlier line has the same configuration number, wherever it appears in the log.
 pub(super) fn first_line_counts(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         let controller = store.new_controller();
@@ -178,7 +179,7 @@ pub(super) fn first_line_counts(test: Graded) {
             let shown =
                 |config: Option<Config>| config.map_or("`None`".into(), |config| format!("`{config}`"));
             let (listed, newest) = (shown(store.listed()), shown(store.newest(&controller)));
-            let seen = format!("`newest` has returned {newest}, not {listed}");
+            let seen = format!("`newest` returned {newest}, not {listed}");
             store.expect(rule::FIRST_LINE_COUNTS, &listed, newest == listed, seen);
         };
         check();
@@ -190,7 +191,7 @@ pub(super) fn first_line_counts(test: Graded) {
     });
 }
 
-/// The first change waits for a group that is down, and then adds that it is done.
+/// The first change waits for a group that is down, and then marks the configuration done.
 pub(super) fn returns_when_installed(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.switch_off(Y);
@@ -212,7 +213,7 @@ pub(super) fn client_finds_group(test: Graded) {
     });
 }
 
-/// After `NotHere`, a client reads the list again. It waits for a shard that is still on its way.
+/// After `NotHere`, a client rereads the configuration log. It waits for a shard that is still migrating.
 pub(super) fn client_looks_again(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.configure("1 XXXXXXXX");
@@ -227,7 +228,8 @@ pub(super) fn client_looks_again(test: Graded) {
     });
 }
 
-/// A write is executed, but the answer is lost and the shard moves. The write keeps its number at the next group.
+/// A write is executed, but the reply is lost and the shard moves. The retry to the new group keeps its sequence
+/// number.
 pub(super) fn number_goes_along(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.configure("1 XXXXXXXX");
@@ -243,7 +245,7 @@ pub(super) fn number_goes_along(test: Graded) {
     });
 }
 
-/// A group that has been switched off never says `NotHere`.
+/// A decommissioned group never replies `NotHere`, so the client must move on without it.
 pub(super) fn silent_group_is_left(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.configure("1 XXXXXXXX");

@@ -1,6 +1,7 @@
-//! The graded tests of stage 4B: shards move while clients go on. There is one controller, which never crashes.
+//! The graded tests of stage 4B: shards migrate while clients keep running. There is one controller, which never
+//! crashes.
 //!
-//! The harness's `migrations.rs` judges every step of every move, so most tests only set the scene.
+//! The harness's `migrations.rs` checks every migration step, so most tests only set up a scenario.
 
 #![cfg(in_catalog = "shard_4b")]
 
@@ -19,10 +20,10 @@ include!(concat!(env!("OUT_DIR"), "/shard_4b.rs"));
 const TWO: Setup = Setup::of(&[X, Y]);
 const THREE: Setup = Setup::of(&[X, Y, Z]);
 
-/// Clients that hardly pause, so that every move meets an operation.
+/// A load with almost no think time, so that every migration overlaps an operation.
 const EAGER: Load = Load { keys: SHARDS as u64, gets: 0.2, puts: 0.0, rest: Duration::from_millis(2) };
 
-/// Y joins, and X leaves and is switched off for good.
+/// Y joins, then X leaves and is decommissioned.
 fn join_and_leave(test: Graded) {
     test.with_groups(TWO, |store| {
         let (controller, client) = (store.open(&[X]), store.new_client());
@@ -35,7 +36,8 @@ fn join_and_leave(test: Graded) {
     });
 }
 
-/// Shards go to Y and come back. Then copies of all steps arrive, and a client returns that last saw them at Y.
+/// Shards move to Y and back. Then all migration steps are resent, and a client with a stale configuration looks for
+/// the shards on Y.
 fn there_and_back(test: Graded) {
     test.with_groups(TWO, |store| {
         let (controller, client, sleeper) = (store.open(&[X]), store.new_client(), store.new_client());
@@ -50,12 +52,12 @@ fn there_and_back(test: Graded) {
     });
 }
 
-/// Six changes while five clients work.
+/// Six configuration changes under load from five clients.
 fn under_load(test: Graded) {
     test.with_groups(THREE, |store| change_under_load(store, 6));
 }
 
-/// The same while a tenth of all messages is lost, and half of the answers to clients.
+/// Configuration changes under load, while the network drops 10% of all messages and half of the replies to clients.
 fn unreliable(test: Graded) {
     test.with_groups(THREE, |store| {
         store.make_unreliable();
@@ -75,7 +77,7 @@ fn change_under_load(store: &mut ShardCluster, changes: usize) {
     store.stop_work(busy);
 }
 
-/// A change hangs, because the new group is down. Shards that stay are served at full speed.
+/// A change is blocked because the new group is down. Shards that do not move are served at full speed.
 fn others_go_on(test: Graded) {
     test.with_groups(TWO, |store| {
         store.switch_off(Y);
@@ -91,7 +93,7 @@ fn others_go_on(test: Graded) {
     });
 }
 
-/// The old or the new group goes down in the middle of a change, which waits for it.
+/// The old or the new group goes down in the middle of a change, and the change waits for it.
 fn waits_for_group(test: Graded) {
     test.with_groups(TWO, |store| {
         let controller = store.open(&[X, Y]);
@@ -107,7 +109,7 @@ fn waits_for_group(test: Graded) {
     });
 }
 
-/// The old and the new leader crash as they save a step, or as they answer it.
+/// The leaders of the old and the new group crash while persisting a migration step or replying to it.
 fn leaders_crash(test: Graded) {
     test.with_groups(TWO, |store| {
         let controller = store.open(&[X]);
@@ -132,7 +134,7 @@ fn leaders_crash(test: Graded) {
     });
 }
 
-/// Writes and Freeze arrive together, and threads stall. Only the order in the log may decide.
+/// Writes race with Freeze while threads stall. Only the log order may decide the outcome.
 fn write_meets_freeze(test: Graded) {
     test.with_groups(TWO, |store| {
         let controller = store.open(&[X, Y]);
@@ -145,7 +147,7 @@ fn write_meets_freeze(test: Graded) {
     });
 }
 
-/// A move keeps its shard's clients waiting only briefly.
+/// A migration blocks its shard's clients only briefly.
 fn pause(test: Graded) {
     test.with_groups(TWO, |store| {
         let (controller, clients) = (store.open(&[X, Y]), store.new_clients(3));

@@ -1,6 +1,7 @@
 //! The rules of stage 4B, one checkpoint each, in the order in which students encounter them.
 //!
-//! Only the student's server can read a content. So S0 is first the old group, and then, with an empty disk, the new one.
+//! Only the student's server can decode shard data, so S0 acts first as the old group and then, with an empty disk,
+//! as the new one.
 
 use std::time::Duration;
 
@@ -21,7 +22,7 @@ fn written(script: &mut ServiceScript) -> GroupScript<'_> {
     group
 }
 
-/// A frozen shard answers neither writes nor reads. The group's other shards go on.
+/// A frozen shard rejects both writes and reads. The group keeps serving its other shards.
 pub(super) fn frozen_answers_nobody(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = written(script);
@@ -31,7 +32,7 @@ pub(super) fn frozen_answers_nobody(test: Graded) {
     });
 }
 
-/// A server that applies the log again finds the shard frozen.
+/// A shard is still frozen after a server replays its log.
 pub(super) fn freeze_is_logged(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = written(script);
@@ -50,7 +51,7 @@ pub(super) fn arrives_ready_to_serve(test: Graded) {
     });
 }
 
-/// The answer to Freeze may be lost, so the next one has the content too.
+/// The reply to Freeze may be lost, so a retry must also return the shard data.
 pub(super) fn frozen_again_same_content(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = written(script);
@@ -60,12 +61,12 @@ pub(super) fn frozen_again_same_content(test: Graded) {
             &mut group,
             &content,
             "a",
-            "Freeze arrived twice, and a new group installed the second answer",
+            "Freeze arrived twice, and a new group installed the data from the second reply",
         );
     });
 }
 
-/// One write enters the log just before Freeze, and one just after. Those that are executed move with the shard.
+/// One write enters the log just before Freeze, and one just after. Every executed write migrates with the shard.
 pub(super) fn log_order_decides(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = written(script);
@@ -79,7 +80,7 @@ pub(super) fn log_order_decides(test: Graded) {
         let after = group.send(&late);
         pause();
         group.raft.release();
-        let why = "it leads and reaches the others";
+        let why = "it is leader and can reach its peers";
         let content = group.wait_let_go(&freeze, why).ok().flatten().unwrap_or_else(|| group.freeze(1, 2));
         let outcomes = [before, after].map(|write| group.wait_let_go(&write, why));
         group.next_group();
@@ -89,12 +90,13 @@ pub(super) fn log_order_decides(test: Graded) {
                 group.execute(write);
             }
         }
-        let story = "\"b\" arrived just before Freeze, and \"c\" just after; both were confirmed, and the shard moved";
+        let story = "\"b\" arrived just before Freeze and \"c\" just after; both were acknowledged, and \
+                     the shard moved";
         group.check_value(1, "abc", rule::CONTENT_IS_WHOLE, story);
     });
 }
 
-/// A write that the old group has executed arrives at the new one, too.
+/// A write that the old group executed is retried at the new group.
 pub(super) fn sessions_travel(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = written(script);
@@ -105,12 +107,12 @@ pub(super) fn sessions_travel(test: Graded) {
             1,
             "a",
             rule::SESSIONS_MOVE,
-            "the shard moved, and the append of \"a\" arrived again at its new group",
+            "the shard moved, and the append of \"a\" was retried at its new group",
         );
     });
 }
 
-/// A shard that arrives changes neither the values nor the sessions of those that are there.
+/// Installing a shard changes neither the values nor the sessions of the group's other shards.
 pub(super) fn other_shards_stay(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = written(script);
@@ -130,19 +132,19 @@ pub(super) fn other_shards_stay(test: Graded) {
             3,
             "b",
             rule::OTHER_SHARDS_STAY,
-            "\"b\" was appended in shard 3, and shard 1 arrived",
+            "\"b\" was appended in shard 3, then shard 1 was installed",
         );
         group.execute(&write);
         group.check_value(
             3,
             "b",
             rule::OTHER_SHARDS_STAY,
-            "shard 1 arrived, and then the append of \"b\" in shard 3 again",
+            "shard 1 was installed, then the append of \"b\" in shard 3 was retried",
         );
     });
 }
 
-/// Has a new group install shard 1, and checks its value.
+/// Installs shard 1 on a new group and checks its value.
 fn arrive(group: &mut GroupScript<'_>, content: &Content, expected: &str, story: &str) {
     group.next_group();
     group.install(1, 2, content);
@@ -163,12 +165,12 @@ pub(super) fn deletes_one_shard(test: Graded) {
             "\"b\" was appended in shard 2, and shard 1 was deleted",
         );
         let again = group.ask(&FreezeArgs { shard: 1, number: 2 });
-        let seen = "shard 1 is deleted, but Freeze no. 2 still returns a content";
-        group.raft.expect(rule::CONTENT_DROPPED, "the answer `None`", again.is_none(), seen);
+        let seen = "shard 1 is deleted, but Freeze for config 2 still returns its data";
+        group.raft.expect(rule::CONTENT_DROPPED, "the reply `None`", again.is_none(), seen);
     });
 }
 
-/// A late Install does not bring back a shard that has left.
+/// A stale Install does not resurrect a shard that has moved away.
 pub(super) fn number_outlives_shard(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = written(script);
@@ -177,19 +179,19 @@ pub(super) fn number_outlives_shard(test: Graded) {
         group.check_not_here(
             1,
             rule::OLD_NUMBER_IGNORED,
-            "shard 1 left with no. 2, and Install no. 1 is a late copy",
+            "shard 1 moved away in config 2, then a stale Install for config 1 arrived",
         );
     });
 }
 
-/// Shard 1 has left with number 2, and come back with number 3.
+/// Shard 1 moves away in configuration 2 and moves back in configuration 3.
 fn back_again(script: &mut ServiceScript) -> GroupScript<'_> {
     let group = written(script);
     group.install(1, 3, &group.give_away(1, 2));
     group
 }
 
-/// A late Install neither replaces a shard that has come back, nor thaws one that is leaving again.
+/// A stale Install neither overwrites a shard that has moved back nor unfreezes one that is moving away again.
 pub(super) fn old_install_ignored(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = written(script);
@@ -200,7 +202,7 @@ pub(super) fn old_install_ignored(test: Graded) {
             1,
             "a",
             rule::OLD_NUMBER_IGNORED,
-            "shard 1 came back with no. 3, and Install no. 1 arrived late",
+            "shard 1 moved back in config 3, then a stale Install for config 1 arrived",
         );
         group.execute(&append_to(1, "b", 0xc1, 2));
         group.install(1, 3, &content);
@@ -208,19 +210,19 @@ pub(super) fn old_install_ignored(test: Graded) {
             1,
             "ab",
             rule::OLD_NUMBER_IGNORED,
-            "\"b\" was appended, and Install no. 3 arrived again",
+            "\"b\" was appended, then a duplicate Install for config 3 arrived",
         );
         group.freeze(1, 4);
         group.install(1, 3, &content);
         group.check_not_here(
             1,
             rule::OLD_NUMBER_IGNORED,
-            "shard 1 is frozen with no. 4, and Install no. 3 is a late copy",
+            "shard 1 was frozen for config 4, then a stale Install for config 3 arrived",
         );
     });
 }
 
-/// A late Freeze does not stop a shard that has come back.
+/// A stale Freeze does not freeze a shard that has moved back.
 pub(super) fn old_freeze_ignored(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = back_again(script);
@@ -229,12 +231,12 @@ pub(super) fn old_freeze_ignored(test: Graded) {
             1,
             "a",
             rule::OLD_NUMBER_IGNORED,
-            "shard 1 came back with no. 3, and Freeze no. 2 arrived late",
+            "shard 1 moved back in config 3, then a stale Freeze for config 2 arrived",
         );
     });
 }
 
-/// A late Delete drops neither a shard that has come back, nor one that is frozen for a later move.
+/// A stale Delete drops neither a shard that has moved back nor one that is frozen for a later migration.
 pub(super) fn old_delete_ignored(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = back_again(script);
@@ -244,7 +246,7 @@ pub(super) fn old_delete_ignored(test: Graded) {
             1,
             "a",
             rule::OLD_NUMBER_IGNORED,
-            "shard 1 came back with no. 3, and Delete no. 2 arrived late",
+            "shard 1 moved back in config 3, then a stale Delete for config 2 arrived",
         );
         group.freeze(1, 4);
         group.ask(&late);
@@ -253,7 +255,7 @@ pub(super) fn old_delete_ignored(test: Graded) {
             1,
             "a",
             rule::OLD_NUMBER_IGNORED,
-            "shard 1 was frozen with no. 4; Delete no. 2 arrived late, and then Freeze no. 4 again",
+            "shard 1 was frozen for config 4, a stale Delete for config 2 arrived, and the Freeze was retried",
         );
     });
 }
@@ -269,17 +271,19 @@ pub(super) fn installs_before_it_deletes(test: Graded) {
     });
 }
 
-/// Shards that stay are left alone, and a change to the same groups adds no line.
+/// Shards that keep their owner are left alone, and a change to the same groups appends no line.
 pub(super) fn moves_only_what_changes(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         let controller = store.open(&[X, Y]);
         let [first, again] = [(); 2].map(|()| store.change(&controller, &[X, Y, Z]));
-        let seen = format!("the list had `{first}`, and a change to the same groups has added `{again}`");
+        let seen = format!(
+            "the newest configuration was `{first}`, and a change to the same groups appended `{again}`"
+        );
         store.expect(rule::NO_NEEDLESS_CONFIG, format!("`change` returns `{first}`"), again == first, seen);
     });
 }
 
-/// Half of all steps are lost, and half of the answers.
+/// The network drops half of all migration steps and half of their replies.
 pub(super) fn asks_until_answered(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         let controller = store.open(&[X]);

@@ -1,4 +1,4 @@
-//! The graded tests of stage 4C: controllers crash and work side by side, and servers make snapshots.
+//! The graded tests of stage 4C: controllers crash and run concurrently, and servers take snapshots.
 
 #![cfg(in_catalog = "shard_4c")]
 
@@ -14,14 +14,15 @@ use labshard::SHARDS;
 // The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/shard_4c.rs"));
 
-/// The bytes of log at which servers make a snapshot.
+/// The log size in bytes at which servers take a snapshot.
 const LIMIT: Option<usize> = Some(1_000);
 
 const TWO: Setup = Setup { limit: LIMIT, ..Setup::of(&[X, Y]) };
 const THREE: Setup = Setup { groups: &[X, Y, Z], ..TWO };
 
-/// A controller crashes after its nth message, and another one finishes. Twenty seeds in a row try each n up to 20,
-/// and moving four shards takes about 16. Then the same happens at a random n, and the next controller has a change of its own.
+/// A controller crashes after its nth message, and another one finishes its change. Twenty consecutive seeds cover
+/// every n up to 20; moving four shards takes about 16 messages. Then a second controller crashes at a random n, and
+/// its successor makes a different change.
 fn controller_crashes(test: Graded) {
     test.with_groups(TWO, |store| {
         let first = store.open(&[X, Y]);
@@ -39,7 +40,8 @@ fn controller_crashes(test: Graded) {
     });
 }
 
-/// A controller is paused in the middle of a change, and goes on after two more. Its old numbers do no harm.
+/// A controller is paused in the middle of a change, and resumes after two more changes. Its stale requests have no
+/// effect.
 fn controller_comes_back(test: Graded) {
     test.with_groups(TWO, |store| {
         let slow = store.open(&[X, Y]);
@@ -55,7 +57,7 @@ fn controller_comes_back(test: Graded) {
     });
 }
 
-/// Four controllers begin at the same time. Every change takes place, one after the other.
+/// Four controllers start changes concurrently. All four changes take effect, one after another.
 fn many_controllers(test: Graded) {
     test.with_groups(THREE, |store| {
         store.open(&[X, Y, Z]);
@@ -67,7 +69,7 @@ fn many_controllers(test: Graded) {
     });
 }
 
-/// While a controller is paused, another one finishes its change, and the old group is switched off.
+/// While a controller is paused, another one finishes its change, and the old group is decommissioned.
 fn group_switched_off(test: Graded) {
     test.with_groups(TWO, |store| {
         let slow = store.open(&[X, Y]);
@@ -83,7 +85,7 @@ fn group_switched_off(test: Graded) {
     });
 }
 
-/// The list is in the student's own store of lab 3, whose leader crashes while two controllers compete.
+/// The configuration log is in the student's own lab 3 store, whose leader crashes while two controllers compete.
 fn own_store(test: Graded) {
     test.with_groups(Setup { groups: &[X, Y, LIST], ..TWO }, |store| {
         let controllers = [store.open(&[X, Y]), store.new_controller()];
@@ -97,12 +99,12 @@ fn own_store(test: Graded) {
     });
 }
 
-/// The values of shards that have left are in no later snapshot, and those that have stayed are. X keeps some shards, or
-/// it would take no snapshot.
+/// Later snapshots contain the values of the shards that stayed, but not of those that moved away. X keeps some
+/// shards, because otherwise it would take no snapshot.
 fn content_deleted(test: Graded) {
     test.with_groups(TWO, |store| {
         let (controller, client) = (store.open(&[X]), store.new_client());
-        // The value of shard n is "x 0 n+1 y". Nobody reads it, so that no session has a copy.
+        // The value of shard n is "x 0 n+1 y". It is never read, so no session caches a copy.
         store.append(&client, 0..SHARDS);
         let owners = store.change(&controller, &[X, Y]).owners;
         let (kept, moved): (Vec<_>, Vec<_>) = (0..SHARDS).partition(|&shard| owners[shard] == X);
@@ -110,19 +112,19 @@ fn content_deleted(test: Graded) {
         store.sleep_ms(500);
         store.expect(
             rule::SNAPSHOT_AT_LIMIT,
-            "X takes a snapshot once its log has reached the limit of 1,000 bytes",
+            "X takes a snapshot once its log reaches the limit of 1,000 bytes",
             store.has_snapshot(X),
-            "no server of X has a snapshot after 100 writes",
+            "no server in X has a snapshot after 100 writes",
         );
         store.check_snapshots_needed();
         for shard in moved {
             let server = store.snapshot_with(X, &format!("x 0 {} y", shard + 1));
             store.expect(
                 rule::CONTENT_DROPPED,
-                format_args!("no snapshot of X has a value of shard {shard}"),
+                format_args!("no snapshot in X contains a value from shard {shard}"),
                 server.is_none(),
                 format_args!(
-                    "100 writes after shard {shard} left, the snapshot of {} still has its value",
+                    "100 writes after shard {shard} moved away, {}'s snapshot still contains its value",
                     server.unwrap_or_default()
                 ),
             );
@@ -132,12 +134,13 @@ fn content_deleted(test: Graded) {
             store.switch_off(X);
             store.switch_on(X);
         }
-        // Enough for a log that is never compacted to fail the final check of its size.
+        // Enough writes for a log that is never compacted to fail the final size check.
         store.append(&client, kept.iter().copied().cycle().take(200));
     });
 }
 
-/// All servers crash in the middle of each change, and start from their snapshots. Then old steps arrive again.
+/// All servers crash in the middle of each change and restart from their snapshots. Then old migration steps are
+/// resent.
 fn all_restart(test: Graded) {
     test.with_groups(TWO, |store| {
         let controller = store.open(&[X, Y]);
@@ -155,7 +158,8 @@ fn all_restart(test: Graded) {
     });
 }
 
-/// Threads stall while two controllers compete, and a follower of each group sleeps through it. Then it is needed.
+/// Threads stall while two controllers compete, and one follower in each group is down throughout. Then that follower
+/// becomes leader.
 fn stalled(test: Graded) {
     test.with_groups(TWO, |store| {
         let controllers = [store.open(&[X, Y]), store.new_controller()];
@@ -177,7 +181,7 @@ fn stalled(test: Graded) {
     });
 }
 
-/// Twelve seconds of random faults hit groups, network, clients and controllers.
+/// Twelve seconds of random faults in the groups, network, clients and controllers.
 fn fault_storm(test: Graded) {
     test.with_groups(THREE, |store| store.storm(Duration::from_secs(12)));
 }

@@ -1,6 +1,6 @@
 //! The rules of stage 4C, one checkpoint each, in the order in which students encounter them.
 //!
-//! The kit plays the other controller. The harness's `migrations.rs` judges what the student's does about it.
+//! The harness acts as the other controller, and its `migrations.rs` checks how the student's controller reacts.
 
 use harness::shard::{GroupScript, Setup, ShardCluster, X, Y, Z, append_to};
 use harness::{Graded, rule};
@@ -8,14 +8,15 @@ use labshard::Content;
 
 use super::LIMIT;
 
-/// Leaves configuration 2 unfinished. Thirteen seeds in a row stop after each of its steps, and before the first.
+/// Leaves configuration 2 unfinished. Thirteen consecutive seeds cover stopping before its first step and after each
+/// step.
 fn abandon_change(store: &ShardCluster) {
     store.configure("1 XXXXXXXX");
     store.add_line("2 YYYYXXXX");
     store.take_steps((store.seed() % 13 + 4) as usize % 13);
 }
 
-/// `finish` completes whatever another controller has left: nothing, the first configuration, or a later one.
+/// `finish` completes whatever another controller left unfinished: nothing, the first configuration, or a later one.
 pub(super) fn finishes_any_step(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.finish();
@@ -27,7 +28,7 @@ pub(super) fn finishes_any_step(test: Graded) {
     });
 }
 
-/// `change` first finishes the configuration that is there, even if that has the groups that it wants.
+/// `change` first finishes the pending configuration, even if that already has the requested groups.
 pub(super) fn finishes_first(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         abandon_change(store);
@@ -38,7 +39,8 @@ pub(super) fn finishes_first(test: Graded) {
     });
 }
 
-/// Only the last Delete is missing, and its group is down. The configuration is not done before it has answered.
+/// Only the last Delete is missing, and its group is down. The configuration is not done until that group
+/// acknowledges it.
 pub(super) fn done_comes_last(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.configure("1 XXXXXXXX");
@@ -52,7 +54,7 @@ pub(super) fn done_comes_last(test: Graded) {
     });
 }
 
-/// Another controller's line comes first. It has the same groups, but moves other shards.
+/// Another controller's line wins. It has the same groups, but moves different shards.
 pub(super) fn acts_on_the_list_only(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         let change = store.overtake(&store.open(&[X]), &[X, Y], "2 YXXYXYYX");
@@ -60,7 +62,7 @@ pub(super) fn acts_on_the_list_only(test: Graded) {
     });
 }
 
-/// Another controller's line comes first, with other groups. The loser plans anew from that one.
+/// Another controller's line wins, with different groups. The losing controller rebalances from the winning line.
 pub(super) fn loser_tries_again(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         let change = store.overtake(&store.open(&[X]), &[X, Z], "2 YXXYXYYX");
@@ -68,11 +70,12 @@ pub(super) fn loser_tries_again(test: Graded) {
     });
 }
 
-/// Another controller finishes the change, and the old group is switched off. A late line repeats an older `done`.
+/// Another controller finishes the change, and the old group is decommissioned. A delayed line repeats an older
+/// `done`.
 pub(super) fn looks_again_when_silent(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         let controller = store.open(&[X]);
-        // The controller waits for the answer to Freeze, or to Install.
+        // The controller blocks on either Freeze or Install.
         let down = [X, Y][store.seed() as usize % 2];
         store.switch_off(down);
         let change = store.begin_change(&controller, &[Y]);
@@ -89,7 +92,7 @@ pub(super) fn looks_again_when_silent(test: Graded) {
     });
 }
 
-/// After a restart from a snapshot, a frozen shard is still frozen, and one that is served has its sessions.
+/// After a restart from a snapshot, a frozen shard is still frozen, and an active shard still has its sessions.
 pub(super) fn frozen_after_restart(test: Graded) {
     test.with_group_script(LIMIT, |script| {
         check_snapshot(
@@ -100,13 +103,13 @@ pub(super) fn frozen_after_restart(test: Graded) {
     });
 }
 
-/// The same holds for a server that receives the snapshot of another.
+/// Frozen shards and sessions also survive when a server installs another server's snapshot.
 pub(super) fn snapshot_arrives(test: Graded) {
     test.with_group_script(LIMIT, |script| {
         check_snapshot(
             GroupScript::serving(script, &[1, 2]),
             GroupScript::next_server,
-            "S0 was new and received a snapshot",
+            "S0 started empty and received a snapshot",
         );
     });
 }
@@ -119,19 +122,19 @@ fn check_snapshot<'a>(mut group: GroupScript<'a>, recover: fn(&mut GroupScript<'
     group.make_snapshot();
     recover(&mut group);
     group.check_value(2, "b", rule::SHARDS_IN_SNAPSHOT, story);
-    group.check_not_here(1, rule::SHARDS_IN_SNAPSHOT, &format!("{story} made while shard 1 was frozen"));
+    group.check_not_here(1, rule::SHARDS_IN_SNAPSHOT, &format!("{story} taken while shard 1 was frozen"));
     group.execute(&write);
     group.check_value(
         2,
         "b",
         rule::SESSIONS_IN_SNAPSHOT,
-        &format!("{story}, and the append of \"b\" arrived again"),
+        &format!("{story}, and the append of \"b\" was retried"),
     );
     group.install(1, 3, &group.give_away(1, 2));
     group.check_value(1, "a", rule::SHARDS_IN_SNAPSHOT, &format!("{story}, and the frozen shard moved"));
 }
 
-/// A snapshot has the numbers of shards that have left.
+/// A snapshot keeps the configuration numbers of shards that have moved away.
 pub(super) fn numbers_after_restart(test: Graded) {
     test.with_group_script(LIMIT, |script| {
         let mut group = GroupScript::serving(script, &[1]);
@@ -140,12 +143,12 @@ pub(super) fn numbers_after_restart(test: Graded) {
         group.restart();
         group.install(1, 1, &Content::default());
         let story =
-            "shard 1 left with no. 2 before S0 restarted from a snapshot, and Install no. 1 is a late copy";
+            "shard 1 moved away in config 2, S0 restarted from a snapshot, and a stale Install for config 1 arrived";
         group.check_not_here(1, rule::SHARDS_IN_SNAPSHOT, story);
     });
 }
 
-/// A snapshot has no values of shards that have left.
+/// A snapshot contains no values from shards that have moved away.
 pub(super) fn content_leaves_disk(test: Graded) {
     test.with_group_script(LIMIT, |script| {
         let mut group = GroupScript::serving(script, &[1]);
@@ -156,7 +159,7 @@ pub(super) fn content_leaves_disk(test: Graded) {
             rule::CONTENT_DROPPED,
             "a snapshot without the values of shard 1",
             !String::from_utf8_lossy(&group.raft.disk_snapshot()).contains("moved away"),
-            "shard 1 is deleted, but S0's next snapshot still has its value \"moved away\"",
+            "shard 1 is deleted, but S0's next snapshot still contains its value \"moved away\"",
         );
     });
 }

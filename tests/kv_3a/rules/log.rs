@@ -1,4 +1,4 @@
-//! Checkpoints of stage 3A about the log: what goes into it, and what its handlers wait for.
+//! Stage 3A checkpoints about the log: what the service appends to it, and what handlers wait for.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use harness::{Sent, ServiceScript, append_of, get_of, put_of, rule};
 
 use super::check_value;
 
-/// Longer than any lease that would let a leader answer alone.
+/// Longer than any lease that would let a leader serve reads locally.
 pub(super) const LEASE_IS_OVER: Duration = Duration::from_secs(3);
 
 pub(super) fn writes_are_logged(script: &mut ServiceScript) {
@@ -23,9 +23,9 @@ pub(super) fn answers_after_commit(script: &mut ServiceScript) {
     script.raft.sleep(LEASE_IS_OVER);
     script.raft.expect(
         rule::ANSWERED_AFTER_COMMIT,
-        "S0 does not answer Ok, because it alone has stored the put",
+        "S0 does not reply Ok, because no other server has stored the put",
         !matches!(sent.answer(), Some(Ok(()))),
-        "S0 answered put(\"k\", \"a\") with Ok, though no other server has acknowledged its entry",
+        "S0 replied Ok to put(\"k\", \"a\"), although no other server had acknowledged its entry",
     );
     script.raft.release();
     script.ask(&write);
@@ -40,7 +40,7 @@ pub(super) fn reads_need_majority(script: &mut ServiceScript) {
             rule::READS_WHAT_IS_WRITTEN,
             format_args!("get(\"k\") returns {value:?}"),
             read == value,
-            format_args!("put(\"k\", {value:?}) has returned, and now get(\"k\") returns {read:?}"),
+            format_args!("put(\"k\", {value:?}) completed; now get(\"k\") returns {read:?}"),
         );
     }
     script.raft.lose_requests();
@@ -50,8 +50,8 @@ pub(super) fn reads_need_majority(script: &mut ServiceScript) {
     if let Some(Ok(value)) = read.answer() {
         script.raft.fail(
             rule::OPERATION_NEEDS_MAJORITY,
-            "S0 does not answer Ok: the others may have a new leader and newer values by now",
-            format_args!("S0 answered get(\"k\") with {value:?}, though it has reached nobody for 3 s"),
+            "S0 does not reply Ok: the other servers may have a new leader and newer values by now",
+            format_args!("S0 replied {value:?} to get(\"k\"), although it had been isolated for 3 s"),
         );
     }
 }
@@ -74,8 +74,8 @@ pub(super) fn answers_for_its_own(script: &mut ServiceScript) {
     let answer = script.displace("put", &put_of(0xc2, 1, "k", "a"), &put_of(0xc1, 1, "k", "b"));
     script.raft.expect(
         rule::ANSWERS_FOR_ITS_OWN,
-        "S0 answers put(\"k\", \"b\") with WrongLeader, because its entry is lost",
+        "S0 replies WrongLeader to put(\"k\", \"b\"), because its entry was overwritten",
         answer.is_err(),
-        "S0 answered put(\"k\", \"b\") with Ok, but a new leader's put(\"k\", \"a\") has taken its index",
+        "S0 replied Ok to put(\"k\", \"b\"), but a new leader had overwritten its entry with put(\"k\", \"a\")",
     );
 }

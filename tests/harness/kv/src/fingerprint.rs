@@ -1,13 +1,13 @@
 //! Fingerprints: the bytes by which an operation is recognized in a log entry.
 //!
-//! Only the student's service can decode its commands. The harness recognizes one by what every encoding has to
-//! contain: the written value, which is unique in the run. A get or a swap is recognized by its client ID, its sequence
-//! number and its key, if they are encoded as usual.
+//! Only the student's service can decode its commands, so the harness searches for bytes that any encoding must
+//! contain: the written value, which is unique in the run. A get or a swap is recognized by its client ID, sequence
+//! number and key, provided that they are encoded in the usual way.
 
 use labkv::{GetArgs, SwapArgs};
 use labrpc::Body;
 
-/// The bytes that the command contains for the get or the swap with this body; `None` if it is something else.
+/// The fingerprint of the get or swap request in `body`; `None` for any other message.
 pub(crate) fn fingerprint_of(body: &dyn Body) -> Option<Vec<Vec<u8>>> {
     let body = body.as_any();
     if let Some(GetArgs { key, client, number }) = body.downcast_ref() {
@@ -17,7 +17,7 @@ pub(crate) fn fingerprint_of(body: &dyn Body) -> Option<Vec<Vec<u8>>> {
     Some(fingerprint(Some((client.0, *number)), [key, expected, new].map(String::as_str)))
 }
 
-/// The bytes of an operation: the numbers of its client and its own, if they matter, and these texts.
+/// The fingerprint of an operation: its client ID and sequence number, if given, and these strings.
 pub(crate) fn fingerprint<'a>(
     name: Option<(u64, u64)>,
     texts: impl IntoIterator<Item = &'a str>,

@@ -1,8 +1,8 @@
 //! The history of a run: the operations of all clients, and what they returned.
 //!
 //! Events are recorded in the order in which the simulation runs them, so two events at the same virtual time
-//! still have an order. Every written value is unique in the run, so a value tells the checker what was
-//! written before it was read.
+//! are still ordered. Every written value is unique in the run, so the checker can tell from a read's result which
+//! writes preceded it.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -28,18 +28,18 @@ const REPORT_WIDTH: usize = 78;
 /// An operation for a client to run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Invocation {
-    /// The client's number.
+    /// The client's index.
     pub client: usize,
     /// The key.
     pub key: String,
-    /// What it does, with the value that it writes.
+    /// The kind of operation, with the value to write.
     pub input: KvInput,
-    /// The value that a swap expects. A swap is a put that replaces only that value.
+    /// The expected value of a swap. A swap is represented as a conditional put.
     pub expected: Option<String>,
 }
 
 impl Invocation {
-    /// The call as source, without the client: `get("k1")`.
+    /// The call as source code, without the client: `get("k1")`.
     pub fn call(&self) -> String {
         let Invocation { key, input, expected, .. } = self;
         match (input, expected) {
@@ -66,7 +66,7 @@ impl Display for Invocation {
     }
 }
 
-/// The history of a run, and what else a report needs.
+/// The history of a run, with the additional data that reports need.
 pub struct History {
     operations: KvHistory,
     world: World,
@@ -74,15 +74,15 @@ pub struct History {
     trace: OpenTrace,
     /// See [`History::calls_during`].
     calls: BTreeMap<OpId, (NodeId, Range<u64>)>,
-    /// The last operation that each client has begun.
+    /// The last operation that each client invoked.
     last: BTreeMap<usize, OpId>,
-    /// The operations that have not returned, and when each began.
+    /// The pending operations, with their invocation times.
     open: BTreeMap<OpId, (Invocation, Duration)>,
     /// When each operation returned.
     returned: BTreeMap<OpId, Duration>,
     /// All keys, in the order of their first use.
     keys: Vec<String>,
-    /// The number of values so far, to make the next one unique.
+    /// The number of values generated so far, which makes the next one unique.
     values: u64,
 }
 
@@ -102,7 +102,7 @@ impl History {
         }))
     }
 
-    /// An operation for a client to run. `input` lacks the value to write, which is made unique in the run.
+    /// Creates an operation for a client. The value to write is generated here, and is unique in the run.
     pub fn new_operation(&mut self, client: usize, key: &str, input: KvInput<()>) -> Invocation {
         self.note_key(key);
         let input = match input {
@@ -113,7 +113,7 @@ impl History {
         Invocation { client, key: key.into(), input, expected: None }
     }
 
-    /// A swap for a client to run.
+    /// Creates a swap for a client.
     pub fn new_swap(&mut self, client: usize, key: &str, expected: &str, new: &str) -> Invocation {
         self.note_key(key);
         Invocation {
@@ -141,7 +141,7 @@ impl History {
         self.keys.clone()
     }
 
-    /// Records that a client on `node` begins an operation now.
+    /// Records the invocation of an operation by a client on `node`.
     pub fn invoked(&mut self, operation: &Invocation, node: NodeId, now: Duration) -> OpId {
         let Invocation { client, key, input, expected } = operation.clone();
         self.operations.stamp(stamp(now));
@@ -163,7 +163,7 @@ impl History {
         id
     }
 
-    /// Records that an operation returns now, with `value` if it is a get or a swap.
+    /// Records the response to an operation, with `value` for a get or a swap.
     pub fn returned(&mut self, id: OpId, value: Option<String>, now: Duration) {
         self.operations.stamp(stamp(now));
         self.operations.ok(id, value);
@@ -174,17 +174,17 @@ impl History {
         }
     }
 
-    /// The operations that have not returned, and when each began.
+    /// The pending operations, with their invocation times.
     pub fn open(&self) -> impl Iterator<Item = (OpId, Invocation, Duration)> + '_ {
         self.open.iter().map(|(&id, (operation, begun))| (id, operation.clone(), *begun))
     }
 
-    /// The last operation that a client has begun.
+    /// The last operation that a client invoked.
     pub fn last_of(&self, client: usize) -> Option<OpId> {
         self.last.get(&client).copied()
     }
 
-    /// The node of an operation's client, and the numbers of the calls that were made in the world while it ran.
+    /// The node of an operation's client, and the range of call IDs issued by all nodes while it was pending.
     pub fn calls_during(&self, id: OpId) -> (NodeId, Range<u64>) {
         self.calls[&id].clone()
     }
@@ -194,7 +194,7 @@ impl History {
         &self.operations
     }
 
-    /// Notes in the trace that an operation has returned `value`.
+    /// Records in the trace that an operation returned `value`.
     pub fn show_returned(&self, id: OpId, operation: &Invocation, value: Option<&String>) {
         self.world.note_fact(self.calls[&id].0, || {
             let outcome = value.map_or(" done".into(), |value| format!(" -> {value:?}"));
@@ -202,8 +202,8 @@ impl History {
         });
     }
 
-    /// Has the checker judge the history. Returns `None` if it is linearizable. Otherwise `explain` gets the
-    /// proof and the time at which it was complete, and returns the probable cause and the events that led to it.
+    /// Checks the history. Returns `None` if it is linearizable. Otherwise calls `explain` with the witness and the
+    /// time at which the witness was complete; `explain` returns the probable cause and the events that led to it.
     pub fn judge(
         &self,
         explain: impl FnOnce(&History, &KvWitness, Duration) -> (Option<Background>, Timeline),
@@ -229,13 +229,13 @@ impl History {
             }
             // Histories in which all values are unique are decided without a search, except for swaps.
             Verdict::Undecided(why) => {
-                let seen = format!("the checker has no verdict, {why}");
+                let seen = format!("the checker reached no verdict: {why}");
                 Some(Violation::new(rule::LINEARIZABLE.with_class(Class::KitFault), "a verdict", seen))
             }
         }
     }
 
-    /// The time at which the last of the operations that prove the history illegal returned.
+    /// The time at which the last operation of the witness returned.
     fn seen_at(&self, witness: &KvWitness) -> Duration {
         let times = witness.operations.iter().filter_map(|id| self.returned.get(id));
         times.max().copied().unwrap_or_default()
@@ -244,7 +244,7 @@ impl History {
 
 /// Generates one client's operations from a [`Load`], with values that are unique in the history.
 pub struct ClientLoad {
-    /// The client's number.
+    /// The client's index.
     pub client: usize,
     /// The mix of operations.
     pub load: Load,
@@ -271,7 +271,7 @@ impl Generator for ClientLoad {
     }
 }
 
-/// Orders that explain operations, for pictures.
+/// Linearizations of the history, for diagrams.
 fn orders(history: &KvHistory) -> Vec<labtrace::Linearization> {
     let order = |explained: Explained| labtrace::Linearization {
         operations: explained.operations.iter().map(|id| id.number()).collect(),
@@ -280,22 +280,24 @@ fn orders(history: &KvHistory) -> Vec<labtrace::Linearization> {
     explain_kv(history).into_iter().map(order).collect()
 }
 
-/// The numbers of the operations that prove a history illegal.
+/// The IDs of the operations that prove a history illegal.
 fn proof(verdict: &KvVerdict) -> Vec<usize> {
     let operations = verdict.witness().into_iter().flat_map(|witness| &witness.operations);
     operations.map(|id| id.number()).collect()
 }
 
-/// The rule that a history with this anomaly breaks, and what happened in a few words.
+/// The rule that this anomaly violates, and a short description of it.
 fn broken_by(anomaly: Anomaly) -> (Rule, &'static str) {
     match anomaly {
         Anomaly::DuplicateAppend | Anomaly::ExecutedAgain => {
             (rule::EXECUTED_ONCE, "an operation was executed twice")
         }
-        Anomaly::StaleRead => (rule::READS_WHAT_WAS_WRITTEN, "a get misses a write that was over before"),
-        Anomaly::DeniedSwap => (rule::SWAPS_THE_EXPECTED, "a swap took effect, and says that it did not"),
-        Anomaly::WrongSwap => (rule::SWAPS_THE_EXPECTED, "a swap replaced a value that was gone"),
-        Anomaly::LostWrite => (rule::WRITES_STAY, "a write that was acknowledged is gone"),
+        Anomaly::StaleRead => {
+            (rule::READS_WHAT_WAS_WRITTEN, "a get missed a write that had already completed")
+        }
+        Anomaly::DeniedSwap => (rule::SWAPS_THE_EXPECTED, "a swap took effect but reported failure"),
+        Anomaly::WrongSwap => (rule::SWAPS_THE_EXPECTED, "a swap succeeded against an overwritten value"),
+        Anomaly::LostWrite => (rule::WRITES_STAY, "an acknowledged write was lost"),
         _ => (rule::LINEARIZABLE, "no order of the operations explains their results"),
     }
 }

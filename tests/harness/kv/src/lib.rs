@@ -1,18 +1,18 @@
 //! The harness of lab 3: a replicated service with its clients, the history of their operations, and the lock.
 //!
-//! Read `cluster/mod.rs` first: it has the methods that tests call. The groups of modules below are layers: each uses only
-//! those before it.
+//! Read `cluster/mod.rs` first: it has the methods that tests call. The groups of modules below are layers; each
+//! depends only on the ones listed before it.
 
-// What any lab with a service on Raft reuses.
+// Shared by every lab that runs a service on Raft.
 mod fingerprint;
 mod history;
 mod service;
 
-// The key-value service with its clients, and one server or client among scripted ones.
+// The key-value service with its clients, and a single server or client among scripted peers.
 mod cluster;
 mod script;
 
-// Programs that share a lock.
+// Clients that share a lock.
 mod lock;
 
 use harness_core::Decoder;

@@ -5,49 +5,45 @@ use std::collections::BTreeSet;
 use harness_core::{Violation, rule};
 use labshard::{Config, GroupId, SHARDS};
 
-/// Checks that `next` has the next number, and divides the shards evenly.
+/// Checks that `next` has the next configuration number and assigns the shards evenly.
 pub(super) fn check_even(last: Option<Config>, next: Config) -> Result<(), Violation> {
     let number = last.map_or(1, |last| last.number + 1);
     if next.number != number {
         let seen = last.map_or(format!("the first configuration is `{next}`"), |last| {
             format!("`{next}` follows `{last}`")
         });
-        return Err(Violation::new(rule::NEXT_NUMBER, format!("number {number}"), seen));
+        return Err(Violation::new(rule::NEXT_NUMBER, format!("configuration number {number}"), seen));
     }
     let mut shares = next.owners.map(|group| (share(next, group), group));
     shares.sort_unstable();
     let [(least, poorest), .., (most, richest)] = shares;
     if most > least + 1 {
-        let seen = format!("`{next}` gives {most} shards to {richest}, but {least} to {poorest}");
-        return Err(Violation::new(rule::DIVIDED_EVENLY, "shares that differ by at most 1", seen));
+        let seen = format!("`{next}` assigns {most} shards to {richest}, but {least} to {poorest}");
+        return Err(Violation::new(rule::DIVIDED_EVENLY, "shard counts that differ by at most 1", seen));
     }
     Ok(())
 }
 
-/// Checks that no even division among the same groups moves fewer shards.
+/// Checks that no balanced assignment to the same groups moves fewer shards.
 pub(super) fn check_few_moves(last: Config, next: Config) -> Result<(), Violation> {
     let moved = (0..SHARDS).filter(|&shard| last.owners[shard] != next.owners[shard]).count();
     let needed = fewest_moves(last, &next.owners.into());
     if moved > needed {
-        let seen = format!("from `{last}` to `{next}`, {moved} shards move; {needed} would do");
+        let seen = format!("from `{last}` to `{next}`, {moved} shards move; the minimum is {needed}");
         return Err(Violation::new(
             rule::FEWEST_MOVES,
-            "each group keeps as many of its shards as it may",
+            "each group keeps as many of its shards as possible",
             seen,
         ));
     }
     Ok(())
 }
 
-/// Checks that the configuration that `call` has returned has exactly these groups.
+/// Checks that the configuration returned by `call` has exactly these groups.
 pub(super) fn check_groups(call: &str, among: &BTreeSet<GroupId>, config: Config) -> Result<(), Violation> {
     if BTreeSet::from(config.owners) != *among {
         let expected = format!("a configuration with the groups {among:?}");
-        return Err(Violation::new(
-            rule::GROUPS_AS_ASKED,
-            expected,
-            format!("{call} has returned `{config}`"),
-        ));
+        return Err(Violation::new(rule::GROUPS_AS_ASKED, expected, format!("{call} returned `{config}`")));
     }
     Ok(())
 }

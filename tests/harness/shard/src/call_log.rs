@@ -14,24 +14,24 @@ use labshard::{
 };
 use labtrace::{ShardChange, ShardEvent};
 
-use crate::LIST;
 use crate::fake_servers::FakeServers;
 use crate::migrations::{Migrations, MoveRequest, Step};
+use crate::{CONFIG_NODE, LIST};
 
-/// Everything that clients and controllers have asked, and what they were told.
+/// All requests from clients and controllers, with their replies.
 pub(super) struct CallLog {
     pub(super) context: Context,
     groups: BTreeMap<GroupId, Nodes>,
     fakes: FakeServers,
     names: RefCell<Vec<String>>,
     migrations: RefCell<Migrations>,
-    /// The list, as far as it has been judged.
+    /// The part of the configuration log that has been checked.
     list: RefCell<String>,
-    /// The requests, by the numbers of their calls.
+    /// The requests, by call ID.
     pub(super) calls: RefCell<BTreeMap<u64, Call>>,
     /// The latest operation of each client.
     operations: RefCell<BTreeMap<NodeId, Operation>>,
-    /// The clients that were told `Executed` since their last operation returned.
+    /// The clients that have received `Executed` since their last operation returned.
     confirmed: RefCell<BTreeSet<NodeId>>,
     /// Empty unless the run is recorded.
     pub(super) notes: RefCell<Vec<Note>>,
@@ -42,22 +42,22 @@ pub(super) struct Call {
     pub(super) by: NodeId,
     pub(super) to: NodeId,
     pub(super) asked: Asked,
-    /// Its answer, in a word.
+    /// A one-word summary of its reply.
     pub(super) answer: Option<&'static str>,
 }
 
 #[derive(Clone)]
 pub(super) enum Asked {
-    /// The list is read, by a get or by this swap.
+    /// A read of the configuration log, by a get or by this swap.
     List(Option<SwapArgs>),
     Operation(ExecuteArgs),
     MoveRequest(MoveRequest),
 }
 
-/// An operation, from its first request on.
+/// An operation, tracked from its first request.
 struct Operation {
     args: ExecuteArgs,
-    /// The latest Freeze of its shard that had been answered before.
+    /// The latest Freeze of its shard that was acknowledged before the operation began.
     frozen: Option<MoveRequest>,
     /// The groups to which it was sent.
     groups: BTreeSet<GroupId>,
@@ -75,15 +75,15 @@ pub(super) struct Note {
 /// What an event is about.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Topic {
-    /// A line with this number.
+    /// A line of the configuration log with this configuration number.
     List(u64),
     Move(ShardId),
-    /// The answer to an Install that had been answered before.
+    /// The reply to an Install that was already acknowledged.
     InstalledAgain(ShardId),
-    /// The answer to a client's call with this number.
+    /// The reply to a client's call with this ID.
     Answer(NodeId, u64),
     Crash,
-    /// A controller or a client is paused, or goes on.
+    /// A controller or a client is paused or resumed.
     Pause,
 }
 
@@ -112,21 +112,27 @@ impl CallLog {
         self.names.borrow()[node.0 as usize].clone()
     }
 
+    /// A node as the subject of a sentence. Requests from the `config` node are the test's own.
+    pub(super) fn actor(&self, node: NodeId) -> String {
+        let name = self.name(node);
+        if name == CONFIG_NODE { "the test".into() } else { name }
+    }
+
     pub(super) fn group_of(&self, node: NodeId) -> Option<GroupId> {
         self.groups.iter().find(|(_, nodes)| nodes.server_on(node).is_some()).map(|(&group, _)| group)
     }
 
-    /// True if the kit plays the store of the list, and so knows of each line at once.
+    /// True if the harness simulates the configuration store, and so sees each line as soon as it is appended.
     pub(super) fn sees_whole_list(&self) -> bool {
         !self.groups.contains_key(&LIST)
     }
 
-    /// True if a client has been told `Executed` since this was last called.
+    /// True if a client has received `Executed` since the last call to this method.
     pub(super) fn take_confirmation(&self, client: NodeId) -> bool {
         self.confirmed.borrow_mut().remove(&client)
     }
 
-    /// The groups to which a client has sent operations from call `since` on, once for each request.
+    /// The destination group of each operation request that a client has sent since call `since`.
     pub(super) fn groups_asked(&self, client: NodeId, since: u64) -> Vec<GroupId> {
         let calls = self.calls.borrow();
         let is_operation = |call: &&Call| call.by == client && matches!(call.asked, Asked::Operation(_));
@@ -138,19 +144,19 @@ impl CallLog {
             .collect()
     }
 
-    /// Notes that a message has left.
+    /// Records that a message was sent.
     fn note(&self, message: &Message<'_>, topic: Topic, what: impl FnOnce() -> String) {
         if self.context.world().is_recording() {
             let (at, node) = (self.context.world().now(), message.from.node);
             let who = match topic {
-                Topic::List(_) => "list".into(),
+                Topic::List(_) => CONFIG_NODE.into(),
                 _ => format!("{} -> {}", self.name(node), self.name(message.to)),
             };
             self.notes.borrow_mut().push(Note { at, node, topic, who, what: what() });
         }
     }
 
-    /// Notes what the test has done to a node.
+    /// Records a fault that the test injected into a node.
     fn note_fault(&self, node: NodeId, topic: Topic, what: &str) {
         if self.context.world().is_recording() {
             let (at, who) = (self.context.world().now(), self.name(node));
@@ -178,7 +184,7 @@ impl CallLog {
                 .unwrap_or_else(|violation| self.fail(violation, Some(shard_of(&args.key))));
             Asked::Operation(args.clone())
         } else if let Some((request, content)) = group.and_then(|group| move_request_in(body, group)) {
-            let verdict = self.migrations.borrow_mut().send(&self.name(by), request, content);
+            let verdict = self.migrations.borrow_mut().send(&self.actor(by), request, content);
             if let Err(violation) = verdict {
                 self.note(message, Topic::Move(request.shard), || format!("sends {request}"));
                 self.fail(violation, Some(request.shard));
@@ -195,7 +201,7 @@ impl CallLog {
         self.calls.borrow_mut().insert(message.call, Call { by, to, asked, answer: None });
     }
 
-    /// Checks that a write keeps its client and number, and that no two clients have one name.
+    /// Checks that retries of a write keep their client ID and sequence number, and that client IDs are unique.
     fn operation_sent(&self, by: NodeId, group: GroupId, args: &ExecuteArgs) -> Result<(), Violation> {
         let mut operations = self.operations.borrow_mut();
         let named = |args: &ExecuteArgs| -> (ClientId, u64) { (args.client, args.number) };
@@ -207,23 +213,23 @@ impl CallLog {
             let (rule, expected) = match (&known.args.action, &args.action) {
                 // Written values are unique in a run.
                 (old, new @ Action::Write(_)) if old == new => {
-                    (rule::REPEATED_WITH_ITS_NUMBER, "one number for all attempts, at all groups")
+                    (rule::REPEATED_WITH_ITS_NUMBER, "the same sequence number in every retry, to any group")
                 }
                 (Action::Write(_), Action::Write(_)) if named(&known.args) == named(args) => (
                     rule::OWN_NUMBER,
-                    "a name of its own for each client, and a new number for each operation",
+                    "a unique ID for each client, and a new sequence number for each operation",
                 ),
                 _ => continue,
             };
             let seen = format!(
-                "{} has sent {:?},\nand then {} has sent {args:?}",
+                "{} sent {:?},\nand then {} sent {args:?}",
                 self.name(other),
                 known.args,
                 self.name(by)
             );
             return Err(Violation::new(rule, expected, seen));
         }
-        // A thread that is late may still send an earlier operation.
+        // A delayed thread may still send an earlier operation.
         if operations.get(&by).is_none_or(|known| known.args.number <= args.number) {
             let frozen = self.migrations().last_answered(Step::Freeze, shard_of(&args.key));
             operations.insert(by, Operation { args: args.clone(), frozen, groups: [group].into() });
@@ -234,7 +240,7 @@ impl CallLog {
     fn reply(&self, message: &Message<'_>, body: &dyn Any) {
         let is_kit_code = self.group_of(message.from.node).is_none();
         if is_kit_code {
-            self.list_is(message, &self.name(message.to), &self.fakes.list());
+            self.list_is(message, &self.actor(message.to), &self.fakes.list());
         }
         let Some(asked) = self.calls.borrow().get(&message.call).map(|call| call.asked.clone()) else {
             return;
@@ -242,7 +248,7 @@ impl CallLog {
         let answer = match asked {
             Asked::List(swap) => {
                 body.downcast_ref::<GetReply>().and_then(|reply| reply.as_ref().ok()).map(|found| {
-                    // Of the student's own store, only its answers are seen. One of them may be late.
+                    // With the student's own store, only its replies are visible, and a reply may be stale.
                     let text =
                         swap.as_ref().filter(|swap| swap.expected == *found).map_or(found, |swap| &swap.new);
                     if !is_kit_code && !self.list.borrow().starts_with(text) {
@@ -266,7 +272,8 @@ impl CallLog {
         }
     }
 
-    /// Checks that some group can have executed an operation. It need not be the one that says so, because sessions move.
+    /// Checks that some group could have executed an operation. It need not be the group that replied, because
+    /// sessions migrate.
     fn operation_answered(
         &self,
         message: &Message<'_>,
@@ -288,11 +295,15 @@ impl CallLog {
         let topic = impossible.map_or(Topic::Answer(message.to, message.call), |_| Topic::Move(shard));
         self.note(message, topic, || format!("confirms {}", call_of(args)));
         let Some(frozen) = impossible else { return "Executed" };
-        let why = frozen.map_or(format!("its group was never given shard {shard}"), |request| {
-            format!("its group no longer serves shard {shard}.\n{} had answered {request} before the operation began.", request.group)
+        let why = frozen.map_or(format!("shard {shard} was never installed on its group"), |request| {
+            format!(
+                "its group no longer serves shard {shard}.\n{} had acknowledged {request} before the \
+                 operation began.",
+                request.group
+            )
         });
-        let seen = format!("{} has executed {}, but {why}", self.name(message.from.node), call_of(args));
-        self.fail(Violation::new(rule::ONE_OWNER, "the answer `NotHere`", seen), Some(shard))
+        let seen = format!("{} executed {}, but {why}", self.name(message.from.node), call_of(args));
+        self.fail(Violation::new(rule::ONE_OWNER, "the reply `NotHere`", seen), Some(shard))
     }
 
     fn move_answered(
@@ -308,7 +319,7 @@ impl CallLog {
             let again = if is_repeated { " again" } else { "" };
             let nothing = if request.step == Step::Freeze { "None" } else { "Ok" };
             format!(
-                "answers {request}{again}: {}",
+                "replies to {request}{again}: {}",
                 content.map_or(nothing.into(), |content| format!("{content:?}"))
             )
         });
@@ -330,26 +341,28 @@ impl CallLog {
         "Ok"
     }
 
-    /// Judges what is new in the list.
+    /// Checks the new lines of the configuration log.
     fn list_is(&self, message: &Message<'_>, by: &str, text: &str) {
         let known = self.list.replace(text.into());
         let damaged = |seen| {
             self.fail(
-                Violation::new(rule::LIST_GROWS, "an append of what `Line::to_text` returns", seen),
+                Violation::new(rule::LIST_GROWS, "only the output of `Line::to_text` is appended", seen),
                 None,
             )
         };
         let Some(new) = text.strip_prefix(&known) else {
-            damaged(format!("{by} has changed the list from {known:?} to {text:?}"))
+            damaged(format!("{by} changed the configuration log from {known:?} to {text:?}"))
         };
         for written in new.split_inclusive('\n') {
             let Some(line) = written.strip_suffix('\n').and_then(Line::parse) else {
-                damaged(format!("{by} has appended {written:?}, which is not a whole line of the list"))
+                damaged(format!("{by} appended {written:?}, which is not a complete configuration log line"))
             };
             let (Line::Done(number) | Line::Config(labshard::Config { number, .. })) = line;
             let counts = self.migrations().counts(line);
-            let late = if counts { "" } else { ", too late to count" };
-            self.note(message, Topic::List(number), || format!("{by} adds `{}`{late}", written.trim_end()));
+            let late = if counts { "" } else { ", which is ignored" };
+            self.note(message, Topic::List(number), || {
+                format!("{by} appends `{}`{late}", written.trim_end())
+            });
             if !counts {
                 continue;
             }
@@ -379,14 +392,14 @@ impl Observer for CallLog {
                 self.note_fault(node, Topic::Pause, "is paused")
             }
             What::NodeResumed { node } if self.group_of(node).is_none() => {
-                self.note_fault(node, Topic::Pause, "goes on")
+                self.note_fault(node, Topic::Pause, "is resumed")
             }
             _ => {}
         }
     }
 }
 
-/// An operation as source: `get("k1")`.
+/// An operation as source code: `get("k1")`.
 pub(super) fn call_of(ExecuteArgs { key, action, .. }: &ExecuteArgs) -> String {
     match action {
         Action::Get => format!("get({key:?})"),
@@ -395,7 +408,7 @@ pub(super) fn call_of(ExecuteArgs { key, action, .. }: &ExecuteArgs) -> String {
     }
 }
 
-/// The controller's request with this body, and the content if it is an Install.
+/// The migration step in `body`, with the shard data if it is an Install.
 fn move_request_in(body: &dyn Any, group: GroupId) -> Option<(MoveRequest, Option<&Content>)> {
     let freeze = body.downcast_ref().map(|&FreezeArgs { shard, number }| (Step::Freeze, shard, number, None));
     let install = body
@@ -406,7 +419,7 @@ fn move_request_in(body: &dyn Any, group: GroupId) -> Option<(MoveRequest, Optio
     Some((MoveRequest { number, shard, step, group }, content))
 }
 
-/// The value in the reply with this body, if that is `Ok` and of this type.
+/// The value in `body`, if it is an `Ok` reply of this type.
 fn ok_in<T: 'static>(body: &dyn Any) -> Option<&T> {
     body.downcast_ref::<Result<T, WrongLeader>>()?.as_ref().ok()
 }

@@ -1,4 +1,4 @@
-//! Calls of a student's client or controller, and how long a test waits for them.
+//! Calls into a student's client or controller, and how long a test waits for them.
 
 use std::rc::Rc;
 
@@ -14,7 +14,7 @@ use crate::ShardCluster;
 /// A pending call of a client or a controller.
 pub type Job<T> = Task<T, Description>;
 
-/// What a report says about a call that does not return.
+/// How a report describes a call that does not return.
 #[derive(Clone, Debug)]
 pub struct Description {
     /// The call as source code, with the name of its node.
@@ -24,7 +24,7 @@ pub struct Description {
 }
 
 impl ShardCluster {
-    /// Starts a node, and has `make` create the student's client or controller there.
+    /// Starts a node and calls `make` on it to create the student's client or controller.
     pub(super) fn make<T: 'static>(
         &self,
         name: &str,
@@ -43,7 +43,8 @@ impl ShardCluster {
         rule: Rule,
         call: impl FnOnce() -> T + 'static,
     ) -> Job<T> {
-        let what = format!("{} {what}", self.call_log.name(node));
+        let caller = if node == self.kit { "the test's".into() } else { self.call_log.name(node) };
+        let what = format!("{caller} {what}");
         Task::spawn(&self.world, node, "caller", Description { what, rule }, call)
     }
 
@@ -59,8 +60,8 @@ impl ShardCluster {
 
     /// Waits until a call returns, or its node crashes. Fails the run if that takes too long.
     ///
-    /// So a test waits only while progress is owed: the groups that the call needs and the store of the list have
-    /// majorities, and a controller works on any move that is half done.
+    /// A test must therefore wait only when progress is guaranteed: the configuration store and the groups that the
+    /// call needs have majorities, and a controller is working on any unfinished migration.
     pub fn wait_or_crash<T>(&self, job: Job<T>) -> Option<T> {
         let mut result = None;
         self.keep_waiting(&job, || {
@@ -70,7 +71,7 @@ impl ShardCluster {
         result
     }
 
-    /// Waits in the same way until a call has brought something about.
+    /// Waits for the condition `is`, with the same time limit as for `job`.
     pub(super) fn wait_until<T>(&self, job: &Job<T>, is: impl Fn() -> bool) {
         self.keep_waiting(job, || {
             self.sleep_ms(1);
@@ -90,14 +91,13 @@ impl ShardCluster {
                 return;
             }
         }
-        // A busy client is in some operation.
+        // For a client that runs a workload, report its pending operation.
         let history = self.history.borrow();
         let open = history.open().find(|(id, ..)| history.calls_during(*id).0 == job.node);
         let what = open.map_or(job.call.what.clone(), |(_, operation, _)| operation.to_string());
         drop(history);
         let (attempts, shard) = self.call_log.attempts(job.node, calls);
-        let off: String =
-            self.switched_off.iter().map(|group| format!("\n{group} is switched off.")).collect();
+        let off: String = self.switched_off.iter().map(|group| format!("\n{group} is shut down.")).collect();
         let mut stuck = Vec::from_iter(self.servers().flat_map(|node| self.world.waiting_threads(node)));
         stuck.retain(|one| {
             Awaits::of(one) == Awaits::Lock || matches!(Thread::of(&one.place), Thread::Handler(_))
@@ -105,7 +105,7 @@ impl ShardCluster {
         stuck.extend(self.world.waiting_threads(job.node));
         stuck.retain(|one| self.world.now() - one.since > limit / 2);
         let threads: String = stuck.iter().take(4).map(|one| format!("\n  {one}")).collect();
-        let seen = format!("{what} has not returned for {} s.{attempts}{off}{threads}", limit.as_secs());
+        let seen = format!("{what} has not returned after {} s.{attempts}{off}{threads}", limit.as_secs());
         self.call_log.fail(
             Violation::new(job.call.rule, format!("{what} returns"), seen).at_line(blocking_line(&stuck)),
             shard,

@@ -1,4 +1,4 @@
-//! The student's clients, and their operations. The key `k3` stands for shard 3.
+//! The student's clients and their operations. The key `k3` belongs to shard 3.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -27,11 +27,11 @@ pub struct Client {
     checks: Rc<BTreeMap<GroupId, Rc<ServiceChecks>>>,
 }
 
-/// A running workload: see [`ShardCluster::work`]. Each client returns the time that its longest operation took.
+/// A running workload: see [`ShardCluster::work`]. Each client returns its maximum latency.
 pub type Busy = Workload<Duration, Description>;
 
 impl Client {
-    /// Carries out an operation on the current thread, and records it. Returns its value, and the time that it took.
+    /// Runs an operation on the current thread and records it. Returns its value and latency.
     fn perform(&self, operation: &Invocation) -> (Option<String>, Duration) {
         let (world, key) = (self.call_log.context.world(), &operation.key);
         let begun = world.now();
@@ -49,15 +49,15 @@ impl Client {
         self.history.borrow_mut().returned(id, value.clone(), world.now());
         if !self.call_log.take_confirmation(self.node) {
             let (attempts, _) = self.call_log.attempts(self.node, first_call);
-            let seen = format!("{operation} has returned, but no group has executed it.{attempts}");
+            let seen = format!("{operation} returned, but no group executed it.{attempts}");
             let violation = Violation::new(
                 rule::OPERATION_NEEDS_ANSWER,
-                "the client asks until the answer is `Executed`",
+                "the client retries until the reply is `Executed`",
                 seen,
             );
             self.call_log.fail(violation, Some(shard_of(key)));
         }
-        // If several groups were asked, the one that answers need not be the one that has executed it.
+        // If the client tried several groups, the group that replied may not be the one that executed the operation.
         let asked = self.call_log.groups_asked(self.node, first_call);
         if let Some(group) = asked.first().filter(|first| asked.iter().all(|group| group == *first))
             && let Some(checks) = self.checks.get(group)
@@ -73,7 +73,7 @@ impl Client {
         (value, world.now() - begun)
     }
 
-    /// How often it has asked for the list.
+    /// The number of requests that this client has sent to read the configuration log.
     pub fn list_reads(&self) -> usize {
         let calls = self.call_log.calls.borrow();
         calls.values().filter(|call| call.by == self.node && matches!(call.asked, Asked::List(_))).count()
@@ -100,17 +100,17 @@ impl ShardCluster {
         (0..count).map(|_| self.new_client()).collect()
     }
 
-    /// Has a client begin to append a value that is unique in the run. The job returns the time that this took.
+    /// Invokes an append of a unique value on a client without waiting. The job returns the latency.
     pub fn begin_append(&self, client: &Client, shard: ShardId) -> Job<Duration> {
         self.begin_operation(client, &format!("k{shard}"), KvInput::Append(()))
     }
 
-    /// Has a client append to each of these shards, one after the other. Returns the time that this took.
+    /// Appends to each of these shards in turn through a client. Returns the total latency.
     pub fn append(&self, client: &Client, shards: impl IntoIterator<Item = ShardId>) -> Duration {
         shards.into_iter().map(|shard| self.wait(self.begin_append(client, shard))).sum()
     }
 
-    /// Has a client write to these shards, and measures the mean time that a write takes once it knows their leaders.
+    /// Measures a client's mean write latency on these shards, after it has found their leaders.
     pub fn measure_speed(&mut self, client: &Client, shards: &[ShardId]) {
         const WRITES: usize = 24;
         self.append(client, shards.iter().copied());
@@ -118,8 +118,8 @@ impl ShardCluster {
         self.measure(OPERATION_TIME, took / WRITES as u32);
     }
 
-    /// Has each of the clients get and append on all shards, until [`ShardCluster::stop_work`]. A put would hide a write
-    /// that a move has lost or doubled.
+    /// Runs gets and appends on all shards from each client until [`ShardCluster::stop_work`]. A put would mask a
+    /// write that a migration lost or duplicated.
     pub fn work(&self, clients: &[Client]) -> Busy {
         self.work_with(
             clients,
@@ -127,7 +127,7 @@ impl ShardCluster {
         )
     }
 
-    /// The same with another load.
+    /// Like [`ShardCluster::work`], with a custom load.
     pub fn work_with(&self, clients: &[Client], load: Load) -> Busy {
         let mut workload = Workload::default();
         for client in clients.iter().cloned() {
@@ -146,13 +146,13 @@ impl ShardCluster {
         workload
     }
 
-    /// Waits until each of the clients has finished its current operation. Returns the time that the longest one took.
+    /// Waits for each client to finish its current operation. Returns the maximum latency of the workload.
     pub fn stop_work(&self, workload: Busy) -> Duration {
         workload.stop();
         workload.clients.into_iter().filter_map(|job| self.wait_or_crash(job)).max().unwrap_or_default()
     }
 
-    /// Has a new client read every key that was used.
+    /// Reads every key used in the run through a new client.
     pub(super) fn read_all(&self) {
         let keys = self.history.borrow().keys();
         let mut reader = None;

@@ -1,4 +1,4 @@
-//! The student's controllers, and the kit as one more.
+//! The student's controllers, and the harness acting as an additional controller.
 
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -33,14 +33,14 @@ impl ShardCluster {
         Controller { node, code }
     }
 
-    /// Starts a controller, and has it divide the shards among these groups.
+    /// Starts a controller and calls `change` with these groups.
     pub fn open(&self, among: &[GroupId]) -> Controller {
         let controller = self.new_controller();
         self.change(&controller, among);
         controller
     }
 
-    /// Calls `divide`, and checks that the result is even, and has the next number and these groups.
+    /// Calls `divide`, and checks that the result is balanced and has the next configuration number and these groups.
     pub fn divide(&self, last: Option<Config>, among: &BTreeSet<GroupId>) -> Config {
         let what = format!("divide({}, {among:?})", last.map_or("None".into(), |last| format!("`{last}`")));
         let groups = among.clone();
@@ -64,12 +64,12 @@ impl ShardCluster {
         self.wait(self.begin(controller.node, "newest()", rule::CONTROLLER_RETURNS, move || code.newest()))
     }
 
-    /// Calls `change`, and waits until that has returned.
+    /// Calls `change` and waits for it to return.
     pub fn change(&self, controller: &Controller, among: &[GroupId]) -> Config {
         self.wait(self.begin_change(controller, among))
     }
 
-    /// Calls `change`, and does not wait. The result is judged the moment it returns.
+    /// Calls `change` without waiting. The result is checked as soon as it returns.
     pub fn begin_change(&self, controller: &Controller, among: &[GroupId]) -> Job<Config> {
         let among = BTreeSet::from_iter(among.iter().copied());
         let what = format!("change({among:?})");
@@ -82,8 +82,8 @@ impl ShardCluster {
             let listed = call_log.migrations().config(config.number.max(before));
             if listed != Some(config) {
                 let listed = listed.map_or("no such line".into(), |listed| format!("`{listed}`"));
-                let seen = format!("{call} has returned `{config}`, but the list has {listed}");
-                let expected = "a controller tries again until a line with its groups counts";
+                let seen = format!("{call} returned `{config}`, but the configuration log has {listed}");
+                let expected = "a controller retries until a line with its groups wins";
                 call_log.fail(Violation::new(rule::FIRST_LINE_COUNTS, expected, seen), None);
             }
             check_done(&call_log, &call, config.number);
@@ -91,7 +91,7 @@ impl ShardCluster {
         })
     }
 
-    /// Calls `finish`, and does not wait.
+    /// Calls `finish` without waiting.
     pub fn begin_finish(&self, controller: &Controller) -> Job<()> {
         let call = format!("{} finish()", self.call_log.name(controller.node));
         let (code, call_log) = (controller.code.clone(), self.call_log.clone());
@@ -102,19 +102,19 @@ impl ShardCluster {
         })
     }
 
-    /// Has a new controller finish the newest configuration, and waits for that.
+    /// Calls `finish` on a new controller and waits for it to return.
     pub fn finish(&self) {
         self.wait(self.begin_finish(&self.new_controller()));
     }
 
-    /// Waits until a change has added the configuration with this number, and returns that.
+    /// Waits until a change has appended configuration `number`, and returns that configuration.
     pub fn wait_listed(&self, change: &Job<Config>, number: u64) -> Config {
         let listed = || self.call_log.migrations().config(number);
         self.wait_until(change, || listed().is_some());
-        listed().expect("it has been added")
+        listed().expect("it was appended")
     }
 
-    /// Draws some of the groups: other ones than those of the newest configuration.
+    /// Picks a random set of groups that differs from the newest configuration's.
     pub fn other_groups(&self) -> Vec<GroupId> {
         let now = BTreeSet::from_iter(self.listed().into_iter().flat_map(|config| config.owners));
         loop {
@@ -127,26 +127,25 @@ impl ShardCluster {
     }
 }
 
-/// Checks that a configuration is done when `call` returns. In the student's own store, the line that says so is not seen
-/// before somebody reads it.
+/// Checks that a configuration is done when `call` returns. With the student's own store, the `done` line is not
+/// visible to the harness until it is read.
 fn check_done(call_log: &CallLog, call: &str, number: u64) {
     let missing = call_log.migrations().missing(number);
     let why = match missing {
-        Some(request) => format!("{} has not answered {request}", request.group),
+        Some(request) => format!("{} has not acknowledged {request}", request.group),
         None if call_log.sees_whole_list() && call_log.migrations().done < number => {
-            format!("the list has no line `{number} done`")
+            format!("the configuration log has no line `{number} done`")
         }
         None => return,
     };
-    let expected = format!("an answer to every step, then `{number} done`");
-    let violation =
-        Violation::new(rule::RETURNS_WHEN_DONE, expected, format!("{call} has returned, but {why}"));
+    let expected = format!("every migration step is acknowledged, then `{number} done` is appended");
+    let violation = Violation::new(rule::RETURNS_WHEN_DONE, expected, format!("{call} returned, but {why}"));
     call_log.fail(violation, missing.map(|request| request.shard));
 }
 
-/// The kit as a controller.
+/// The harness as a controller.
 impl ShardCluster {
-    /// Appends a line, such as `2 XXXXYYYY`, to the list.
+    /// Appends a line, such as `2 XXXXYYYY`, to the configuration log.
     pub fn add_line(&self, line: &str) {
         let (write, number) = (Write::Append(format!("{line}\n")), self.world.calls_made());
         self.call_until_ok(
@@ -155,26 +154,27 @@ impl ShardCluster {
         );
     }
 
-    /// Takes the first `steps` steps that the newest configuration needs, shard by shard. Returns its number.
+    /// Runs the first `steps` migration steps of the newest configuration, shard by shard. Returns its configuration
+    /// number.
     pub fn take_steps(&self, steps: usize) -> u64 {
-        let number = self.listed().expect("the list has a configuration").number;
+        let number = self.listed().expect("the configuration log is not empty").number;
         let requests = self.call_log.migrations().requests(number);
         requests.into_iter().take(steps).for_each(|request| self.send(request));
         number
     }
 
-    /// Takes all steps of the newest configuration, and adds that it is done.
+    /// Runs all migration steps of the newest configuration and marks it done.
     pub fn take_over(&self) {
         self.add_line(&format!("{} done", self.take_steps(usize::MAX)));
     }
 
-    /// Adds a configuration, and carries it out.
+    /// Appends a configuration and completes its migrations.
     pub fn configure(&self, line: &str) {
         self.add_line(line);
         self.take_over();
     }
 
-    /// Sends copies of up to `count` steps that were answered before, in random order.
+    /// Resends up to `count` migration steps that were already acknowledged, in random order.
     pub fn repeat_steps(&self, count: usize) {
         let mut requests = Vec::from_iter(self.call_log.migrations().answered.iter().copied());
         self.random().shuffle(&mut requests);
@@ -191,7 +191,7 @@ impl ShardCluster {
         }
     }
 
-    /// Sends a request until one of the servers answers Ok.
+    /// Retries a request until one of the servers replies Ok.
     fn call_until_ok<T, R: Request<Reply = Result<T, WrongLeader>>>(&self, servers: Vec<Peer>, args: R) {
         self.wait(self.begin(self.kit, &format!("{args:?}"), rule::LEADER_ANSWERS, move || {
             while !servers.iter().any(|server| matches!(server.call(&args), Some(Ok(_)))) {

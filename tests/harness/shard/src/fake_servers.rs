@@ -1,6 +1,6 @@
-//! Fake servers: the store of the configuration log, and the groups in checkpoints of clients and controllers.
+//! Fake servers: the configuration store, and the groups used in client and controller checkpoints.
 //!
-//! They all share one memory, so nothing is replicated and no data moves.
+//! They all share one in-memory state, so nothing is replicated and no data moves.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,21 +15,21 @@ use parking_lot::Mutex;
 
 use crate::migrations::Step;
 
-/// The memory of all played servers.
+/// The state shared by all fake servers.
 #[derive(Clone, Default)]
 pub(super) struct FakeServers(Arc<Mutex<Memory>>);
 
 #[derive(Default)]
 struct Memory {
     data: BTreeMap<String, String>,
-    /// The value that each write has found.
+    /// The previous value that each write saw.
     found: BTreeMap<(String, ClientId, u64), String>,
-    /// The latest step that has reached each group for each shard, with its number.
+    /// The latest migration step that each group received for each shard, with its configuration number.
     steps: BTreeMap<(GroupId, ShardId), (u64, Step)>,
 }
 
 impl FakeServers {
-    /// The text of the list.
+    /// The text of the configuration log.
     pub(super) fn list(&self) -> String {
         self.0.lock().get(CONFIGURATIONS)
     }
@@ -48,7 +48,7 @@ impl FakeServers {
             })
     }
 
-    /// The handlers of a server of a group.
+    /// The handlers of a server in a group.
     pub(super) fn server(&self, group: GroupId, leads: bool) -> Handlers {
         let [executor, freezer, installer, deleter] = [(); 4].map(|()| self.0.clone());
         let leader = if leads { Ok(()) } else { Err(WrongLeader) };
@@ -72,7 +72,7 @@ impl Memory {
         self.data.get(key).cloned().unwrap_or_default()
     }
 
-    /// Executes a write once, unless it expects another value. Returns the value that it has found.
+    /// Executes a write at most once, and only if `expected` matches. Returns the previous value.
     fn write(&mut self, id: (String, ClientId, u64), expected: Option<String>, write: Write) -> String {
         let value = self.data.entry(id.0.clone()).or_default();
         let execute = || {
@@ -102,7 +102,7 @@ impl Memory {
         }
     }
 
-    /// Notes a step. Returns true if it is the latest.
+    /// Records a migration step. Returns true if it is the latest.
     fn reach(&mut self, group: GroupId, shard: ShardId, step: (u64, Step)) -> bool {
         let latest = self.steps.entry((group, shard)).or_insert(step);
         *latest = step.max(*latest);

@@ -1,4 +1,4 @@
-//! Faults of whole groups, of the network between them, and of controllers. `Cluster` has those within a group.
+//! Faults of whole groups, of the network between them, and of controllers. For faults within a group, see `Cluster`.
 
 use std::time::Duration;
 
@@ -12,8 +12,8 @@ use labshard::{Config, DeleteArgs, ExecuteArgs, FreezeArgs, GroupId, InstallArgs
 
 use crate::{Controller, Job, SERVERS, ShardCluster};
 
-/// The number of faults of a storm that hit each group, at most. With more, some group would always lack a majority,
-/// and few shards would move.
+/// The maximum number of faults per group in a storm. With more, some group would always lack a majority, and few
+/// shards would move.
 const FAULTS: usize = 10;
 
 impl ShardCluster {
@@ -26,7 +26,7 @@ impl ShardCluster {
         }
     }
 
-    /// Starts those servers of a group that are down.
+    /// Starts any servers of a group that are down.
     pub fn switch_on(&mut self, group: GroupId) {
         self.switched_off.remove(&group);
         let leader = self.random().below(SERVERS as u64) as usize;
@@ -39,7 +39,7 @@ impl ShardCluster {
         }
     }
 
-    /// Ends all faults of the network and of servers, except that groups stay switched off.
+    /// Ends all network and server faults. Groups that were shut down stay down.
     pub fn heal(&mut self) {
         self.world.clear_rules();
         self.world.release(|_| true);
@@ -55,17 +55,17 @@ impl ShardCluster {
         self.world.add_rule(rule);
     }
 
-    /// Makes every link unreliable: requests take up to 26 ms, and a tenth is lost each way.
+    /// Makes every link unreliable: requests take up to 26 ms, and 10% of messages are dropped in each direction.
     pub fn make_unreliable(&self) {
         unreliable().into_iter().for_each(|rule| self.add_rule(rule));
     }
 
-    /// Has an effect on the requests of one kind, or on the replies to them.
+    /// Applies `effect` to the requests of one kind, or to their replies.
     pub fn affect<R: Request>(&self, leg: Leg, effect: Effect) {
         self.add_rule(LinkRule { links: Links::All, kinds: Kinds::Only(R::KIND), leg: Some(leg), effect });
     }
 
-    /// Begins a change, and has the kit add `line` just before the controller's own line arrives.
+    /// Starts a change, and appends `line` just before the controller's own line arrives.
     pub fn overtake(&mut self, controller: &Controller, among: &[GroupId], line: &str) -> Job<Config> {
         for kinds in [PutAppendArgs::KIND, SwapArgs::KIND].map(Kinds::Only) {
             self.add_rule(LinkRule {
@@ -82,7 +82,8 @@ impl ShardCluster {
         change
     }
 
-    /// Has a controller crash right after its `nth` message from now. The seed decides whether that arrives.
+    /// Crashes a controller right after its `nth` message from now. The seed decides whether that message is
+    /// delivered.
     pub fn crash_after(&self, controller: &Controller, nth: u64) {
         let in_flight = if self.random().chance(0.5) { InFlight::Delivered } else { InFlight::Lost };
         self.world.crash_at(controller.node, Moment::SentAny, nth as u32, in_flight);
@@ -107,8 +108,9 @@ impl ShardCluster {
         self.nodes[&group].all().find(has_it).map(|node| self.call_log.name(node))
     }
 
-    /// Has a storm of its own hit each group for `span`, while clients work and controllers come and go. Then everything
-    /// has to return. A storm is all of its test: it counts on its clients being the first ones.
+    /// Runs a separate storm against each group for `span`, under a client workload and with controllers starting and
+    /// crashing. Afterwards every call must return. A storm must be the whole test, because it assumes that its
+    /// clients are the first to be created.
     pub fn storm(&mut self, span: Duration) {
         let count = self.random().range(1..7) as usize;
         let clients = self.new_clients(count);
@@ -141,7 +143,8 @@ impl ShardCluster {
         self.stop_work(busy);
     }
 
-    /// Begins another change, unless three are under way, and lets some time pass. Its controller may crash or pause.
+    /// Starts another change unless three are in progress, then sleeps. The change's controller may crash or be
+    /// paused.
     fn keep_changing(&mut self, changes: &mut Vec<(Controller, Job<Config>)>) {
         let [fate, nth, before, rest] =
             [0..5, 1..25, 0..80, 200..1_800].map(|range| self.random().range(range));

@@ -1,19 +1,19 @@
-//! The harness of lab 4: a store on several groups, with its configuration log, clients and controllers.
+//! The harness of lab 4: a store sharded across several groups, with its configuration log, clients and controllers.
 //!
 //! Each group is a [`Cluster`], under the Raft checks of lab 2 and the service checks of lab 3. The clients' history is
 //! checked as in lab 3. `migrations.rs` has the checks that lab 4 adds to every run.
 
-// What messages show, and how it is judged and reported.
+// Observing, checking and reporting messages.
 mod balance;
 mod call_log;
 mod migrations;
 mod timeline;
 
-// What the kit plays.
+// Fake servers and scripted peers.
 mod fake_servers;
 mod script;
 
-// What a test can do.
+// The API for tests.
 mod calls;
 mod clients;
 mod controllers;
@@ -50,8 +50,11 @@ pub const X: GroupId = GroupId('X');
 pub const Y: GroupId = GroupId('Y');
 /// The third group.
 pub const Z: GroupId = GroupId('Z');
-/// The servers that hold the list, if they are the student's.
+/// The group that stores the configuration log, when the student's servers are used for it.
 pub const LIST: GroupId = GroupId('L');
+
+/// The name of the node that stores the configuration log.
+const CONFIG_NODE: &str = "config";
 
 /// The number of servers in a group.
 const SERVERS: usize = 3;
@@ -70,22 +73,22 @@ fn is_refusal<T: 'static>(reply: &dyn Any) -> bool {
     reply.downcast_ref::<Result<T, WrongLeader>>().is_some_and(Result::is_err)
 }
 
-/// The world of a test.
+/// The topology of a test.
 #[derive(Clone, Copy, Debug)]
 pub struct Setup {
-    /// The groups. Unless [`LIST`] is among them, the kit plays the store of the list.
+    /// The groups. Unless [`LIST`] is among them, the harness simulates the configuration store.
     pub groups: &'static [GroupId],
-    /// The bytes of log at which servers make a snapshot; `None` for never.
+    /// The log size in bytes at which servers take a snapshot; `None` for never.
     pub limit: Option<usize>,
-    /// True if the kit plays the groups, so that only clients and controllers are the student's.
+    /// True if the harness simulates the groups, so that only clients and controllers run the student's code.
     pub is_played: bool,
 }
 
 impl Setup {
-    /// Three groups that the kit plays.
+    /// Three groups simulated by the harness.
     pub const PLAYED: Setup = Setup { is_played: true, ..Setup::of(&[X, Y, Z]) };
 
-    /// Groups of the student's servers, which make no snapshots.
+    /// Groups of the student's servers, without snapshots.
     pub const fn of(groups: &'static [GroupId]) -> Setup {
         Setup { groups, limit: None, is_played: false }
     }
@@ -95,7 +98,7 @@ impl Setup {
         self.groups.len() * SERVERS
     }
 
-    /// The nodes of each group. The kit's own node comes between them and the clients.
+    /// The nodes of each group. The `config` node comes between them and the clients.
     fn nodes(self) -> impl Iterator<Item = (GroupId, Nodes)> {
         self.groups.iter().enumerate().map(move |(place, &group)| {
             let (offset, before_clients) = (place * SERVERS, self.servers() + 1);
@@ -108,19 +111,19 @@ impl Setup {
 pub struct ShardCluster {
     world: World,
     nodes: BTreeMap<GroupId, Nodes>,
-    /// The groups that the kit does not play.
+    /// The groups that run the student's servers.
     clusters: BTreeMap<GroupId, Rc<RefCell<Cluster>>>,
     /// The service checks of those groups.
     checks: Rc<BTreeMap<GroupId, Rc<ServiceChecks>>>,
     switched_off: BTreeSet<GroupId>,
     /// True once a storm may have changed the snapshot limit of a server.
     limits_vary: bool,
-    /// The node on which the kit holds the list, and acts as a controller.
+    /// The `config` node, on which the harness stores the configuration log and acts as a controller.
     kit: NodeId,
     fakes: FakeServers,
     call_log: Rc<CallLog>,
     history: Rc<RefCell<History>>,
-    /// The numbers of clients and of controllers so far.
+    /// The number of clients and of controllers created so far.
     clients: Cell<usize>,
     controllers: Cell<usize>,
     random: RefCell<Stream>,
@@ -155,7 +158,7 @@ impl ShardCluster {
             checks: Rc::new(checks),
             switched_off: BTreeSet::new(),
             limits_vary: false,
-            kit: world.add_node("kit"),
+            kit: world.add_node(CONFIG_NODE),
             fakes,
             call_log,
             history: History::new(context),
@@ -169,17 +172,18 @@ impl ShardCluster {
         store
     }
 
-    /// The servers of a group that the kit does not play. Tests inject faults into them here.
+    /// The servers of a group that runs the student's code. Tests inject faults into them here.
     pub fn group(&self, group: GroupId) -> RefMut<'_, Cluster> {
         self.clusters[&group].borrow_mut()
     }
 
-    /// The newest configuration in the list, whatever a controller says.
+    /// The newest configuration in the configuration log, as observed by the harness rather than reported by a
+    /// controller.
     pub fn listed(&self) -> Option<Config> {
         self.call_log.migrations().newest()
     }
 
-    /// The stream from which a test draws its choices.
+    /// The random stream for a test's choices.
     pub fn random(&self) -> RefMut<'_, Stream> {
         self.random.borrow_mut()
     }
@@ -189,7 +193,7 @@ impl ShardCluster {
         self.world.seed()
     }
 
-    /// Lets this many virtual milliseconds pass.
+    /// Sleeps for this many virtual milliseconds.
     pub fn sleep_ms(&self, milliseconds: u64) {
         thread::sleep(Duration::from_millis(milliseconds));
     }
@@ -205,7 +209,7 @@ impl ShardCluster {
         self.call_log.context.measure(name, time.as_secs_f64());
     }
 
-    /// Checks that no server takes snapshots again and again while its log is short.
+    /// Checks that no server repeatedly takes snapshots while its log is short.
     pub fn check_snapshots_needed(&self) {
         self.checks.values().for_each(|checks| checks.check_snapshots_needed());
     }
@@ -226,21 +230,22 @@ impl ShardCluster {
         }
     }
 
-    /// What clients and controllers are made with.
+    /// The arguments to `make` for clients and controllers.
     fn addresses(&self) -> (Vec<Peer>, Directory) {
         let mut groups: Directory = self.nodes.iter().map(|(&group, nodes)| (group, nodes.peers())).collect();
-        // A client of lab 3 has never had a single server.
+        // Lab 3 never tests a client with a single server.
         let store = groups.remove(&LIST).unwrap_or_else(|| vec![Peer::simulated(self.kit); SERVERS]);
         (store, groups)
     }
 
-    /// Starts a node on which no student's code runs yet.
+    /// Starts a node that does not run any student code yet.
     fn start_node(&self, node: NodeId, handlers: Handlers) {
-        self.world.start(node, ANSWER_WITHIN, move || handlers).expect("it starts at once");
+        self.world.start(node, ANSWER_WITHIN, move || handlers).expect("it starts immediately");
     }
 }
 
-/// Shows each event to the monitor of the group that it concerns, and to the call log unless it stays within a group.
+/// Dispatches each event to the monitor of the group that it concerns, and to the call log unless it is internal to a
+/// group.
 struct Dispatcher {
     monitors: Vec<Rc<Monitor>>,
     call_log: Rc<CallLog>,

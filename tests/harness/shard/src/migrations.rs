@@ -1,8 +1,8 @@
 //! The configuration log and the shard migrations that it requires, with the checks on them.
 //!
-//! A step may have taken effect from the moment at which somebody *sends* it, and has taken effect once a group
-//! *answers* it. Each check uses whichever of the two allows more, so that late and repeated messages, and any number of
-//! controllers, never cause a false alarm.
+//! A step may take effect as soon as a controller *sends* it, and has certainly taken effect once a group
+//! *acknowledges* it. Each check uses the more permissive of the two, so delayed and duplicate messages and
+//! concurrent controllers never cause a false alarm.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display, Formatter};
@@ -12,12 +12,12 @@ use labshard::{Config, Content, GroupId, Line, ShardId};
 
 use crate::balance::{check_even, check_few_moves};
 
-/// A step of a move.
+/// A migration step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Step {
     /// The old group stops serving the shard.
     Freeze,
-    /// The new group begins to serve it.
+    /// The new group starts serving it.
     Install,
     /// The old group drops it.
     Delete,
@@ -34,20 +34,21 @@ pub(super) struct MoveRequest {
 
 impl Display for MoveRequest {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?}(shard {}, no. {})", self.step, self.shard, self.number)
+        write!(f, "{:?}(shard {}, config {})", self.step, self.shard, self.number)
     }
 }
 
-/// What the list says, and how far it has been carried out.
+/// The contents of the configuration log, and the progress of its migrations.
 #[derive(Default)]
 pub(super) struct Migrations {
-    /// The configurations that count.
+    /// The winning configuration for each configuration number.
     configs: Vec<Config>,
-    /// The highest number that is done.
+    /// The highest configuration number that is done.
     pub(super) done: u64,
     sent: BTreeSet<MoveRequest>,
     pub(super) answered: BTreeSet<MoveRequest>,
-    /// The answers to Freeze, by number and shard. Two servers may encode the same shard differently.
+    /// The replies to Freeze, by configuration number and shard ID. Two servers may encode the same shard
+    /// differently.
     contents: BTreeMap<(u64, ShardId), Vec<Content>>,
 }
 
@@ -65,7 +66,7 @@ impl Migrations {
         self.newest().map(|config| config.number).filter(|&number| number == self.done)
     }
 
-    /// All requests that the configuration with this number needs, shard by shard.
+    /// All requests that configuration `number` requires, shard by shard.
     pub(super) fn requests(&self, number: u64) -> Vec<MoveRequest> {
         let of_shard = |(shard, to): (ShardId, GroupId)| {
             let steps = match self.config(number - 1).map(|old| old.owners[shard]) {
@@ -83,28 +84,28 @@ impl Migrations {
             .collect()
     }
 
-    /// The first request of this configuration that has not been answered.
+    /// The first request of this configuration that has not been acknowledged.
     pub(super) fn missing(&self, number: u64) -> Option<MoveRequest> {
         self.requests(number).into_iter().find(|request| !self.answered.contains(request))
     }
 
-    /// What Freeze has returned in the move that `request` belongs to.
+    /// The shard data that Freeze returned in the migration that `request` belongs to.
     pub(super) fn contents(&self, request: MoveRequest) -> &[Content] {
         self.contents.get(&(request.number, request.shard)).map_or(&[], Vec::as_slice)
     }
 
-    /// The latest request of this kind for a shard that has been answered.
+    /// The latest acknowledged request of this kind for a shard.
     pub(super) fn last_answered(&self, step: Step, shard: ShardId) -> Option<MoveRequest> {
         self.answered.iter().rfind(|request| (request.step, request.shard) == (step, shard)).copied()
     }
 
-    /// True if a group can have served a shard at some time after the Freeze with this number.
+    /// True if a group may have served a shard at some point after the Freeze for configuration `frozen`.
     pub(super) fn may_serve(&self, group: GroupId, shard: ShardId, frozen: u64) -> bool {
         let install = |number| MoveRequest { number, shard, step: Step::Install, group };
         (frozen..=self.configs.len() as u64).any(|number| self.sent.contains(&install(number)))
     }
 
-    /// True if a line says something new.
+    /// True if a line takes effect, that is, if no earlier line supersedes it.
     pub(super) fn counts(&self, line: Line) -> bool {
         match line {
             Line::Config(config) => self.config(config.number).is_none(),
@@ -112,13 +113,13 @@ impl Migrations {
         }
     }
 
-    /// Judges a line that counts, and enters it.
+    /// Checks and records a line that takes effect.
     pub(super) fn add(&mut self, by: &str, line: Line) -> Result<(), Violation> {
         match line {
             Line::Config(config) => {
                 if let Some(last) = self.newest().filter(|last| last.number > self.done) {
                     let expected = format!("{by} first finishes configuration {}", last.number);
-                    let seen = format!("{by} has added `{config}`, but `{last}` is not done");
+                    let seen = format!("{by} appended `{config}`, but `{last}` is not done");
                     return Err(Violation::new(rule::ONE_CHANGE_AT_A_TIME, expected, seen));
                 }
                 check_even(self.newest(), config)?;
@@ -128,12 +129,12 @@ impl Migrations {
             Line::Done(number) => {
                 let missing = self
                     .missing(number)
-                    .map(|request| format!("{} has not answered {request}", request.group));
+                    .map(|request| format!("{} has not acknowledged {request}", request.group));
                 let unknown =
-                    || self.config(number).is_none().then(|| "the list has no such configuration".into());
+                    || self.config(number).is_none().then(|| "there is no such configuration".into());
                 if let Some(why) = missing.or_else(unknown) {
-                    let expected = format!("{by} sends each step until the group answers Ok");
-                    let seen = format!("{by} has added `{number} done`, but {why}");
+                    let expected = format!("{by} retries each migration step until the group replies Ok");
+                    let seen = format!("{by} appended `{number} done`, but {why}");
                     return Err(Violation::new(rule::DONE_COMES_LAST, expected, seen));
                 }
                 self.done = number;
@@ -142,7 +143,7 @@ impl Migrations {
         Ok(())
     }
 
-    /// Judges a request that a controller sends, and enters it. An Install has a `content`.
+    /// Checks and records a request that a controller sends. `content` is the shard data of an Install.
     pub(super) fn send(
         &mut self,
         by: &str,
@@ -153,7 +154,7 @@ impl Migrations {
             Err(Violation::new(
                 rule,
                 expected,
-                format!("{by} has sent {request} to {}, but {why}", request.group),
+                format!("{by} sent {request} to {}, but {why}", request.group),
             ))
         };
         let mut needed = self.requests(request.number);
@@ -166,26 +167,26 @@ impl Migrations {
             (Some(content), [_]) if !content.0.is_empty() => {
                 return broken(
                     rule::CONTENT_ARRIVES,
-                    "an empty content",
-                    "with a content, though the shard is new",
+                    "empty shard data",
+                    "with data, although the shard is new",
                 );
             }
             (Some(content), [freeze, _, _]) if !self.contents(request).contains(content) => {
-                let why = format!("with {content:?} that {} has not returned for {freeze}", freeze.group);
+                let why = format!("with {content:?} that {} did not return for {freeze}", freeze.group);
                 return broken(
                     rule::CONTENT_ARRIVES,
-                    "the content from Freeze; after `None`, no Install",
+                    "the shard data from Freeze, or no Install if Freeze returned `None`",
                     &why,
                 );
             }
             (_, [_, install, delete]) if request == *delete && !self.answered.contains(install) => {
                 let why = format!(
-                    "{} has not answered Install.\nIf {by} crashes now, the shard is lost.",
+                    "{} has not acknowledged Install.\nIf {by} crashes now, the shard is lost.",
                     install.group
                 );
                 return broken(
                     rule::INSTALL_BEFORE_DELETE,
-                    "Freeze, Install and Delete, each after the answer to the one before",
+                    "Freeze, Install and Delete, each sent after the previous step is acknowledged",
                     &why,
                 );
             }
@@ -195,11 +196,12 @@ impl Migrations {
         Ok(())
     }
 
-    /// What was expected instead of `request`, and why. The list asks for the steps `needed` for its shard.
+    /// Returns what was expected instead of `request`, and why. `needed` is the steps that the configuration requires
+    /// for its shard.
     fn instead_of(&self, request: MoveRequest, needed: &[MoveRequest]) -> (String, String) {
         let Some(config) = self.config(request.number) else {
-            let why = format!("the list has no configuration {}", request.number);
-            return ("the configuration is in the list before its first step".into(), why);
+            let why = format!("the configuration log has no configuration {}", request.number);
+            return ("a configuration is appended before its first migration step".into(), why);
         };
         match needed {
             [MoveRequest { group: from, .. }, MoveRequest { group: to, .. }, _] => (
@@ -208,16 +210,16 @@ impl Migrations {
             ),
             [MoveRequest { group: to, .. }] => (
                 format!("Install goes to {to}; a new shard needs no other step"),
-                format!("`{config}` only installs it, at {to}"),
+                format!("`{config}` only installs it on {to}"),
             ),
             _ => (
-                format!("no step for it; only the first line with no. {} counts", request.number),
+                format!("no step for that shard; the first line for configuration {} wins", request.number),
                 format!("`{config}` does not move that shard"),
             ),
         }
     }
 
-    /// Judges the answer to a Freeze. Returns the step that it shows to have taken effect.
+    /// Checks the reply to a Freeze. Returns the step that the reply proves to have taken effect.
     pub(super) fn frozen(
         &mut self,
         by: &str,
@@ -230,8 +232,8 @@ impl Migrations {
         }
         let delete = MoveRequest { step: Step::Delete, ..request };
         if !self.sent.contains(&delete) {
-            let seen = format!("{by} has answered {request} with `None`, but nobody has sent {delete}");
-            return Err(Violation::new(rule::CONTENT_KEPT, "the content of the shard", seen));
+            let seen = format!("{by} replied `None` to {request}, but {delete} has not been sent");
+            return Err(Violation::new(rule::CONTENT_KEPT, "the shard data", seen));
         }
         Ok(delete)
     }

@@ -1,4 +1,4 @@
-//! One real server of a group, S0, above a Raft whose peers the script plays. The script is also client and controller.
+//! One real server of a group, S0, on a Raft with scripted peers. The script also acts as client and controller.
 
 use std::ops::{Deref, DerefMut};
 use std::time::Duration;
@@ -14,21 +14,22 @@ use labshard::{
 
 use crate::call_log::call_of;
 
-/// The client that reads, and the one that fills the log.
+/// The IDs of the client that reads and the client that fills the log.
 const READER: u64 = 0xce;
 const FILLER: u64 = 0xcf;
 
-/// A server may refuse without asking its log, and so be wrong while it catches up. It is asked this often.
+/// The number of attempts per operation. A server may reject a request without going through the log, and so reject
+/// it wrongly while catching up.
 const ATTEMPTS: usize = 3;
 
 /// S0 as the leader of a group.
 pub struct GroupScript<'a> {
     script: &'a mut ServiceScript,
-    /// The term that S0 leads.
+    /// The term in which S0 is leader.
     pub term: Term,
-    /// The number of the last operation of the script's own clients.
+    /// The last sequence number used by the script's own clients.
     number: u64,
-    /// What S0 plays since its disk was emptied, if it was.
+    /// The role that S0 has had since its disk was wiped, if it was.
     role: Option<&'static str>,
 }
 
@@ -39,40 +40,40 @@ pub fn append_to(shard: ShardId, value: &str, client: u64, number: u64) -> Execu
 }
 
 impl GroupScript<'_> {
-    /// Makes S0 the leader, and installs these new shards with number 1.
+    /// Makes S0 the leader, and installs these new shards for configuration 1.
     pub fn serving<'a>(script: &'a mut ServiceScript, shards: &[ShardId]) -> GroupScript<'a> {
         let group = GroupScript { term: script.raft.elect(), script, number: 0, role: None };
         shards.iter().for_each(|&shard| group.install(shard, 1, &Content::default()));
         group
     }
 
-    /// Sends Install until it is answered.
+    /// Retries Install until it is acknowledged.
     pub fn install(&self, shard: ShardId, number: u64, content: &Content) {
         self.ask(&InstallArgs { shard, number, content: content.clone() });
     }
 
-    /// Sends Freeze until it is answered, and expects a content.
+    /// Retries Freeze until it is acknowledged, and expects shard data in the reply.
     pub fn freeze(&self, shard: ShardId, number: u64) -> Content {
         let args = FreezeArgs { shard, number };
         self.ask(&args).unwrap_or_else(|| {
             let seen = format!(
-                "S0 has answered {args:?} with `None`, but nobody has sent {:?}",
+                "S0 replied `None` to {args:?}, but {:?} has not been sent",
                 DeleteArgs { shard, number }
             );
-            self.raft.fail(rule::CONTENT_KEPT, "the content of the shard", seen)
+            self.raft.fail(rule::CONTENT_KEPT, "the shard data", seen)
         })
     }
 
-    /// Freezes a shard and deletes it. Returns its content.
+    /// Freezes a shard and deletes it. Returns its data.
     pub fn give_away(&self, shard: ShardId, number: u64) -> Content {
         let content = self.freeze(shard, number);
         self.ask(&DeleteArgs { shard, number });
         content
     }
 
-    /// Has S0 execute an operation on a shard that it must serve, and returns the value.
+    /// Executes an operation on a shard that S0 must serve, and returns the value.
     pub fn execute(&self, args: &ExecuteArgs) -> String {
-        self.execute_after("the shard has been installed", args)
+        self.execute_after("the shard was installed", args)
     }
 
     fn execute_after(&self, story: &str, args: &ExecuteArgs) -> String {
@@ -86,11 +87,11 @@ impl GroupScript<'_> {
         self.raft.fail(
             rule::OWNER_SERVES,
             format!("S0 executes {call}"),
-            self.with_role(format!("{story}; now {call} gets `NotHere`")),
+            self.with_role(format!("{story}; now {call} is rejected with `NotHere`")),
         )
     }
 
-    /// Checks the value of a shard's key. `story` says what has happened.
+    /// Checks the value of a shard's key. `story` describes the preceding events.
     pub fn check_value(&mut self, shard: ShardId, expected: &str, rule: Rule, story: &str) {
         let get = self.get(shard);
         let (value, call) = (self.execute_after(story, &get), call_of(&get));
@@ -98,21 +99,21 @@ impl GroupScript<'_> {
         self.raft.expect(rule, format!("{call} returns {expected:?}"), value == expected, seen);
     }
 
-    /// Checks that S0 neither reads nor writes a shard. `story` says why it must not.
+    /// Checks that S0 rejects both reads and writes of a shard. `story` explains why it must.
     pub fn check_not_here(&mut self, shard: ShardId, rule: Rule, story: &str) {
         let get = self.get(shard);
         for args in [get, append_to(shard, "z", READER, self.next_number())] {
             let (call, is_refused) = (call_of(&args), self.ask(&args) == Outcome::NotHere);
             self.raft.expect(
                 rule,
-                format!("{call} gets `NotHere`"),
+                format!("{call} is rejected with `NotHere`"),
                 is_refused,
-                self.with_role(format!("{story}, but S0 executes {call}")),
+                self.with_role(format!("{story}, but S0 executed {call}")),
             );
         }
     }
 
-    /// Has a client write to the last shard until a snapshot covers everything so far. The limit must be 1,000 bytes.
+    /// Writes to the last shard until a snapshot covers all earlier entries. The limit must be 1,000 bytes.
     pub fn make_snapshot(&mut self) {
         const SHARD: ShardId = SHARDS - 1;
         self.install(SHARD, 1, &Content::default());
@@ -126,10 +127,10 @@ impl GroupScript<'_> {
                 return;
             }
         }
-        let seen = format!("S0 makes no snapshot, though its log has {} bytes", self.log_bytes());
+        let seen = format!("S0 has not taken a snapshot, although its log is {} bytes", self.log_bytes());
         self.raft.fail(
             rule::SNAPSHOT_AT_LIMIT,
-            "a snapshot once `log_bytes()` has reached `limit`, 1,000 bytes",
+            "a snapshot once `log_bytes()` reaches `limit`, 1,000 bytes",
             seen,
         );
     }
@@ -140,17 +141,17 @@ impl GroupScript<'_> {
         self.term = self.script.raft.elect_after(self.term);
     }
 
-    /// Replaces S0 with the leader of another group, which is new.
+    /// Replaces S0 with the leader of a new group.
     pub fn next_group(&mut self) {
         self.start_anew("the new group");
         self.term = self.script.raft.elect_after(self.term);
     }
 
-    /// Replaces S0 with a new server of its group, which receives S0's snapshot and then leads.
+    /// Replaces S0 with a new server in the same group, which receives S0's snapshot and then becomes leader.
     pub fn next_server(&mut self) {
         self.raft.crash();
         let (last, snapshot) = (self.raft.disk().last_included, self.raft.disk_snapshot());
-        self.start_anew("another server of its group");
+        self.start_anew("another server in the same group");
         self.raft.install_snapshot(
             1,
             InstallSnapshotArgs { snapshot, ..harness_raft::snapshot(self.term, 1, last) },
@@ -165,10 +166,11 @@ impl GroupScript<'_> {
         self.raft.append_entries(1, heartbeat(self.term, 1));
     }
 
-    /// Adds S0's role to what a check has seen. Otherwise the events of a report read as if Raft had lost its state.
+    /// Appends S0's role to a failure message. Otherwise the report's events would read as if Raft had lost its
+    /// state.
     fn with_role(&self, seen: String) -> String {
         let Some(role) = self.role else { return seen };
-        format!("{seen}\nThe test has emptied the disk of S0, which now plays {role}.")
+        format!("{seen}\nThe test wiped S0's disk, and S0 now acts as {role}.")
     }
 
     fn get(&mut self, shard: ShardId) -> ExecuteArgs {

@@ -1,4 +1,4 @@
-//! The timeline in a report of lab 4: the events of one shard, and what a blocked client or controller has tried.
+//! The timeline in a lab 4 report: the events of one shard, and the attempts of a blocked client or controller.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,21 +13,21 @@ use labtrace::{Line, in_columns};
 use crate::call_log::{Asked, CallLog, Note, Topic};
 use crate::migrations::Step;
 
-/// The number of events that a report shows, besides the answers to the operations that it is about.
+/// The number of events that a report shows, in addition to the replies to the operations involved.
 const LINES: usize = 12;
 
-/// How many of them come before the first of those answers.
+/// How many of those events precede the first such reply.
 const LINES_BEFORE: usize = 4;
 
 impl CallLog {
-    /// Ends the run with a violation about a shard, or else about the list.
+    /// Ends the run with a violation about a shard or, if `shard` is `None`, about the configuration log.
     pub(super) fn fail(&self, mut violation: Violation, shard: Option<ShardId>) -> ! {
         violation.details.timeline =
             self.timeline(shard.filter(|&shard| shard < SHARDS), self.context.world().now(), |_| None);
         self.context.end_run(violation)
     }
 
-    /// The probable cause of an illegal history, if the key's shard was moved meanwhile, and the events up to `end`.
+    /// The probable cause of an illegal history, if the key's shard migrated during it, and the events up to `end`.
     pub(super) fn explain(
         &self,
         history: &History,
@@ -50,22 +50,23 @@ impl CallLog {
         let has_moved = self.migrations().last_answered(Step::Freeze, shard).is_some();
         let cause = match witness.anomaly {
             Anomaly::DuplicateAppend | Anomaly::ExecutedAgain if has_moved => {
-                "a repeated request was not recognized. Sessions have to move with their shard, and to be in snapshots."
+                "a duplicate request was not detected. Sessions must migrate with their shard and be \
+                 included in snapshots."
             }
             Anomaly::DuplicateAppend | Anomaly::ExecutedAgain => {
-                "a repeated request was not recognized by its client and number."
+                "a duplicate request was not detected by its client ID and sequence number."
             }
             _ if steps.contains(&Topic::InstalledAgain(shard)) => {
-                "an Install that came again was executed again, and has replaced newer values. If your server ignores \
-                 it, look for a write that is executed after the content was taken."
+                "a duplicate Install was executed and overwrote newer values. If your server ignores \
+                 duplicate Installs, look for a write that is executed after the shard data was copied."
             }
             _ => {
-                "a move has lost a write. The content was taken before Freeze had its turn in the log, or the write was \
-                 executed after that."
+                "a migration lost a write. Either the shard data was copied before Freeze was applied, or \
+                 the write was executed after Freeze."
             }
         };
         let seen = format!(
-            "{:?} is in shard {shard}; the events below show what controllers did to it.",
+            "{:?} is in shard {shard}; the events below show that shard's migration steps.",
             witness.key
         );
         (
@@ -74,8 +75,8 @@ impl CallLog {
         )
     }
 
-    /// The events up to `end` that concern a shard: all to which `label` gives the name of an operation, and those
-    /// around the first of them, or else the latest.
+    /// The events up to `end` that concern a shard: all those that `label` maps to an operation, plus the events
+    /// around the first of them. If none is labelled, the latest events.
     fn timeline(
         &self,
         shard: Option<ShardId>,
@@ -98,7 +99,7 @@ impl CallLog {
             Topic::Crash | Topic::Pause => true,
         };
         let shown: Vec<&Note> = notes.iter().filter(is_shown).collect();
-        // Crashes in a row share a line, and so do repetitions.
+        // Consecutive crashes share a line, as do repeated events.
         let rows: Vec<&[&Note]> = shown
             .chunk_by(|one, next| one.what == next.what && (one.topic == Topic::Crash || one.who == next.who))
             .collect();
@@ -115,28 +116,28 @@ impl CallLog {
             let is_lost =
                 event.and_then(|event| events[event].message()).is_some_and(|parcel| parcel.lost.is_some());
             let what = match label(*topic) {
-                Some(operation) if is_lost => format!("{what}, answer lost, {operation}"),
+                Some(operation) if is_lost => format!("{what}, reply lost, {operation}"),
                 Some(operation) => format!("{what}, {operation}"),
                 None if !(first..first + LINES).contains(&place) => continue,
                 None if others.is_empty() => what.clone(),
-                None if *topic == Topic::Crash => format!("{what}, and then {others}"),
+                None if *topic == Topic::Crash => format!("{what}, followed by {others}"),
                 None => format!("{what} ({})", times(row.len())),
             };
             let line = Line { at: *at, who: who.clone(), what, end: String::new(), is_marked: false };
             told.extend(event.map(|event| (event, line.without_time())));
             lines.push(line);
         }
-        let title = shard.map_or("of the list".into(), |shard| format!("of shard {shard}"));
+        let title = shard.map_or("of the configuration log".into(), |shard| format!("of shard {shard}"));
         let left_out = rows.len() - first - lines.len();
         let mut lines = in_columns(&lines);
         if left_out > 0 {
-            lines.insert(LINES, format!("... {left_out} left out; the picture has them"));
+            lines.insert(LINES, format!("... {left_out} omitted; see the diagram"));
         }
         Timeline { title: Some(title), lines, told }
     }
 
-    /// Describes what a client or a controller has tried from call `since` on. Returns the shard that it asked for
-    /// last, too.
+    /// Describes the requests that a client or a controller has sent since call `since`. Also returns the shard of
+    /// its last request.
     pub(super) fn attempts(&self, by: NodeId, since: u64) -> (String, Option<ShardId>) {
         let calls = self.calls.borrow();
         let (mut reads, mut shard, mut counts) = (0, None, BTreeMap::<_, BTreeMap<_, usize>>::new());
@@ -152,23 +153,23 @@ impl CallLog {
             if shard.replace(of) != Some(of) {
                 counts.clear();
             }
-            let group = self.group_of(call.to).expect("only groups are asked for this");
+            let group = self.group_of(call.to).expect("these requests are sent only to groups");
             *counts
                 .entry((what, group))
                 .or_default()
-                .entry(call.answer.unwrap_or("no answer"))
+                .entry(call.answer.unwrap_or("no reply"))
                 .or_default() += 1;
         }
-        let name = self.name(by);
+        let name = self.actor(by);
         let mut text = String::new();
         for ((what, group), answers) in counts {
             let answers =
                 Vec::from_iter(answers.iter().map(|(answer, count)| format!("{answer} {}", times(*count))));
-            text += &format!("\n{name} has sent {what} to {group}, and got {}.", answers.join(", "));
+            text += &format!("\n{name} sent {what} to {group} and got {}.", answers.join(", "));
         }
         text += &match reads {
-            0 => format!("\n{name} has not read the list meanwhile."),
-            _ => format!("\n{name} has read the list {} meanwhile.", times(reads)),
+            0 => format!("\n{name} did not read the configuration log during this call."),
+            _ => format!("\n{name} read the configuration log {} during this call.", times(reads)),
         };
         let migrations = self.migrations();
         if let Some(config) = migrations.newest() {
@@ -176,7 +177,7 @@ impl CallLog {
             text += &format!("\nThe newest configuration is `{config}`, which is {not}done.");
         }
         if let Some(install) = shard.and_then(|shard| migrations.last_answered(Step::Install, shard)) {
-            text += &format!("\nShard {} was last installed at {}.", install.shard, install.group);
+            text += &format!("\nShard {} was last installed on {}.", install.shard, install.group);
         }
         (text, shard)
     }

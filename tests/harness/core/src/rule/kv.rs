@@ -6,98 +6,96 @@ use super::{Rule, liveness, performance, safety};
 pub const LINEARIZABLE: Rule =
     safety("to its clients, the service behaves like a single copy of the store", "linearizability");
 pub const EXECUTED_ONCE: Rule =
-    safety("each operation takes effect once, however often its request is sent", "linearizability; Raft 8");
-pub const READS_WHAT_WAS_WRITTEN: Rule = safety(
-    "a get returns every write that had returned before the get was called",
-    "linearizability; Raft 8",
-);
-pub const WRITES_STAY: Rule = safety("a write that has returned is never lost", "linearizability");
+    safety("each operation takes effect exactly once, even if it is retried", "linearizability; Raft 8");
+pub const READS_WHAT_WAS_WRITTEN: Rule =
+    safety("a get reflects every write that completed before the get was invoked", "linearizability; Raft 8");
+pub const WRITES_STAY: Rule = safety("a completed write is never lost", "linearizability");
 pub const WRITE_NEEDS_MAJORITY: Rule =
-    safety("a write takes effect once a majority of the servers has stored it", "Raft 5.3, 8");
+    safety("a write takes effect only after a majority of the servers has stored it", "Raft 5.3, 8");
 pub const OPERATION_NEEDS_MAJORITY: Rule =
-    safety("without a majority, the service executes nothing and answers no get", "Raft 8");
+    safety("without a majority, the service executes no operation, not even a get", "Raft 8");
 pub const OPERATION_NEEDS_ANSWER: Rule =
     safety("an operation returns only after a server has confirmed it", "Raft 8");
 pub const OPERATION_RETURNS: Rule =
-    liveness("an operation returns if its client can reach a majority that is connected", "Raft 8");
+    liveness("an operation returns if its client can reach a connected majority", "Raft 8");
 pub const OPERATION_RETURNS_SOON: Rule =
-    performance("an operation waits for messages, not for the next heartbeat", "median over all seeds");
+    performance("an operation does not wait for the next heartbeat", "median over all seeds");
 pub const CLIENTS_DELAY_NOBODY: Rule =
     performance("clients do not delay each other's operations", "median over all seeds");
 pub const CLIENT_KEEPS_ASKING: Rule =
-    liveness("a client asks one server after another until one has executed the operation", "Raft 8");
+    liveness("a client tries each server in turn until one executes the operation", "Raft 8");
 pub const REPEATED_WITH_ITS_NUMBER: Rule =
-    safety("an operation keeps its client and number, however often it is sent", "Raft 8");
-pub const OWN_NUMBER: Rule = safety("no two operations have the same client and number", "Raft 8");
-pub const LEADER_REMEMBERED: Rule =
-    performance("a client first asks the server that answered last", "Raft 8");
+    safety("every retry of an operation has the same client ID and sequence number", "Raft 8");
+pub const OWN_NUMBER: Rule =
+    safety("no two operations have the same client ID and sequence number", "Raft 8");
+pub const LEADER_REMEMBERED: Rule = performance("a client tries the last known leader first", "Raft 8");
 pub const OPERATION_IS_LOGGED: Rule =
-    liveness("a leader puts each write into the log, and sends it to the others", "Raft 5.3, 8");
+    liveness("a leader appends each write to its log and replicates it", "Raft 5.3, 8");
 pub const LEADER_ANSWERS: Rule =
-    liveness("a leader answers once the operation is committed and executed", "Raft 5.3, 8");
+    liveness("a leader replies once the operation is committed and applied", "Raft 5.3, 8");
 pub const ANSWERED_AFTER_COMMIT: Rule =
-    safety("a server answers Ok only after the operation is committed and executed", "Raft 5.3, 8");
+    safety("a server replies Ok only after the operation is committed and applied", "Raft 5.3, 8");
 pub const READS_WHAT_IS_WRITTEN: Rule =
-    safety("a get returns what the operations before it have written", "linearizability");
+    safety("a get returns the value produced by the preceding writes", "linearizability");
 pub const GETS_LEAVE_NO_ENTRY: Rule =
-    performance("a get leaves no entry in the log, unless Raft can tell no read index", "Raft 8; handout 3C");
+    performance("a get appends no log entry unless Raft cannot provide a read index", "Raft 8; handout 3C");
 pub const SWAPS_THE_EXPECTED: Rule = safety(
-    "a swap replaces the value only if it is the expected one, and returns the value that was there",
+    "a swap replaces the value only if it equals the expected value, and returns the previous value",
     "contract of `swap`",
 );
 pub const REPEATED_SWAP: Rule =
-    safety("a swap that arrives again gets the same answer, and is not executed again", "Raft 8");
+    safety("a duplicate swap gets the original reply and is not executed again", "Raft 8");
 pub const ANSWERS_FOR_ITS_OWN: Rule =
-    safety("a handler answers Ok only if its own operation was executed", "Raft 5.3, 8");
+    safety("a handler replies Ok only if its own operation was applied", "Raft 5.3, 8");
 pub const STARTS_FROM_SNAPSHOT: Rule =
-    safety("after a restart, a server continues from its snapshot", "Raft 7");
+    safety("after a restart, a server restores its state from its snapshot", "Raft 7");
 pub const SNAPSHOT_BECOMES_STATE: Rule =
-    safety("a snapshot that arrives replaces the state of the service", "Raft 7");
-pub const SESSIONS_IN_SNAPSHOT: Rule =
-    safety("a snapshot holds the last operation of each client", "Raft 7, 8");
+    safety("an installed snapshot replaces the state of the service", "Raft 7");
+pub const SESSIONS_IN_SNAPSHOT: Rule = safety("a snapshot contains each client's session", "Raft 7, 8");
 pub const HANDLER_LETS_GO: Rule = liveness(
-    "a handler gives up after a few hundred milliseconds, whatever its server believes",
+    "a handler times out after a few hundred milliseconds, even if its server still considers itself leader",
     "handout 3A, waiting",
 );
 pub const SNAPSHOT_AT_LIMIT: Rule =
-    safety("every server, leader or not, makes a snapshot when its log reaches the limit", "");
+    safety("every server, leader or not, takes a snapshot when its log reaches the limit", "");
 pub const SNAPSHOT_NOT_BEFORE_LIMIT: Rule =
-    performance("a server makes no snapshot before its log reaches the limit", "");
+    performance("a server does not take a snapshot before its log reaches the limit", "");
 pub const NO_SNAPSHOT_WITHOUT_LIMIT: Rule =
-    performance("a server whose `limit` is `None` never makes a snapshot", "");
+    performance("a server whose `limit` is `None` never takes a snapshot", "");
 pub const SNAPSHOT_IS_SMALL: Rule =
-    safety("a snapshot holds the current store and each client's last operation, and no more", "");
+    safety("a snapshot contains only the current data and each client's last operation", "");
 
 // The lock.
 pub const GUARD_ADMITS_THE_LATEST: Rule = safety(
-    "a guard admits the holder with the highest token so far, and refuses all earlier ones",
+    "the fencing check accepts the highest token seen so far and rejects all lower tokens",
     "contract of `KvGuard`",
 );
 pub const TOKENS_GROW: Rule =
-    safety("each holder's token is higher than that of every holder before", "contract of `acquire`");
+    safety("each holder's fencing token is higher than all previous tokens", "contract of `acquire`");
 pub const HELD_BY_ONE: Rule =
-    safety("`is_held` is true only while nobody else can hold the lock", "contract of `is_held`");
+    safety("`is_held` returns true only while no other client can hold the lock", "contract of `is_held`");
 pub const HOLDER_KNOWS: Rule =
-    liveness("`is_held` is true while the holder keeps the lock", "contract of `is_held`");
+    liveness("`is_held` returns true while the client holds the lock", "contract of `is_held`");
 pub const ONE_HOLDER: Rule = safety("a lock has one holder at a time", "contract of `acquire`");
 pub const ACQUIRES_IN_TIME: Rule =
-    safety("`acquire` returns only with a lock that cannot be lost again already", "contract of `acquire`");
+    safety("`acquire` does not return a lock whose lease may already have expired", "contract of `acquire`");
 pub const LOCK_IS_KEPT: Rule =
     safety("a holder keeps the lock until it releases it, however long that takes", "contract of `acquire`");
 pub const EACH_HOLDER_COUNTS: Rule = safety(
-    "a holder loses the lock once it has been silent for a lease, however long others have waited",
+    "a holder loses the lock only after a full lease without renewal, however long other clients have waited",
     "contract of `KvLock`",
 );
 pub const RELEASES_ITS_OWN: Rule =
-    safety("`release` does nothing if the lock is lost already", "contract of `release`");
+    safety("`release` has no effect if the lock has already been lost", "contract of `release`");
 pub const RELEASE_RETURNS: Rule =
-    liveness("`release` returns after a few operations of the store", "contract of `release`");
+    liveness("`release` returns after a few store operations", "contract of `release`");
 pub const LOCK_IS_TAKEN: Rule = liveness(
-    "whoever waits gets the lock once it is free, or its holder has been silent for a lease",
+    "a waiting client acquires the lock once it is free or its holder's lease has expired",
     "contract of `acquire`",
 );
-pub const UPDATES_STAY: Rule = safety("no update of what the lock protects is lost", "");
-pub const RENEWED_SPARINGLY: Rule =
-    performance("a holder renews its lock a few times in each lease, whatever it has done before", "");
-pub const HERD_STAYS_CALM: Rule =
-    performance("when a lock is released, few of those who wait try to take it", "");
+pub const UPDATES_STAY: Rule = safety("no update to the protected resource is lost", "");
+pub const RENEWED_SPARINGLY: Rule = performance(
+    "a holder renews its lease only a few times per lease period, even after many acquisitions",
+    "",
+);
+pub const HERD_STAYS_CALM: Rule = performance("releasing a lock does not cause a thundering herd", "");

@@ -1,5 +1,5 @@
-//! The path of an operation through the service: who was asked, where it entered the log, who executed it,
-//! and who answered.
+//! The path of an operation through the service: which server received it, where it entered the log, which server
+//! applied it, and which one replied.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,22 +16,22 @@ use super::diagnosis::Requested;
 use super::request_log::SentRequest;
 use crate::fingerprint::fingerprint;
 
-/// The number of lines that a report shows, of which this many are the first ones.
+/// The number of lines that a report shows, and how many of them come from the start of the path.
 const LINES: usize = 14;
 const FIRST_LINES: usize = 4;
 
-/// If there are more changes than this between two steps of an operation, only the first ones and the last
-/// are shown.
+/// If more state changes than this occur between two steps of an operation, only the first few and the last are
+/// shown.
 const CHANGES: usize = 3;
 
-/// Equal events of several servers within this time share a line.
+/// Identical events on several servers within this interval share a line.
 const TOGETHER: Duration = Duration::from_millis(20);
 
-/// An operation to follow.
+/// An operation to trace.
 struct TracedOperation {
     id: OpId,
     client: u64,
-    /// The numbers of the calls that the client made for it.
+    /// The IDs of the RPCs that the client sent for it.
     calls: BTreeSet<u64>,
     /// The bytes that its command contains.
     marks: Vec<Vec<u8>>,
@@ -64,7 +64,7 @@ impl TracedOperation {
     }
 }
 
-/// The path of these operations, in order of time. Empty if no trace was recorded.
+/// Returns the path of these operations in chronological order. Empty if no trace was recorded.
 pub(super) fn causal_path(trace: &Trace, end: Duration, requested: &[Requested<'_>]) -> Timeline {
     let traced_operations = &Vec::from_iter(requested.iter().map(TracedOperation::new));
     let mut steps = Steps { traced_operations, servers: trace.servers, ..Steps::default() };
@@ -79,7 +79,7 @@ pub(super) fn causal_path(trace: &Trace, end: Duration, requested: &[Requested<'
     let lines: Vec<Line> = steps.into_iter().map(|step| step.line).collect();
     let mut lines = in_columns(&lines);
     if left_out > 0 {
-        lines.insert(FIRST_LINES, format!("... {left_out} lines left out; the trace has them"));
+        lines.insert(FIRST_LINES, format!("... {left_out} lines omitted; see the trace"));
     }
     Timeline { title: None, lines, told }
 }
@@ -87,7 +87,7 @@ pub(super) fn causal_path(trace: &Trace, end: Duration, requested: &[Requested<'
 /// A line, and whether it is about a server rather than an operation.
 #[derive(Clone)]
 struct Step {
-    /// The event's place in the trace.
+    /// The event's position in the trace.
     place: usize,
     line: Line,
     is_change: bool,
@@ -98,14 +98,14 @@ struct Steps<'a> {
     traced_operations: &'a [TracedOperation],
     servers: usize,
     steps: Vec<Step>,
-    /// The last request to each server for each operation, until it has a step.
+    /// The last request to each server for each operation, until a step is added for it.
     asked: BTreeMap<(OpId, ServerId), (usize, Duration)>,
-    /// The entries that hold each operation.
+    /// The entries that contain each operation.
     entries: BTreeSet<(OpId, EntryId)>,
     /// The servers that have each operation in their logs, and at which index.
     held: BTreeSet<(OpId, Index, ServerId)>,
     executed: BTreeSet<(OpId, Index)>,
-    /// The servers that were given each operation to execute, or a snapshot that may cover it.
+    /// The servers that received each operation on the apply channel, or a snapshot that may cover it.
     informed: BTreeSet<(OpId, ServerId)>,
     covered: BTreeSet<(OpId, Index)>,
     term: Term,
@@ -131,8 +131,8 @@ impl Steps<'_> {
                         self.tell_request(traced, server);
                         let who = format!("S{server} -> C{}", traced.client);
                         let is_early = !self.informed.contains(&(traced.id, server));
-                        let early = if is_early { ", which it was not given to execute" } else { "" };
-                        let what = format!("answers {}{early}: {}", traced.id, event.text);
+                        let early = if is_early { " without having applied it" } else { "" };
+                        let what = format!("replies to {}{early}: {}", traced.id, event.text);
                         self.tell(place, event.at, who, what);
                     }
                 }
@@ -148,9 +148,9 @@ impl Steps<'_> {
                     let (is_its, has_it) = (traced.is_in(command), (traced.id, *index, server));
                     let what = if is_its {
                         self.informed.insert((traced.id, server));
-                        format!("is given {} to execute, as entry {index}", traced.id)
+                        format!("receives {} on the apply channel, at index {index}", traced.id)
                     } else {
-                        format!("is given another operation than {} as entry {index}", traced.id)
+                        format!("receives an operation other than {} at index {index}", traced.id)
                     };
                     if (is_its && self.executed.insert((traced.id, *index)))
                         || (!is_its && self.held.remove(&has_it))
@@ -171,7 +171,7 @@ impl Steps<'_> {
     fn led(&mut self, place: usize, event: &Event, request: &Outline) {
         if request.is_leaders() && request.term() > self.term {
             self.term = request.term();
-            let leads = format!("leads term {}", self.term);
+            let leads = format!("becomes leader of term {}", self.term);
             self.tell_change(place, event, &leads, &leads);
         }
     }
@@ -184,7 +184,7 @@ impl Steps<'_> {
                 self.held.insert((traced.id, index, server));
                 if self.entries.insert((traced.id, id)) {
                     self.tell_request(traced, server);
-                    let what = format!("has {} in its log, as entry {id}", traced.id);
+                    let what = format!("appends {} to its log as entry {id}", traced.id);
                     self.tell(place, at, format!("S{server}"), what);
                 }
             }
@@ -193,26 +193,26 @@ impl Steps<'_> {
         let under: Vec<(OpId, EntryId)> = self.entries.iter().filter(under).copied().collect();
         for (id, entry) in under {
             if self.covered.insert((id, entry.index)) {
-                let what = format!("has a snapshot that covers entry {}, {id}", entry.index);
+                let what = format!("has a snapshot that covers {id}, at index {}", entry.index);
                 self.tell(place, at, format!("S{server}"), what);
             }
         }
     }
 
-    /// Adds a step for the last request for an operation to a server, unless it has one.
+    /// Adds a step for an operation's last request to a server, unless one was already added.
     fn tell_request(&mut self, traced: &TracedOperation, server: ServerId) {
         if let Some((place, at)) = self.asked.remove(&(traced.id, server)) {
             self.tell(
                 place,
                 at,
                 format!("C{} -> S{server}", traced.client),
-                format!("asks for {}", traced.id),
+                format!("requests {}", traced.id),
             );
         }
     }
 
-    /// Adds a step for something that happened to a server, if an operation was already in progress.
-    /// `several` is the text for several servers.
+    /// Adds a step for a server's state change, if an operation was already in progress. `several` is the plural form
+    /// of `what`.
     fn tell_change(&mut self, place: usize, event: &Event, what: &str, several: &str) {
         let who = format!("S{}", event.node - 1);
         match self.steps.last_mut() {
@@ -233,7 +233,7 @@ impl Steps<'_> {
         self.steps.push(Step { place, line: line(at, who, what), is_change: false });
     }
 
-    /// All steps except for the middle of long runs of changes.
+    /// Returns all steps, omitting the middle of long runs of state changes.
     fn without_long_runs(self) -> Vec<Step> {
         let runs = self.steps.chunk_by(|one, next| one.is_change && next.is_change);
         let shown = runs.flat_map(|run| {

@@ -14,14 +14,14 @@ use super::request_log::RequestLog;
 use crate::history::{History, Invocation};
 use crate::service::ServiceChecks;
 
-/// A client of a [`KvCluster`](super::KvCluster), by number.
+/// A client of a [`KvCluster`](super::KvCluster), identified by its index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Client(pub(super) usize);
 
 /// A slot for a student's client, which is created on its own node.
 pub(crate) type Slot = Arc<Mutex<Option<Arc<labkv::Client>>>>;
 
-/// Starts the student's client with this number on a new node. It reaches all servers.
+/// Starts the student's client number `number` on a new node that is connected to all servers.
 ///
 /// # Errors
 ///
@@ -41,14 +41,14 @@ pub(crate) fn start_client(
     });
     let expected = format!("C{number}'s `make` returns");
     if started.is_err() {
-        let seen = format!("C{number}'s `make` has not returned for {} s", ANSWER_WITHIN.as_secs());
+        let seen = format!("C{number}'s `make` has not returned after {} s", ANSWER_WITHIN.as_secs());
         return Err(Violation::new(rule::MAKE_RETURNS, expected, seen));
     }
     world.note_fact(NodeId::TESTER, || Fact::Checked(expected));
     Ok((node, slot))
 }
 
-/// An operation that a client has begun. A get or a swap returns a value.
+/// An operation that a client has invoked. A get or a swap returns a value.
 pub type Pending = Task<Option<String>, Invocation>;
 
 /// The node on which a client runs.
@@ -60,12 +60,12 @@ pub(super) struct ClientNode {
     pub(super) calls: Rc<RequestLog>,
     /// The student's client; `None` until it has started.
     pub(super) code: Slot,
-    /// True if it reaches a majority of the servers, so that its operations must return.
+    /// True if it can reach a majority of the servers, in which case its operations must return.
     pub(super) reaches_majority: bool,
 }
 
 impl ClientNode {
-    /// Carries out an operation on the current thread, which is one of the client's, and records it.
+    /// Runs an operation on the current thread, which must belong to the client, and records it.
     pub(super) fn perform(&self, history: &RefCell<History>, operation: &Invocation) -> Option<String> {
         let world = self.context.world();
         let code = self.code.lock().clone().expect("a client that was started has code");
@@ -88,7 +88,7 @@ impl ClientNode {
         if let Some(violation) = self.calls.check_client_ids() {
             self.context.end_run(violation);
         }
-        // A swap that has found another value than it expects has written nothing.
+        // A swap whose comparison failed wrote nothing.
         let is_write = value == operation.expected;
         self.checks.returned(self.node, called, is_write);
         if is_write {

@@ -1,9 +1,9 @@
 //! The probable cause of a history that is not linearizable.
 //!
-//! The checker knows only what clients' functions returned. The harness has also seen who led, how often a
-//! client asked, and which server answered what. That is enough to tell a client that gave up from a write
-//! that was lost with its leader, and a deposed leader from one that answers a repeated request wrongly. It
-//! claims nothing that it has not seen.
+//! The checker sees only what the client functions returned. The harness also observes which server was leader, how
+//! often a client retried, and what each server replied. That is enough to distinguish a client that gave up from a
+//! write that was lost in a leader change, and a stale leader from one that mishandles a duplicate request. A
+//! diagnosis claims only what was observed.
 
 use std::time::Duration;
 
@@ -18,13 +18,13 @@ use crate::history::History;
 pub(crate) struct Requested<'a> {
     pub(crate) id: OpId,
     pub(crate) operation: &'a KvOperation,
-    /// The value that it expects, if it is a swap.
+    /// The expected value, if it is a swap.
     pub(crate) expected: Option<&'a str>,
     pub(crate) asked: Vec<SentRequest>,
 }
 
 impl RequestLog {
-    /// These operations, with the requests for each.
+    /// Returns these operations, each with its requests.
     pub(super) fn requested<'a>(&self, history: &'a History, ids: &[OpId]) -> Vec<Requested<'a>> {
         let one = |&id: &OpId| {
             let (operation, expected) = (history.operations().get(id)?, history.operations().expected_by(id));
@@ -34,8 +34,8 @@ impl RequestLog {
     }
 }
 
-/// Explains an illegal history by the messages of the operations in `requested`, which prove it illegal.
-/// `end` is when the last of them returned. Returns `None` if the messages say no more than the history.
+/// Explains an illegal history from the messages of the witness operations in `requested`. `end` is when the last of
+/// them returned. Returns `None` if the messages add nothing to the history.
 pub(crate) fn diagnose(
     witness: &KvWitness,
     requested: &[Requested<'_>],
@@ -63,7 +63,7 @@ impl Requested<'_> {
         format!("C{}", self.operation.client)
     }
 
-    /// The last request that was answered `Ok`, with its value and the time of the answer.
+    /// The last request that got an `Ok` reply, with the value and time of the reply.
     fn answer(&self) -> Option<(&SentRequest, &Option<String>, Duration)> {
         self.asked.iter().rev().find_map(|asked| match &asked.end {
             Outcome::Ok { value, at } => Some((asked, value, *at)),
@@ -79,11 +79,11 @@ impl Requested<'_> {
         let (client, id) = (self.client(), self.id);
         Background {
             seen: format!(
-                "{client} returned from {id} though no server had answered Ok: {}.",
+                "{client} returned from {id} although no server had replied Ok: {}.",
                 tally(&self.asked)
             ),
-            cause: "the client gave up. It may return only once a server has answered Ok. Until then nobody \
-                    knows whether the operation was executed, so the client must keep asking."
+            cause: "the client gave up. It may return only after a server has replied Ok. Until then the \
+                    outcome of the operation is unknown, so the client must keep retrying."
                 .into(),
         }
     }
@@ -96,12 +96,12 @@ impl Requested<'_> {
         }
         let (client, id) = (self.client(), self.id);
         Some(Background {
-            seen: format!("no server has answered {client}'s {id} with the value that the client returned."),
+            seen: format!("no server replied to {client}'s {id} with the value that the client returned."),
             cause: "the client did not return the value that it received.".into(),
         })
     }
 
-    /// Explains a swap that took effect, although it returned another value than it expects.
+    /// Explains a swap that took effect but returned a value other than the expected one.
     fn denied(&self) -> Background {
         let (client, id) = (self.client(), self.id);
         let mut numbers: Vec<u64> = self.asked.iter().map(|asked| asked.number).collect();
@@ -110,91 +110,93 @@ impl Requested<'_> {
         let (seen, cause) = if numbers.len() > 1 {
             let numbers: Vec<String> = numbers.iter().map(u64::to_string).collect();
             (
-                format!("{client} sent {id} under the numbers {}.", numbers.join(", ")),
-                "the client gives each attempt a new number, so the servers take a repeated request for another \
-                 operation, and execute it again. Keep the number until the operation is over.",
+                format!("{client} sent {id} with sequence numbers {}.", numbers.join(", ")),
+                "the client uses a new sequence number for each attempt, so the servers treat a retry as a \
+                 new operation and execute it again. Keep the sequence number until the operation \
+                 completes.",
             )
         } else if arrivals > 1 {
             (
                 format!("the request arrived {arrivals} times: {}.", tally(&self.asked)),
-                "a repeated request was executed again, and found what it had written itself. Remember the reply to \
-                 each client's last operation, for swaps too, and keep it in snapshots.",
+                "a duplicate request was executed again and saw its own write. Cache the reply to each \
+                 client's last operation, including swaps, and include it in snapshots.",
             )
         } else {
             (
                 format!("the request arrived once, so it was not executed again: {}.", tally(&self.asked)),
-                "a swap has to return the value that was there before it, whether it replaces that or not.",
+                "a swap must return the previous value, whether or not it replaces it.",
             )
         };
         Background { seen, cause: cause.into() }
     }
 
-    /// Explains a swap that replaced a value that was not there.
+    /// Explains a swap that succeeded although the key did not have the expected value.
     fn wrong(&self, calls: &RequestLog) -> Option<Background> {
         let (answered, _, at) = self.answer()?;
         let (server, id) = (answered.server, self.id);
-        let seen = format!("S{server} answered {id} with Ok{}.", while_leading(server, calls.leader_at(at)));
+        let seen = format!("S{server} replied Ok to {id}{}.", while_leading(server, calls.leader_at(at)));
         let cause = if answered.kind != SwapArgs::KIND {
-            "the client made the swap of other operations, and another write came in between. Have the server compare \
-             and replace in one step."
+            "the client built the swap from separate operations, and another write slipped in between \
+             them. The server must compare and swap atomically."
         } else if answered.is_answered_alone {
-            "the server answered from its own state: it heard from no other server in the meantime. A swap has to go \
-             through the log, as a put does."
+            "the server replied from its local state: it received no message from another server while \
+             handling the request. A swap must go through the log, like a put."
         } else {
-            "the server compared the value before it was the swap's turn in the log, and another write came in between. \
-             Compare and replace in one step, where committed commands are executed."
+            "the server compared the value before the swap's entry was applied, and another write slipped \
+             in between. Compare and swap atomically, when the committed command is applied."
         };
         Some(Background { seen, cause: cause.into() })
     }
 
-    /// Explains a get that returned an old value.
+    /// Explains a stale read.
     fn stale(&self, calls: &RequestLog) -> Option<Background> {
         let (answered, value, at) = self.answer()?;
         let (server, id) = (answered.server, self.id);
         let leader = calls.leader_at(at);
         let times = self.asked.iter().filter(|asked| asked.number == answered.number).count();
         let what = if value.as_ref().is_some_and(String::is_empty) { "Ok(\"\")" } else { "Ok" };
-        let seen = format!("S{server} answered {id} with {what}{}.", while_leading(server, leader));
+        let seen = format!("S{server} replied {what} to {id}{}.", while_leading(server, leader));
         let repeated = match times {
             0 | 1 => String::new(),
-            _ => format!(" The client had asked {times} times: {}.", tally(&self.asked)),
+            _ => format!(" The client had tried {times} times: {}.", tally(&self.asked)),
         };
-        // An earlier request can have been executed, and its reply remembered.
+        // An earlier attempt may have been executed and its reply cached.
         let is_first = |asked: &SentRequest| asked.call == answered.call || asked.end == Outcome::Refused;
         let cause = if answered.is_answered_alone && self.asked.iter().all(is_first) {
             match labkv::HAS_READ_INDEX {
                 false => {
-                    "the server answered from its own state: it heard from no other server in the meantime. A get \
-                     has to go through the log, as a write does."
+                    "the server replied from its local state: it received no message from another server \
+                     while handling the request. A get must go through the log, like a write."
                 }
                 true => {
-                    "the server answered from its own state: it heard from no other server in the meantime, which \
-                     could have elected another leader. Look at how Raft's `read_index` rules that out."
+                    "the server replied from its local state: it received no message from another server \
+                     while handling the request, so a new leader could have been elected. Check how your \
+                     `read_index` rules that out."
                 }
             }
         } else if leader.is_some_and(|leads| leads.server != server) {
-            "a server that was not the leader answered: from its own state, or with the result of another \
-             request that was executed at the same index."
+            "a server that was not the leader replied, either from its local state or with the result of \
+             another request that was applied at the same index."
         } else if times > 1 {
-            "a repeated request got another reply than when it was executed. Remember each reply with its \
-             request's number, for gets too. Or the server answered before it had executed everything that \
-             was committed."
+            "a duplicate request got a different reply than the original. Cache each reply with its \
+             sequence number, including replies to gets. Or the server replied before it had applied all \
+             committed entries."
         } else if leader.is_some() {
-            "the leader answered from its own state, before it had executed everything that was committed. \
-             Or a write was acknowledged too early, and then lost."
+            "the leader replied from its local state before it had applied all committed entries. Or a \
+             write was acknowledged too early and then lost."
         } else {
-            "a server answered from its own state while it was not the leader, or before it had executed \
-             everything that was committed."
+            "a server replied from its local state while it was not the leader, or before it had applied \
+             all committed entries."
         };
         Some(Background { seen: format!("{seen}{repeated}"), cause: cause.into() })
     }
 
-    /// Explains a write that was acknowledged, and that no client has seen.
+    /// Explains an acknowledged write that no client observed.
     fn lost(&self, calls: &RequestLog, end: Duration) -> Option<Background> {
         let (answered, _, at) = self.answer()?;
         let (server, id) = (answered.server, self.id);
         let leader = calls.leader_at(at)?;
-        let seen = format!("S{server} answered {id} with Ok{}", while_leading(server, Some(leader)));
+        let seen = format!("S{server} replied Ok to {id}{}", while_leading(server, Some(leader)));
         Some(match calls.next_leader(at, end) {
             Some(next) => Background {
                 seen: format!(
@@ -204,27 +206,27 @@ impl Requested<'_> {
                     next.at.as_secs_f64()
                 ),
                 cause: "the write was acknowledged before it was committed, and was lost when the leader \
-                        changed. Or the answer was meant for another entry at the same index."
+                        changed. Or the reply belonged to another entry at the same index."
                     .into(),
             },
             None => Background {
                 seen: format!("{seen}, and no other server became leader after that."),
-                cause: "the write was acknowledged without being executed: the answer was meant for another \
-                        request, or was sent when the handler stopped waiting. Or it was executed, and a \
-                        restart or a snapshot lost its effect."
+                cause: "the write was acknowledged without being applied: the reply belonged to another \
+                        request, or was sent when the handler timed out. Or it was applied, and its effect \
+                        was lost in a restart or a snapshot."
                     .into(),
             },
         })
     }
 }
 
-/// The role in which a server answered; empty if that is not known.
+/// Describes who was leader when a server replied; empty if unknown.
 fn while_leading(server: usize, leader: Option<Leadership>) -> String {
     match leader {
         Some(Leadership { term, server: leads, .. }) if leads == server => {
-            format!(", as leader of term {term}")
+            format!(" as leader of term {term}")
         }
-        Some(Leadership { term, server: leads, .. }) => format!(", while S{leads} led term {term}"),
+        Some(Leadership { term, server: leads, .. }) => format!(" while S{leads} was leader of term {term}"),
         None => String::new(),
     }
 }

@@ -1,8 +1,8 @@
 //! A cluster that runs the key-value service, and its clients.
 //!
-//! Tests of lab 3 use these methods, and those of [`Cluster`] for the servers. Every operation of a client is
-//! recorded ([`History`]), and at the end of a test the checker decides whether the service could have been
-//! a single copy of the store. So no test compares a value with an expected one.
+//! Lab 3 tests use these methods for clients, and those of [`Cluster`] for servers. Every client operation is
+//! recorded in a [`History`], which is checked for linearizability at the end of the test. No test therefore needs to
+//! compare a result with an expected value.
 
 mod causal_path;
 mod client;
@@ -45,7 +45,7 @@ pub struct KvCluster {
     pub servers: Cluster,
     clients: Vec<ClientNode>,
     history: Rc<RefCell<History>>,
-    /// The clients' requests, and the answers to them.
+    /// The clients' requests and their replies.
     calls: Rc<RequestLog>,
     checks: Rc<ServiceChecks>,
     /// For the report of a history that is not linearizable: see [`KvCluster::explain`].
@@ -81,8 +81,8 @@ impl KvCluster {
         Disk::simulated(node_of(server)).read_blob().len()
     }
 
-    /// Ends all faults, as [`Cluster::heal`] does, releases held messages, starts servers that are down, and
-    /// lets every client reach every server.
+    /// Ends all faults, as [`Cluster::heal`] does, releases held messages, restarts crashed servers, and reconnects
+    /// every client to every server.
     pub fn heal(&mut self) {
         self.servers.recover();
         let all: Vec<ServerId> = (0..self.servers.len()).collect();
@@ -100,7 +100,7 @@ impl KvCluster {
         self.checks.check_log_sizes();
     }
 
-    /// Checks that no server takes snapshots again and again while its log is short.
+    /// Checks that no server repeatedly takes snapshots while its log is short.
     pub fn check_snapshots_needed(&self) {
         self.checks.check_snapshots_needed();
     }
@@ -127,7 +127,7 @@ impl KvCluster {
 
 /// Clients.
 impl KvCluster {
-    /// Starts a client that reaches all servers.
+    /// Starts a client that is connected to all servers.
     pub fn new_client(&mut self) -> Client {
         let number = self.clients.len();
         let started = start_client(self.world(), number, self.servers.len());
@@ -143,7 +143,7 @@ impl KvCluster {
         Client(number)
     }
 
-    /// Starts `count` clients that reach all servers.
+    /// Starts `count` clients that are connected to all servers.
     pub fn new_clients(&mut self, count: usize) -> Vec<Client> {
         (0..count).map(|_| self.new_client()).collect()
     }
@@ -159,7 +159,7 @@ impl KvCluster {
         asked.iter().filter(|asked| asked.kind == kind).count()
     }
 
-    /// Connects a client to these servers, and cuts it off from all others.
+    /// Connects a client to these servers and disconnects it from all others.
     pub fn connect_client(&mut self, client: Client, servers: &[ServerId]) {
         let node = self.clients[client.0].node;
         for server in 0..self.servers.len() {
@@ -172,15 +172,15 @@ impl KvCluster {
         self.servers.control().note_change();
     }
 
-    /// Drops all answers to a client, until [`KvCluster::heal`].
+    /// Drops all replies to a client until [`KvCluster::heal`].
     pub fn keep_answers_from(&mut self, client: Client) {
         let links = Links::To(self.clients[client.0].node);
         let effect = Effect::Lose(1.0);
         self.servers.add_rule(LinkRule { links, kinds: Kinds::All, leg: Some(Leg::Reply), effect });
     }
 
-    /// Crashes a client right after it has sent its `nth` PutAppend from now on, counted from 1. The outcome of that
-    /// operation stays unknown.
+    /// Crashes a client right after it sends its `nth` PutAppend from now (counting from 1). The outcome of that
+    /// operation remains unknown.
     pub fn give_up_after(&mut self, client: Client, nth: u32) {
         self.crash_after_sending(client, PutAppendArgs::KIND, nth);
     }
@@ -190,35 +190,35 @@ impl KvCluster {
         self.world().crash_at(self.clients[client.0].node, moment, nth, InFlight::Delivered);
     }
 
-    /// Has `client` read `key`, and returns the value.
+    /// Reads `key` through `client` and returns the value.
     pub fn get(&mut self, client: Client, key: &str) -> String {
         let pending = self.begin_get(client, key);
         self.wait(&pending).unwrap_or_default()
     }
 
-    /// Has `client` put a value that is unique in the run, and waits until that has returned.
+    /// Puts a value that is unique in the run through `client`, and waits for the put to return.
     pub fn put(&mut self, client: Client, key: &str) {
         let pending = self.begin_put(client, key);
         self.wait(&pending);
     }
 
-    /// Has `client` append a value that is unique in the run, and waits until that has returned.
+    /// Appends a value that is unique in the run through `client`, and waits for the append to return.
     pub fn append(&mut self, client: Client, key: &str) {
         let pending = self.begin_append(client, key);
         self.wait(&pending);
     }
 
-    /// Has `client` begin to read `key`.
+    /// Invokes a get of `key` on `client` without waiting.
     pub fn begin_get(&mut self, client: Client, key: &str) -> Pending {
         self.begin(client, key, KvInput::Get)
     }
 
-    /// Has `client` begin to put a value that is unique in the run.
+    /// Invokes a put of a unique value on `client` without waiting.
     pub fn begin_put(&mut self, client: Client, key: &str) -> Pending {
         self.begin(client, key, KvInput::Put(()))
     }
 
-    /// Has `client` begin to append a value that is unique in the run.
+    /// Invokes an append of a unique value on `client` without waiting.
     pub fn begin_append(&mut self, client: Client, key: &str) -> Pending {
         self.begin(client, key, KvInput::Append(()))
     }
@@ -235,8 +235,8 @@ impl KvCluster {
         })
     }
 
-    /// Waits until an operation has returned. Returns the value that a get has read; `None` for a write, and
-    /// when the client has crashed.
+    /// Waits for an operation to return. Returns the value read by a get, or `None` for a write or if the client
+    /// crashed.
     pub fn wait(&mut self, pending: &Pending) -> Option<String> {
         loop {
             match pending.wait_timeout(POLL_INTERVAL) {
@@ -248,12 +248,12 @@ impl KvCluster {
         }
     }
 
-    /// Waits until a server is handling a client's request, and then stalls its handlers for `span`. If the
-    /// server answers at once, there are none to stall.
+    /// Waits until a server is handling a client request, then stalls its handlers for `span`. Has no effect if the
+    /// server replies immediately.
     pub fn hold_handlers_up(&mut self, server: ServerId, span: Duration) {
         /// Long enough for a client to try each unreachable server once.
         const COMES_WITHIN: Duration = Duration::from_secs(1);
-        /// Long enough to start an operation, and far shorter than a handler waits.
+        /// Long enough to start an operation, and much shorter than a handler's timeout.
         const BEGUN: Duration = Duration::from_millis(30);
         let from = self.servers.now();
         while !self.calls.is_handling(server) && self.servers.now() - from < COMES_WITHIN {
@@ -266,7 +266,7 @@ impl KvCluster {
         self.servers.control().note_change();
     }
 
-    /// Checks that an operation has not returned, as no majority can have carried it out.
+    /// Checks that an operation has not returned, since it cannot have reached a majority.
     pub fn check_not_over(&self, pending: &Pending) {
         if !pending.is_over() {
             return;
@@ -282,20 +282,18 @@ impl KvCluster {
         let (rule, why) = match answer {
             Some(SentRequest { server, .. }) => (
                 rule::OPERATION_NEEDS_MAJORITY,
-                format!("S{server} answered Ok, though it reaches no majority"),
+                format!("S{server} replied Ok although it cannot reach a majority"),
             ),
-            None => {
-                (rule::OPERATION_NEEDS_ANSWER, format!("though no server has answered Ok: {}", tally(&asked)))
-            }
+            None => (rule::OPERATION_NEEDS_ANSWER, format!("no server replied Ok; {}", tally(&asked))),
         };
         self.servers.fail(
             rule,
-            format_args!("{operation} does not return before a majority can be reached"),
-            format_args!("{operation} has returned: {why}"),
+            format_args!("{operation} does not return until a majority is reachable"),
+            format_args!("{operation} returned too early: {why}"),
         );
     }
 
-    /// Fails the run if an operation is still open that a correct service would have completed. Call this
+    /// Fails the run if an operation that a correct service would have completed is still pending. Call this
     /// repeatedly while a test waits for an operation.
     fn check_operations(&mut self) {
         let Some(fair) = self.servers.fault_free_since() else { return };
@@ -326,10 +324,11 @@ impl KvCluster {
         let lines: String = shown.iter().map(|stuck| format!("\n  {stuck}")).collect();
         let violation = Violation::new(
             rule::OPERATION_RETURNS,
-            format!("{operation}, begun at {:.3} s, returns", begun.as_secs_f64()),
+            format!("{operation}, invoked at {:.3} s, returns", begun.as_secs_f64()),
             format!(
-                "{operation} has not returned, though nothing has been wrong for {} s.\nThe client waits; {}.\
-                 \nIts client, the handlers at work on it, and what keeps them waiting:{lines}",
+                "{operation} has not returned after {} s without faults.\nThe client is still waiting; \
+                 {}.\nThe client's threads, the handlers of its requests, and the threads that block \
+                 them:{lines}",
                 OPERATION_WITHIN.as_secs(),
                 tally(asked)
             ),
@@ -344,12 +343,12 @@ impl KvCluster {
         violation.with(Details { line: line.map(str::to_owned), timeline, ..Details::default() })
     }
 
-    /// The threads of servers that keep these requests from being answered: their handlers, and threads that
-    /// have waited a long time for a lock or for room in a channel. If there are none, all long-waiting
-    /// threads on the servers that were asked.
+    /// The server threads that block these requests: their handlers, and threads that have long been waiting for a
+    /// lock or on a full channel. If there are none, returns all long-waiting threads on the servers that received
+    /// the requests.
     fn blockers(&self, asked: &[SentRequest]) -> Vec<Stuck> {
         const SHOWN: usize = 6;
-        /// Longer than any thread waits while its server makes progress.
+        /// Longer than any thread waits while its server is making progress.
         const LONG: Duration = Duration::from_secs(1);
         let waiting = |server: ServerId| self.world().waiting_threads(node_of(server));
         let mut shown: Vec<Stuck> = Vec::new();
@@ -359,8 +358,8 @@ impl KvCluster {
                 .filter(|stuck| Thread::of(&stuck.place) == Thread::Handler(asked.kind))
                 .collect();
             match self.calls.handler_position(asked) {
-                // Handlers are listed in the order in which their requests arrived, except for one that is
-                // running right now.
+                // Handlers are listed in the arrival order of their requests, but a handler that is currently running
+                // is not listed.
                 Some((place, all)) if all == handlers.len() => shown.push(handlers[place].clone()),
                 _ => shown.extend(handlers),
             }

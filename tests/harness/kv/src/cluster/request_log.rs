@@ -1,7 +1,7 @@
-//! The requests of clients, and the answers of servers.
+//! A log of client requests and server replies.
 //!
-//! A history holds only what clients' functions returned. If that is wrong, or an operation never returns,
-//! the report explains it by the messages between the client and the servers.
+//! A history contains only what the client functions returned. If a result is wrong or an operation never returns,
+//! the report explains why from the messages between the client and the servers.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -26,17 +26,17 @@ pub(crate) struct RequestLog {
 
 #[derive(Debug, Default)]
 struct State {
-    /// In the order of their calls' numbers.
+    /// Sorted by call ID.
     asked: Vec<SentRequest>,
-    /// The requests that servers have received but not answered, in order of delivery.
+    /// The requests that servers have received but not yet replied to, in delivery order.
     in_progress: Vec<InProgress>,
     /// The number of messages that each server has received from other servers.
     heard: BTreeMap<ServerId, u64>,
-    /// The first client to send each operation, by the names that it gave itself and the operation.
+    /// The first client node to use each pair of client ID and sequence number.
     named: BTreeMap<(u64, u64), NodeId>,
     duplicate_id: Option<DuplicateId>,
-    /// The leader of each term, from its first message on. A leader first heard from after one of a later
-    /// term is omitted.
+    /// The leader of each term, as of its first message. A leader is omitted if the leader of a higher term was
+    /// observed first.
     leaders: Vec<Leadership>,
 }
 
@@ -47,19 +47,19 @@ pub(crate) struct SentRequest {
     pub(crate) server: ServerId,
     pub(crate) kind: &'static str,
     pub(crate) call: u64,
-    /// The ID that the client gives itself.
+    /// The client ID in the request.
     pub(crate) by: Option<ClientId>,
-    /// The number that the client gives the request.
+    /// The sequence number in the request.
     pub(crate) number: u64,
     pub(crate) end: Outcome,
-    /// True if the server heard from no other server while it was handling the request, so that it cannot
-    /// have executed anything for it.
+    /// True if the server received no message from another server while handling the request, and so cannot have
+    /// committed it.
     pub(crate) is_answered_alone: bool,
-    /// How often the request has arrived. The network may duplicate it.
+    /// How many times the request was delivered. The network may duplicate it.
     pub(crate) arrivals: usize,
 }
 
-/// Two clients that have each sent an operation with this client and number.
+/// Two clients that both used this client ID and sequence number.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct DuplicateId {
     pub(crate) clients: [usize; 2],
@@ -67,16 +67,16 @@ pub(crate) struct DuplicateId {
     pub(crate) number: u64,
 }
 
-/// The fate of a request.
+/// The outcome of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Outcome {
-    /// The client still waits for its answer.
+    /// The client is still waiting for the reply.
     Open,
-    /// The call has returned without an answer.
+    /// The call returned without a reply.
     Unanswered,
     /// The server was not the leader.
     Refused,
-    /// The server answered `Ok` at this time, with a value if it was a get or a swap.
+    /// The server replied `Ok` at this time, with a value for a get or a swap.
     Ok { value: Option<String>, at: Duration },
 }
 
@@ -90,7 +90,7 @@ struct InProgress {
     heard: u64,
 }
 
-/// The moment at which a server became leader, as far as its messages show.
+/// When a server became leader, as inferred from its messages.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Leadership {
     pub(crate) at: Duration,
@@ -104,7 +104,7 @@ impl RequestLog {
         Rc::new(RequestLog { servers, seen: RefCell::default() })
     }
 
-    /// The requests of a client among the calls with these numbers.
+    /// A client's requests with call IDs in this range.
     pub(crate) fn of_client(&self, client: NodeId, calls: Range<u64>) -> Vec<SentRequest> {
         let all = &self.seen.borrow().asked;
         let first = all.partition_point(|asked| asked.call < calls.start);
@@ -118,20 +118,20 @@ impl RequestLog {
         self.of_client(client, calls)
     }
 
-    /// The violation that two clients have one name, if that is so. It explains whatever else goes wrong.
+    /// Returns a violation if two clients share a client ID. This would explain any other failure in the run.
     pub(crate) fn check_client_ids(&self) -> Option<Violation> {
         let DuplicateId { clients: [one, other], by, number } = self.seen.borrow().duplicate_id?;
         Some(Violation::new(
             rule::OWN_NUMBER,
-            "each client gives itself a name that no other client has",
+            "each client generates a unique ID",
             format!(
-                "C{one} and C{other} have the same name: both have sent operation {number} of client {by:?}.\nSo the \
-                 servers take the operation of one for a repeated request of the other."
+                "C{one} and C{other} have the same client ID: both sent sequence number {number} as client \
+                 {by:?}.\nThe servers therefore treat one client's operation as a duplicate of the other's."
             ),
         ))
     }
 
-    /// The leader at a time; `None` if there was none, or its messages cannot be read.
+    /// The leader at time `at`; `None` if there was none or its messages cannot be decoded.
     pub(crate) fn leader_at(&self, at: Duration) -> Option<Leadership> {
         self.seen.borrow().leaders.iter().rev().find(|leads| leads.at <= at).copied()
     }
@@ -243,7 +243,7 @@ impl RequestLog {
 }
 
 impl State {
-    /// The request with this call.
+    /// The request with this call ID.
     fn asked(&mut self, call: u64) -> Option<&mut SentRequest> {
         let place = self.asked.binary_search_by_key(&call, |asked| asked.call).ok()?;
         self.asked.get_mut(place)
@@ -271,7 +271,7 @@ impl Observer for RequestLog {
     }
 }
 
-/// `it sent 3 requests: S0 refused (2 times), S2 did not answer`.
+/// Summarises requests: `it sent 3 requests: S0 replied WrongLeader (2 times), S2 did not reply`.
 pub(crate) fn tally(asked: &[SentRequest]) -> String {
     let mut servers: BTreeMap<ServerId, [usize; 4]> = BTreeMap::new();
     for one in asked {
@@ -283,7 +283,7 @@ pub(crate) fn tally(asked: &[SentRequest]) -> String {
         };
         servers.entry(one.server).or_default()[place] += 1;
     }
-    const DID: [&str; 4] = ["answered Ok", "refused", "did not answer", "has not answered yet"];
+    const DID: [&str; 4] = ["replied Ok", "replied WrongLeader", "did not reply", "has not replied yet"];
     let said = servers.iter().flat_map(|(server, counts)| {
         let counts = counts.iter().zip(DID).filter(|(count, _)| **count > 0);
         counts.map(move |(&count, did)| match count {
@@ -305,7 +305,7 @@ fn term_of_leader(body: &dyn Body) -> Option<Term> {
     append.or_else(|| body.downcast_ref::<InstallSnapshotArgs>().map(|args| args.term))
 }
 
-/// The names of a request: the client's, and the operation's number.
+/// The client ID and sequence number of a request.
 fn name_of(body: &dyn Body) -> Option<(ClientId, u64)> {
     let body = body.as_any();
     let get = body.downcast_ref::<GetArgs>().map(|args| (args.client, args.number));
@@ -315,7 +315,7 @@ fn name_of(body: &dyn Body) -> Option<(ClientId, u64)> {
 
 fn end_of(body: &dyn Body, at: Duration) -> Option<Outcome> {
     let body = body.as_any();
-    // A `SwapReply` is of the same type as a `GetReply`.
+    // `SwapReply` and `GetReply` are the same type.
     let value = match (body.downcast_ref::<GetReply>(), body.downcast_ref::<PutAppendReply>()) {
         (Some(Ok(value)), _) => Some(value.clone()),
         (_, Some(Ok(()))) => None,

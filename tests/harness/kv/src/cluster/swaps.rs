@@ -1,6 +1,6 @@
-//! Clients that swap values.
+//! Compare-and-swap workloads.
 //!
-//! A key that is swapped takes the checker a search, so few clients share few such keys.
+//! Checking a key with swaps requires a search, so these workloads use few clients and few such keys.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -18,17 +18,17 @@ use crate::history::{History, Invocation};
 /// The key of the counter.
 const COUNTER: &str = "count";
 
-/// The number of keys that busy clients swap, and of those that they only write.
+/// The number of keys that the workload swaps, and the number that it only reads and appends to.
 const SWAPPED: u64 = 2;
 const WRITTEN: u64 = 2;
 
-/// Adds 1 to a counter, again and again: reads it, and swaps the value for the next one until that succeeds.
+/// Repeatedly increments a counter: reads it, then retries a swap to the next value until one succeeds.
 struct Increments {
     client: usize,
     history: Rc<RefCell<History>>,
-    /// The value that it has seen last; `None` before each addition.
+    /// The last value seen; `None` at the start of each increment.
     seen: Option<String>,
-    /// The number of additions of all clients.
+    /// The number of successful increments across all clients.
     successes: Rc<Cell<u64>>,
 }
 
@@ -40,7 +40,7 @@ impl Generator for Increments {
         let (client, mut history) = (self.client, self.history.borrow_mut());
         match &self.seen {
             None => history.new_operation(client, COUNTER, KvInput::Get),
-            // The name of the client tells its value from that of another one that adds to the same number.
+            // Including the client's name keeps values distinct when two clients increment the same count.
             Some(seen) => {
                 history.new_swap(client, COUNTER, seen, &format!("{} by C{client}", count_in(seen) + 1))
             }
@@ -63,11 +63,11 @@ fn count_in(value: &str) -> u64 {
     value.split(' ').next().and_then(|count| count.parse().ok()).unwrap_or_default()
 }
 
-/// Swaps some keys, as one takes and releases locks, and writes others.
+/// Swaps some keys as if acquiring and releasing locks, and appends to others.
 struct Swaps {
     client: usize,
     history: Rc<RefCell<History>>,
-    /// The value of each key as far as the client knows.
+    /// The last value that the client saw for each key.
     known: BTreeMap<String, String>,
     rest: Duration,
 }
@@ -88,7 +88,7 @@ impl Generator for Swaps {
             2 => history.new_operation(client, &key, KvInput::Put(())),
             _ => {
                 let known = self.known.get(&key).map_or("", String::as_str);
-                // The same value comes back again and again, so a swap that is executed late finds it.
+                // The empty value keeps recurring, so a swap that is executed late can still match it.
                 let new = if known.is_empty() { history.new_value(client) } else { String::new() };
                 history.new_swap(client, &key, known, &new)
             }
@@ -110,8 +110,8 @@ impl Generator for Swaps {
 }
 
 impl KvCluster {
-    /// Has clients add 1 to a counter for `span`, over an unreliable network. The counter's value says how many
-    /// succeeded.
+    /// Runs clients that increment a counter for `span` over an unreliable network. The final count must equal the
+    /// number of successful swaps.
     pub fn count_up(&mut self, clients: usize, span: Duration) {
         let clients = self.new_clients(clients);
         let successes = Rc::new(Cell::new(0));
@@ -128,14 +128,15 @@ impl KvCluster {
         let (count, successes) = (count_in(&self.get(clients[0], COUNTER)), successes.get());
         if count != successes {
             self.explain(format!(
-                "This test counts by get and swap. The counter is at {count}, but {successes} swaps have\nadded 1 to it."
+                "This test increments a counter with get and swap. The counter is {count}, but\n\
+                 {successes} increments succeeded."
             ));
         }
     }
 
-    /// Has a storm of `count` faults within `span` hit servers, network and clients while clients swap values. Some
-    /// crash at some time. Then those servers lead that have recovered from something, and every key is read from
-    /// each.
+    /// Runs a storm of `count` faults over `span` against servers, network and clients, under a swap workload. Some
+    /// clients crash along the way. Afterwards, each server that recovered from a fault is made leader in turn and
+    /// every key is read from it.
     pub fn storm_over_swaps(&mut self, span: Duration, count: usize) {
         let random = self.servers.faults();
         let clients = random.range(1..6) as usize;
@@ -144,7 +145,7 @@ impl KvCluster {
         self.storm_under((span, count), clients, SwapArgs::KIND, swaps);
     }
 
-    /// Has `client` begin to swap the value of `key`.
+    /// Invokes a swap of `key` on `client` without waiting.
     pub fn begin_swap(&mut self, client: Client, key: &str, expected: &str, new: &str) -> Pending {
         let operation = self.history.borrow_mut().new_swap(client.0, key, expected, new);
         self.begin_operation(client, operation)

@@ -10,14 +10,14 @@ use labraft::ServerId;
 use super::{KvCluster, Pending};
 
 impl KvCluster {
-    /// Checks that an operation returns although `server`, to which it was sent, leads and is cut off from
-    /// all other servers. Its client can reach them now.
+    /// Checks that an operation returns even though it was sent to `server`, an isolated leader. The client can now
+    /// reach the other servers.
     pub fn check_let_go(&mut self, pending: &Pending, server: ServerId) {
         let begun = self.servers.now();
         while !pending.is_over() {
             let waited = self.servers.now() - begun;
             if waited > LET_GO_WITHIN {
-                // If the client now waits for another call, `server` has let it go.
+                // If the client is now waiting on a later call, `server` did fail the request.
                 let name = format!("S{server}");
                 let threads = self.threads_of(&pending.call);
                 let mut calls = threads.iter().filter(|thread| Awaits::of(thread) == Awaits::Answer(&name));
@@ -25,12 +25,12 @@ impl KvCluster {
                 self.servers.fail(
                     rule::HANDLER_LETS_GO,
                     format_args!(
-                        "S{server} answers WrongLeader in the end, and {} is executed by the others",
+                        "S{server} eventually replies WrongLeader, and the other servers execute {}",
                         pending.call
                     ),
                     format_args!(
-                        "{} was sent to S{server}, which leads as far as it knows and reaches no other \
-                         server; it has not answered for {} s:\n  {call}",
+                        "{} was sent to S{server}, an isolated server that still considers itself leader; \
+                         it has not replied after {} s:\n  {call}",
                         pending.call,
                         waited.as_secs()
                     ),

@@ -1,4 +1,4 @@
-//! Concurrent clients of the service, alone or under faults.
+//! Concurrent client workloads, with or without faults.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -25,18 +25,18 @@ pub(super) trait KvGenerator:
 
 impl<G: Generator<Operation = Invocation, Output = Option<String>> + 'static> KvGenerator for G {}
 
-/// How many clients use the service, in which way, and under which faults.
+/// The parameters of a workload: its clients, operation mix and faults.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Use {
     /// The number of clients.
     pub clients: usize,
     /// Their operations.
     pub load: Load,
-    /// True if the network delays messages and loses a tenth each way.
+    /// True if the network delays messages and drops 10% in each direction.
     pub unreliable: bool,
     /// True if all servers crash and restart after each round.
     pub crashes: bool,
-    /// True if random partitions come and go.
+    /// True if the servers are repeatedly partitioned at random.
     pub partitions: bool,
 }
 
@@ -47,7 +47,7 @@ const ROUNDS: usize = 3;
 const ROUND: Duration = Duration::from_millis(600);
 
 impl KvCluster {
-    /// Starts a workload in which each client runs one operation after another, until [`KvCluster::stop_work`].
+    /// Starts a workload in which each client runs operations sequentially until [`KvCluster::stop_work`].
     pub fn work(&mut self, clients: &[Client], load: Load) -> Workload {
         self.work_with(clients, |client, history| ClientLoad { client, load, history })
     }
@@ -81,8 +81,8 @@ impl KvCluster {
         }
     }
 
-    /// Has clients use the service in rounds, under the faults that `how` names. After each round all faults
-    /// end, and every operation has to return.
+    /// Runs a workload in rounds, under the faults specified by `how`. After each round all faults end, and every
+    /// operation must return.
     pub fn use_service(&mut self, how: Use) {
         let clients = self.new_clients(how.clients);
         for _ in 0..ROUNDS {
@@ -107,11 +107,11 @@ impl KvCluster {
         self.check_log_sizes();
     }
 
-    /// Has one client do one operation after the other, and measures the mean time that one takes.
+    /// Measures the mean latency of sequential operations from one client.
     pub fn measure_speed(&mut self) {
         const OPERATIONS: u32 = 80;
         let client = self.new_client();
-        // After this there is a leader, and the client knows it.
+        // After this put, a leader has been elected and the client has found it.
         self.put(client, "0");
         let begun = self.servers.now();
         for _ in 0..OPERATIONS / 2 {
@@ -122,8 +122,8 @@ impl KvCluster {
         self.servers.measure(OPERATION_TIME, each.as_secs_f64());
     }
 
-    /// Has this number of clients read at the same time, and measures the mean time that a get takes. Hardly any of them
-    /// may leave an entry in the log.
+    /// Measures the mean latency of gets from `clients` concurrent clients, and checks that few of the gets append a
+    /// log entry.
     pub fn measure_reads(&mut self, clients: usize) {
         const GETS: usize = 10;
         let clients = self.new_clients(clients);
@@ -139,11 +139,9 @@ impl KvCluster {
         let (gets, entries) = (GETS * clients.len(), self.log_end(leader) - entries);
         self.servers.expect(
             rule::GETS_LEAVE_NO_ENTRY,
-            format_args!(
-                "hardly any of {gets} gets leaves an entry in the log, because nobody disturbs the leader"
-            ),
+            format_args!("few or none of the {gets} gets append a log entry, because the leader is stable"),
             entries <= gets / 4,
-            format_args!("{gets} gets have left {entries} entries in the log of S{leader}"),
+            format_args!("{gets} gets appended {entries} entries to S{leader}'s log"),
         );
     }
 
@@ -153,7 +151,7 @@ impl KvCluster {
         saved.last_included.index + saved.log.len()
     }
 
-    /// Divides the servers into two random groups. Clients reach both.
+    /// Partitions the servers into two random groups. Clients can reach both.
     fn divide(&mut self) {
         let all = 0..self.servers.len();
         let random = self.servers.faults();
@@ -161,9 +159,9 @@ impl KvCluster {
         self.servers.partition(&[&first, &second]);
     }
 
-    /// Has a storm of `count` faults within `span` hit servers, network and clients while clients work: one
-    /// to twelve, as the seed decides. Some crash at some time. Then those servers lead that have recovered
-    /// from something, and every key is read from each.
+    /// Runs a storm of `count` faults over `span` against servers, network and clients, under a workload of one to
+    /// twelve clients (chosen by the seed). Some clients crash along the way. Afterwards, each server that recovered
+    /// from a fault is made leader in turn and every key is read from it.
     pub fn storm_under_load(&mut self, span: Duration, count: usize) {
         let (clients, load) = Load::draw(self.servers.faults());
         self.storm_under((span, count), clients, PutAppendArgs::KIND, |client, history| ClientLoad {
@@ -173,7 +171,7 @@ impl KvCluster {
         });
     }
 
-    /// The same with this share of gets among the operations.
+    /// Like [`KvCluster::storm_under_load`], but the fraction `gets` of the operations are gets.
     pub fn storm_over_reads(&mut self, span: Duration, count: usize, gets: f64) {
         let (clients, load) = Load::draw(self.servers.faults());
         let load = Load { gets, ..load };
@@ -184,7 +182,7 @@ impl KvCluster {
         });
     }
 
-    /// Runs a storm under a workload. A quarter of the clients crash after sending some request of the kind `writes`.
+    /// Runs a storm under a workload. A quarter of the clients crash after a random number of `writes` requests.
     pub(super) fn storm_under<G: KvGenerator>(
         &mut self,
         (span, count): (Duration, usize),
@@ -206,8 +204,8 @@ impl KvCluster {
         self.read_from_each(recovered);
     }
 
-    /// Has these servers lead one after the other, and reads every key from each. What a server has lost or executed twice
-    /// shows only when it answers.
+    /// Makes each of these servers leader in turn and reads every key from it. A write that a server lost or applied
+    /// twice is visible only when that server handles a read.
     pub fn read_from_each(&mut self, servers: impl IntoIterator<Item = ServerId>) {
         let reader = self.new_client();
         for server in servers {
@@ -216,7 +214,7 @@ impl KvCluster {
         }
     }
 
-    /// Has a client read every key that was used.
+    /// Reads every key used in the run through `reader`.
     pub(super) fn read_all(&mut self, reader: Client) {
         let keys = self.history.borrow().keys();
         for key in keys {

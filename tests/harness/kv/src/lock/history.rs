@@ -1,7 +1,7 @@
 //! The history of lock operations, and the checks on it.
 //!
-//! They check only what the contract promises. A thread can stall between reading the clock and returning, so a call is
-//! compared with what had completed before it began, never with concurrent calls.
+//! The checks cover only what the contract promises. A thread can stall between reading the clock and returning, so a
+//! call is compared only with calls that completed before it was invoked, never with concurrent ones.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,24 +27,24 @@ pub(super) struct LockHistory {
 struct State {
     lease: Duration,
     programs: Vec<Entry>,
-    /// Who got each token, and when.
+    /// Which client acquired each token, and when.
     tokens: BTreeMap<Token, (usize, Duration)>,
     /// When the lock last changed hands or was released.
     changed: Duration,
-    /// When programs fell silent.
+    /// The times at which clients became unresponsive.
     faults: Vec<Duration>,
-    /// What the programs have done, each with the place of its event in the trace.
+    /// The clients' actions, each with the position of its event in the trace.
     lines: Vec<(usize, Line)>,
 }
 
 #[derive(Clone, Copy)]
 struct Entry {
     phase: Phase,
-    /// True if it is down, is paused, or does not reach the store.
+    /// True if the client is down, paused, or disconnected from the store.
     is_silent: bool,
 }
 
-/// What a program does with the lock, and since when.
+/// A client's state with respect to the lock, and when it entered that state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
     Rests { since: Duration },
@@ -53,7 +53,7 @@ enum Phase {
     Releases { since: Duration },
 }
 
-/// What was known when a program began to call a function of its lock.
+/// The state at the time a client invoked a lock method.
 #[derive(Clone, Copy)]
 pub(super) struct Before {
     phase: Phase,
@@ -76,13 +76,13 @@ impl LockHistory {
         LockHistory { context: context.clone(), entries: Arc::new(Mutex::new(entries)) }
     }
 
-    /// Notes what a program does, for traces and reports.
+    /// Records a client's action, for traces and reports.
     pub(super) fn note(&self, node: NodeId, program: usize, what: impl Into<String>) {
         let what = what.into();
         self.record(program, what.clone(), || self.context.world().note_of(node, &what));
     }
 
-    /// Lets something happen to a program, which the world records itself, and notes it for reports.
+    /// Runs `happen`, an event that the simulator adds to the trace itself, and records it for reports.
     pub(super) fn record(&self, program: usize, what: impl Into<String>, happen: impl FnOnce()) {
         let place = self.context.trace().lock().trace().events.len();
         happen();
@@ -91,7 +91,7 @@ impl LockHistory {
         self.entries.lock().lines.push((place, line));
     }
 
-    /// Fails the run, and shows what the programs have done.
+    /// Fails the run, and shows the clients' latest actions.
     pub(super) fn fail(&self, rule: Rule, expected: impl Into<String>, seen: impl Into<String>) -> ! {
         let mut last = self.entries.lock().lines.clone();
         last.drain(..last.len().saturating_sub(LINES));
@@ -104,27 +104,28 @@ impl LockHistory {
         self.context.end_run(violation.with(Details { timeline, ..Details::default() }))
     }
 
-    /// Notes that a program is about to call a function of its lock.
+    /// Returns the current state, just before a client invokes a lock method.
     pub(super) fn before(&self, program: usize) -> Before {
         let entries = self.entries.lock();
         let highest = entries.tokens.last_key_value().map(|(&token, _)| token);
         Before { phase: entries.programs[program].phase, highest }
     }
 
-    /// Notes that a program is about to call `acquire`.
+    /// Records that a client is about to call `acquire`.
     pub(super) fn acquires(&self, program: usize) -> Before {
         self.enter(program, Phase::Waits { since: self.context.world().now() });
         self.before(program)
     }
 
-    /// Judges the token that `acquire` has returned.
+    /// Checks the token that `acquire` returned.
     pub(super) fn acquired(&self, program: usize, before: Before, token: Token) {
         let now = self.context.world().now();
         let earlier = self.entries.lock().tokens.get(&token).copied();
-        let expected = "a token that is higher than that of every holder before";
+        let expected = "a fencing token higher than all previous tokens";
         if let Some((other, at)) = earlier {
             let seen = format!(
-                "two holders have the same token\nC{program}'s `acquire` has returned {}, which C{other} got at {:.3} s",
+                "two holders have the same token\nC{program}'s `acquire` returned {}, which C{other} \
+                 received at {:.3} s",
                 token.0,
                 at.as_secs_f64()
             );
@@ -132,7 +133,8 @@ impl LockHistory {
         }
         if let Some(highest) = before.highest.filter(|&highest| token < highest) {
             let seen = format!(
-                "a token is too low\nC{program}'s `acquire` has returned {}, but token {} had been given before it was called",
+                "a token is too low\nC{program}'s `acquire` returned {}, but token {} had been issued \
+                 before the call",
                 token.0, highest.0
             );
             self.fail(rule::TOKENS_GROW, expected, seen);
@@ -143,31 +145,31 @@ impl LockHistory {
         entries.changed = now;
     }
 
-    /// Notes that a program is about to call `release`.
+    /// Records that a client is about to call `release`.
     pub(super) fn releases(&self, program: usize) {
         self.enter(program, Phase::Releases { since: self.context.world().now() });
     }
 
-    /// Notes that `release` has returned.
+    /// Records that `release` returned.
     pub(super) fn released(&self, program: usize) {
         let since = self.context.world().now();
         self.entries.lock().changed = since;
         self.enter(program, Phase::Rests { since });
     }
 
-    /// Judges what `is_held` has said.
+    /// Checks the result of `is_held`.
     pub(super) fn is_held_returned(&self, program: usize, before: Before, is_held: bool) {
-        // If the program has begun something else meanwhile, the answer may be about that.
+        // If the client changed phase during the call, the result may refer to the new phase.
         if !is_held || self.entries.lock().programs[program].phase != before.phase {
             return;
         }
-        let expected = format!("C{program}'s `is_held` says false");
+        let expected = format!("C{program}'s `is_held` returns false");
         match (before.phase, before.highest) {
             (Phase::Holds { token }, Some(highest)) if token < highest => {
                 let (other, at) = self.entries.lock().tokens[&highest];
                 let seen = format!(
-                    "C{program}'s `is_held` says true, but another program has the lock\nC{program} has token {}, and C{other} \
-                     got the lock at {:.3} s, with token {}",
+                    "C{program}'s `is_held` returned true, but another client holds the lock\nC{program} \
+                     has token {}, and C{other} acquired the lock at {:.3} s with token {}",
                     token.0,
                     at.as_secs_f64(),
                     highest.0
@@ -176,14 +178,14 @@ impl LockHistory {
             }
             (Phase::Rests { .. }, _) => {
                 let seen =
-                    format!("C{program}'s `is_held` says true, though C{program} does not hold the lock");
+                    format!("C{program}'s `is_held` returned true, but C{program} does not hold the lock");
                 self.fail(rule::HELD_BY_ONE, expected, seen);
             }
             _ => {}
         }
     }
 
-    /// Notes that a program can neither take the lock nor renew it from now on, or that it can again.
+    /// Records whether a client is currently unable to acquire or renew the lock.
     pub(super) fn set_unreachable(&self, program: usize, is_silent: bool) {
         let now = self.context.world().now();
         let mut entries = self.entries.lock();
@@ -193,23 +195,23 @@ impl LockHistory {
         }
     }
 
-    /// Notes that a program begins anew after a crash.
+    /// Records that a client restarted after a crash.
     pub(super) fn restarts(&self, program: usize) {
         self.enter(program, Phase::Rests { since: self.context.world().now() });
         self.set_unreachable(program, false);
     }
 
-    /// The program that got the lock last, its token, and when it got it.
+    /// The client that acquired the lock last, its token, and the time of acquisition.
     pub(super) fn latest(&self) -> Option<(usize, Token, Duration)> {
         self.entries.lock().tokens.last_key_value().map(|(&token, &(program, at))| (program, token, at))
     }
 
-    /// How often the lock has got a new holder.
+    /// The number of acquisitions so far.
     pub(super) fn holders(&self) -> usize {
         self.entries.lock().tokens.len()
     }
 
-    /// Judges whether the lock gets its next holder in time. The store has been healthy since `healthy`.
+    /// Checks that the lock changes hands in time. The store has been healthy since `healthy`.
     pub(super) fn check_progress(&self, healthy: Duration) {
         let now = self.context.world().now();
         let stuck = self.entries.lock().releasing(healthy, now);
@@ -218,7 +220,8 @@ impl LockHistory {
                 rule::RELEASE_RETURNS,
                 format!("C{program}'s `release` returns"),
                 format!(
-                    "a release does not end\nC{program}'s `release` has not returned for {:.1} s, though the store is healthy",
+                    "a release hangs\nC{program}'s `release` has not returned after {:.1} s, although the \
+                     store is healthy",
                     waited.as_secs_f64()
                 ),
             );
@@ -226,12 +229,13 @@ impl LockHistory {
         let Some(Late { program, waited, is_free, limit }) = self.entries.lock().late(healthy, now) else {
             return;
         };
-        let why = if is_free { "it is free" } else { "its holder is silent" };
+        let why = if is_free { "it is free" } else { "its holder is unresponsive" };
         self.fail(
             rule::LOCK_IS_TAKEN,
             format!("C{program}'s `acquire` returns within {:.1} s", limit.as_secs_f64()),
             format!(
-                "nobody gets the lock, though {why}\nC{program} has waited for {:.1} s, and the store is healthy",
+                "no client acquired the lock, although {why}\nC{program} has waited for {:.1} s, and the \
+                 store is healthy",
                 waited.as_secs_f64()
             ),
         );
@@ -242,7 +246,7 @@ impl LockHistory {
     }
 }
 
-/// A program that has waited too long.
+/// A client that has waited too long.
 struct Late {
     program: usize,
     waited: Duration,
@@ -252,7 +256,7 @@ struct Late {
 }
 
 impl State {
-    /// A program whose `release` takes much longer than a few operations of the store.
+    /// A client whose `release` is taking much longer than a few store operations.
     fn releasing(&self, healthy: Duration, now: Duration) -> Option<(usize, Duration)> {
         let healthy = healthy.max(self.faults.last().copied().unwrap_or_default());
         let mut waits = self.programs.iter().enumerate().filter_map(|(program, entry)| match entry.phase {
@@ -264,10 +268,10 @@ impl State {
         waits.find(|&(_, waited)| waited > 5 * self.lease)
     }
 
-    /// The program that has waited longest, if that is too long.
+    /// The client that has waited longest, if it has exceeded the limit.
     ///
-    /// A free lock is taken within one lease. Each program that has fallen silent lately can cost another one, since it may
-    /// have held the lock, or have been the next to get it.
+    /// A free lock must be acquired within one lease. Each client that recently became unresponsive adds another
+    /// lease, since it may have held the lock or been next in line.
     fn late(&self, healthy: Duration, now: Duration) -> Option<Late> {
         let latest = self.tokens.last_key_value().map(|(&token, _)| token);
         let awake = || self.programs.iter().enumerate().filter(|(_, entry)| !entry.is_silent);

@@ -1,8 +1,8 @@
-//! Programs that share a lock, and the resource that it protects.
+//! Clients that share a lock, and the resource that it protects.
 //!
-//! Each program (`program.rs`) runs on the node of a client, and uses a handle on the student's `Lock` there. The resource
-//! (`resource.rs`) is a number outside the store. Every use of the lock is recorded and checked (`history.rs`), so a test
-//! only has to arrange the contention.
+//! Each lock client is a `Program` (`program.rs`) that runs on a client node with its own handle to the student's
+//! `Lock`. The resource (`resource.rs`) is a counter outside the store. Every use of the lock is recorded and checked
+//! (`history.rs`), so a test only has to set up the contention.
 
 mod history;
 mod nemesis;
@@ -25,13 +25,13 @@ use self::resource::start_resource;
 pub use self::workload::Turn;
 use crate::cluster::{Client, KvCluster};
 
-/// How often a test looks at the programs while it waits.
+/// How often a waiting test polls the clients.
 const POLL: Duration = Duration::from_millis(10);
 
-/// After a fault of the store, it may take this long until a leader is elected and every client has found it.
+/// The maximum time after a store fault for a leader to be elected and for every client to find it.
 const STORE_RECOVERS_WITHIN: Duration = Duration::from_secs(30);
 
-/// The programs, by number, and the service with their lock.
+/// The lock clients, by index, and the service that stores their lock.
 pub struct Programs<'a> {
     /// The service. Tests inject faults into its servers here.
     pub kv: &'a mut KvCluster,
@@ -39,18 +39,18 @@ pub struct Programs<'a> {
     all: Vec<Program>,
     history: LockHistory,
     begun: Duration,
-    /// The start of the fault-free period in which the programs were started.
+    /// The start of the fault-free period in which the clients were started.
     fault_free_since: Option<Duration>,
 }
 
 impl Programs<'_> {
-    /// Starts `count` programs, and a resource that asks the student's guard. Each program makes its handle on the lock when it
-    /// first uses it.
+    /// Starts `count` clients, and a resource that uses the student's fencing check. Each client creates its lock
+    /// handle on first use.
     pub fn new(kv: &mut KvCluster, count: usize) -> Programs<'_> {
         Programs::start(kv, count, true)
     }
 
-    /// The same with a resource that asks nobody: the lock alone protects it.
+    /// Like [`Programs::new`], but without a fencing check: only the lock protects the resource.
     pub fn without_guard(kv: &mut KvCluster, count: usize) -> Programs<'_> {
         Programs::start(kv, count, false)
     }
@@ -76,7 +76,7 @@ impl Programs<'_> {
         Programs { kv, clients, all, history, begun, fault_free_since }
     }
 
-    /// The number of programs.
+    /// The number of clients.
     pub fn len(&self) -> usize {
         self.all.len()
     }
@@ -86,7 +86,7 @@ impl Programs<'_> {
         self.all.is_empty()
     }
 
-    /// Has all programs call `is_held` all the time, each once it has a handle on the lock.
+    /// Makes every client poll `is_held` continuously once it has a lock handle.
     pub fn ask_all_the_time(&mut self) {
         self.all.iter().for_each(|program| program.asks_all_the_time.set(true));
     }
@@ -101,25 +101,25 @@ impl Programs<'_> {
     }
 }
 
-/// What programs do.
+/// Client operations.
 impl Programs<'_> {
-    /// Has a program acquire the lock, and waits until it has it.
+    /// Calls `acquire` on a client and waits for it to return.
     pub fn acquire(&mut self, program: usize) -> Token {
         let doing = self.begin_acquire(program);
         self.wait(&doing)
     }
 
-    /// Has a program begin to acquire the lock.
+    /// Calls `acquire` on a client without waiting.
     pub fn begin_acquire(&mut self, program: usize) -> Doing<Token> {
         self.begin(program, Program::acquire)
     }
 
-    /// Has a program begin to acquire a free lock, and holds up the answer that tells it that it has the lock.
-    /// [`Cluster::release`] releases it. Returns `None` if the student's lock is of a design that learns this otherwise.
+    /// Calls `acquire` on a client while the lock is free, and holds the reply that confirms the acquisition until
+    /// [`Cluster::release`]. Returns `None` if the student's lock learns of the acquisition in another way.
     ///
     /// [`Cluster::release`]: harness_raft::Cluster::release
     pub fn begin_acquire_unanswered(&mut self, program: usize) -> Option<Doing<Token>> {
-        // The program may still be busy with its last release.
+        // The client may still be finishing its last release.
         self.sleep(LEASE / 10);
         let rule = self.kv.servers.add_rule(LinkRule {
             links: Links::To(self.node(program)),
@@ -139,7 +139,7 @@ impl Programs<'_> {
         None
     }
 
-    /// Loses all answers that are held. The store itself is as healthy as before.
+    /// Drops all held replies. This does not count as a store fault.
     pub fn lose_held_answers(&mut self) {
         self.kv.servers.world().drop_held(|_| true);
         self.fault_free_since = loop {
@@ -150,19 +150,19 @@ impl Programs<'_> {
         };
     }
 
-    /// Has a program release the lock.
+    /// Calls `release` on a client and waits for it to return.
     pub fn release(&mut self, program: usize) {
         let doing = self.begin(program, Program::release);
         self.wait(&doing);
     }
 
-    /// Asks a program whether it holds the lock.
+    /// Calls `is_held` on a client.
     pub fn is_held(&mut self, program: usize) -> bool {
         let doing = self.begin(program, Program::is_held);
         self.wait(&doing)
     }
 
-    /// Has a program do something on a thread of its own, and does not wait.
+    /// Runs `act` on a new thread of a client, without waiting.
     pub fn begin<T: 'static>(
         &mut self,
         program: usize,
@@ -171,11 +171,11 @@ impl Programs<'_> {
         self.all[program].begin(act)
     }
 
-    /// Waits until a program has done something. Fails the run if a correct lock would have let it.
+    /// Waits for a client's task to finish. Fails the run if it stays blocked longer than a correct lock allows.
     ///
     /// # Panics
     ///
-    /// If the program crashes meanwhile.
+    /// If the client crashes in the meantime.
     pub fn wait<T>(&mut self, doing: &Doing<T>) -> T {
         loop {
             match doing.wait_timeout(POLL) {
@@ -186,7 +186,8 @@ impl Programs<'_> {
         }
     }
 
-    /// Waits until the first of several is done, and returns its place. Fails the run as [`Programs::wait`] does.
+    /// Waits for the first of several tasks to finish and returns its position. Fails the run as [`Programs::wait`]
+    /// does.
     pub fn wait_for_first<'d, T: 'd>(
         &mut self,
         doing: impl IntoIterator<Item = &'d Doing<T>> + Clone,
@@ -199,8 +200,8 @@ impl Programs<'_> {
         }
     }
 
-    /// Checks that nobody else gets the lock for `span`, because `holder` has it and is in good health. If somebody does,
-    /// `rule` is broken.
+    /// Checks that no other client acquires the lock for `span`, since `holder` holds it and is healthy. A failure is
+    /// reported as a violation of `rule`.
     pub fn check_keeps(&mut self, holder: usize, span: Duration, rule: Rule) {
         let (_, _, since) = self.history.latest().expect("the holder has a token");
         let end = self.kv.servers.now() + span;
@@ -215,8 +216,8 @@ impl Programs<'_> {
                 rule,
                 format!("C{other} waits until C{holder} releases the lock"),
                 format!(
-                    "two programs hold the lock\nC{other} has got it, with token {}, {after:.3} s after C{holder}, which has \
-                     not released it and is in good health. The lease is {} s.",
+                    "two clients hold the lock\nC{other} acquired it with token {}, {after:.3} s after \
+                     C{holder}, which is healthy and has not released it. The lease is {} s.",
                     token.0,
                     LEASE.as_secs()
                 ),
@@ -224,35 +225,36 @@ impl Programs<'_> {
         }
     }
 
-    /// Checks that an `acquire` does not return for `span`. Its program had got the lock, and has lost it before it learned
-    /// that.
+    /// Checks that an `acquire` does not return for `span`. Its client acquired the lock, but lost it before the
+    /// reply arrived.
     pub fn check_waits(&mut self, doing: &Doing<Token>, span: Duration) {
         self.sleep(span);
         if doing.is_over() {
-            let (holder, token, _) = self.history.latest().expect("another program has the lock");
+            let (holder, token, _) = self.history.latest().expect("another client holds the lock");
             let program = doing.call;
             self.history.fail(
                 rule::ACQUIRES_IN_TIME,
-                format!("C{program}'s `acquire` goes on until C{program} has the lock again"),
+                format!("C{program}'s `acquire` retries until C{program} holds the lock again"),
                 format!(
-                    "C{program}'s `acquire` has returned with a lock that is lost already\nC{holder} has got it since, with \
-                     token {}. The answer that C{program} had the lock took longer than a lease.",
+                    "C{program}'s `acquire` returned a lock that had already expired\nC{holder} has since \
+                     acquired it with token {}. The reply that confirmed C{program}'s acquisition was \
+                     delayed by more than a lease.",
                     token.0
                 ),
             );
         }
     }
 
-    /// Checks that a program which has just got the lock, or keeps it, says so.
+    /// Checks that `is_held` returns true for the current holder within one lease.
     pub fn check_knows(&mut self, holder: usize) {
         let begun = self.kv.servers.now();
         while !self.is_held(holder) {
             if self.kv.servers.now() - begun > LEASE {
                 self.history.fail(
                     rule::HOLDER_KNOWS,
-                    format!("C{holder}'s `is_held` says true"),
+                    format!("C{holder}'s `is_held` returns true"),
                     format!(
-                        "C{holder} holds the lock, but its `is_held` has said false for {} s",
+                        "C{holder} holds the lock, but its `is_held` has returned false for {} s",
                         LEASE.as_secs()
                     ),
                 );
@@ -261,7 +263,7 @@ impl Programs<'_> {
         }
     }
 
-    /// Fails the run if nobody gets the lock, although somebody waits and a correct lock would have let them.
+    /// Fails the run if a client is still waiting for the lock when a correct lock would have been acquired.
     fn check_progress(&mut self) {
         let Some(fair) = self.kv.servers.fault_free_since() else { return };
         let recovers =
@@ -270,24 +272,24 @@ impl Programs<'_> {
     }
 }
 
-/// Faults of programs.
+/// Client faults.
 impl Programs<'_> {
-    /// Suspends all threads of a program until [`Programs::resume`].
+    /// Suspends all threads of a client until [`Programs::resume`].
     pub fn pause(&mut self, program: usize) {
         self.all[program].pause();
     }
 
-    /// Resumes a paused program.
+    /// Resumes a paused client.
     pub fn resume(&mut self, program: usize) {
         self.all[program].resume();
     }
 
-    /// Crashes a program. It forgets everything.
+    /// Crashes a client, which loses all its state.
     pub fn crash(&mut self, program: usize) {
         self.all[program].crash();
     }
 
-    /// Has a program begin to acquire the lock, and crashes it right after it has sent its first request of this kind.
+    /// Calls `acquire` on a client, and crashes the client right after it sends its first request of this kind.
     pub fn crash_after_sending(&mut self, program: usize, kind: &'static str) {
         let (world, node) = (self.kv.servers.world().clone(), self.node(program));
         world.crash_at(node, Moment::Sent { leg: Leg::Request, kind }, 1, InFlight::Delivered);
@@ -299,32 +301,32 @@ impl Programs<'_> {
         self.crash(program);
     }
 
-    /// Starts a program that has crashed.
+    /// Restarts a crashed client.
     pub fn restart(&mut self, program: usize) {
         self.all[program].restart();
     }
 
-    /// Cuts a program off from the store. It still reaches the resource.
+    /// Disconnects a client from the store. It can still reach the resource.
     pub fn cut_off(&mut self, program: usize) {
-        self.all[program].note("does not reach the store any more");
+        self.all[program].note("is disconnected from the store");
         self.kv.connect_client(self.clients[program], &[]);
         self.history.set_unreachable(program, true);
     }
 
-    /// Lets a program reach the store again.
+    /// Reconnects a client to the store.
     pub fn reconnect(&mut self, program: usize) {
         let servers: Vec<usize> = (0..self.kv.servers.len()).collect();
         self.kv.connect_client(self.clients[program], &servers);
-        self.all[program].note("reaches the store again");
+        self.all[program].note("is reconnected to the store");
         self.history.set_unreachable(program, false);
     }
 
-    /// Makes a program's clock run fast by this many per cent, or slow if negative.
+    /// Makes a client's clock run `percent` per cent fast, or slow if negative.
     pub fn drift(&mut self, program: usize, percent: i64) {
         self.all[program].drift(percent);
     }
 
-    /// The node on which a program runs, for rules of the network.
+    /// The node on which a client runs, for use in network rules.
     pub fn node(&self, program: usize) -> NodeId {
         self.all[program].node
     }

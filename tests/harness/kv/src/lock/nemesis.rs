@@ -1,4 +1,4 @@
-//! The nemesis for programs: crashes, pauses and clock drift, while a storm hits the servers and the network.
+//! The nemesis for lock clients: crashes, pauses and clock drift, during a storm against the servers and the network.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ use super::Programs;
 use super::program::{LEASE, Program};
 use crate::cluster::REQUESTS;
 
-/// The longest pause of a program within and between two turns.
+/// The longest that a client sleeps during a turn or between turns.
 const REST: Duration = Duration::from_millis(400);
 
-/// Generates turns. An operation is the time for which a program holds the lock before it writes.
+/// Generates turns. Each operation is how long the client holds the lock before it writes.
 struct Turns;
 
 impl Generator for Turns {
@@ -30,8 +30,9 @@ impl Generator for Turns {
 }
 
 impl Programs<'_> {
-    /// Has a storm of `count` faults within `span` hit servers and network while the programs take turns. At the same time,
-    /// programs crash or are paused, and their clocks run fast or slow. Then all faults end, and each program takes a turn.
+    /// Runs a storm of `count` faults over `span` against servers and network while the clients take turns.
+    /// Meanwhile, clients crash or are paused, and their clocks drift. Then all faults end, and each client takes one
+    /// more turn.
     pub fn storm(&mut self, span: Duration, count: usize) {
         self.ask_all_the_time();
         let world = self.kv.servers.world().clone();
@@ -51,7 +52,7 @@ impl Programs<'_> {
             workload.clients = all.iter().map(|program| begin(&workload, program)).collect();
             while clock.now() < end {
                 thread::sleep(random.duration(&(Duration::ZERO..LEASE)));
-                let program = random.pick(&all).expect("there are some");
+                let program = random.pick(&all).expect("there is at least one client");
                 let lasts = random.duration(&(Duration::ZERO..3 * LEASE));
                 if random.chance(0.5) {
                     program.drift(random.below(41) as i64 - 20);
@@ -72,7 +73,7 @@ impl Programs<'_> {
             Storm { clients: self.len(), requests: REQUESTS, ..Storm::new(span, count, Mix::Service) };
         self.kv.servers.run_nemesis(storm);
         self.kv.heal();
-        let workload = ended.recv().expect("the thread of the nemesis does not crash");
+        let workload = ended.recv().expect("the nemesis thread does not crash");
         workload.stop();
         workload.clients.iter().for_each(|turns| self.wait(turns));
         (0..self.len()).for_each(|program| _ = self.take_turn(program));

@@ -1,4 +1,4 @@
-//! A program that uses the lock: what it does on the threads of its own node.
+//! A client of the lock. Its methods run on the threads of its own node.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -16,13 +16,13 @@ use super::resource::{Access, Refused};
 /// The name of the lock, which is its key in the store.
 const NAME: &str = "lock";
 
-/// The pause between two calls of `is_held`, and between two attempts to reach the resource.
+/// The interval between calls to `is_held`, and between attempts to reach the resource.
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// The lease of all locks: hundreds of times as long as an operation of the store takes.
+/// The lease of every lock: hundreds of times the latency of a store operation.
 pub const LEASE: Duration = Duration::from_secs(2);
 
-/// A program on its node.
+/// A lock client on its own node.
 #[derive(Clone)]
 pub struct Program {
     pub(super) number: usize,
@@ -30,25 +30,25 @@ pub struct Program {
     pub(super) resource: NodeId,
     pub(super) world: World,
     pub(super) history: LockHistory,
-    /// The number of servers that the store has.
+    /// The number of servers in the store.
     pub(super) servers: usize,
-    /// True if a thread of the program calls `is_held` all the time.
+    /// True if a background thread polls `is_held` continuously.
     pub(super) asks_all_the_time: Rc<Cell<bool>>,
-    /// The student's lock; `None` until the program first uses it.
+    /// The student's lock; `None` until the client first uses it.
     pub(super) lock: Rc<RefCell<Option<Arc<Lock>>>>,
 }
 
-/// Something that a program does on a thread of its own, described by the number of the program.
+/// A task on one of a client's threads, labelled with the client's index.
 pub type Doing<T> = Task<T, usize>;
 
 impl Program {
-    /// Has the program do something on a thread of its own, and does not wait.
+    /// Runs `act` on a new thread of this client, without waiting.
     pub(super) fn begin<T: 'static>(&self, act: impl FnOnce(&Program) -> T + 'static) -> Doing<T> {
         let by = self.clone();
         Task::spawn(&self.world, self.node, "program", self.number, move || act(&by))
     }
 
-    /// The program's handle on the lock, which it makes when it first needs it.
+    /// The client's lock handle, created on first use.
     fn lock(&self) -> Arc<Lock> {
         if let Some(lock) = &*self.lock.borrow() {
             return lock.clone();
@@ -65,10 +65,10 @@ impl Program {
 
     /// Acquires the lock.
     pub fn acquire(&self) -> Token {
-        self.note("wants the lock");
+        self.note("requests the lock");
         let before = self.history.acquires(self.number);
         let token = self.lock().acquire();
-        self.note(format!("acquires the lock, with token {}", token.0));
+        self.note(format!("acquires the lock with token {}", token.0));
         self.history.acquired(self.number, before, token);
         token
     }
@@ -81,7 +81,7 @@ impl Program {
         self.history.released(self.number);
     }
 
-    /// What the lock's `is_held` says.
+    /// Calls the lock's `is_held` and checks the result.
     pub fn is_held(&self) -> bool {
         let before = self.history.before(self.number);
         let is_held = self.lock().is_held();
@@ -89,27 +89,27 @@ impl Program {
         is_held
     }
 
-    /// Reads the number in the resource.
+    /// Reads the resource's counter.
     pub fn read(&self, token: Token) -> Result<u64, Refused> {
         let number = self.access(token, None);
         self.note(match number {
-            Ok(number) => format!("reads {number} in the vault"),
-            Err(Refused) => format!("is refused by the vault, as it has token {}", token.0),
+            Ok(number) => format!("reads {number} from the resource"),
+            Err(Refused) => format!("is rejected by the resource: token {}", token.0),
         });
         number
     }
 
-    /// Writes a number into the resource.
+    /// Writes the resource's counter.
     pub fn write(&self, token: Token, number: u64) -> Result<u64, Refused> {
-        self.note(format!("writes {number} into the vault"));
+        self.note(format!("writes {number} to the resource"));
         let result = self.access(token, Some(number));
         if result.is_err() {
-            self.note(format!("is refused by the vault, as it has token {}", token.0));
+            self.note(format!("is rejected by the resource: token {}", token.0));
         }
         result
     }
 
-    /// Calls the resource until it answers.
+    /// Retries a request to the resource until it gets a reply.
     fn access(&self, Token(token): Token, write: Option<u64>) -> Result<u64, Refused> {
         loop {
             let access = Access { program: self.number, token, write };
@@ -120,7 +120,7 @@ impl Program {
         }
     }
 
-    /// Calls `is_held` again and again.
+    /// Polls `is_held` forever.
     pub(super) fn keep_asking(&self) {
         loop {
             self.is_held();
@@ -154,12 +154,12 @@ impl Program {
     pub(super) fn restart(&self) {
         self.history.record(self.number, "restarts", || {
             let started = self.world.start(self.node, ANSWER_WITHIN, Handlers::new);
-            assert_eq!(started, Ok(()), "a node without a server starts at once");
+            assert_eq!(started, Ok(()), "a node without a server starts immediately");
         });
         self.history.restarts(self.number);
     }
 
-    /// Makes its clock run fast by this many per cent, or slow if negative.
+    /// Makes the client's clock run `percent` per cent fast, or slow if negative.
     pub(super) fn drift(&self, percent: i64) {
         self.world.set_clock_rate(self.node, 1_000_000_u64.saturating_add_signed(percent * 10_000));
     }

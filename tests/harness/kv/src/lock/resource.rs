@@ -1,7 +1,8 @@
-//! The resource that the lock protects: a number on a node outside the store.
+//! The protected resource: a counter on a node outside the store.
 //!
-//! Programs read the number, wait, and write back a higher one, each time with their fencing token. If two of them do that
-//! at the same time, one update is lost, unless the resource checks the tokens with the student's guard.
+//! Clients read the counter, wait, and write back the incremented value, passing their fencing token with each
+//! access. If two clients do this concurrently, an update is lost unless the resource checks the tokens with the
+//! student's `Guard`.
 
 use std::fmt::{self, Debug, Formatter};
 
@@ -14,21 +15,21 @@ use serde::{Deserialize, Serialize};
 
 use super::history::LockHistory;
 
-/// A program reads or writes the number.
+/// A request to read or write the counter.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Access {
     pub(super) program: usize,
     pub(super) token: u64,
-    /// The number to write; `None` to read.
+    /// The value to write; `None` to read.
     pub(super) write: Option<u64>,
 }
 
-/// The guard does not admit the program.
+/// The fencing check rejected the request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refused;
 
 impl Request for Access {
-    /// The number, after the change if there is one.
+    /// The counter's value, after the write if there is one.
     type Reply = Result<u64, Refused>;
     const KIND: &'static str = "Vault";
 }
@@ -36,27 +37,28 @@ impl Request for Access {
 impl Debug for Access {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self.write {
-            Some(number) => write!(f, "write {number}, with token {}", self.token),
-            None => write!(f, "read, with token {}", self.token),
+            Some(number) => write!(f, "write {number} with token {}", self.token),
+            None => write!(f, "read with token {}", self.token),
         }
     }
 }
 
 struct Resource {
     number: u64,
-    /// `None` if the resource admits everybody.
+    /// `None` if the resource accepts every token.
     guard: Option<Guard>,
-    /// The last program that has written, and the one with the highest token that was admitted.
+    /// The last client that wrote, and the client with the highest accepted token.
     last_writer: Option<(usize, Token)>,
     highest: Option<(usize, Token)>,
 }
 
-/// Starts a resource on a node of its own.
+/// Starts a resource on its own node.
 pub(super) fn start_resource(world: &World, history: &LockHistory, is_guarded: bool) -> NodeId {
-    let node = world.add_node("vault");
+    let node = world.add_node("resource");
     let history = history.clone();
     let started = world.start(node, ANSWER_WITHIN, move || {
-        // Until the guard is written, the resource admits everybody: the run of the paused writer shows what that leads to.
+        // Until `Guard` is implemented, the resource accepts every token; the paused-writer test shows the
+        // consequence.
         let guard = (is_guarded && labkv::HAS_GUARD).then(Guard::default);
         let resource = Resource { number: 0, guard, last_writer: None, highest: None };
         let resource = Arc::new(Mutex::new(resource));
@@ -65,7 +67,7 @@ pub(super) fn start_resource(world: &World, history: &LockHistory, is_guarded: b
             resource.handle(&access, &history)
         })
     });
-    assert_eq!(started, Ok(()), "a vault starts at once");
+    assert_eq!(started, Ok(()), "the resource starts immediately");
     node
 }
 
@@ -89,21 +91,21 @@ impl Resource {
         Ok(self.number)
     }
 
-    /// Nobody is refused before a holder with a higher token has come.
+    /// Checks that a token is rejected only after a higher one has been accepted.
     fn check_refusal(&self, program: usize, token: Token, history: &LockHistory) {
         if self.highest.is_none_or(|(_, highest)| highest <= token) {
             history.fail(
                 rule::GUARD_ADMITS_THE_LATEST.with_class(labgrading::Class::Liveness),
-                format!("the guard admits C{program}"),
+                format!("the fencing check accepts C{program}'s token"),
                 format!(
-                    "the guard has refused C{program}, whose token {} is the highest that it has seen",
+                    "the fencing check rejected C{program}, whose token {} is the highest so far",
                     token.0
                 ),
             );
         }
     }
 
-    /// Whoever writes has read the number as it is, and has the highest token.
+    /// Checks that the writer read the current value and has the highest token.
     fn check_write(&self, program: usize, token: Token, number: u64, history: &LockHistory) {
         // The network can deliver a message twice.
         if self.last_writer == Some((program, token)) && number == self.number {
@@ -111,21 +113,21 @@ impl Resource {
         }
         let lost = match self.last_writer {
             Some((last, _)) if number <= self.number => {
-                format!("It replaces the {} that C{last} had written: that update is lost.", self.number)
+                format!("This overwrites the {} that C{last} wrote, so that update is lost.", self.number)
             }
             _ => String::new(),
         };
         if let Some((other, highest)) = self.highest.filter(|&(_, highest)| token < highest) {
             let summary = match lost.is_empty() {
-                true => "a program has written without the lock",
-                false => "two programs have written",
+                true => "a stale lock holder wrote to the resource",
+                false => "a stale lock holder overwrote an update",
             };
             history.fail(
                 rule::GUARD_ADMITS_THE_LATEST,
-                format!("the guard refuses C{program}, which has lost the lock"),
+                format!("the fencing check rejects C{program}, which has lost the lock"),
                 format!(
-                    "{summary}\nThe guard has admitted C{other}, with token {}, and then C{program}, with \
-                     token {}.\nC{program} writes {number}. {lost}",
+                    "{summary}\nThe fencing check accepted C{other} with token {}, and then C{program} \
+                     with token {}.\nC{program} wrote {number}. {lost}",
                     highest.0, token.0
                 ),
             );
@@ -134,9 +136,7 @@ impl Resource {
             history.fail(
                 rule::UPDATES_STAY,
                 format!("C{program} writes {}", self.number + 1),
-                format!(
-                    "two programs have used the lock at the same time\nC{program} writes {number}. {lost}"
-                ),
+                format!("two clients held the lock at the same time\nC{program} wrote {number}. {lost}"),
             );
         }
     }

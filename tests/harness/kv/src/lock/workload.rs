@@ -1,4 +1,4 @@
-//! The workload of the lock: in each turn, a program acquires the lock and increments the resource.
+//! The lock workload: in each turn, a client acquires the lock and increments the resource's counter.
 
 use std::time::Duration;
 
@@ -10,45 +10,44 @@ use super::Programs;
 use super::program::{Doing, LEASE, Program};
 use super::resource::Refused;
 
-/// The swaps for each change of holder, beside renewals. Where programs look first, there are at most 4.
+/// The maximum number of swaps per handover, excluding renewals. Clients that read before they swap need at most 4.
 const SWAPS_MAX: usize = 10;
 
-/// How often a program renews its lease, or its place in a queue, within one lease.
+/// How many times per lease a client renews its lease or its place in a queue.
 const RENEWALS: f64 = 3.0;
 
-/// A program's turn: it has acquired the lock and read the number in the resource, and is about to write a higher one.
+/// A turn in progress: the client has acquired the lock and read the counter, and is about to increment it.
 #[derive(Clone, Copy, Debug)]
 pub struct Turn {
-    /// The program.
+    /// The client's index.
     pub program: usize,
     token: Token,
-    /// The number that it has read, unless the resource has refused it.
+    /// The value read, unless the resource rejected the read.
     read: Result<u64, Refused>,
 }
 
 impl Program {
-    /// Acquires the lock and reads the number.
+    /// Acquires the lock and reads the counter.
     fn begin_turn(&self) -> Turn {
         let token = self.acquire();
         Turn { program: self.number, token, read: self.read(token) }
     }
 
-    /// Writes the number that comes after the one that was read, and releases the lock. Returns false if the resource has
-    /// refused the program.
+    /// Writes the incremented value and releases the lock. Returns false if the resource rejected the client.
     fn end_turn(&self, Turn { token, read, .. }: Turn) -> bool {
         let written = read.and_then(|number| self.write(token, number + 1));
         self.release();
         written.is_ok()
     }
 
-    /// Takes a whole turn, and pauses for `span` before it writes.
+    /// Takes a full turn, sleeping for `span` before the write.
     pub(super) fn hold_for(&self, span: Duration) -> bool {
         let turn = self.begin_turn();
         thread::sleep(span);
         self.end_turn(turn)
     }
 
-    /// Takes a whole turn, with a random pause of up to `rest` before it writes, and one afterwards.
+    /// Takes a full turn, with a random sleep of up to `rest` before the write and another afterwards.
     fn take_turn(&self, random: &mut Stream, rest: Duration) -> bool {
         let is_written = self.hold_for(random.duration(&(Duration::ZERO..rest)));
         thread::sleep(random.duration(&(Duration::ZERO..rest)));
@@ -57,31 +56,32 @@ impl Program {
 }
 
 impl Programs<'_> {
-    /// Has a program acquire the lock and read the number in the resource.
+    /// Starts a client's turn: acquires the lock and reads the counter.
     pub fn begin_turn(&mut self, program: usize) -> Turn {
         let doing = self.begin(program, Program::begin_turn);
         self.wait(&doing)
     }
 
-    /// Has a program write a higher number into the resource, and release the lock. Returns false if the resource refuses it.
+    /// Ends a client's turn: writes the incremented value and releases the lock. Returns false if the resource
+    /// rejects the client.
     pub fn end_turn(&mut self, turn: Turn) -> bool {
         let doing = self.begin_end_turn(turn);
         self.wait(&doing)
     }
 
-    /// The same without waiting.
+    /// Like [`Programs::end_turn`], but does not wait.
     pub fn begin_end_turn(&mut self, turn: Turn) -> Doing<bool> {
         self.begin(turn.program, move |program| program.end_turn(turn))
     }
 
-    /// Has a program take a whole turn. Returns false if the resource refuses it.
+    /// Runs a full turn on a client. Returns false if the resource rejects the client.
     pub fn take_turn(&mut self, program: usize) -> bool {
         let turn = self.begin_turn(program);
         self.end_turn(turn)
     }
 
-    /// Has a program take so many turns, with random pauses of up to `rest` within and between them. Returns how many of its
-    /// writes were admitted.
+    /// Starts `turns` turns on a client, with random sleeps of up to `rest` during and between them. The task returns
+    /// the number of accepted writes.
     pub fn begin_turns(&mut self, program: usize, turns: usize, rest: Duration) -> Doing<usize> {
         let mut random = self.kv.servers.world().stream(Purpose::Workload, 1 << 40 | program as u64);
         self.begin(program, move |program| {
@@ -89,18 +89,18 @@ impl Programs<'_> {
         })
     }
 
-    /// Has all programs take so many turns each, and waits until they have.
+    /// Runs `turns` turns on every client and waits for them to finish.
     pub fn take_turns(&mut self, turns: usize, rest: Duration) {
         let working: Vec<_> = (0..self.len()).map(|program| self.begin_turns(program, turns, rest)).collect();
         working.iter().for_each(|working| _ = self.wait(working));
     }
 
-    /// The number of requests to swap that a program has sent.
+    /// The number of Swap requests that a client has sent.
     fn swaps_of(&self, program: usize) -> usize {
         self.kv.requests_of(self.clients[program], "Swap")
     }
 
-    /// Has a program release the lock right after it has asked for a swap to renew it, or after a lease without one.
+    /// Releases the lock right after its holder sends a renewal swap, or after one lease if it sends none.
     pub fn release_in_renewal(&mut self, holder: usize) {
         let (before, end) = (self.swaps_of(holder), self.kv.servers.now() + LEASE);
         while self.swaps_of(holder) == before && self.kv.servers.now() < end {
@@ -109,10 +109,10 @@ impl Programs<'_> {
         self.release(holder);
     }
 
-    /// Checks that a program asks for few swaps while it keeps the lock for some time.
+    /// Checks that a client sends few swaps while it holds the lock for several leases.
     pub fn check_renewals(&mut self, holder: usize) {
         const LEASES: u32 = 3;
-        /// Some holders renew their lock ten times in a lease.
+        /// Some solutions renew ten times per lease.
         const RENEWALS_MAX: usize = 20 * LEASES as usize;
         let before = self.swaps_of(holder);
         self.check_keeps(holder, LEASES * LEASE, rule::LOCK_IS_KEPT);
@@ -120,17 +120,17 @@ impl Programs<'_> {
         if renewals > RENEWALS_MAX {
             self.history.fail(
                 rule::RENEWED_SPARINGLY,
-                format!("C{holder} asks for at most {RENEWALS_MAX} swaps within {LEASES} leases"),
+                format!("C{holder} sends at most {RENEWALS_MAX} swaps in {LEASES} lease periods"),
                 format!(
-                    "too many renewals\nC{holder} has asked for {renewals} swaps within {LEASES} leases. Before, it had taken \
-                     many quick turns: threads of earlier turns may still renew the lock."
+                    "too many renewals\nC{holder} sent {renewals} swaps in {LEASES} lease periods. It had \
+                     acquired and released the lock many times before; renewal threads from those \
+                     acquisitions may still be running."
                 ),
             );
         }
     }
 
-    /// Checks that the programs have asked for few swaps for each change of holder, beside those with which each of them may
-    /// tell that it is there.
+    /// Checks that the clients sent few swaps per handover, excluding an allowance for each client's renewals.
     pub fn check_swaps(&self) {
         let swaps: usize = (0..self.len()).map(|program| self.swaps_of(program)).sum();
         let time = self.kv.servers.now() - self.begun;
@@ -139,9 +139,9 @@ impl Programs<'_> {
         if each > SWAPS_MAX {
             self.history.fail(
                 rule::HERD_STAYS_CALM,
-                format!("{} programs ask for at most {SWAPS_MAX} swaps for each change of holder", self.len()),
+                format!("{} clients send at most {SWAPS_MAX} swaps per lock handover", self.len()),
                 format!(
-                    "too many swaps\n{} programs have asked for {each} swaps for each change of holder, beside renewals",
+                    "too many swaps\n{} clients sent {each} swaps per lock handover, excluding renewals",
                     self.len()
                 ),
             );

@@ -1,4 +1,4 @@
-//! Real clients of a service whose servers the script plays.
+//! The student's clients, run against scripted servers.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -14,30 +14,30 @@ use labrpc::{Effect, Handlers, Kinds, Leg, LinkRule, Links, NodeId, Purpose, Str
 
 use crate::cluster::{Slot, start_client};
 
-/// The number of a client, counted from 0.
+/// The index of a client, starting at 0.
 type ClientNumber = usize;
 
 /// How a scripted server responds to requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// It leads: it executes them and answers `Ok`.
+    /// It acts as leader and replies `Ok`.
     Ok,
-    /// It answers `WrongLeader`.
+    /// It replies `WrongLeader`.
     Refusal,
-    /// Its answers are lost.
+    /// Its replies are lost.
     Silence,
 }
 
-/// A write that has arrived at a scripted server.
+/// A write that a scripted server received.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Tried {
     /// The server.
     pub server: ServerId,
     /// The written value, by which scripts tell operations apart.
     pub value: String,
-    /// The ID that the client gives itself.
+    /// The client ID in the request.
     pub client: ClientId,
-    /// The operation's number.
+    /// The sequence number in the request.
     pub number: u64,
     /// How the server responded.
     pub answer: Answer,
@@ -56,15 +56,15 @@ pub struct ClientScript {
 #[derive(Default)]
 struct FakeServers {
     answers: BTreeMap<ServerId, Answer>,
-    /// The number of requests that all servers refuse before they answer as they should.
+    /// The number of upcoming requests that every server rejects, regardless of `answers`.
     refusals: usize,
-    /// The value that every swap finds.
+    /// The value that every swap returns.
     held: String,
     tried: Vec<Tried>,
 }
 
 impl ClientScript {
-    /// Starts the scripted servers, which at first refuse everything.
+    /// Starts the scripted servers, which initially reject every request.
     pub fn new(context: &Context) -> ClientScript {
         let (world, servers) = (context.world(), context.nodes().servers);
         context.observe(Rc::new(Observers::default()));
@@ -80,7 +80,7 @@ impl ClientScript {
         &mut self.random
     }
 
-    /// Starts a client that reaches all servers, and returns its number. Fails the run if its `make` does not
+    /// Starts a client that is connected to all servers, and returns its index. Fails the run if its `make` does not
     /// return.
     pub fn new_client(&mut self) -> ClientNumber {
         let number = self.clients.len();
@@ -89,7 +89,7 @@ impl ClientScript {
         number
     }
 
-    /// Has each server answer as `answers` says from now on. The first of them is S0's.
+    /// Sets how each server responds from now on. `answers[0]` is for S0.
     pub fn answer(&self, answers: &[Answer]) {
         self.context.world().clear_rules();
         for (server, &answer) in answers.iter().enumerate() {
@@ -106,22 +106,22 @@ impl ClientScript {
         }
     }
 
-    /// Has all servers refuse the next `requests`, as if they had no leader yet.
+    /// Makes all servers reject the next `requests` requests, as if no leader had been elected yet.
     pub fn refuse_next(&self, requests: usize) {
         self.fakes.lock().refusals = requests;
     }
 
-    /// Has a client write `value`, which must be unique in the run, and waits until that has returned.
-    /// Returns the requests that have arrived for it. Fails the run if the operation does not return, or
-    /// returns before a server has answered Ok.
+    /// Appends `value`, which must be unique in the run, through a client and waits for the operation to return.
+    /// Returns the requests that the servers received for it. Fails the run if the operation does not return, or
+    /// returns before a server has replied Ok.
     pub fn append(&self, client: ClientNumber, value: &str) -> Vec<Tried> {
         let text = value.to_owned();
         let operation = format!("C{client} append(\"k\", {value:?})");
         self.run(client, &operation, value, move |code| code.append("k", &text)).0
     }
 
-    /// Has a client swap `expected` for `new`, as [`ClientScript::append`] does. The servers answer that they had
-    /// `held`. Returns the value that the client returned, too.
+    /// Like [`ClientScript::append`], but swaps `expected` for `new`. The servers reply that the previous value was
+    /// `held`. Also returns the value that the client returned.
     pub fn swap(
         &self,
         client: ClientNumber,
@@ -134,7 +134,7 @@ impl ClientScript {
         self.run(client, &operation, new, move |code| code.swap("k", &old, &text))
     }
 
-    /// Has a client write `value` by an operation, whose call is in `operation`.
+    /// Runs `call`, which writes `value`, on a client. `operation` describes the call for reports.
     fn run<T: Send + 'static>(
         &self,
         client: ClientNumber,
@@ -148,31 +148,31 @@ impl ClientScript {
         let tried = self.tried(value);
         let asked: Vec<String> = tried.iter().map(|tried| format!("S{}", tried.server)).collect();
         let asked = match &asked[..] {
-            [] => "no server to write it".into(),
+            [] => "no server".into(),
             [first @ .., _] if first.len() >= SHOWN => format!("{}, ...", asked[..SHOWN].join(", ")),
             _ => asked.join(", "),
         };
         self.expect(
             rule::CLIENT_KEEPS_ASKING,
-            format_args!("{operation} asks until it comes to {}", self.leaders()),
+            format_args!("{operation} retries until it reaches {}", self.leaders()),
             returned.is_ok(),
             format_args!(
-                "{operation} has not returned for {} s; it has asked {asked}",
+                "{operation} has not returned after {} s; it tried {asked}",
                 OPERATION_WITHIN.as_secs()
             ),
         );
         let is_done = tried.iter().any(|tried| tried.answer == Answer::Ok);
         self.expect(
             rule::OPERATION_NEEDS_ANSWER,
-            format_args!("{operation} asks until a server answers Ok"),
+            format_args!("{operation} retries until a server replies Ok"),
             is_done,
-            format_args!("{operation} has returned, though no server has answered Ok; it has asked {asked}"),
+            format_args!("{operation} returned although no server had replied Ok; it tried {asked}"),
         );
         (tried, returned.unwrap_or_else(|_| unreachable!("the first check has failed")))
     }
 
-    /// Has one server execute operations from now on, which is drawn at random and returned. The next one refuses them, and
-    /// all others say nothing.
+    /// Picks a random server to act as leader from now on, and returns it. The next server rejects requests, and all
+    /// others do not respond.
     pub fn answer_from_one(&mut self) -> ServerId {
         let servers = self.servers;
         let leader = self.random.below(servers as u64) as usize;
@@ -183,17 +183,18 @@ impl ClientScript {
         leader
     }
 
-    /// Fails the run unless a client has sent all requests for one operation with the same name and number.
+    /// Fails the run unless all requests for one operation have the same client ID and sequence number.
     pub fn check_number_kept(&self, operation: &str, tried: &[Tried]) {
         let named = |tried: &Tried| (tried.client, tried.number);
         let first = &tried[0];
         let other = tried.iter().find(|tried| named(tried) != named(first)).unwrap_or(first);
         self.expect(
             rule::REPEATED_WITH_ITS_NUMBER,
-            "the same client and number with each request for one operation: they tell the servers that it is the same",
+            "the same client ID and sequence number in every retry, so that the servers can detect duplicates",
             named(other) == named(first),
             format_args!(
-                "{operation} came to S{} as number {} of client {:?}, and to S{} as number {} of client {:?}",
+                "{operation} reached S{} with sequence number {} and client ID {:?}, but S{} with sequence \
+                 number {} and client ID {:?}",
                 first.server, first.number, first.client, other.server, other.number, other.client
             ),
         );
@@ -204,17 +205,17 @@ impl ClientScript {
         self.context.expect(rule, expected, condition, seen);
     }
 
-    /// The requests to write `value` that have arrived, in order.
+    /// The requests to write `value`, in arrival order.
     fn tried(&self, value: &str) -> Vec<Tried> {
         self.fakes.lock().tried.iter().filter(|tried| tried.value == value).cloned().collect()
     }
 
-    /// The servers that answer Ok, as text.
+    /// The servers that reply Ok, as text.
     fn leaders(&self) -> String {
         let fakes = self.fakes.lock();
         let leaders = fakes.answers.iter().filter(|(_, answer)| **answer == Answer::Ok);
         let leaders: Vec<ServerId> = leaders.map(|(server, _)| *server).collect();
-        format!("{}, which leads", names(&leaders))
+        format!("{}, the leader", names(&leaders))
     }
 }
 
@@ -222,7 +223,7 @@ impl ClientScript {
 const SHOWN: usize = 8;
 
 impl FakeServers {
-    /// How a server responds to a request that arrives now.
+    /// How a server responds to the next request.
     fn next_answer(&mut self, server: ServerId) -> Answer {
         if self.refusals > 0 {
             self.refusals -= 1;
@@ -231,7 +232,7 @@ impl FakeServers {
         self.answers.get(&server).copied().unwrap_or(Answer::Refusal)
     }
 
-    /// Records a write that arrives now, and returns how a server responds to it.
+    /// Records an incoming write, and returns how the server responds to it.
     fn note(&mut self, server: ServerId, value: String, client: ClientId, number: u64) -> Answer {
         let answer = self.next_answer(server);
         self.tried.push(Tried { server, value, client, number, answer });
@@ -240,13 +241,13 @@ impl FakeServers {
 }
 
 impl Answer {
-    /// The reply. A server whose answers are lost may have executed the operation.
+    /// The reply. A server whose replies are lost may have executed the operation.
     fn reply<T>(self, done: T) -> Result<T, WrongLeader> {
         if self == Answer::Refusal { Err(WrongLeader) } else { Ok(done) }
     }
 }
 
-/// Starts a server, which records every write and answers as `fakes` says.
+/// Starts a server that records every write and responds as configured in `fakes`.
 fn start_server(world: &World, server: ServerId, fakes: &Arc<Mutex<FakeServers>>) {
     let (reads, writes, swaps) = (fakes.clone(), fakes.clone(), fakes.clone());
     let started = world.start(node_of(server), ANSWER_WITHIN, move || {
@@ -263,5 +264,5 @@ fn start_server(world: &World, server: ServerId, fakes: &Arc<Mutex<FakeServers>>
                 answer.reply(fakes.held.clone())
             })
     });
-    assert_eq!(started, Ok(()), "a scripted server starts at once");
+    assert_eq!(started, Ok(()), "a scripted server starts immediately");
 }

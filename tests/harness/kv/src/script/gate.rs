@@ -1,4 +1,4 @@
-//! A gate between Raft and the service above it, with which a script holds the service up.
+//! A gate on the apply channel, which lets a script block delivery from Raft to the service.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -24,7 +24,7 @@ impl Gate {
         self.is_closed.set(false);
     }
 
-    /// Returns the channel behind the gate, to which a thread of S0 passes what Raft sends.
+    /// Spawns a thread on S0 that forwards `messages` through the gate, and returns the receiving end.
     pub(super) fn behind(&self, world: &World, messages: Receiver<ApplyMsg>) -> Receiver<ApplyMsg> {
         let (passed, received) = channel::bounded(0);
         let gate = self.clone();

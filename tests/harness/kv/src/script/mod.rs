@@ -1,7 +1,7 @@
-//! One server or client of the service among scripted ones, for checkpoints of single rules.
+//! A single server or client of the service among scripted peers, for checkpoints.
 //!
-//! `server.rs` has a real server above a Raft whose peers the script plays, and `client.rs` has real clients
-//! of servers that the script plays. Both judge only messages: what a server answers, and what a client asks.
+//! `server.rs` runs a real server on a Raft with scripted peers, and `client.rs` runs real clients against scripted
+//! servers. Both check only messages: a server's replies and a client's requests.
 
 mod client;
 mod entries;

@@ -1,7 +1,7 @@
-//! A real server of the service on S0, above a Raft whose peers the script plays.
+//! A real server of the service, S0, on a Raft with scripted peers.
 //!
-//! The script also plays the clients. They know only S0, and number their operations as they like: so a
-//! script can send an operation again, or send an old one late.
+//! The script also simulates the clients. They talk only to S0 and choose their own sequence numbers, so a script can
+//! send duplicate or delayed requests.
 
 use std::cell::{Cell, RefCell};
 use std::fmt::Debug;
@@ -18,22 +18,22 @@ use labrpc::{Disk, Handlers, NodeId, Peer, Request};
 use super::gate::Gate;
 use crate::service::MakeService;
 
-/// The time between two attempts of a scripted client.
+/// The retry interval of a scripted client.
 const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The student's service on S0, whose peers and clients the script plays.
+/// The student's service on S0, with scripted peers and clients.
 pub struct ServiceScript {
     /// S0's Raft, and its peers.
     pub raft: Script,
     /// The node of all clients.
     clients: NodeId,
-    /// The size of log at which S0 makes a snapshot, from its next start on.
+    /// The log size at which S0 takes a snapshot. A change takes effect at the next restart.
     pub limit: Rc<Cell<Option<usize>>>,
-    /// Between S0's Raft and its service, once a script has held the service up.
+    /// The gate between S0's Raft and its service, once a script has called `hold_service`.
     gate: Rc<RefCell<Option<Gate>>>,
 }
 
-/// A request that a client has sent once, described by its text. The call may return without an answer.
+/// A request that was sent once, labelled with its text. The call may return without a reply.
 pub type Sent<T> = Task<Option<T>, String>;
 
 impl ServiceScript {
@@ -52,11 +52,11 @@ impl ServiceScript {
         let raft = Script::new(context, Some(above));
         let clients = raft.world().add_node("clients");
         let started = raft.world().start(clients, ANSWER_WITHIN, Handlers::new);
-        assert_eq!(started, Ok(()), "a node without a server starts at once");
+        assert_eq!(started, Ok(()), "a node without a server starts immediately");
         ServiceScript { raft, clients, limit, gate }
     }
 
-    /// Has a client send `args` to S0 once, and does not wait.
+    /// Sends `args` to S0 once, without waiting.
     pub fn send<R: Request + Clone + Debug>(&self, args: &R) -> Sent<R::Reply> {
         let (args, text) = (args.clone(), format!("{args:?}"));
         Task::spawn_polled(self.raft.world(), self.clients, "client", text, move || {
@@ -64,8 +64,8 @@ impl ServiceScript {
         })
     }
 
-    /// Has a client send `args` to S0 again and again until it answers Ok, and returns the value. Fails the
-    /// run if that takes longer than an election and a few attempts.
+    /// Retries `args` until S0 replies Ok, and returns the value. Fails the run if that takes longer than an election
+    /// and a few attempts.
     pub fn ask<T: Clone + 'static, R>(&self, args: &R) -> T
     where
         R: Request<Reply = Result<T, WrongLeader>> + Clone + Debug,
@@ -85,9 +85,9 @@ impl ServiceScript {
             if self.raft.now() - begun >= OPERATION_WITHIN {
                 self.raft.fail(
                     rule::LEADER_ANSWERS,
-                    format_args!("S0, which leads and reaches the others, executes {args:?}"),
+                    format_args!("S0, which is leader and can reach its peers, executes {args:?}"),
                     format_args!(
-                        "S0 leads, but has not executed {args:?} for {} s; it has answered WrongLeader \
+                        "S0 is leader, but has not executed {args:?} after {} s; it replied WrongLeader \
                          {refusals} times",
                         OPERATION_WITHIN.as_secs()
                     ),
@@ -97,16 +97,16 @@ impl ServiceScript {
         }
     }
 
-    /// Waits until S0 has answered, and returns the answer. Fails the run if S0 keeps its client waiting,
-    /// although it cannot execute the operation: `why` says why it cannot.
+    /// Waits for S0's reply and returns it. Fails the run if S0 keeps the client waiting although it cannot execute
+    /// the operation; `why` gives the reason.
     pub fn wait_let_go<T: Clone>(&self, sent: &Sent<T>, why: &str) -> T {
         self.raft.wait_until(LET_GO_WITHIN, POLL_INTERVAL, || sent.is_over());
         sent.answer().unwrap_or_else(|| {
             self.raft.fail(
                 rule::HANDLER_LETS_GO,
-                "S0 answers WrongLeader, and the client asks another server",
+                "S0 replies WrongLeader, so that the client can try another server",
                 format_args!(
-                    "S0 has not answered {} for {} s, though {why}",
+                    "S0 has not replied to {} after {} s, although {why}",
                     sent.call,
                     LET_GO_WITHIN.as_secs()
                 ),
@@ -114,19 +114,19 @@ impl ServiceScript {
         })
     }
 
-    /// Holds S0's service up from S0's next start on: Raft commits, but the service receives nothing.
+    /// Blocks S0's apply channel from its next restart: Raft commits entries, but the service receives none.
     pub fn hold_service(&self) {
         self.gate.borrow_mut().get_or_insert_default().close();
     }
 
-    /// Lets S0's service receive everything that is committed.
+    /// Unblocks S0's apply channel.
     pub fn release_service(&self) {
         self.gate.borrow().iter().for_each(Gate::open);
     }
 
-    /// Has a client write until S0 makes a snapshot. The limit must be 1,000 bytes.
+    /// Writes as `client` until S0 takes a snapshot. The limit must be 1,000 bytes.
     pub fn make_snapshot(&self, client: u64) {
-        /// Together they are more than eight times the limit.
+        /// These writes add up to more than eight times the limit.
         const WRITES: u64 = 50;
         let value = "x".repeat(200);
         for number in 1..=WRITES {
@@ -137,9 +137,9 @@ impl ServiceScript {
         }
         self.raft.fail(
             rule::SNAPSHOT_AT_LIMIT,
-            "S0 makes a snapshot once `log_bytes()` has reached `limit`, 1,000 bytes",
+            "S0 takes a snapshot once `log_bytes()` reaches `limit`, 1,000 bytes",
             format_args!(
-                "S0 has made no snapshot, though its log has {} bytes and the limit is 1,000",
+                "S0 has not taken a snapshot, although its log is {} bytes and the limit is 1,000",
                 self.log_bytes()
             ),
         );
@@ -159,22 +159,22 @@ impl ServiceScript {
     }
 }
 
-/// A client's get, as it sends it.
+/// Builds a get request.
 pub fn get_of(client: u64, number: u64, key: &str) -> GetArgs {
     GetArgs { key: key.into(), client: ClientId(client), number }
 }
 
-/// A client's put, as it sends it.
+/// Builds a put request.
 pub fn put_of(client: u64, number: u64, key: &str, value: &str) -> PutAppendArgs {
     PutAppendArgs { key: key.into(), write: Write::Put(value.into()), client: ClientId(client), number }
 }
 
-/// A client's append, as it sends it.
+/// Builds an append request.
 pub fn append_of(client: u64, number: u64, key: &str, value: &str) -> PutAppendArgs {
     PutAppendArgs { key: key.into(), write: Write::Append(value.into()), client: ClientId(client), number }
 }
 
-/// A client's swap, as it sends it.
+/// Builds a swap request.
 pub fn swap_of(client: u64, number: u64, key: &str, expected: &str, new: &str) -> SwapArgs {
     let (key, expected, new) = (key.into(), expected.into(), new.into());
     SwapArgs { key, expected, new, client: ClientId(client), number }

@@ -1,4 +1,4 @@
-//! A student's service above a Raft cluster, and the checks that apply to every such service, in any lab.
+//! A student's service on a Raft cluster, and the checks that apply to such a service in any lab.
 
 mod refusals;
 mod snapshots;
@@ -24,17 +24,17 @@ use self::refusals::Refusals;
 use self::snapshots::Snapshots;
 use self::write_latency::WriteLatency;
 
-/// Creates a student's server above a Raft, and returns its handlers.
+/// Creates a student's server on top of a Raft instance, and returns its handlers.
 pub type MakeService = fn(Arc<Raft>, Receiver<ApplyMsg>, Persister, Option<usize>) -> Handlers;
 
-/// What a lab tells the harness about its service.
+/// A lab's description of its service.
 #[derive(Clone, Copy, Debug)]
 pub struct Service {
     /// Creates a server.
     pub make: MakeService,
     /// True for a request that a stable leader must execute.
     pub is_write: fn(&dyn Any) -> bool,
-    /// True for a reply that says "wrong leader".
+    /// True for a `WrongLeader` reply.
     pub is_refusal: fn(&dyn Any) -> bool,
 }
 
@@ -69,7 +69,7 @@ impl Service {
 }
 
 impl ServiceChecks {
-    /// Passes what a Raft server applies through a thread of the harness, where the checks see it.
+    /// Routes a server's apply channel through a harness thread, so that the checks can observe it.
     fn intercept(self: &Rc<Self>, server: Incarnation, messages: Receiver<ApplyMsg>) -> Receiver<ApplyMsg> {
         let ((forward, applied), checks) = (channel::bounded(0), self.clone());
         let node = self.monitor.nodes().of(server.server);
@@ -87,22 +87,22 @@ impl ServiceChecks {
         applied
     }
 
-    /// Notes that a client is about to invoke an operation. The result goes to [`ServiceChecks::check_replicated`].
+    /// Records that a client is about to invoke an operation. Pass the result to [`ServiceChecks::check_replicated`].
     ///
     /// # Panics
     ///
     /// If the client's node is down.
     pub fn invoked(&self, client: NodeId) -> Stamp {
-        self.monitor.moment_of(client).expect("a client works while it is up")
+        self.monitor.moment_of(client).expect("a client that invokes an operation is up")
     }
 
-    /// Checks that a write which has just returned has reached a majority of this cluster.
+    /// Checks that a write that just returned was replicated to a majority of this cluster.
     pub fn check_replicated(&self, client: NodeId, invoked: Stamp, write: &impl Display) {
         self.monitor.written(client, invoked, write);
     }
 
-    /// Notes that an operation has just returned, which a client invoked at `called`. If `is_timed`, its latency counts as
-    /// that of a write, provided that the leader has been stable since the client's previous operation.
+    /// Records the response to an operation that a client invoked at `called`. If `is_timed`, it counts towards write
+    /// latency, provided that the leader has been stable since the client's previous operation.
     pub fn returned(&self, client: NodeId, called: Duration, is_timed: bool) {
         let world = self.monitor.context().world();
         let mut writes = self.writes.borrow_mut();
@@ -117,7 +117,7 @@ impl ServiceChecks {
         }
     }
 
-    /// True if a log is too long right now. Its server may be about to take a snapshot.
+    /// True if any log is currently too long. Its server may be about to take a snapshot.
     pub fn has_long_log(&self) -> bool {
         self.snapshots.has_long_log()
     }
@@ -127,7 +127,7 @@ impl ServiceChecks {
         self.snapshots.check_log_sizes();
     }
 
-    /// Checks that no server takes snapshots again and again while its log is short.
+    /// Checks that no server repeatedly takes snapshots while its log is short.
     pub fn check_snapshots_needed(&self) {
         self.snapshots.check_needed();
     }
@@ -137,7 +137,7 @@ impl ServiceChecks {
         self.snapshots.limit
     }
 
-    /// Runs the final checks, and records the metrics of the service and of the `cluster` below it.
+    /// Runs the final checks, and records the metrics of the service and its underlying `cluster`.
     pub fn finish(&self, cluster: &Cluster) {
         self.snapshots.check_none_without_limit();
         cluster.record_metrics();

@@ -1,4 +1,5 @@
-//! Counts the writes that a stable leader refuses. Their clients then look for another leader in vain.
+//! Counts the writes that a stable leader rejects. Each rejection sends the client on a futile search for another
+//! leader.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -13,10 +14,10 @@ use labrpc::{Event, Leg, Message, Observer, What};
 
 use super::Service;
 
-/// A write that arrives earlier in a leader's tenure may have been sent when another server led.
+/// A write that arrives earlier in a leader's tenure may have been sent under the previous leader.
 const STABLE_FOR: Duration = Duration::from_secs(1);
 
-/// The refusals of one cluster.
+/// The rejections in one cluster.
 pub(super) struct Refusals {
     /// Weak, because the monitor owns this observer.
     monitor: Weak<Monitor>,
@@ -32,7 +33,7 @@ impl Refusals {
     }
 
     fn refused(&self, message: &Message<'_>, at: Duration) {
-        let monitor = self.monitor.upgrade().expect("the monitor has passed this event on");
+        let monitor = self.monitor.upgrade().expect("the monitor forwarded this event");
         let Some((leader, since)) = monitor.stable_leader() else { return };
         if monitor.nodes().of(leader) == message.from.node && at - since >= STABLE_FOR {
             self.count.set(self.count.get() + 1);
@@ -61,10 +62,10 @@ impl Observer for Refusals {
 fn too_many(leader: ServerId) -> Violation {
     Violation::new(
         rule::LEADER_ANSWERS,
-        format!("S{leader}, which leads, executes a write and answers Ok"),
+        format!("S{leader}, the leader, executes the write and replies Ok"),
         format!(
-            "S{leader} has answered WrongLeader to a write again, though it led and nothing was wrong. This is the \
-             {}th time.\nDoes the handler wait until the write has been executed?",
+            "S{leader} rejected a write with WrongLeader although it was leader and there were no faults. \
+             This is the {}th time.\nDoes the handler wait until the write has been applied?",
             REFUSALS_MAX + 1
         ),
     )

@@ -10,12 +10,11 @@ use labrpc::{Disk, Event, Observer, What, thread};
 /// After this time every server has applied all committed entries: the next heartbeat announces them.
 const SETTLED_AFTER: Duration = Duration::from_secs(2);
 
-/// The length that a log may reach, as a multiple of the limit at which a snapshot is made. The same as in
-/// the classic tests.
+/// The maximum log size, as a multiple of the snapshot limit. The classic tests use the same factor.
 const LOG_FACTOR_MAX: usize = 8;
 
-/// A server that makes this many snapshots in a row, while its log stays below half of the limit, ignores the
-/// limit. One that respects it may be late, or ask for a few more before the first is on disk.
+/// A server that takes this many consecutive snapshots while its log stays below half the limit is ignoring the
+/// limit. A correct server may lag, or request a few more snapshots before the first is persisted.
 const NEEDLESS_MAX: usize = 20;
 
 /// Observes the snapshots that the servers of a cluster take.
@@ -30,9 +29,9 @@ pub(super) struct Snapshots {
 struct Counted {
     /// The size of the log on disk, in bytes.
     log_bytes: usize,
-    /// Snapshots since the log last reached half of the limit.
+    /// The number of snapshots since the log last reached half the limit.
     in_a_row: usize,
-    /// The highest value that `in_a_row` has had.
+    /// The maximum of `in_a_row` so far.
     most: usize,
 }
 
@@ -42,8 +41,8 @@ impl Snapshots {
         Snapshots { context: context.clone(), limit, servers }
     }
 
-    /// Notes that a server has received a snapshot from another one. It was saved like the server's own, but
-    /// does not count.
+    /// Records that a server installed a snapshot from another server. It is saved like the server's own snapshots,
+    /// but does not count.
     pub(super) fn installed(&self, server: ServerId) {
         self.servers.borrow_mut()[server].in_a_row = 0;
     }
@@ -67,7 +66,7 @@ impl Snapshots {
                 rule::SNAPSHOT_AT_LIMIT,
                 format_args!("at most {LOG_FACTOR_MAX} times the limit of {limit} bytes"),
                 bytes <= LOG_FACTOR_MAX * limit,
-                format_args!("log size too large: S{server} has {bytes} bytes of log on its disk"),
+                format_args!("log size too large: S{server} has {bytes} bytes of log on disk"),
             );
         }
     }
@@ -77,10 +76,10 @@ impl Snapshots {
         for (server, counted) in self.servers.borrow().iter().enumerate() {
             self.context.expect(
                 rule::SNAPSHOT_NOT_BEFORE_LIMIT,
-                format_args!("S{server} makes one when `log_bytes()` is no longer below the limit of {limit}"),
+                format_args!("S{server} takes a snapshot only when `log_bytes()` reaches the limit of {limit}"),
                 counted.most < NEEDLESS_MAX,
                 format_args!(
-                    "too many snapshots: S{server} made {} in a row, while its log never had half of the limit",
+                    "too many snapshots: S{server} took {} in a row while its log stayed below half the limit",
                     counted.most
                 ),
             );
@@ -92,9 +91,13 @@ impl Snapshots {
             let bytes = disk.read_blob().len();
             self.context.expect(
                 rule::NO_SNAPSHOT_WITHOUT_LIMIT,
-                format_args!("S{server}, made with `None`, never calls `snapshot`, however long its log is"),
+                format_args!(
+                    "S{server}, whose `limit` is `None`, never calls `snapshot`, however long its log is"
+                ),
                 bytes == 0,
-                format_args!("S{server} has made snapshots: the one on its disk has {bytes} bytes"),
+                format_args!(
+                    "S{server} took a snapshot although `limit` is `None`; it is {bytes} bytes on disk"
+                ),
             );
         }
     }

@@ -1,6 +1,6 @@
 //! The latency of writes under a stable leader.
 //!
-//! Gets do not count: a service may answer them in another way, and faster.
+//! Gets are excluded, because a service may serve them through a faster path.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,7 +18,8 @@ pub(super) struct WriteLatency {
 }
 
 impl WriteLatency {
-    /// Notes that a client's operation returns now. Returns when its previous one did, or zero for the first.
+    /// Records that a client's operation just returned. Returns when its previous one returned, or zero if there was
+    /// none.
     pub(super) fn returned(&mut self, client: NodeId, now: Duration) -> Duration {
         self.returned.insert(client, now).unwrap_or_default()
     }
