@@ -1,4 +1,4 @@
-//! Two clients of a key-value store, one of which reads an old value.
+//! Two clients of a key-value store, one of which performs a stale read.
 //!
 //! `cargo run -p labcheck --example key_value`
 
@@ -12,7 +12,7 @@ fn main() {
     };
     write(&mut history, "old");
     write(&mut history, "new");
-    // The write of "new" had returned before this read was called, so the read must see it.
+    // The write of "new" completed before this read was invoked, so the read must observe it.
     let read = history.invoke(2, "x", KvInput::Get);
     history.ok(read, Some("old".to_owned()));
 

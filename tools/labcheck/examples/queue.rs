@@ -1,4 +1,4 @@
-//! Checks an object of your own: a first-in, first-out queue.
+//! Checks a custom model: a FIFO queue.
 //!
 //! `cargo run -p labcheck --example queue`
 
@@ -17,7 +17,7 @@ enum Request {
 impl Model for Queue {
     type State = VecDeque<u32>;
     type Input = Request;
-    /// What a pop returned; `None` for a push, and from an empty queue.
+    /// The popped item; `None` for a push or an empty queue.
     type Output = Option<u32>;
 
     fn initial(&self) -> VecDeque<u32> {

@@ -1,16 +1,16 @@
-//! Replays a linearization that an engine has found, so that nobody has to trust the engine.
+//! Replays a linearization found by an engine, so that the verdict does not depend on trusting the engine.
 //!
 //! This code is independent of epochs, clusters and searches, and shares nothing with the engines.
 
-/// Executes `operations` in `order`, given as indices, and checks that this explains all of them.
+/// Executes `operations` in `order`, given as indices, and checks that the order is a valid linearization.
 ///
-/// The order must contain every completed operation and no operation twice. None may come after an operation that was
-/// invoked only after its own response. `interval` returns an operation's invocation and its response, if any.
-/// `execute` executes it, and returns false if the response would be different.
+/// The order must contain every completed operation, contain no duplicates, and respect real time. `interval` returns
+/// an operation's invocation and its response, if any. `execute` executes an operation and returns false if its
+/// result differs from the recorded one.
 ///
 /// # Errors
 ///
-/// Names the first operation that is wrong, and the reason.
+/// Describes the first invalid operation.
 pub(crate) fn certify<T>(
     operations: &[T],
     order: &[u32],
@@ -22,17 +22,15 @@ pub(crate) fn certify<T>(
     for &index in order {
         let operation = &operations[index as usize];
         if std::mem::replace(&mut is_placed[index as usize], true) {
-            return Err(format!("operation {index} is in it twice"));
+            return Err(format!("operation {index} appears twice"));
         }
         let (invocation, response) = interval(operation);
         if response.is_some_and(|response| response < latest_invocation) {
-            return Err(format!(
-                "operation {index} comes after one that was invoked later than it responded"
-            ));
+            return Err(format!("operation {index} follows one that was invoked after it completed"));
         }
         latest_invocation = latest_invocation.max(invocation);
         if !execute(operation) {
-            return Err(format!("operation {index} would respond with something else"));
+            return Err(format!("operation {index} would return a different result"));
         }
     }
     let is_missing = |(operation, is_placed): (&T, &bool)| interval(operation).1.is_some() && !is_placed;
@@ -74,10 +72,10 @@ mod tests {
     #[test]
     fn what_is_wrong_with_an_order_is_named() {
         for (order, problem) in [
-            (&[0, 0, 1][..], "operation 0 is in it twice"),
+            (&[0, 0, 1][..], "operation 0 appears twice"),
             (&[0], "operation 1 is missing"),
-            (&[0, 2, 1], "operation 1 would respond with something else"),
-            (&[2, 0, 1], "operation 0 comes after one that was invoked later than it responded"),
+            (&[0, 2, 1], "operation 1 would return a different result"),
+            (&[2, 0, 1], "operation 0 follows one that was invoked after it completed"),
         ] {
             assert_eq!(certified(order), Err(problem.to_owned()), "{order:?}");
         }

@@ -10,9 +10,9 @@ use crate::search::{self, Model, Operation};
 use crate::unique;
 use crate::verdict::{Limits, Verdict};
 
-/// Describes the objects that the keys of a history stand for: values of a store, or registers.
+/// Describes the objects behind the keys of a history: values in a store, or registers.
 pub(crate) trait Objects<'a> {
-    /// The model that engine B searches by.
+    /// The model that engine B uses.
     type Model: Model;
 
     /// Returns the model.
@@ -24,10 +24,10 @@ pub(crate) trait Objects<'a> {
         op: &Op<'a>,
     ) -> Operation<<Self::Model as Model>::Input, <Self::Model as Model>::Output>;
 
-    /// Returns true if a write of `written` may have led to the value `read`.
+    /// Returns true if a write of `written` could have produced the value `read`.
     fn makes(&self, read: &str, written: &str) -> bool;
 
-    /// Returns the value that an operation has found, if a write of that value explains it.
+    /// Returns the value that an operation observed, if a write of that value explains it.
     fn found(&self, op: &Op<'a>) -> Option<&'a str> {
         (!op.is_write()).then_some(op.value)
     }
@@ -35,8 +35,8 @@ pub(crate) trait Objects<'a> {
 
 /// Checks all keys. The witness is the index of a key and the proof that its history is illegal.
 ///
-/// Engine A decides all keys that it can. The search takes turns on the others, so that a hard key does not hide a
-/// fault on another one.
+/// Engine A decides every key that it can. The search interleaves the remaining keys, so that a hard key does not
+/// hide a violation on another.
 pub(crate) fn judge<'a, O: Objects<'a>>(
     keys: &[&KeyHistory<'a>],
     objects: &O,
@@ -50,7 +50,7 @@ pub(crate) fn judge<'a, O: Objects<'a>>(
             None => to_search.push(index),
             Some(Verdict::Linearizable) => {}
             Some(Verdict::Illegal(proof)) => {
-                // If there are several faults, report the earliest.
+                // If there are several violations, report the earliest.
                 let last = proof.operations().last().copied().unwrap_or_else(|| OpId::at(0));
                 if earliest.as_ref().is_none_or(|(other, ..)| last < *other) {
                     earliest = Some((last, index, *proof));

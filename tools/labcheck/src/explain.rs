@@ -1,13 +1,13 @@
-//! Turns a witness of engine B, a set of operations that contradict each other, into a proof.
+//! Turns engine B's witness, a set of contradictory operations, into a proof.
 //!
 //! Read `proof.rs` and `search/shrink.rs` first.
 
 use crate::key_history::{KeyHistory, Op};
 use crate::proof::Proof;
 
-/// Proves that no order explains the operations of a witness, given by index, with the simplest argument that holds.
+/// Builds the simplest valid proof for a witness, given as operation indices.
 ///
-/// `found` and `makes` are those of the objects that the keys stand for: see `dispatch.rs`.
+/// `found` and `makes` are the `Objects` methods of the same names: see `dispatch.rs`.
 pub(crate) fn explain<'a>(
     key: &KeyHistory<'a>,
     witness: &[usize],
@@ -17,7 +17,7 @@ pub(crate) fn explain<'a>(
     let ops: Vec<&Op<'a>> = witness.iter().map(|&op| &key.ops[op]).collect();
     let no_order = || Proof::NoOrder { operations: ops.iter().map(|op| op.id).collect() };
     let complete = ops.iter().copied().filter(|op| op.is_complete());
-    // The last thing that a client saw is what went wrong.
+    // The last operation to complete is the one that went wrong.
     let Some(last) = complete.max_by_key(|op| op.response) else { return no_order() };
     let others: Vec<&Op<'a>> = ops.iter().copied().filter(|op| op.id != last.id).collect();
     let can_make = |write: &Op<'a>, read: &Op<'a>| {
@@ -25,8 +25,8 @@ pub(crate) fn explain<'a>(
         write.is_write() && write.id != read.id && is_made
     };
     let sources = || key.ops.iter().filter(|op| can_make(op, last));
-    // True if no write that could produce the value of `second` was open at any time between the call of `first` and
-    // the return of `second`.
+    // True if no write that could produce the value of `second` was open between the invocation of `first` and the
+    // response of `second`.
     let is_closed = |first: &Op<'a>, second: &Op<'a>| {
         let is_open = |op: &Op<'a>| op.response >= first.invocation && op.invocation <= second.response;
         !key.ops.iter().any(|op| can_make(op, second) && is_open(op))
@@ -37,7 +37,7 @@ pub(crate) fn explain<'a>(
             None => Proof::NeverWritten { get: last.id, at: None },
         },
         Some(_) => {
-            // Which writes could have produced the value while the others and the read took place?
+            // Find the writes that could have produced the value while the read and the other operations ran.
             let since = others.iter().map(|op| op.invocation).min().unwrap_or_default();
             Proof::Gone {
                 others: others.iter().map(|op| op.id).collect(),

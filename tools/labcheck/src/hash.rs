@@ -5,7 +5,7 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, Hasher};
 
-/// A map for look-ups only. Its order is arbitrary, so nothing may iterate over it.
+/// A map for lookups only. Its order is arbitrary, so never iterate over it.
 pub(crate) type FastMap<K, V> = HashMap<K, V, BuildHasherDefault<FastHasher>>;
 
 /// Multiplies and folds each word.

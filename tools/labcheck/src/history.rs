@@ -1,16 +1,16 @@
-//! The history of a key-value store: who requested what, with what outcome, and in which order.
+//! The history of a key-value store: each client's operations, their outcomes and their order.
 //!
 //! Read this file first. The rest of the crate checks what is recorded here.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// Records what clients of a key-value store do and see.
+/// Records the operations that clients perform on a key-value store.
 ///
 /// Each call of [`invoke`](KvHistory::invoke), [`ok`](KvHistory::ok), [`fail`](KvHistory::fail) and
-/// [`unknown`](KvHistory::unknown) records one event. Events are numbered from 0 in the order of recording. Only that
-/// order determines what happened before what; clocks play no part. An operation whose outcome is never recorded counts
-/// as one with an unknown outcome.
+/// [`unknown`](KvHistory::unknown) records one event. Events are numbered from 0 in recording order. That order alone
+/// defines the happens-before relation; no clock is involved. An operation whose outcome is never recorded is treated
+/// as having an unknown outcome.
 ///
 /// A client may have several open operations at a time. They count as concurrent.
 ///
@@ -31,7 +31,7 @@ pub struct KvHistory {
     expected: BTreeMap<OpId, String>,
     /// The number of events.
     events: u64,
-    /// Labels, each with the first event that it applies to, in the order of events.
+    /// Labels in event order, each with the first event it applies to.
     stamps: Vec<(u64, String)>,
 }
 
@@ -48,7 +48,7 @@ pub enum KvInput<V = String> {
     Get,
     /// Replaces the value.
     Put(V),
-    /// Adds to the end of the value.
+    /// Appends to the value.
     Append(V),
 }
 
@@ -61,15 +61,15 @@ pub struct KvOperation {
     pub key: String,
     /// The request.
     pub input: KvInput,
-    /// Its outcome, as far as it is known.
+    /// Its outcome, if known.
     pub outcome: KvOutcome,
-    /// The number of the event at which it was invoked.
+    /// The event number of its invocation.
     pub invocation: u64,
-    /// The number of the event at which its outcome was recorded; `None` while it is open.
+    /// The event number of its outcome; `None` while it is open.
     pub response: Option<u64>,
 }
 
-/// The outcome of an operation, as far as it is known.
+/// The recorded outcome of an operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KvOutcome {
     /// Nothing has been recorded yet. Treated like [`KvOutcome::Unknown`].
@@ -83,7 +83,7 @@ pub enum KvOutcome {
 }
 
 impl KvHistory {
-    /// Creates a history without events.
+    /// Creates an empty history.
     pub fn new() -> KvHistory {
         KvHistory::default()
     }
@@ -104,7 +104,7 @@ impl KvHistory {
 
     /// Records that `client` invokes a swap on `key`: a put of `new` that takes effect only if the value is `expected`.
     ///
-    /// It succeeds in either case, and returns the value that it found.
+    /// The operation completes in either case and returns the value it found.
     ///
     /// ```
     /// use labcheck::{KvHistory, check_kv};
@@ -114,7 +114,7 @@ impl KvHistory {
     ///     let swap = history.invoke_swap(client, "lock", "", &format!("held by {client}"));
     ///     history.ok(swap, Some("".into()));
     /// }
-    /// assert!(check_kv(&history).is_illegal(), "the second one has to find the value of the first");
+    /// assert!(check_kv(&history).is_illegal(), "the second swap must observe the first");
     /// ```
     pub fn invoke_swap(&mut self, client: u64, key: &str, expected: &str, new: &str) -> OpId {
         let id = self.invoke(client, key, KvInput::Put(new.to_owned()));
@@ -124,9 +124,9 @@ impl KvHistory {
 
     /// Records that an operation succeeded.
     ///
-    /// A get or a swap returns `Some(value)`. For a missing key, that is the empty string; `None` means the same. The
-    /// results of other writes are ignored. Only the first outcome of an operation counts: later ones are ignored, and
-    /// so are outcomes for an `id` that is not in this history.
+    /// Pass `Some(value)` for a get or a swap. For a missing key, the value is the empty string; `None` is
+    /// equivalent. The results of other writes are ignored. Only an operation's first outcome is recorded: later
+    /// outcomes are ignored, as are outcomes for an `id` that is not in this history.
     pub fn ok(&mut self, id: OpId, value: Option<String>) {
         let value = match self.get(id).map(|operation| &operation.input) {
             Some(KvInput::Get) => Some(value.unwrap_or_default()),
@@ -142,8 +142,8 @@ impl KvHistory {
         self.end(id, KvOutcome::Failed);
     }
 
-    /// Records that it will never be known whether an operation took effect. As with [`ok`](KvHistory::ok), only the
-    /// first outcome counts.
+    /// Records that an operation's outcome is indeterminate. As with [`ok`](KvHistory::ok), only the first outcome
+    /// counts.
     pub fn unknown(&mut self, id: OpId) {
         self.end(id, KvOutcome::Unknown);
     }
@@ -169,7 +169,7 @@ impl KvHistory {
         self.operations.is_empty()
     }
 
-    /// Iterates over all operations in the order of invocation: the one with number 1 comes first.
+    /// Iterates over all operations in invocation order, starting with number 1.
     pub fn operations(&self) -> impl Iterator<Item = &KvOperation> {
         self.operations.iter()
     }
@@ -188,15 +188,15 @@ impl KvHistory {
         !self.expected.is_empty()
     }
 
-    /// Returns the value that an operation writes; `None` for a get, and for a swap that has found another value than it
-    /// expects, which makes it a get.
+    /// Returns the value that an operation writes; `None` for a get, or for a swap whose comparison failed, which is
+    /// equivalent to a get.
     pub(crate) fn written_by(&self, id: OpId) -> Option<&str> {
         let has_found_another = |expected| self.found_by(id).is_some_and(|found| found != expected);
         let is_get = self.expected_by(id).is_some_and(has_found_another);
         self.get(id)?.input.written().filter(|_| !is_get).map(String::as_str)
     }
 
-    /// Returns the value that a get or a swap has returned.
+    /// Returns the value that a get or a swap returned.
     pub(crate) fn found_by(&self, id: OpId) -> Option<&str> {
         match &self.get(id)?.outcome {
             KvOutcome::Ok(found) => found.as_deref(),
@@ -233,12 +233,12 @@ impl KvHistory {
 }
 
 impl OpId {
-    /// The number of the operation, from 1.
+    /// The operation's number, starting at 1.
     pub fn number(self) -> usize {
         self.0 as usize
     }
 
-    /// The id of the operation at this index of [`KvHistory::operations`].
+    /// The ID of the operation at this index of [`KvHistory::operations`].
     pub(crate) fn at(index: usize) -> OpId {
         OpId(index as u32 + 1)
     }
@@ -264,7 +264,7 @@ impl<V> KvInput<V> {
         }
     }
 
-    /// The same request with another value to write.
+    /// Returns this request with a different value to write.
     pub(crate) fn with<W>(&self, value: W) -> KvInput<W> {
         match self {
             KvInput::Get => KvInput::Get,

@@ -11,7 +11,7 @@ use crate::history::{KvInput, OpId};
 pub(crate) struct KeyHistory<'a> {
     /// In the order of invocation. Every get is complete; writes may still be open.
     pub(crate) ops: Vec<Op<'a>>,
-    /// In the order in which they happened.
+    /// In chronological order.
     pub(crate) events: Vec<Event>,
 }
 
@@ -22,23 +22,23 @@ pub(crate) struct Op<'a> {
     pub(crate) input: KvInput<()>,
     /// True for a compare-and-set: a put that depends on the previous value. Only engine B supports it.
     pub(crate) is_cas: bool,
-    /// The value written, or the one that a get returned.
+    /// The value written, or the value that a get returned.
     pub(crate) value: &'a str,
-    /// The number of the event at which it was invoked.
+    /// The event number of its invocation.
     pub(crate) invocation: u32,
-    /// The number of the event at which it responded, or [`NEVER`].
+    /// The event number of its response, or [`NEVER`].
     pub(crate) response: u32,
-    /// Its id in the whole history.
+    /// Its ID in the full history.
     pub(crate) id: OpId,
 }
 
 /// The response of a write with an unknown outcome: later than every event.
 pub(crate) const NEVER: u32 = u32::MAX;
 
-/// Splits a history into those of its keys, in the order in which keys are first used.
+/// Partitions a history by key, in order of first use.
 ///
-/// Takes the operations in the order of invocation, each with its key. `None` stands for an operation that cannot
-/// affect the verdict, but whose key still counts. The numbers of all events are below `events`.
+/// Takes the operations in invocation order, each with its key. `None` represents an operation that cannot affect the
+/// verdict but whose key still counts. All event numbers are less than `events`.
 pub(crate) fn split_by_key<'a>(
     operations: impl Iterator<Item = (&'a str, Option<Op<'a>>)>,
     events: usize,
@@ -68,7 +68,8 @@ pub(crate) fn split_by_key<'a>(
 }
 
 impl<'a> KeyHistory<'a> {
-    /// Returns the history up to just before event number `end`: operations that had not responded by then are open.
+    /// Returns the history up to but excluding event number `end`. Operations that had not completed by then are
+    /// open.
     pub(crate) fn prefix(&self, end: u32) -> KeyHistory<'a> {
         let mut new_index = vec![0; self.ops.len()];
         let mut prefix = KeyHistory::default();
@@ -126,12 +127,12 @@ impl Op<'_> {
         self.response != NEVER
     }
 
-    /// Returns true if it responded before `other` was invoked.
+    /// Returns true if it completed before `other` was invoked.
     pub(crate) fn precedes(&self, other: &Op<'_>) -> bool {
         self.response < other.invocation
     }
 
-    /// The event numbers of its invocation and of its response, if it responded.
+    /// The event numbers of its invocation and its response, if any.
     pub(crate) fn interval(&self) -> (u64, Option<u64>) {
         (self.invocation.into(), self.is_complete().then(|| self.response.into()))
     }

@@ -13,27 +13,26 @@ use crate::verdict::{Limits, Verdict};
 /// The verdict on a [`KvHistory`].
 pub type KvVerdict = Verdict<KvWitness>;
 
-/// Operations that prove a key-value history illegal, and the name of the anomaly.
+/// Operations that prove a key-value history illegal, and the anomaly they exhibit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KvWitness {
     /// The key of the operations.
     pub key: String,
-    /// Names what went wrong.
+    /// The kind of violation.
     pub anomaly: Anomaly,
-    /// The operations, in the order of invocation. Usually there are two to four, or one if its value alone is proof.
-    /// No order of them explains what clients saw, whatever all other operations did between their invocations and
-    /// responses.
+    /// The operations, in invocation order. Usually there are two to four, or one if its value alone proves the
+    /// violation. No order of them explains what clients observed, regardless of what the other operations did
+    /// between their invocations and responses.
     pub operations: Vec<OpId>,
-    /// The full argument, for the report.
+    /// The full proof, for the report.
     pub(crate) proof: Proof,
 }
 
 /// Checks a history within the default [`Limits`].
 ///
-/// Keys whose written values are unique are always decided, and quickly, however many there are and however much their
-/// operations overlap. Values are unique if none is empty, written twice, or a prefix of another one; prefixes only
-/// matter on keys that are appended to. The search takes turns on all other keys, so that a hard key does not hide a
-/// fault on another one.
+/// Keys with unique written values are always decided quickly, regardless of their number and concurrency. Values are
+/// unique if none is empty, written twice, or a prefix of another; prefixes matter only on keys with appends. The
+/// search interleaves all other keys, so that a hard key does not hide a violation on another.
 ///
 /// ```
 /// use labcheck::{Anomaly, KvHistory, KvInput, check_kv, report_kv};
@@ -52,7 +51,7 @@ pub fn check_kv(history: &KvHistory) -> KvVerdict {
     check_kv_within(history, Limits::default())
 }
 
-/// Checks a history as [`check_kv`] does, within the given limits.
+/// Like [`check_kv`], but with the given limits.
 pub fn check_kv_within(history: &KvHistory, limits: Limits) -> KvVerdict {
     let keys = split(history);
     let (swapped, others): (Vec<_>, Vec<_>) = keys.iter().partition(|(_, key)| key.has_swaps());
@@ -73,13 +72,13 @@ pub fn check_kv_within(history: &KvHistory, limits: Limits) -> KvVerdict {
 }
 
 impl KvWitness {
-    /// Returns the operation that went wrong, if the anomaly identifies one: the stale read or the lost write.
+    /// Returns the offending operation, if the anomaly identifies one: the stale read or the lost write.
     pub fn culprit(&self) -> Option<OpId> {
         self.proof.culprit()
     }
 }
 
-/// Splits a history into those of its keys, in the order in which keys are first used.
+/// Partitions a history by key, in order of first use.
 pub(crate) fn split(history: &KvHistory) -> Vec<(&str, KeyHistory<'_>)> {
     let operations = history.operations().enumerate();
     let operations =
@@ -103,8 +102,7 @@ pub(crate) fn judge_key<'a>(
     }
 }
 
-/// Returns an operation if it can affect the verdict. One that failed did not take effect, and a get without a response
-/// changed nothing.
+/// Returns an operation if it can affect the verdict. Failed operations and gets without a response have no effect.
 fn relevant<'a>(history: &'a KvHistory, operation: &'a KvOperation, id: OpId) -> Option<Op<'a>> {
     let response = match (&operation.outcome, operation.response) {
         (KvOutcome::Failed, _) => return None,

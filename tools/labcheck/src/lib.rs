@@ -1,25 +1,25 @@
 //! A linearizability checker.
 //!
-//! Clients of a store invoke operations that overlap. The store is *linearizable* if each operation appears to take
-//! effect at one instant between its invocation and its response, its *linearization point*. Then the order of these
-//! points, a *linearization*, explains everything that clients saw as if the operations had been executed one after the
-//! other. This crate takes the *history* of what clients did and saw, and finds a linearization, proves that there is
-//! none, or gives up when it reaches its limits.
+//! Clients invoke concurrent operations on a store. The store is *linearizable* if each operation appears to take
+//! effect atomically at some instant between its invocation and its response, called its *linearization point*. The
+//! order of these points, a *linearization*, explains everything that clients observed as if the operations had run
+//! sequentially. This crate takes the *history* of client operations and finds a linearization, proves that none
+//! exists, or gives up on reaching its limits.
 //!
 //! | to check | use |
 //! |---|---|
 //! | a key-value store with get, put, append and swap | [`KvHistory`], then [`check_kv`] and [`report_kv`] |
-//! | a file with one event on each line | [`check_file_text`] |
+//! | a file with one event per line | [`check_file_text`] |
 //! | any other object | [`Model`], then [`check_model`] |
 //!
-//! The answer is a [`Verdict`]. For an illegal history it contains a *witness*: a small counterexample, the
-//! few operations that contradict each other.
+//! The result is a [`Verdict`]. For an illegal history it contains a *witness*: a small set of operations that
+//! contradict each other.
 //!
-//! Two engines do the work. If all values written to a key can be told apart, *engine A* (`unique/`) reads the order of
-//! the writes directly from the values. It always reaches a verdict, in about the time it takes to read the history.
-//! *Engine B* (`search/`) searches for a linearization of everything else, which is NP-complete in general, so it may
-//! reach its [`Limits`]. It reduces each refutation to a smallest proof. Either way, a linearization is replayed before
-//! it is trusted.
+//! There are two engines. If all values written to a key are distinguishable, *engine A* (`unique/`) recovers the
+//! write order directly from the values. It always reaches a verdict, in about the time it takes to read the history.
+//! *Engine B* (`search/`) handles all other histories by searching for a linearization. That problem is NP-complete
+//! in general, so the search may reach its [`Limits`]. Engine B shrinks each refutation to a minimal proof. Both
+//! engines replay a linearization before trusting it.
 //!
 //! Verdicts and reports never depend on a clock, on threads, or on the order of a hash map. The crate depends only on
 //! the standard library.
@@ -27,15 +27,15 @@
 //! To read the code, start with `history.rs`, `verdict.rs` and `kv.rs`. No file imports one listed above it:
 //!
 //! ```text
-//! file/                                  checks histories in files
-//! picture                                what a picture of a history shows
+//! file/                                  checks history files
+//! picture                                data for a diagram of a history
 //! report/                                reports on the history of a key-value store
 //! kv                                     checks the history of a key-value store
-//! swaps                                  keys whose values are swapped
+//! swaps                                  keys with swap operations
 //! dispatch                               checks each key with the appropriate engine
-//! unique/  search/  explain              engine A, engine B, and the proofs for what B finds
-//! certify  key_history  proof            what both engines share
-//! history  verdict  event  hash          what everything else is built on
+//! unique/  search/  explain              engine A, engine B, and proofs for B's witnesses
+//! certify  key_history  proof            shared by both engines
+//! history  verdict  event  hash          basic types
 //! ```
 
 #[cfg(doctest)]

@@ -1,8 +1,8 @@
-//! Checks a history in a file. `cargo lab check-history` runs this program.
+//! Checks a history file. `cargo lab check-history` runs this program.
 //!
 //! It exits with 0 if the history is linearizable, 1 if it is not, 2 if the file is malformed, and 4 if the search
-//! reached its limit. With a second argument that is not empty, it also writes the data for a picture of the history to
-//! that file, as JSON. A third argument is the value with which registers start.
+//! reached its limit. If the second argument is non-empty, it also writes the data for a diagram of the history to
+//! that file as JSON. The third argument is the initial value of registers.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -29,7 +29,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Returns the exit code and the report, or what is wrong with the file.
+/// Returns the exit code and the report, or an error message about the file.
 fn judge(file: &Path, picture: Option<&Path>, first: Option<&str>) -> Result<(u8, String), String> {
     let named = file.display();
     let text = fs::read(file).map_err(|error| match error.kind() {
@@ -53,7 +53,7 @@ fn judge(file: &Path, picture: Option<&Path>, first: Option<&str>) -> Result<(u8
     };
     let mut text = report.text.trim_end().to_owned();
     if first.is_none() && text.contains("Register history") && text.contains("VALUE NEVER WRITTEN") {
-        text.push_str("\nIf registers did not start as nil, name their first value: --first 0");
+        text.push_str("\nIf registers did not start as nil, pass their initial value: --first 0");
     }
     Ok((code, text))
 }
@@ -80,14 +80,14 @@ fn json(picture: &FilePicture) -> String {
     format!("{{\"operations\":[{}],\"orders\":[{}]}}", operations.join(",\n"), orders.join(",\n"))
 }
 
-/// Returns a text as a JSON string.
+/// Encodes `text` as a JSON string.
 fn quoted(text: &str) -> String {
     let mut quoted = String::from("\"");
     for letter in text.chars() {
         match letter {
             '"' | '\\' => quoted.extend(['\\', letter]),
             letter if letter < ' ' => {
-                write!(quoted, "\\u{:04x}", letter as u32).expect("a String takes any text")
+                write!(quoted, "\\u{:04x}", letter as u32).expect("writing to a String cannot fail")
             }
             letter => quoted.push(letter),
         }

@@ -1,4 +1,4 @@
-//! The part of a picture that explains a history: orders in which operations could have been executed.
+//! Partial linearizations, which a diagram uses to explain a history.
 
 use crate::dispatch::Objects;
 use crate::history::{KvHistory, OpId};
@@ -7,7 +7,7 @@ use crate::kv::{Store, split};
 use crate::search::longest_orders;
 use crate::swaps::Swaps;
 
-/// The greatest length at which a value is shown in full.
+/// The maximum length of a value that is shown in full.
 const VALUE_MAX: usize = 60;
 
 /// Operations on one key, in an order in which a single copy of the store could have executed them.
@@ -15,13 +15,13 @@ const VALUE_MAX: usize = 60;
 pub struct Explained {
     /// The operations.
     pub operations: Vec<OpId>,
-    /// The value of the key after each of them. The middle of long values is left out.
+    /// The value of the key after each operation. The middle of a long value is elided.
     pub values: Vec<String>,
 }
 
-/// Finds long orders that explain the operations of a history. If it is linearizable, there is one order for each key,
-/// with all of its operations. If not, every operation that fits into some order is in one of them. For hard histories,
-/// orders may be shorter.
+/// Finds long partial linearizations of a history. If it is linearizable, there is one order per key, containing all
+/// of that key's operations. If not, every operation that fits into some order appears in one of the results. For
+/// hard histories, the orders may be shorter.
 pub fn explain_kv(history: &KvHistory) -> Vec<Explained> {
     let explain = |key: &KeyHistory<'_>| match key.has_swaps() {
         true => explain(key, &Swaps::drawn(history), |value| value.as_deref().unwrap_or_default().to_owned()),
@@ -30,7 +30,7 @@ pub fn explain_kv(history: &KvHistory) -> Vec<Explained> {
     split(history).iter().flat_map(|(_, key)| explain(key)).collect()
 }
 
-/// The orders of one key.
+/// Finds the partial linearizations of one key.
 pub(crate) fn explain<'a, O: Objects<'a>>(
     key: &KeyHistory<'a>,
     objects: &O,
@@ -45,7 +45,7 @@ pub(crate) fn explain<'a, O: Objects<'a>>(
     explained.collect()
 }
 
-/// Leaves out the middle of a long value.
+/// Elides the middle of a long value.
 pub(crate) fn without_middle(value: &str) -> String {
     let letters: Vec<char> = value.chars().collect();
     if letters.len() <= VALUE_MAX {

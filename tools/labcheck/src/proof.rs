@@ -1,7 +1,7 @@
-//! Why the history of a key is illegal: the name of what went wrong, and the argument.
+//! Why the history of a key is illegal: the anomaly and its proof.
 //!
-//! Engine A produces such a proof directly, `explain.rs` makes one from the witness of engine B, and
-//! `report/explanation.rs` puts it into words.
+//! Engine A produces a proof directly, `explain.rs` derives one from engine B's witness, and `report/explanation.rs`
+//! renders it as text.
 //!
 //! An *epoch* is the time from one put on a key to the next. The *initial epoch* ends with the first put.
 
@@ -9,25 +9,25 @@ use std::fmt;
 
 use crate::history::OpId;
 
-/// Names what went wrong.
+/// The kind of linearizability violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Anomaly {
-    /// A get returned a value that nobody wrote.
+    /// A get returned a value that was never written.
     NeverWritten,
-    /// An append took effect twice: a get shows its value more times than it had been written.
+    /// An append took effect twice: a get observed its value more times than it had been written.
     DuplicateAppend,
-    /// The value of a put follows that of another write, although a put replaces everything.
+    /// A put's value appears after another write's, although a put replaces the whole value.
     PutInside,
     /// Two gets disagree on which appends took effect, or in which order.
     Disagreement,
     /// An append took effect, was overwritten by a put, and took effect again.
     ExecutedAgain,
-    /// A get misses a write that had been acknowledged, or seen by another get, before the get was invoked.
+    /// A get missed a write that had been acknowledged, or observed by another get, before the get was invoked.
     StaleRead,
-    /// A get shows a write that was invoked only after the get had returned.
+    /// A get observed a write that was invoked only after the get completed.
     FutureRead,
-    /// Two writes took effect in the wrong order: the first had returned before the second was invoked.
+    /// Two writes took effect in the wrong order: the first completed before the second was invoked.
     WriteOrder,
     /// A write was acknowledged, but later operations show that it never took effect.
     LostWrite,
@@ -35,28 +35,29 @@ pub enum Anomaly {
     Interleaved,
     /// A compare-and-set succeeded although the register did not hold the expected value.
     WrongCas,
-    /// A swap took effect, but returned another value than the one that it replaced.
+    /// A swap took effect but did not return the value it replaced.
     DeniedSwap,
-    /// A swap replaced a value that the key did not have.
+    /// A swap succeeded although the key did not hold the expected value.
     WrongSwap,
     /// No linearization exists, and none of the other anomalies applies.
     NoOrder,
 }
 
-/// An argument for why no linearization exists. Each operation plays a role in it.
+/// A proof that no linearization exists. Each field names an operation's role in it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Proof {
-    /// The value of `get` contains something that was never written, from byte `at` on if that is known.
+    /// The value of `get` contains data that was never written, starting at byte `at` if known.
     NeverWritten { get: OpId, at: Option<usize> },
     /// The value of `get` contains `append` twice.
     DuplicateAppend { append: OpId, get: OpId },
-    /// The value of `get` contains a text more times than it had been written before `get` returned: by `writes`. If
-    /// the value begins with a put, writes that had returned before that put was invoked do not count.
+    /// The value of `get` contains a string more times than `writes` wrote it before `get` completed. If the value
+    /// starts with a put, writes that completed before that put was invoked do not count.
     ShownTooOften { writes: Vec<OpId>, get: OpId, begun_by: Option<OpId> },
-    /// The value of `get` contains `put` after something else.
+    /// The value of `get` contains `put` after other data.
     PutInside { put: OpId, get: OpId },
-    /// The values of `first` and `second` begin alike and then differ: one shows `shown_first`, the other
-    /// `shown_second`. If one of these writes had returned before the get that lacks it was invoked, it is `lost`.
+    /// The values of `first` and `second` share a prefix and then diverge: one continues with `shown_first`, the
+    /// other with `shown_second`. If either write completed before the get that missed it was invoked, that write is
+    /// `lost`.
     Disagreement {
         first: OpId,
         second: OpId,
@@ -66,25 +67,25 @@ pub(crate) enum Proof {
     },
     /// The values of `first` and `second` begin with different puts, but both contain `append`.
     ExecutedAgain { append: OpId, first: OpId, second: OpId },
-    /// `write` had returned before `get` was invoked, but `get` does not show it. `shown_by` shows it after the same
-    /// put that `get` shows; the initial epoch has no such put.
+    /// `write` completed before `get` was invoked, but `get` missed it. `shown_by` observed it after the same put
+    /// that `get` observed; the initial epoch has no such put.
     MissesAcknowledged { write: OpId, get: OpId, shown_by: Option<OpId> },
-    /// The get `first` had returned before `get` was invoked, but shows more: `missed`, if that is known.
+    /// The get `first` completed before `get` was invoked but observed more writes, including `missed` if known.
     MissesSeen { first: OpId, get: OpId, missed: Option<Missed> },
-    /// `get` shows `write`, but had returned before `write` was invoked.
+    /// `get` observed `write` but completed before `write` was invoked.
     FutureRead { get: OpId, write: OpId },
-    /// `first` had returned before `second` was invoked, but `get` shows them in the opposite order.
+    /// `first` completed before `second` was invoked, but `get` observed them in the opposite order.
     WriteOrder { first: OpId, second: OpId, get: OpId },
     /// `write` came between two operations of an epoch that it is not part of.
     ///
-    /// Without `before`, that epoch is the initial one. If `after` is a write, the get `shown_by` shows it. If it is a
-    /// get that shows nothing newer than `write`, its value may simply be old: a stale read.
+    /// Without `before`, that epoch is the initial one. If `after` is a write, the get `shown_by` observed it. If it
+    /// is a get that observed nothing newer than `write`, it may simply be a stale read.
     Lost { write: OpId, before: Option<OpId>, after: OpId, shown_by: Option<OpId>, is_stale_read: bool },
-    /// `seen` had returned before `last` was invoked, but `last` belongs to an epoch that was over by then.
+    /// `seen` completed before `last` was invoked, but `last` belongs to an epoch that had already ended.
     ///
-    /// It was over because the first operation in `earlier`, which belongs to that epoch, had returned before the
-    /// second one, which belongs to the epoch of `seen`, was invoked. The initial epoch needs no such pair. `puts`
-    /// begin the two epochs, and the gets in `shown_by` show which epoch each write belongs to.
+    /// It had ended because the first operation in `earlier`, from that epoch, completed before the second, from the
+    /// epoch of `seen`, was invoked. The initial epoch needs no such pair. `puts` start the two epochs, and the gets
+    /// in `shown_by` establish which epoch each write belongs to.
     OldEpoch {
         earlier: Option<(OpId, OpId)>,
         seen: OpId,
@@ -93,13 +94,13 @@ pub(crate) enum Proof {
         puts: (Option<OpId>, OpId),
         shown_by: Vec<OpId>,
     },
-    /// `last` returned a value that had been replaced or not yet written, as the `others` show. If it is a swap, it also
-    /// replaced that value.
+    /// `others` prove that `last` returned a value that was already overwritten or not yet written. If `last` is a
+    /// swap, it also replaced that value.
     ///
-    /// With `in_order`, there is one other, which had returned before `last` was invoked. With `is_overlap`, the other
-    /// is an overlapping read, and no write that could produce either value was open in the meantime. The remaining
-    /// fields name writes of the value: the latest `before` all of these operations, one that was `open` during them,
-    /// and the first `after` them.
+    /// With `in_order`, `others` is a single operation that completed before `last` was invoked. With `is_overlap`,
+    /// it is a concurrent read, and no write that could produce either value was in progress during the two. The
+    /// remaining fields are writes of the value: the latest `before` all these operations, one that was `open` during
+    /// them, and the first `after` them.
     Gone {
         others: Vec<OpId>,
         last: OpId,
@@ -110,26 +111,26 @@ pub(crate) enum Proof {
         open: Option<OpId>,
         after: Option<OpId>,
     },
-    /// The compare-and-set `last` succeeded, but the expected value had been replaced or was never there.
+    /// The compare-and-set `last` succeeded, but the expected value had been overwritten or was never written.
     WrongCas { others: Vec<OpId>, last: OpId },
-    /// `get` returned what only `swap` can have written by then, but `swap` returned another value than it expects. Both
-    /// may be the same operation.
+    /// `get` returned a value that only `swap` could have written by then, but `swap` reported a failed comparison.
+    /// The two may be the same operation.
     DeniedSwap { swap: OpId, get: OpId },
-    /// No order explains these operations, whatever all others did.
+    /// No order explains these operations, regardless of what the others did.
     NoOrder { operations: Vec<OpId> },
 }
 
-/// What a get does not show.
+/// The write that a get missed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Missed {
     /// This write.
     Write(OpId),
-    /// One of several writes of the same text, such as this one.
+    /// One of several writes of the same string, such as this one.
     Like(OpId),
 }
 
 impl Proof {
-    /// Names what went wrong.
+    /// Classifies the violation.
     pub(crate) fn anomaly(&self) -> Anomaly {
         match self {
             Proof::NeverWritten { .. } => Anomaly::NeverWritten,
@@ -154,7 +155,7 @@ impl Proof {
         }
     }
 
-    /// Returns the stale read or the lost write, if it is about one of these.
+    /// Returns the stale read or the lost write, if the proof identifies one.
     pub(crate) fn culprit(&self) -> Option<OpId> {
         match *self {
             Proof::MissesAcknowledged { get, .. }
@@ -169,8 +170,8 @@ impl Proof {
         }
     }
 
-    /// Returns the operations that its argument mentions, in the order of invocation: those that it is about, and one
-    /// that came too early or too late to explain the value.
+    /// Returns the operations that the explanation mentions, in invocation order: those in the proof, plus a write
+    /// that was too early or too late to explain the value.
     pub(crate) fn mentioned(&self) -> Vec<OpId> {
         let mut mentioned = self.operations();
         if let Proof::Gone { in_order: true, before, open, after, .. } = self {
@@ -181,7 +182,7 @@ impl Proof {
         mentioned
     }
 
-    /// Returns the operations that it is about, in the order of invocation.
+    /// Returns the operations in the proof, in invocation order.
     pub(crate) fn operations(&self) -> Vec<OpId> {
         let mut operations: Vec<OpId> = match self.clone() {
             Proof::NeverWritten { get, .. } => vec![get],
@@ -232,11 +233,11 @@ impl fmt::Display for Anomaly {
             Anomaly::FutureRead => "READ FROM THE FUTURE",
             Anomaly::WriteOrder => "WRITES OUT OF ORDER",
             Anomaly::LostWrite => "LOST WRITE",
-            Anomaly::Interleaved => "TWO VERSIONS SIDE BY SIDE",
-            Anomaly::WrongCas => "COMPARE-AND-SET ON A WRONG VALUE",
-            Anomaly::DeniedSwap => "SWAP WITH A WRONG ANSWER",
-            Anomaly::WrongSwap => "SWAP OF A VALUE THAT WAS GONE",
-            Anomaly::NoOrder => "NO ORDER EXISTS",
+            Anomaly::Interleaved => "DIVERGENT VERSIONS",
+            Anomaly::WrongCas => "COMPARE-AND-SET SUCCEEDED ON A MISMATCH",
+            Anomaly::DeniedSwap => "SWAP RETURNED THE WRONG VALUE",
+            Anomaly::WrongSwap => "SWAP SUCCEEDED ON A MISMATCH",
+            Anomaly::NoOrder => "NO VALID ORDER",
         })
     }
 }

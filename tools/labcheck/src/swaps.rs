@@ -1,4 +1,4 @@
-//! Keys of a store whose values are swapped: the model by which engine B searches, and proofs in the words of swaps.
+//! Keys with swap operations: engine B's model for them, and swap-specific proofs.
 //!
 //! Read `dispatch.rs` and `search/model.rs` first.
 
@@ -18,24 +18,25 @@ pub(crate) struct Swaps<'a> {
 /// A key of a store with puts, appends and swaps.
 #[derive(Clone)]
 pub(crate) struct SwapModel<'a> {
-    /// False if nobody appends. Then a value comes from a single write, which helps the search.
+    /// False if there are no appends. Each value then comes from a single write, which speeds up the search.
     has_appends: bool,
-    /// All values that gets and swaps have found, sorted. Any others make no difference to them. `None` keeps every value.
+    /// All values observed by gets and swaps, sorted. Other values are indistinguishable to them. `None` keeps every
+    /// value.
     found: Option<Vec<&'a str>>,
 }
 
-/// A request to a key.
+/// An operation on a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum SwapInput<'a> {
     Get,
     Put(&'a str),
     Append(&'a str),
-    /// Replaces the first value with the second. One that found another value is a get.
+    /// Replaces the first value with the second. A swap whose comparison failed is modelled as a get.
     Swap(&'a str, &'a str),
 }
 
 impl<'a> Swaps<'a> {
-    /// Describes these keys to a check.
+    /// Prepares these keys for a check.
     pub(crate) fn new(history: &'a KvHistory, keys: &[&KeyHistory<'a>]) -> Swaps<'a> {
         let ops = || keys.iter().flat_map(|key| &key.ops);
         let mut swaps = Swaps::drawn(history);
@@ -46,18 +47,18 @@ impl<'a> Swaps<'a> {
         swaps
     }
 
-    /// Describes keys to a picture, which shows every value.
+    /// Prepares keys for a diagram, which shows every value.
     pub(crate) fn drawn(history: &'a KvHistory) -> Swaps<'a> {
         Swaps { history, model: SwapModel { has_appends: true, found: None } }
     }
 }
 
-/// Blames the swap that wrote a value, if nobody else can have written it.
+/// Blames the swap that wrote a value, if no other operation could have written it.
 pub(crate) fn blame(history: &KvHistory, key: &KeyHistory<'_>, proof: Proof) -> Proof {
     let (Proof::NeverWritten { get, .. } | Proof::FutureRead { get, .. }) = proof else { return proof };
     let value = history.found_by(get);
     let response = history.get(get).and_then(|operation| operation.response);
-    // It has returned another value than it expects, and so denies that it wrote its own.
+    // The swap reported a failed comparison, so it claims not to have written its value.
     let denies = |id: &OpId| {
         history.expected_by(*id).is_some()
             && history.written_by(*id).is_none()
@@ -103,7 +104,7 @@ impl SwapModel<'_> {
         if self.has_appends { value.starts_with(state) } else { value == state }
     }
 
-    /// The state of a key with this value. Without this, a search might append for ever.
+    /// Maps a value to a state, merging unobserved values. Otherwise a search might append forever.
     fn state(&self, value: &str) -> Option<Box<str>> {
         let is_beginning = |found: &Vec<&str>| {
             let first = found.partition_point(|known| *known < value);
@@ -125,10 +126,10 @@ impl<'a> SwapInput<'a> {
 }
 
 impl<'a> Model for SwapModel<'a> {
-    /// The value; `None` if nobody has found it or a longer one that begins with it.
+    /// The value; `None` if it is not a prefix of any observed value.
     type State = Option<Box<str>>;
     type Input = SwapInput<'a>;
-    /// Gets return the value, all others the empty string.
+    /// Gets return the value; all other operations return the empty string.
     type Output = &'a str;
 
     fn initial(&self) -> Option<Box<str>> {
@@ -152,7 +153,7 @@ impl<'a> Model for SwapModel<'a> {
         }
     }
 
-    /// A swap of a value for itself changes nothing in the only state that allows it.
+    /// A swap that replaces a value with itself changes nothing in the only state that allows it.
     fn is_read(&self, input: &SwapInput<'a>) -> bool {
         match input {
             SwapInput::Get => true,

@@ -4,7 +4,7 @@ use std::fmt;
 
 /// The verdict on a history. `W` is the type of the witness that proves a history illegal.
 ///
-/// [`Verdict::Undecided`] means neither a pass nor a fault.
+/// [`Verdict::Undecided`] is neither a pass nor a failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[must_use]
 pub enum Verdict<W> {
@@ -20,7 +20,7 @@ pub enum Verdict<W> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Undecided {
-    /// The search used up its [`Limits`].
+    /// The search reached its [`Limits`].
     LimitReached {
         /// The number of steps taken.
         steps: u64,
@@ -28,7 +28,7 @@ pub enum Undecided {
     /// A linearization was found, but replaying it did not reproduce the history. This is a bug in this
     /// crate: please report it with the history.
     NotCertified {
-        /// The operation that is wrong, and the reason.
+        /// The invalid operation and the reason.
         reason: String,
     },
 }
@@ -93,7 +93,7 @@ impl fmt::Display for Undecided {
             Undecided::NotCertified { reason } => {
                 write!(
                     formatter,
-                    "the linearization that was found does not replay ({reason}): a bug in the checker"
+                    "replaying the linearization failed ({reason}), which is a bug in the checker"
                 )
             }
         }

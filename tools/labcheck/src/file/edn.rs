@@ -1,13 +1,13 @@
-//! Parses a line of a history file: a map in EDN.
+//! Parses one line of a history file as an EDN map.
 //!
-//! It supports only what such files contain. Sets, characters and the like are errors.
+//! Only the subset of EDN found in such files is supported. Characters and the like are errors.
 //!
-//! A library would be the only dependency of this crate, and part of every first build of lab 3.
+//! An EDN library would be this crate's only dependency, and would slow down every first build of lab 3.
 
 use std::iter::Peekable;
 use std::str::Chars;
 
-/// A value in EDN.
+/// An EDN value.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Value {
     Nil,
@@ -22,7 +22,7 @@ pub(super) enum Value {
     Other(String),
 }
 
-/// The maximum nesting depth, so that no line can exhaust the stack.
+/// The maximum nesting depth, so that no input can overflow the stack.
 const DEEPEST: usize = 32;
 
 /// Parses a line that consists of a single value.
@@ -37,7 +37,7 @@ pub(super) fn parse(line: &str) -> Result<Value, String> {
 }
 
 impl Value {
-    /// Returns the value as a message shows it.
+    /// Formats the value for an error message.
     pub(super) fn shown(&self) -> String {
         match self {
             Value::Nil => "nil".to_owned(),
@@ -73,7 +73,7 @@ impl Parser<'_> {
                     // A set.
                     return self.list('}', depth);
                 }
-                // A tag says how to interpret the value after it. The plain value is enough here.
+                // A tag specifies how to interpret the next value. The plain value is enough here.
                 self.word();
                 self.value(depth + 1)
             }
@@ -159,7 +159,7 @@ impl Parser<'_> {
         })
     }
 
-    /// Takes everything up to the next space, bracket or quote.
+    /// Consumes input up to the next space, bracket or quote.
     fn word(&mut self) -> String {
         let mut word = String::new();
         while let Some(next) = self.rest.next_if(|next| !is_blank(*next) && !"[](){}\"".contains(*next)) {
@@ -168,7 +168,7 @@ impl Parser<'_> {
         word
     }
 
-    /// Skips whitespace, and values that `#_` discards.
+    /// Skips whitespace and values discarded with `#_`.
     fn skip_blanks(&mut self, depth: usize) -> Result<(), String> {
         loop {
             while self.rest.next_if(|next| is_blank(*next)).is_some() {}

@@ -9,44 +9,44 @@ use super::edn::{self, Value};
 use super::format;
 use crate::history::{KvHistory, KvInput, OpId};
 
-/// Says what is wrong with a line of a file.
+/// An error on one line of a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LineError {
-    /// The number of the line, from 1.
+    /// The line number, starting at 1.
     pub line: usize,
-    /// Says what was expected there, and what was found.
+    /// What was expected and what was found.
     pub message: String,
 }
 
 /// The history in a file.
 ///
-/// A register is a key whose value is a number or a word, as the file writes it; the empty text stands for `nil`.
+/// A register is a key whose value is a number or a word, as written in the file; the empty string represents `nil`.
 pub(super) struct FileHistory {
-    /// The label of an event is its line.
+    /// Each event is labelled with its line.
     pub(super) history: KvHistory,
-    /// The line of each event, from 1.
+    /// The line number of each event, starting at 1.
     pub(super) lines: Vec<usize>,
     pub(super) object: Object,
     /// The value that each compare-and-set expects. In the history, these are puts.
     pub(super) expected: BTreeMap<OpId, String>,
-    /// The values of registers that are no numbers, each with a number that stands for it.
+    /// Maps non-numeric register values to the numbers that represent them.
     words: BTreeMap<String, i64>,
 }
 
 impl FileHistory {
-    /// The number that stands for a register's value; `None` for `nil`.
+    /// The number that represents a register value; `None` for `nil`.
     pub(super) fn number_of(&self, value: &str) -> Option<i64> {
         value.parse().ok().or_else(|| self.words.get(value).copied())
     }
 
-    /// The value for which a number stands.
+    /// The value that a number represents.
     pub(super) fn value_of(&self, number: i64) -> String {
         let word = self.words.iter().find(|(_, known)| **known == number);
         word.map_or_else(|| number.to_string(), |(word, _)| word.clone())
     }
 }
 
-/// The kind of objects in a file: the keys of a store, or registers.
+/// The kind of object in a file: keys of a store, or registers.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Object {
     KeyValue,
@@ -56,10 +56,10 @@ pub(super) enum Object {
 const FUNCTIONS: &str = ":get, :put, :append, :read, :write or :cas";
 const PAIR: &str = "two values such as [1 2] as :value";
 
-/// The process that writes the first value of each register.
+/// The process that writes the initial value of each register.
 const FIRST_WRITER: u64 = u32::MAX as u64;
 
-/// Reads a file. `first` is the value with which registers start, instead of `nil`.
+/// Parses a file. `first` is the initial value of registers, in place of `nil`.
 pub(super) fn read(text: &str, first: Option<&str>) -> Result<FileHistory, LineError> {
     let mut reader = Reader { first: first.map(str::to_owned), ..Reader::default() };
     for (number, event) in format::events(text).map_err(|(line, message)| LineError { line, message })? {
@@ -79,16 +79,16 @@ struct Reader {
     lines: Vec<usize>,
     expected: BTreeMap<OpId, String>,
     words: BTreeMap<String, i64>,
-    /// The value with which registers start, and those that have.
+    /// The initial value of registers, and the registers initialised so far.
     first: Option<String>,
     started: BTreeSet<String>,
     /// The open operation of each process.
     open: BTreeMap<u64, Open>,
-    /// The kind of objects, and the line that determines it.
+    /// The kind of object, and the line that determined it.
     object: Option<(Object, usize)>,
 }
 
-/// An operation that has not responded yet, as written in the file.
+/// A pending operation, as written in the file.
 struct Open {
     id: OpId,
     line: usize,
@@ -98,7 +98,7 @@ struct Open {
     written: Option<Value>,
 }
 
-/// An example of an event, for messages.
+/// An example event for error messages.
 const EXAMPLE: &str = "{:process 0, :type :invoke, :f :get, :key \"k\", :value nil}";
 
 /// The fields of one event.
@@ -106,7 +106,7 @@ struct Fields(Vec<(Value, Value)>);
 
 impl Reader {
     fn line(&mut self, number: usize, line: &str) -> Result<(), String> {
-        // There may be a tag in front of an event.
+        // An event may be preceded by a tag.
         if !line.trim_start().starts_with(['{', '#']) {
             let found: String = line.split_whitespace().next().unwrap_or_default().chars().take(20).collect();
             return Err(format!("expected an event, such as {EXAMPLE}, found {found}"));
@@ -119,7 +119,7 @@ impl Reader {
             Some(Value::Int(process)) if *process >= 0 => *process as u64,
             // Other keywords record injected faults and the like.
             Some(Value::Keyword(_)) => return Ok(()),
-            other => return Err(expected(":process with a number from 0", other)),
+            other => return Err(expected(":process with a non-negative integer", other)),
         };
         let function = fields.keyword("f", FUNCTIONS)?;
         let object = object_of(function)?;
@@ -144,7 +144,7 @@ impl Reader {
     fn invoke(&mut self, line: usize, process: u64, function: &str, fields: &Fields) -> Result<(), String> {
         if let Some(open) = self.open.get(&process) {
             return Err(format!(
-                "expected the end of the operation that process {process} invoked on line {}, \
+                "expected the completion of the operation that process {process} invoked on line {}, \
                  found another :invoke",
                 open.line
             ));
@@ -185,7 +185,7 @@ impl Reader {
         Ok(())
     }
 
-    /// Writes the first value of a register before anything else happens to it.
+    /// Writes a register's initial value before its first operation.
     fn start(&mut self, key: &str) {
         let is_register = self.object.is_some_and(|(object, _)| object == Object::Register);
         let Some(first) = self.first.clone().filter(|_| is_register && self.started.insert(key.to_owned()))
@@ -199,9 +199,9 @@ impl Reader {
         self.history.ok(id, Some(String::new()));
     }
 
-    /// The value of a register, for which a number stands from now on.
+    /// Interns a register value, so that a number can represent it.
     fn known(&mut self, value: String) -> String {
-        // The empty text stands for nil.
+        // The empty string represents nil.
         if !value.is_empty() && value.parse::<i64>().is_err() && !self.words.contains_key(&value) {
             self.words.insert(value.clone(), i64::MIN + self.words.len() as i64);
         }
@@ -229,8 +229,7 @@ impl Reader {
         {
             return as_invoked(&format!(":key {:?}", open.key), &format!("{key:?}"));
         }
-        // After a failure, `:value` may say what went wrong. After a success, it must repeat the written value if it is
-        // there.
+        // On failure, `:value` may describe the error. On success, it must match the written value if present.
         if let ("ok", Some(written)) = (end, &open.written)
             && ![&Value::Nil, &Value::Text(String::new()), written].contains(&value)
         {
@@ -277,7 +276,7 @@ fn object_of(function: &str) -> Result<Object, String> {
     }
 }
 
-/// Reads the value that an operation returned; the empty text for a write.
+/// Parses the value that an operation returned; the empty string for a write.
 fn returned(function: &str, value: &Value) -> Result<String, String> {
     match (function, value) {
         ("get", Value::Text(text)) => Ok(text.clone()),
@@ -289,7 +288,7 @@ fn returned(function: &str, value: &Value) -> Result<String, String> {
     }
 }
 
-/// The value of a register as the file writes it; `None` for what is no single value.
+/// A register value as written in the file; `None` if it is not a scalar.
 fn register_value(value: &Value) -> Option<String> {
     match value {
         Value::Int(_) | Value::Text(_) | Value::Keyword(_) | Value::Other(_) => Some(value.shown()),
@@ -297,7 +296,7 @@ fn register_value(value: &Value) -> Option<String> {
     }
 }
 
-/// Takes a pair apart in which Jepsen's `independent` puts the key of a register before its value.
+/// Splits the `[key value]` pair that Jepsen's `independent` produces.
 fn key_and_value<'a>(function: &str, value: &'a Value) -> (Option<&'a Value>, &'a Value) {
     match value {
         Value::List(items) => match &items[..] {
@@ -309,7 +308,7 @@ fn key_and_value<'a>(function: &str, value: &'a Value) -> (Option<&'a Value>, &'
     }
 }
 
-/// Reads a key. Keys that are not strings are identified by their notation.
+/// Parses a key. Non-string keys are identified by their textual form.
 fn key_text(key: &Value) -> Result<String, String> {
     match key {
         Value::Text(text) => Ok(text.clone()),

@@ -2,14 +2,14 @@
 //!
 //! Read `edn.rs` first, then `events.rs`, which reads the events.
 
-/// The formats, for messages.
+/// The supported formats, for error messages.
 const FORMATS: &str = "expected a history in one of these formats:
-  {:process 0, :type :invoke, :f :read, :value nil}   a line for each event
+  {:process 0, :type :invoke, :f :read, :value nil}   one event per line
   [{:process 0, ...} {:process 0, ...}]               a vector of events
-  INFO jepsen.util - 0 :invoke :read nil              a log of Jepsen, or its history.txt
+  INFO jepsen.util - 0 :invoke :read nil              Jepsen log or history.txt
 ";
 
-/// What separates the name of the logger from the event.
+/// Characters that separate the logger name from the event.
 const AFTER_LOGGER: [char; 4] = [' ', '\t', ':', '-'];
 
 /// Returns each event as an EDN map, with its line.
@@ -18,7 +18,7 @@ const AFTER_LOGGER: [char; 4] = [' ', '\t', ':', '-'];
 ///
 /// # Errors
 ///
-/// Lists the formats if the file is in none of them, with the first line that does not fit.
+/// If the file is in no supported format, lists the formats along with the first line that does not match.
 pub(super) fn events(text: &str) -> Result<Vec<(usize, String)>, (usize, String)> {
     let lines = (1..).zip(text.lines().map(str::trim));
     // `#_` discards the event after it.
@@ -26,7 +26,7 @@ pub(super) fn events(text: &str) -> Result<Vec<(usize, String)>, (usize, String)
     let lines: Vec<(usize, &str)> = lines.filter(|(_, line)| is_event(line)).collect();
     let Some(&(number, first)) = lines.first() else { return Ok(Vec::new()) };
     if is_json(text) {
-        return Err((number, format!("{FORMATS}found JSON, which is not read")));
+        return Err((number, format!("{FORMATS}found JSON, which is not supported")));
     }
     if first.starts_with(['[', '(']) {
         let mut events = in_vector(text);
@@ -44,7 +44,7 @@ pub(super) fn events(text: &str) -> Result<Vec<(usize, String)>, (usize, String)
     Ok(logged)
 }
 
-/// True for a text with an object of JSON, whose keys are strings before a colon.
+/// True if the text starts with a JSON object, recognised by a string key followed by a colon.
 fn is_json(text: &str) -> bool {
     let object =
         text.trim_start_matches(|letter: char| letter == '[' || letter.is_whitespace()).strip_prefix('{');
@@ -52,13 +52,13 @@ fn is_json(text: &str) -> bool {
     key.and_then(|key| key.split_once('"')).is_some_and(|(_, rest)| rest.trim_start().starts_with(':'))
 }
 
-/// Returns the event in a line of a log: a process, a type, a function and a value, alone or after `jepsen.util`, as each
-/// release of Jepsen separates them. Lines without these are about something else.
+/// Extracts the event from a log line: process, type, function and value, alone or after `jepsen.util` with the
+/// separator of any Jepsen release. Other lines are not events.
 fn in_log(line: &str) -> Option<String> {
     let event = match line.find("jepsen.") {
         Some(start) => {
             let logged = line[start..].trim_start_matches(|letter: char| !AFTER_LOGGER.contains(&letter));
-            // Older releases name other things of their own before the dash.
+            // Older releases log additional fields before the dash.
             logged.split_once(" - ").map_or(logged, |(_, event)| event).trim_start_matches(AFTER_LOGGER)
         }
         None => line,
@@ -69,7 +69,7 @@ fn in_log(line: &str) -> Option<String> {
     if !is_event || !function.starts_with(':') {
         return None;
     }
-    // After a failure or a timeout comes the reason.
+    // For a failure or a timeout, the rest of the line is the reason.
     let value = match kind {
         ":invoke" | ":ok" => words.collect::<Vec<_>>().join(" "),
         _ => String::new(),
@@ -78,7 +78,7 @@ fn in_log(line: &str) -> Option<String> {
     Some(format!("{{:process {process}, :type {kind}, :f {function}, :value {value}}}"))
 }
 
-/// Returns the items of a vector. Anything between items is kept with the next one, and rejected there.
+/// Returns the items of a vector. Stray text between items is attached to the next item, which then fails to parse.
 fn in_vector(text: &str) -> Vec<(usize, String)> {
     let (mut events, mut event) = (Vec::new(), String::new());
     let (mut line, mut depth, mut is_quoted, mut is_escaped, mut is_comment) =

@@ -1,6 +1,6 @@
-//! Checks histories in files.
+//! Checks history files.
 //!
-//! Read this page first, then `events.rs` and `register.rs`.
+//! Read this file first, then `events.rs` and `register.rs`.
 
 mod edn;
 mod events;
@@ -17,20 +17,20 @@ use events::Object;
 pub use events::LineError;
 pub use picture::{Drawn, FilePicture, picture_of_file};
 
-/// The maximum number of columns of a report, which is read in a terminal.
+/// The maximum width of a report, chosen to fit a terminal.
 const WIDTH: usize = 80;
 
-/// The verdict on a history in a file, with a report.
+/// The verdict and the report for a history file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FileReport {
     /// The verdict. If the history is illegal, it contains the operations that prove it.
     pub verdict: Verdict<Vec<OpId>>,
-    /// The report, in the format of [`report_kv`](crate::report_kv), with 80 columns. It refers to events by their
-    /// lines.
+    /// The report, in the format of [`report_kv`](crate::report_kv) but 80 columns wide. It identifies events by line
+    /// number.
     pub text: String,
 }
 
-/// Checks a history in one of the text formats of Jepsen and porcupine, such as one event per line, as an EDN map.
+/// Checks a history in one of the text formats used by Jepsen and Porcupine, such as one EDN map per line.
 ///
 /// ```text
 /// {:process 9, :type :invoke, :f :append, :key "0", :value "x 9 0 y"}
@@ -39,19 +39,20 @@ pub struct FileReport {
 /// {:process 3, :type :ok, :f :get, :key "0", :value "x 9 0 y"}
 /// ```
 ///
-/// - `:process` is a whole number from 0. A process has one open operation at a time. Lines with a keyword
+/// - `:process` is a non-negative integer. A process has one open operation at a time. Lines with a keyword
 ///   here, such as `:nemesis`, are skipped.
 /// - `:type` is `:invoke`, then `:ok`, `:fail` (it did not take effect) or `:info` (the outcome is unknown). Operations
 ///   that are still open at the end count as `:info`.
 /// - `:f` is `:get`, `:put` or `:append` for the keys of a store, which start out empty, or `:read`, `:write` or `:cas`
 ///   for registers, which start out as `nil`. A file contains one kind or the other.
-/// - `:key` is a string. Registers do not need one. The event that ends an operation may omit it.
-/// - `:value` is the value to write: a string for a key, a number or a word for a register, and for `:cas` the old and
-///   the new one, as in `[1 2]`. A register's key may come before it, as in `[7 1]` and `[7 [1 2]]`. In the `:ok` event of a get or a read, it is the value returned, or `nil` if nothing
-///   was ever written. A `:cas` that found a different value has failed.
+/// - `:key` is a string. Registers do not need one, and a completion event may omit it.
+/// - `:value` is the value to write: a string for a key, a number or a word for a register, or the old and new values
+///   for `:cas`, as in `[1 2]`. A register's key may precede it, as in `[7 1]` and `[7 [1 2]]`. In the `:ok` event of
+///   a get or a read, it is the value returned, or `nil` if nothing was ever written. A `:cas` that found a different
+///   value counts as failed.
 ///
-/// The maps may also be in one vector, as in Jepsen's `history.edn`, or in tagged records. Jepsen logs work too: the
-/// part of a line after `jepsen.util - ` is read.
+/// The maps may also be in one vector, as in Jepsen's `history.edn`, or in tagged records. Jepsen logs are also
+/// accepted: the part of each line after `jepsen.util - ` is parsed.
 ///
 /// ```text
 /// INFO  jepsen.util - 7 :invoke :write 3
@@ -63,8 +64,8 @@ pub struct FileReport {
 ///
 /// # Errors
 ///
-/// Returns an error for the first line that is not such an event or contradicts an earlier one, with what was expected
-/// there. If there is no event at all, the error is on line 1.
+/// Returns an error for the first line that is not a valid event or contradicts an earlier one, stating what was
+/// expected. If the file contains no events, the error refers to line 1.
 ///
 /// ```
 /// use labcheck::{Limits, check_file_text};
@@ -84,11 +85,11 @@ pub fn check_file_text(text: &str, limits: Limits) -> Result<FileReport, LineErr
     check_file_text_from(text, None, limits)
 }
 
-/// Does the same as [`check_file_text`] for registers that start with the value `first` instead of `nil`, such as `0`.
+/// Like [`check_file_text`], but registers start with the value `first`, such as `0`, instead of `nil`.
 ///
 /// # Errors
 ///
-/// Those of `check_file_text`.
+/// See `check_file_text`.
 pub fn check_file_text_from(
     text: &str,
     first: Option<&str>,

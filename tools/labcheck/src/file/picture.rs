@@ -1,4 +1,4 @@
-//! The operations in a file, prepared for a picture.
+//! Prepares the operations in a file for a diagram.
 
 use super::events::{self, FileHistory, LineError, Object};
 use super::register::Registers;
@@ -9,9 +9,9 @@ use crate::report::{KvSource, Piece, Source, Tokens};
 /// A history in a file, ready to be drawn.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FilePicture {
-    /// The operations, in the order of their calls.
+    /// The operations, in invocation order.
     pub operations: Vec<Drawn>,
-    /// Orders that explain some of them.
+    /// Partial linearizations of the operations.
     pub orders: Vec<Explained>,
 }
 
@@ -20,26 +20,26 @@ pub struct FilePicture {
 pub struct Drawn {
     /// Its number.
     pub id: OpId,
-    /// The process that called it.
+    /// The process that invoked it.
     pub process: u64,
     /// The key that it reads or writes.
     pub key: String,
     /// The call and its result.
     pub text: String,
-    /// The line of its call.
+    /// The line of its invocation.
     pub called: usize,
-    /// The line of its return; `None` if its outcome is unknown.
+    /// The line of its response; `None` if its outcome is unknown.
     pub returned: Option<usize>,
     /// True if it is one of the operations that prove the history illegal.
     pub is_proof: bool,
 }
 
-/// Reads a history as [`check_file_text`](crate::check_file_text) does, for a picture. `proof` has the
-/// operations that prove it illegal, as in [`FileReport::verdict`](crate::FileReport).
+/// Parses a history for a diagram, accepting the same input as [`check_file_text`](crate::check_file_text). `proof`
+/// lists the operations that prove it illegal, as in [`FileReport::verdict`](crate::FileReport).
 ///
 /// # Errors
 ///
-/// Those of `check_file_text`.
+/// See `check_file_text`.
 pub fn picture_of_file(text: &str, proof: &[OpId]) -> Result<FilePicture, LineError> {
     let file = events::read(text, None)?;
     Ok(match file.object {

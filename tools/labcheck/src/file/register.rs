@@ -45,7 +45,7 @@ pub(super) fn check(file: &FileHistory, limits: Limits) -> (Verdict<Vec<OpId>>, 
 }
 
 impl<'a> Registers<'a> {
-    /// Returns orders that explain operations on the registers, for a picture.
+    /// Returns partial linearizations of the registers' operations, for a diagram.
     pub(super) fn explain(&self) -> Vec<Explained> {
         let value =
             |value: &Option<i64>| value.map_or_else(|| "nil".to_owned(), |value| self.0.value_of(value));
@@ -104,13 +104,13 @@ impl Source for Registers<'_> {
         Piece::Plain(self.quoted(value, usize::MAX))
     }
 
-    /// A number is never long.
+    /// Numbers never need shortening.
     fn quoted(&self, value: &str, _: usize) -> String {
         if value.is_empty() { "nil" } else { value }.to_owned()
     }
 
     fn last_writes(&self) -> &'static str {
-        if self.0.expected.is_empty() { "write of it" } else { "write of it, and no cas to it," }
+        if self.0.expected.is_empty() { "write of that value" } else { "write or cas of that value" }
     }
 
     fn writes_in(&self, _: OpId) -> Option<Vec<OpId>> {

@@ -1,11 +1,11 @@
-//! Draws operations over time, with one row for each client.
+//! Draws a timeline of operations, with one row per client.
 
 use super::source::Shown;
 
 /// The maximum number of rows in a drawing.
 const MOST_ROWS: usize = 5;
 
-/// A client. If its operations overlap, it has several rows.
+/// A row of the timeline. A client with concurrent operations has several rows.
 struct Row {
     client: String,
     text: Vec<char>,

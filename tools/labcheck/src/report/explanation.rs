@@ -6,124 +6,123 @@ use super::source::{Piece, Shown, Source};
 use crate::history::OpId;
 use crate::proof::{Anomaly, Missed, Proof};
 
-/// Says what happened.
+/// Summarises the anomaly.
 pub(super) fn in_one_sentence(proof: &Proof) -> &'static str {
     match proof {
         Proof::Gone { by_swap: true, .. } => {
-            return "A swap replaced a value that was gone by then, or not there yet.";
+            return "A swap replaced a value that was already overwritten or not yet written.";
         }
         Proof::Gone { before: Some(_), open: None, .. } => {
-            return "A read returned an old value, which was gone by then.";
+            return "A read returned a value that had already been overwritten.";
         }
         Proof::Gone { after: Some(_), open: None, .. } => {
-            return "A read returned a value that was not written yet.";
+            return "A read returned a value that had not been written yet.";
         }
-        Proof::Gone { .. } => return "A read returned a value that was gone by then, or not there yet.",
+        Proof::Gone { .. } => {
+            return "A read returned a value that was already overwritten or not yet written.";
+        }
         Proof::Disagreement { lost: Some(_), .. } => {
-            return "A write was acknowledged, and a get shows it, but another get has something else there.";
+            return "One get observed an acknowledged write, but another observed a different write in its place.";
         }
         _ => {}
     }
     match proof.anomaly() {
-        Anomaly::NeverWritten => "A read returned a value that nobody wrote.",
-        Anomaly::DuplicateAppend => "An append was called once, but took effect twice.",
+        Anomaly::NeverWritten => "A read returned a value that was never written.",
+        Anomaly::DuplicateAppend => "An append was invoked once but took effect twice.",
         Anomaly::PutInside => "A put did not replace the old value.",
         Anomaly::Disagreement => "Two gets disagree on which writes took effect, or in which order.",
-        Anomaly::ExecutedAgain => "An append was called once, but took effect both before and after a put.",
-        Anomaly::StaleRead => "A read misses a write that took effect before the read was called.",
+        Anomaly::ExecutedAgain => "An append was invoked once but took effect both before and after a put.",
+        Anomaly::StaleRead => "A read missed a write that took effect before the read was invoked.",
         Anomaly::FutureRead => "A read returned a value before it was written.",
         Anomaly::WriteOrder => {
-            "Two writes took effect in the wrong order: the first had returned before the second was called."
+            "Two writes took effect in the wrong order: the first completed before the second was invoked."
         }
         Anomaly::LostWrite => {
             "A write was acknowledged, but later operations show that it never took effect."
         }
-        Anomaly::Interleaved => {
-            "Two versions of the value, each begun by a different write, exist side by side."
-        }
-        Anomaly::WrongCas => {
-            "A compare-and-set succeeded, but the register did not hold the value that it expected."
-        }
-        Anomaly::DeniedSwap => {
-            "A swap took effect, but returned another value than the one that it replaced."
-        }
-        Anomaly::WrongSwap => "A swap replaced a value that was not there.",
-        Anomaly::NoOrder => "No order of these operations explains what the clients saw.",
+        Anomaly::Interleaved => "The key diverged into two versions, each starting from a different write.",
+        Anomaly::WrongCas => "A compare-and-set succeeded, but the register did not hold the expected value.",
+        Anomaly::DeniedSwap => "A swap took effect but did not return the value it replaced.",
+        Anomaly::WrongSwap => "A swap succeeded, but the key did not hold the expected value.",
+        Anomaly::NoOrder => "No order of these operations explains what the clients observed.",
     }
 }
 
-/// Says where to look first. Follows a colon.
+/// Returns the most common cause of the anomaly. The text follows a colon.
 pub(super) fn usual_cause(proof: &Proof) -> &'static str {
     if let Proof::Lost { is_stale_read: true, .. } = proof {
-        return "a server answered from its own state although it was not (or no longer) the leader, or \
-                before it had applied every committed entry. Or the write was acknowledged too early, and is \
+        return "a server served a read from local state when it was not (or no longer) the leader, or \
+                before it had applied every committed entry. Or the write was acknowledged too early and then \
                 lost.";
     }
     match proof.anomaly() {
         Anomaly::NeverWritten => {
-            "state was only partly restored, or an answer belongs to another key or request."
+            "state was only partly restored, or a reply was matched to the wrong key or request."
         }
         Anomaly::DuplicateAppend | Anomaly::ExecutedAgain => {
-            "a client repeated its request, and the servers did not recognize it as one they had executed. \
-             Or they lost their record of executed requests in a restart or with a snapshot."
+            "a client retried a request, and the servers did not detect the duplicate. Or they lost their \
+             session table in a restart or when restoring a snapshot."
         }
         Anomaly::PutInside => "a put was executed as an append, or two states were mixed.",
         Anomaly::Disagreement => {
-            "two servers executed different operations at the same index, because an entry was executed \
-             before it was committed, or because their logs differ. Or a repeated request was executed again. \
-             Or a server did not load a snapshot, or only part of it."
+            "two servers applied different operations at the same index, because an entry was applied \
+             before it was committed or because their logs differ. Or a retried request was executed twice. \
+             Or a server failed to restore all or part of a snapshot."
         }
         Anomaly::StaleRead => {
-            "a server answered from its own state although it was not (or no longer) the leader, or before \
+            "a server served a read from local state when it was not (or no longer) the leader, or before \
              it had applied every committed entry."
         }
-        Anomaly::FutureRead => "answers were mixed up, or a write was executed before it was called.",
+        Anomaly::FutureRead => "replies were mixed up, or a write was executed before it was invoked.",
         Anomaly::WriteOrder => {
-            "an old copy of a request was executed late, because the servers did not recognize a repeated or \
-             delayed request."
+            "an old request was executed late, because the servers did not detect that it was a duplicate or \
+             had been delayed."
         }
         Anomaly::LostWrite => {
             "a write was acknowledged before it was committed, and was lost when the leader changed."
         }
-        Anomaly::Interleaved => "two servers acted as leader at the same time, each on its own state.",
+        Anomaly::Interleaved => "split brain: two servers acted as leader at once, each with its own state.",
         Anomaly::WrongCas => {
-            "a server compared with an outdated state, or the same compare-and-set was executed twice."
+            "a server compared against stale state, or the same compare-and-set was executed twice."
         }
         Anomaly::DeniedSwap => {
-            "the client repeated its request, and the swap was executed again. The second time, it found what it \
-             had written itself."
+            "the client retried the request, and the swap was executed twice. The second execution returned the \
+             value written by the first."
         }
         Anomaly::WrongSwap => {
-            "a server compared the value before it was the swap's turn in the log, or not in one step with the \
-             write."
+            "a server compared the value before applying the swap's log entry, or the comparison and the write \
+             were not atomic."
         }
-        Anomaly::NoOrder => "a server acted on an outdated state.",
+        Anomaly::NoOrder => "a server acted on stale state.",
     }
 }
 
-/// Says why no order exists, sentence by sentence.
+/// Explains why no valid order exists, one sentence per element.
 pub(super) fn sentences(proof: &Proof, source: &impl Source) -> Vec<String> {
     match proof {
         Proof::NeverWritten { get, at } => never_written(source, *get, *at),
         Proof::DuplicateAppend { append, get } => duplicate_append(source, *append, *get),
         Proof::ShownTooOften { writes, get, begun_by } => shown_too_often(source, writes, *get, *begun_by),
         Proof::PutInside { put, get } => vec![format!(
-            "{put} replaces the whole value, so {} can only stand at the beginning. But in what {get} \
-             returned, something else comes first.",
+            "{put} replaces the whole value, so {} can only appear at the start. But {get} returned it \
+             after other data.",
             source.value(*put)
         )],
         Proof::Disagreement { first, second, shown_first, shown_second, lost } => {
             let mut sentences = disagreement(source, (*first, *second), (*shown_first, *shown_second));
             if let Some(lost) = lost {
                 let get = if *shown_first == Some(*lost) { second } else { first };
-                sentences.push(format!("{lost} had returned before {get} was called, so it is lost."));
+                sentences.push(format!("{lost} completed before {get} was invoked, so it was lost."));
             }
             sentences
         }
         Proof::ExecutedAgain { append, first, second } => vec![
-            format!("{append} added {} once, but both {first} and {second} show it.", source.value(*append)),
-            "Their values begin with different writes: between them, a put replaced the whole value, with \
-             all that had been appended."
+            format!(
+                "{append} appended {} once, but both {first} and {second} observed it.",
+                source.value(*append)
+            ),
+            "Their values start with different writes, so a put between them overwrote everything \
+             appended earlier."
                 .to_owned(),
         ],
         Proof::MissesAcknowledged { write, get, shown_by } => {
@@ -131,12 +130,12 @@ pub(super) fn sentences(proof: &Proof, source: &impl Source) -> Vec<String> {
         }
         Proof::MissesSeen { first, get, missed } => misses_seen(source, *first, *get, *missed),
         Proof::FutureRead { get, write } => vec![
-            format!("{write} must come before {get}: {get} shows {}.", source.value(*write)),
+            format!("{write} must come before {get}: {get} observed {}.", source.value(*write)),
             returned_before(*get, *write),
         ],
         Proof::WriteOrder { first, second, get } => vec![
             returned_before(*first, *second),
-            format!("{second} must come before {first}: {get} shows them in that order."),
+            format!("{second} must come before {first}: {get} observed them in that order."),
         ],
         Proof::Lost { write, before: None, after, shown_by, .. } => {
             lost_at_the_start(source, *write, *after, *shown_by)
@@ -145,8 +144,8 @@ pub(super) fn sentences(proof: &Proof, source: &impl Source) -> Vec<String> {
             returned_before(*before, *write),
             returned_before(*write, *after),
             format!(
-                "But {write} cannot come between {before} and {after}: both belong to the same put{}, and no \
-                 get shows {}.",
+                "But {write} cannot come between {before} and {after}: both are based on the same put{}, and no \
+                 get observed {}.",
                 see(shown_by.as_slice()),
                 source.value(*write)
             ),
@@ -155,7 +154,7 @@ pub(super) fn sentences(proof: &Proof, source: &impl Source) -> Vec<String> {
         Proof::DeniedSwap { swap, get } => denied_swap(source, *swap, *get),
         Proof::Gone { others, last, by_swap: true, .. } if is_rival(source, others, *last) => vec![
             format!("{} and {last} both replaced {}.", others[0], source.found(*last)),
-            "But it was there only once: nobody had written it again.".to_owned(),
+            "But only one of them can have succeeded: that value was not written again.".to_owned(),
         ],
         Proof::Gone { in_order: true, .. } => gone(proof, source),
         Proof::Gone { others, last, is_overlap: true, .. } => overlap(source, others[0], *last),
@@ -163,12 +162,9 @@ pub(super) fn sentences(proof: &Proof, source: &impl Source) -> Vec<String> {
             let wrong = format!("{last} cannot return {}", source.found(*last));
             whatever_the_order(source, others, *last, &wrong)
         }
-        Proof::WrongCas { others, last } => whatever_the_order(
-            source,
-            others,
-            *last,
-            &format!("{last} cannot find the value that it expects"),
-        ),
+        Proof::WrongCas { others, last } => {
+            whatever_the_order(source, others, *last, &format!("{last} cannot find its expected value"))
+        }
         Proof::NoOrder { operations } => no_order(source, operations),
     }
 }
@@ -177,13 +173,13 @@ fn denied_swap(source: &impl Source, swap: OpId, get: OpId) -> Vec<String> {
     let value = source.found(get);
     if swap == get {
         return vec![
-            format!("{swap} returned {value}, which only {swap} itself can have written by then."),
-            "So it was executed before, and returned what it found the next time.".to_owned(),
+            format!("{swap} returned {value}, which only {swap} itself could have written by then."),
+            "So it was executed more than once and returned the result of a later execution.".to_owned(),
         ];
     }
     vec![
-        format!("{get} returned {value}, which only {swap} can have written by then."),
-        format!("But {swap} returned {}, as if it had replaced nothing.", source.found(swap)),
+        format!("{get} returned {value}, which only {swap} could have written by then."),
+        format!("But {swap} returned {}, which means that its comparison failed.", source.found(swap)),
     ]
 }
 
@@ -196,10 +192,10 @@ fn is_rival(source: &impl Source, others: &[OpId], last: OpId) -> bool {
 
 fn never_written(source: &impl Source, get: OpId, at: Option<usize>) -> Vec<String> {
     let mut sentences = vec![match at {
-        None | Some(0) => format!("No writes, in whatever order, make the value that {get} returned."),
+        None | Some(0) => format!("No sequence of the writes produces the value that {get} returned."),
         Some(at) => {
             format!(
-                "After {at} bytes, the value that {get} returned continues with something that nobody wrote."
+                "After the first {at} bytes, the value that {get} returned contains data that was never written."
             )
         }
     }];
@@ -216,7 +212,7 @@ fn duplicate_append(source: &impl Source, append: OpId, get: OpId) -> Vec<String
         _ => format!("more than once: as writes {} of {}", numbers.join(" and "), writes.len()),
     };
     vec![
-        format!("{append} is the only write of {}, and was called once.", source.value(append)),
+        format!("{append} is the only write of {}, and it was invoked once.", source.value(append)),
         format!("But the value that {get} returned contains it {places}."),
     ]
 }
@@ -224,17 +220,18 @@ fn duplicate_append(source: &impl Source, append: OpId, get: OpId) -> Vec<String
 fn shown_too_often(source: &impl Source, writes: &[OpId], get: OpId, begun_by: Option<OpId>) -> Vec<String> {
     let begins = begun_by.map(|put| {
         format!(
-            "The value that {get} returned begins with {} ({put}), a put, which replaced everything before it.",
+            "The value that {get} returned starts with {} ({put}), a put that overwrote all earlier writes.",
             source.value(put)
         )
     });
-    let since = if begun_by.is_some() { "After that, and before" } else { "Before" };
+    let since = if begun_by.is_some() { "After that put and before" } else { "Before" };
     let value = writes.first().map(|write| source.value(*write)).unwrap_or_default();
     let (only, times) = match writes {
-        [write] => (format!("{since} {get} returned, only {write} can have written {value}."), "twice"),
-        _ => {
-            (format!("{since} {get} returned, only {} can have written {value}.", list(writes)), "more often")
-        }
+        [write] => (format!("{since} {get} completed, only {write} could have written {value}."), "twice"),
+        _ => (
+            format!("{since} {get} completed, only {} could have written {value}.", list(writes)),
+            "more times than that",
+        ),
     };
     begins
         .into_iter()
@@ -248,13 +245,13 @@ fn disagreement(
     (shown_first, shown_second): (Option<OpId>, Option<OpId>),
 ) -> Vec<String> {
     let mut sentences = vec![
-        "Appends only add at the end. So if two values begin with the same put, or both with none, one of \
-         them must be the beginning of the other."
+        "Appends only extend a value. So if two values start with the same put, or neither starts with a put, \
+         one must be a prefix of the other."
             .to_owned(),
     ];
     if let (Some(one), Some(other)) = (shown_first, shown_second) {
         sentences.push(format!(
-            "But where {first} shows {} ({one}), {second} shows {} ({other}).",
+            "But where {first} observed {} ({one}), {second} observed {} ({other}).",
             source.value(one),
             source.value(other)
         ));
@@ -267,8 +264,8 @@ fn misses_acknowledged(source: &impl Source, write: OpId, get: OpId, shown_by: O
     vec![
         returned_before(write, get),
         format!(
-            "{get} must come before {write}: it does not show {}. No put came between, because {shown_by} \
-             shows it after the same put that {get} shows.",
+            "{get} must come before {write}: it did not observe {}. No put intervened, because {shown_by} \
+             observed that write after the same put that {get} observed.",
             source.value(write)
         ),
     ]
@@ -277,30 +274,32 @@ fn misses_acknowledged(source: &impl Source, write: OpId, get: OpId, shown_by: O
 fn misses_seen(source: &impl Source, first: OpId, get: OpId, missed: Option<Missed>) -> Vec<String> {
     let misses = match missed {
         Some(Missed::Write(write)) => {
-            format!("it does not show {} ({write}), which {first} shows", source.value(write))
+            format!("it did not observe {} ({write}), but {first} did", source.value(write))
         }
         Some(Missed::Like(write)) => {
-            format!("where its value ends, that of {first} goes on with {}", source.value(write))
+            format!("{first} returned the same value followed by {}", source.value(write))
         }
-        None => format!("{first} shows more writes than {get} does"),
+        None => format!("{first} observed more writes than {get} did"),
     };
     vec![
         returned_before(first, get),
         format!("{get} must come before {first}: {misses}."),
         format!(
-            "Only a put takes text away, and then the value begins with what that put wrote. But {get}'s value begins as \
-             {first}'s does, and no second put wrote that."
+            "Only a put can remove data, and the value then starts with that put's data. But {get}'s value starts like \
+             {first}'s, and no second put wrote that prefix."
         ),
     ]
 }
 
-/// Explains that `write` returned before `after` was called, but `after` comes before every put and lacks it. If
-/// `after` is a write, the get `shown_by` shows it.
+/// Explains that `write` completed before `after` was invoked, yet `after` precedes every put and misses the write.
+/// If `after` is itself a write, the get `shown_by` observed it.
 fn lost_at_the_start(source: &impl Source, write: OpId, after: OpId, shown_by: Option<OpId>) -> Vec<String> {
     let value = source.value(write);
     let reason = match shown_by {
-        None => format!("it does not show {value}, and no earlier put can have erased that"),
-        Some(get) => format!("{get} shows it without {value}, and no earlier put can have erased that"),
+        None => format!("it did not observe {value}, which no earlier put could have overwritten"),
+        Some(get) => {
+            format!("{get} observed it without {value}, which no earlier put could have overwritten")
+        }
     };
     vec![returned_before(write, after), format!("{after} must come before {write}: {reason}.")]
 }
@@ -321,8 +320,8 @@ fn old_epoch(proof: &Proof, source: &impl Source) -> Vec<String> {
             } else {
                 let new = belong(source, &[*new, *seen], *put);
                 format!(
-                    "But {old}, and {new}{see}. Each of these puts replaces the whole value: once the later \
-                     one has taken effect, nothing can belong to the other."
+                    "But {old}, and {new}{see}. Each put replaces the whole value: once the later one \
+                     takes effect, nothing can be based on the earlier one."
                 )
             }
         }
@@ -337,67 +336,73 @@ fn old_epoch(proof: &Proof, source: &impl Source) -> Vec<String> {
     sentences
 }
 
-/// Says that these operations, apart from the put itself, belong to a put.
+/// States that these operations, other than the put itself, are based on `put`.
 fn belong(source: &impl Source, ids: &[OpId], put: OpId) -> String {
     let mut others: Vec<OpId> = ids.iter().copied().filter(|id| *id != put).collect();
     others.sort_unstable();
     others.dedup();
-    let verb = if others.len() == 1 { "belongs" } else { "belong" };
-    format!("{} {verb} to {put} ({})", list(&others), source.value(put))
+    let verb = if others.len() == 1 { "is based" } else { "are based" };
+    format!("{} {verb} on {put} ({})", list(&others), source.value(put))
 }
 
-/// Explains that `last` returned a value that nobody could have written since the previous operation.
+/// Explains that `last` returned a value that could not have been written since the previous operation.
 fn gone(proof: &Proof, source: &impl Source) -> Vec<String> {
     let Proof::Gone { others, last, before, open, after, .. } = proof else { return Vec::new() };
     let (other, value) = (others[0], source.found(*last));
     let mut sentences = vec![
         returned_before(other, *last),
-        format!("{last} returned {value}, so the value must have become that between these two."),
+        format!("{last} returned {value}, so that value must have been written between the two."),
     ];
     if let Some(open) = open {
         sentences.push(format!(
-            "But the writes that were in progress then, such as {open}, cannot lead there from what {other} left."
+            "But the concurrent writes, such as {open}, cannot produce it from the state after {other}."
         ));
         return sentences;
     }
     sentences.push(nothing_in_progress(source, other, *last));
     if let Some(before) = before {
-        sentences.push(format!("The last one before, {before}, had returned before {other} was called."));
+        sentences
+            .push(format!("The most recent such write, {before}, completed before {other} was invoked."));
     } else if let Some(after) = after {
-        sentences.push(format!("The next one, {after}, was called after {last} had returned."));
+        sentences.push(format!("The next such write, {after}, was invoked after {last} completed."));
     }
     sentences
 }
 
-/// Says that nobody could have written the value of `second` between the call of `first` and the return of `second`.
+/// States that no write could have produced the value of `second` between the invocation of `first` and the
+/// completion of `second`.
 fn nothing_in_progress(source: &impl Source, first: OpId, second: OpId) -> String {
     let writes = source.last_writes();
     format!(
-        "But no {writes} was in progress at any time between the call of {first} and the return of {second}."
+        "But no {writes} was in progress between the invocation of {first} and the completion of {second}."
     )
 }
 
-/// Explains that each of two overlapping reads would need a write between them.
+/// Explains that two concurrent reads would need a write between them, in either order.
 fn overlap(source: &impl Source, one: OpId, other: OpId) -> Vec<String> {
     let way = |first: OpId, second: OpId| {
         let (value, nothing) = (source.found(second), nothing_in_progress(source, first, second));
-        format!("If {first} comes first, the value must become {value} before {second}. {nothing}")
+        format!("If {first} comes first, {value} must be written before {second}. {nothing}")
     };
-    vec![format!("{one} and {other} overlap, so either may come first."), way(one, other), way(other, one)]
+    vec![
+        format!("{one} and {other} are concurrent, so either may come first."),
+        way(one, other),
+        way(other, one),
+    ]
 }
 
-/// Says what an operation cannot do in the wrong state. Returns `None` for a write, which always succeeds.
+/// Describes how an operation fails in the wrong state. Returns `None` for a write, which always succeeds.
 fn impossible(source: &impl Source, id: OpId) -> Option<String> {
     let shown = source.show(id);
     let Some(Piece::Plain(text)) = shown.text.first() else { return None };
     match text.split(['(', ' ']).next() {
         Some("get" | "read" | "swap") => Some(format!("{id} cannot return {}", source.found(id))),
-        Some("cas") => Some(format!("{id} cannot find the value that it expects")),
+        Some("cas") => Some(format!("{id} cannot find its expected value")),
         _ => None,
     }
 }
 
-/// Explains that `last` is wrong, whatever the order of the others.
+/// Explains that `last` is invalid in every order of the others.
 fn whatever_the_order(source: &impl Source, others: &[OpId], last: OpId, wrong: &str) -> Vec<String> {
     if let [other] = others
         && let (one, two) = (source.show(*other), source.show(last))
@@ -407,26 +412,26 @@ fn whatever_the_order(source: &impl Source, others: &[OpId], last: OpId, wrong: 
         let again = match impossible(source, *other) {
             Some(wrong) => format!("If {last} comes first, {wrong}, for the same reason."),
             None => {
-                format!("If {last} comes first, {wrong} either: the writes called by then cannot make that.")
+                format!(
+                    "If {last} comes first, {wrong} either: no writes invoked by then produce that value."
+                )
             }
         };
         return vec![
-            format!("{other} and {last} overlap, so either may come first."),
-            format!(
-                "If {other} comes first, {wrong}: the writes that were in progress by then cannot make that."
-            ),
+            format!("{other} and {last} are concurrent, so either may come first."),
+            format!("If {other} comes first, {wrong}: the concurrent writes cannot produce that value."),
             again,
         ];
     }
     if others.is_empty() {
-        return vec![format!("{wrong}: no write that was called by then could have made it.")];
+        return vec![format!("{wrong}: no write invoked by then could have produced it.")];
     }
     let shown: Vec<_> = others.iter().chain([&last]).map(|&id| source.show(id)).collect();
     let pairs = shown.iter().flat_map(|one| shown.iter().map(move |other| (one, other)));
     let precedes = |one: &Shown, other: &Shown| {
         one.response.as_ref().is_some_and(|(event, _)| *event < other.invocation.0)
     };
-    // Pairs that follow from others are omitted.
+    // Omit pairs that are implied by transitivity.
     let is_direct = |one: &Shown, other: &Shown| {
         precedes(one, other) && !shown.iter().any(|middle| precedes(one, middle) && precedes(middle, other))
     };
@@ -434,22 +439,22 @@ fn whatever_the_order(source: &impl Source, others: &[OpId], last: OpId, wrong: 
     let mut sentences: Vec<String> =
         in_order.take(4).map(|(one, other)| returned_before(one.id, other.id)).collect();
     sentences.push(format!(
-        "There is no short argument. All orders of these operations that agree with their times were tried, with any \
-         others in between that were in progress then. In each of them, {wrong}."
+        "There is no short proof. The checker tried every order of these operations that respects real time, with \
+         any concurrent operations in between. In each order, {wrong}."
     ));
     sentences
 }
 
 fn no_order(source: &impl Source, operations: &[OpId]) -> Vec<String> {
     let Some((&last, others)) = operations.split_last() else { return Vec::new() };
-    whatever_the_order(source, others, last, "one of them returns something else")
+    whatever_the_order(source, others, last, "one of them returns a different value")
 }
 
 fn returned_before(first: OpId, second: OpId) -> String {
-    format!("{first} must come before {second}: it returned before {second} was called.")
+    format!("{first} must come before {second}: it completed before {second} was invoked.")
 }
 
-/// Refers to the gets that show something.
+/// Cites the gets that serve as evidence.
 fn see(gets: &[OpId]) -> String {
     if gets.is_empty() { String::new() } else { format!(" (see {})", list(gets)) }
 }

@@ -8,20 +8,20 @@ use super::{drawing, explanation};
 use crate::proof::Proof;
 use crate::verdict::Undecided;
 
-/// The maximum number of lines, unless more operations are needed as proof.
+/// The maximum number of lines, unless the proof needs more operations.
 const LINES: usize = 25;
 /// The maximum number of operations that a report shows. Only a proof that could not be reduced has more.
 const MOST_OPERATIONS: usize = 32;
 
 /// The parts of a report on an illegal history.
 pub(crate) struct Page<'a> {
-    /// Names what was checked, such as `KV history of key "0"`.
+    /// What was checked, such as `KV history of key "0"`.
     pub(crate) subject: String,
     /// The number of operations that were checked.
     pub(crate) operations: usize,
     /// The argument that no linearization exists.
     pub(crate) proof: &'a Proof,
-    /// Sentences on the longest linearizable prefix, if it is known.
+    /// Describes the longest linearizable prefix, if it is known.
     pub(crate) prefix: Vec<String>,
     /// Replaces the usual cause.
     pub(crate) background: Option<&'a Background>,
@@ -29,10 +29,10 @@ pub(crate) struct Page<'a> {
     pub(crate) width: usize,
 }
 
-/// What is known about the operations of a witness from sources other than the history.
+/// Information about a witness's operations from outside the history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Background {
-    /// Further observations, in full sentences.
+    /// Additional observations, in full sentences.
     pub seen: String,
     /// The likely cause, in full sentences. The first one follows a colon.
     pub cause: String,
@@ -45,14 +45,14 @@ pub(crate) fn linearizable(subject: &str, operations: usize, keys: usize) -> Str
 
 /// Reports that a check ended without a verdict.
 pub(crate) fn undecided(subject: &str, reason: &Undecided) -> String {
-    format!("{subject} is UNDECIDED: {reason}.\nThis is neither a pass nor proof of a fault.\n")
+    format!("{subject} is UNDECIDED: {reason}.\nThis is neither a pass nor a failure.\n")
 }
 
 impl Page<'_> {
-    /// Puts the report together.
+    /// Assembles the report.
     pub(crate) fn text(&self, source: &impl Source) -> String {
         let mut shown: Vec<Shown> = self.proof.mentioned().into_iter().map(|id| source.show(id)).collect();
-        // A search may leave more operations than anyone can read. The latest ones show what went wrong.
+        // A search may leave too many operations to read. The latest ones show what went wrong.
         let hidden = shown.len().saturating_sub(MOST_OPERATIONS);
         shown.drain(..hidden);
         let mut lines = self.title();
@@ -61,7 +61,7 @@ impl Page<'_> {
         }
         operation_lines(&mut lines, &shown, source, self.width);
         lines.push(String::new());
-        lines.push("Why no order exists:".to_owned());
+        lines.push("Why no valid order exists:".to_owned());
         let sentences = explanation::sentences(self.proof, source);
         lines.extend(sentences.iter().flat_map(|sentence| wrap(sentence, self.width, "  ")));
         let prefix = self.lines(&self.prefix);
@@ -79,7 +79,7 @@ impl Page<'_> {
         lines.join("\n") + "\n"
     }
 
-    /// Returns the verdict, the cause, and a sentence on the operations that follow.
+    /// Returns the verdict, the cause and a one-sentence summary.
     fn title(&self) -> Vec<String> {
         let (anomaly, operations) = (self.proof.anomaly(), count(self.operations, "operation"));
         let cause = match self.background {
@@ -102,8 +102,8 @@ impl Page<'_> {
 /// Adds a line for each operation, in columns.
 fn operation_lines(lines: &mut Vec<String>, shown: &[Shown], source: &impl Source, width: usize) {
     let returned = |op: &Shown| match &op.response {
-        Some((_, label)) => format!("returned {label}"),
-        None => "no answer".to_owned(),
+        Some((_, label)) => format!("completed {label}"),
+        None => "no response".to_owned(),
     };
     let widest = |text: &dyn Fn(&Shown) -> String| {
         shown.iter().map(|op| text(op).chars().count()).max().unwrap_or_default()
@@ -111,14 +111,14 @@ fn operation_lines(lines: &mut Vec<String>, shown: &[Shown], source: &impl Sourc
     let number = widest(&|op| op.id.to_string());
     let client = widest(&|op| op.client.clone());
     let called = widest(&|op| op.invocation.1.clone());
-    // Two spaces before and between all columns, and the words "client" and "called".
-    let others = number + client + called + widest(&returned) + "client called ".len() + 10;
+    // Two spaces before and between all columns, plus the words "client" and "invoked".
+    let others = number + client + called + widest(&returned) + "client invoked ".len() + 10;
     let room = width.saturating_sub(others).max(20);
     let texts: Vec<String> = shown.iter().map(|op| fit(&op.text, room, source)).collect();
     let width = texts.iter().map(|text| text.chars().count()).max().unwrap_or_default();
     for (op, text) in shown.iter().zip(texts) {
         let line = format!(
-            "  {:<number$}  client {:<client$}  {text:<width$}  called {:<called$}  {}",
+            "  {:<number$}  client {:<client$}  {text:<width$}  invoked {:<called$}  {}",
             op.id.to_string(),
             op.client,
             op.invocation.1,
@@ -128,7 +128,7 @@ fn operation_lines(lines: &mut Vec<String>, shown: &[Shown], source: &impl Sourc
     }
 }
 
-/// Puts the pieces on one line. Values share the remaining room.
+/// Joins the pieces into one line. Values share the remaining width.
 fn fit(pieces: &[Piece], room: usize, source: &impl Source) -> String {
     let plain = |piece: &Piece| match piece {
         Piece::Plain(text) => text.chars().count(),

@@ -1,12 +1,13 @@
-//! Reports on the history of a key-value store. Students read them in the terminal, and paste them when they ask for
+//! Reports on the history of a key-value store. Students read them in the terminal and paste them into requests for
 //! help.
 //!
-//! Read this file first, then `layout.rs`. The sentences are in `explanation.rs`; the other files draw and shorten.
+//! Read this file first, then `layout.rs`. The wording is in `explanation.rs`; the other files draw timelines and
+//! shorten text.
 //!
-//! A report can be read without any context. It has at most 25 lines of at most 100 columns, and more lines if more
-//! than four operations prove the verdict. Reports on files have 80 columns. The parts always come in the same order:
-//! the verdict, the cause, the operations that prove it, why no order exists, the longest linearizable prefix, and a
-//! drawing. Readers think of operations as function calls, so an operation is "called" and has "returned" here.
+//! A report is self-contained. It has at most 25 lines of at most 100 columns, or more lines if the proof has more
+//! than four operations. Reports on files have 80 columns. The parts always appear in the same order: the verdict,
+//! the cause, the operations in the proof, why no valid order exists, the longest linearizable prefix, and a
+//! timeline. As in Jepsen, an operation is "invoked" and "completes".
 
 mod drawing;
 mod explanation;
@@ -30,22 +31,22 @@ pub(crate) use layout::{Page, linearizable, undecided};
 pub(crate) use source::{Piece, Source};
 pub(crate) use values::Tokens;
 
-/// Reports on the verdict of [`check_kv`](crate::check_kv) on `history`.
+/// Formats the verdict that [`check_kv`](crate::check_kv) returned for `history`.
 ///
-/// The report is plain text that can be read without any context: at most 25 lines of at most 100 columns, and another
-/// line for each operation beyond four. Operations are numbered from 1 in the order of invocation. Events are shown
-/// with their labels (see [`KvHistory::stamp`]) or, without one, with their numbers (`@17`). The witness must come from
-/// this history: otherwise the report is useless, but nothing panics.
+/// The report is self-contained plain text: at most 25 lines of at most 100 columns, plus one line for each operation
+/// beyond four. Operations are numbered from 1 in invocation order. Events are identified by their labels (see
+/// [`KvHistory::stamp`]) or, if unlabelled, by their numbers (`@17`). The witness must come from this history;
+/// otherwise the report is meaningless, but the function does not panic.
 pub fn report_kv(history: &KvHistory, verdict: &KvVerdict) -> String {
     report_kv_with(history, verdict, None)
 }
 
-/// Reports on a verdict as [`report_kv`] does, with `background` in place of the usual cause.
+/// Like [`report_kv`], but `background` replaces the usual cause.
 pub fn report_kv_with(history: &KvHistory, verdict: &KvVerdict, background: Option<&Background>) -> String {
     report_kv_in(history, verdict, background, 100)
 }
 
-/// Reports on a verdict as [`report_kv_with`] does, in lines of at most `width` columns.
+/// Like [`report_kv_with`], but wraps lines at `width` columns.
 pub fn report_kv_in(
     history: &KvHistory,
     verdict: &KvVerdict,
@@ -127,8 +128,8 @@ impl Source for KvSource<'_> {
 
     fn last_writes(&self) -> &'static str {
         match self.history.has_swaps() {
-            true => "put of it, and no swap or append that leads to it,",
-            false => "put of it, and no append of its end,",
+            true => "put of that value, and no swap or append that produces it,",
+            false => "put of that value, and no append of a suffix of it,",
         }
     }
 

@@ -11,7 +11,7 @@ use crate::verdict::{Limits, Verdict};
 /// Limits that keep a report from taking longer than the check itself.
 const LIMITS: Limits = Limits { steps: 50_000, bytes: 64 << 20 };
 const LIMITS_PER_STATE: Limits = Limits { steps: 2_000, bytes: 64 << 20 };
-/// The maximum number of states that are shown, and that are tried.
+/// The maximum numbers of states to show and to try.
 const SHOWN_STATES: usize = 5;
 const TRIED_STATES: usize = 60;
 
@@ -35,16 +35,14 @@ pub(super) fn sentences(
     sentences
 }
 
-/// Finds the event that ends the longest linearizable prefix, with a sentence about it. Returns `None` if that takes
-/// too long.
+/// Finds and describes the event that ends the longest linearizable prefix. Returns `None` if that takes too long.
 pub(super) fn longest_prefix<'a, O: Objects<'a>>(
     key: &KeyHistory<'a>,
     objects: &O,
     label: impl Fn(u64) -> String,
 ) -> Option<(u32, Vec<String>)> {
     let responses = key.responses();
-    // An illegal history stays illegal whatever comes later, so a binary search finds the response that makes it
-    // illegal.
+    // Every extension of an illegal history is illegal, so binary search finds the first offending response.
     let (mut legal, mut illegal) = (0, responses.len());
     while legal < illegal {
         let middle = legal.midpoint(illegal);
@@ -56,7 +54,7 @@ pub(super) fn longest_prefix<'a, O: Objects<'a>>(
     }
     let &end = responses.get(illegal)?;
     let sentence = format!(
-        "The longest linearizable prefix ends just before {}, after {illegal} of {} returns.",
+        "The longest linearizable prefix ends just before {}, after {illegal} of {} responses.",
         label(end.into()),
         responses.len()
     );
@@ -76,7 +74,7 @@ fn possible_states(history: &KvHistory, key: &KeyHistory<'_>, now: u32) -> Vec<S
 
 fn could_return(history: &KvHistory, key: &KeyHistory<'_>, now: u32, state: &str) -> bool {
     let mut longer = key.clone();
-    // Only the verdict counts, so any id will do.
+    // Only the verdict matters, so any ID will do.
     let id = OpId::at(0);
     longer.push(Op {
         input: KvInput::Get,
@@ -89,7 +87,7 @@ fn could_return(history: &KvHistory, key: &KeyHistory<'_>, now: u32, state: &str
     kv::judge_key(history, &longer, LIMITS_PER_STATE).is_linearizable()
 }
 
-/// Guesses states: the values that were read or put last, alone or followed by one or two of the latest appends.
+/// Guesses states: the values most recently read or put, alone or followed by one or two of the latest appends.
 fn likely_states(key: &KeyHistory<'_>) -> Vec<String> {
     let latest = |wanted: fn(&Op<'_>) -> bool, many: usize| {
         let mut ops: Vec<&Op<'_>> = key.ops.iter().filter(|op| wanted(op)).collect();

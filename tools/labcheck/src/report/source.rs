@@ -1,23 +1,23 @@
-//! The operations that a report shows, and where it gets them from.
+//! Supplies and formats the operations in a report.
 
 use super::text::shortened;
 use crate::history::{KvHistory, KvOperation, KvOutcome, OpId};
 
-/// Describes the operations of a history to a report.
+/// Describes the operations of a history for a report.
 pub(crate) trait Source {
     /// Returns the history.
     fn history(&self) -> &KvHistory;
-    /// Returns the call of an operation, such as `get("x")`.
+    /// Formats the invocation of an operation, such as `get("x")`.
     fn call(&self, id: OpId, operation: &KvOperation) -> Vec<Piece>;
-    /// Shows a value that an operation returned.
+    /// Formats a value that an operation returned.
     fn result(&self, value: &str) -> Piece;
-    /// Returns a value in quotes if it is text, and shortened to `room` columns if it is long.
+    /// Quotes a value if it is text, and shortens it to `room` columns.
     fn quoted(&self, value: &str, room: usize) -> String;
-    /// Names the kinds of writes that can come last before a read. Follows the word "no", and calls the value "it".
+    /// Names the kinds of write that could have produced a read's value. The text follows the word "no".
     fn last_writes(&self) -> &'static str;
     /// Returns the writes that make up the value of a read, in order, if they are known.
     fn writes_in(&self, read: OpId) -> Option<Vec<OpId>>;
-    /// Returns a sentence on where a value that nobody wrote may come from, if there is a clue.
+    /// Suggests the origin of a value that was never written, if there is a clue.
     fn remark_on(&self, read: OpId) -> Option<String>;
 
     /// Returns the value that a read returned.
@@ -25,17 +25,17 @@ pub(crate) trait Source {
         self.history().found_by(id)
     }
 
-    /// Returns the value that an operation wrote or read, for a sentence.
+    /// Formats the value that an operation wrote or read, for use in a sentence.
     fn value(&self, id: OpId) -> String {
         self.quoted(self.history().written_by(id).or_else(|| self.read(id)).unwrap_or_default(), 30)
     }
 
-    /// Returns the value that a read or a swap returned, for a sentence.
+    /// Formats the value that a read or a swap returned, for use in a sentence.
     fn found(&self, id: OpId) -> String {
         self.quoted(self.read(id).unwrap_or_default(), 30)
     }
 
-    /// Returns an operation as the report shows it.
+    /// Formats an operation for the report.
     fn show(&self, id: OpId) -> Shown {
         let Some(operation) = self.history().get(id) else { return Shown::missing(id) };
         let plain = |text: &str| Piece::Plain(text.to_owned());
@@ -59,21 +59,21 @@ pub(crate) trait Source {
     }
 }
 
-/// An operation as a report shows it.
+/// An operation formatted for a report.
 pub(crate) struct Shown {
     pub(crate) id: OpId,
     pub(crate) client: String,
     /// The input and the output.
     pub(crate) text: Vec<Piece>,
-    /// The event of the invocation, with its label.
+    /// The invocation event and its label.
     pub(crate) invocation: (u64, String),
-    /// The event of the response, with its label.
+    /// The response event and its label.
     pub(crate) response: Option<(u64, String)>,
 }
 
 /// A piece of an operation's text.
 pub(crate) enum Piece {
-    /// Shown as it is.
+    /// Shown verbatim.
     Plain(String),
     /// A value, which is shortened if it does not fit.
     Value(String),
@@ -87,7 +87,7 @@ impl Shown {
     }
 }
 
-/// Returns the label of an event or, without one, its number.
+/// Returns the label of an event, or its number if it has none.
 pub(super) fn label(history: &KvHistory, event: u64) -> String {
     history.stamp_of(event).map_or_else(|| format!("@{event}"), |label| shortened(label, 16))
 }

@@ -1,7 +1,6 @@
 //! Wraps, quotes and shortens text.
 
-/// Splits a text into lines of at most `width` columns, broken at spaces. All lines except the first are indented
-/// further.
+/// Wraps text at spaces into lines of at most `width` columns, with a hanging indent.
 pub(super) fn wrap(text: &str, width: usize, indent: &str) -> Vec<String> {
     let mut lines = Vec::new();
     let mut line = indent.to_owned();
@@ -21,12 +20,12 @@ pub(super) fn wrap(text: &str, width: usize, indent: &str) -> Vec<String> {
     lines
 }
 
-/// Escapes a text, puts it in quotes, and shortens it to `room` columns.
+/// Escapes and quotes `text`, and shortens it to `room` columns.
 pub(super) fn quoted(text: &str, room: usize) -> String {
     format!("\"{}\"", shortened(text, room.saturating_sub(2)))
 }
 
-/// Escapes a text, so that it cannot send control codes to the terminal, and shortens it to `room` columns.
+/// Escapes `text` so that it cannot send control codes to the terminal, and shortens it to `room` columns.
 pub(super) fn shortened(text: &str, room: usize) -> String {
     let text = text.escape_debug().to_string();
     let length = text.chars().count();
@@ -38,7 +37,7 @@ pub(super) fn shortened(text: &str, room: usize) -> String {
     format!("{start}…{}", text.chars().skip(length - half).collect::<String>())
 }
 
-/// Counts things, such as `1 key` or `2 keys`.
+/// Formats a count with its noun, such as `1 key` or `2 keys`.
 pub(super) fn count(number: usize, what: &str) -> String {
     format!("{number} {what}{}", if number == 1 { "" } else { "s" })
 }

@@ -1,4 +1,4 @@
-//! Shows values, omitting the middle of long ones.
+//! Formats values, eliding the middle of long ones.
 
 use super::text::quoted;
 use crate::history::OpId;
@@ -18,16 +18,16 @@ impl<'a> Tokens<'a> {
         Tokens { written }
     }
 
-    /// Returns the writes that a value is made of, in order, or `None` if it contains anything else or cannot be split
-    /// for certain.
+    /// Returns the writes that make up a value, in order, or `None` if it contains other data or cannot be split
+    /// unambiguously.
     pub(crate) fn writes_in(&self, value: &str) -> Option<Vec<OpId>> {
         let writes = self.split(value);
         let end = writes.last().map_or(0, |(_, end)| *end);
         (end == value.len()).then(|| writes.into_iter().map(|(id, _)| id).collect())
     }
 
-    /// Puts a value in quotes, and shortens it to `room` columns if possible. If its writes can be told apart, whole
-    /// writes are omitted.
+    /// Quotes a value and shortens it to `room` columns if possible. If its writes are distinguishable, only whole
+    /// writes are elided.
     pub(crate) fn elided(&self, value: &str, room: usize) -> String {
         if value.chars().count() + 2 <= room && quoted(value, room).chars().count() <= room {
             return quoted(value, room);
@@ -38,7 +38,7 @@ impl<'a> Tokens<'a> {
         borders.push(value.len());
         let width = |text: &str| text.escape_debug().count();
         let room = room.saturating_sub(3);
-        // The end of a value says more than its beginning.
+        // The end of a value is more informative than its start.
         let start = borders.iter().rev().find(|&&border| width(&value[..border]) <= room / 2);
         let start = start.copied().unwrap_or_default();
         let rest = room.saturating_sub(width(&value[..start]));
@@ -51,7 +51,7 @@ impl<'a> Tokens<'a> {
         }
     }
 
-    /// Splits a value into writes, each with the position of its end, up to the first byte that no write explains.
+    /// Splits a value into writes, each with its end offset, up to the first byte that matches no write.
     fn split(&self, value: &str) -> Vec<(OpId, usize)> {
         let mut writes = Vec::new();
         let mut end = 0;
@@ -64,7 +64,7 @@ impl<'a> Tokens<'a> {
         writes
     }
 
-    /// Returns the write whose value `text` begins with.
+    /// Returns the write whose value is a prefix of `text`.
     fn first(&self, text: &str) -> Option<(&'a str, OpId)> {
         let after = self.written.partition_point(|(written, _)| *written <= text);
         self.written[..after].last().copied().filter(|(written, _)| text.starts_with(written))

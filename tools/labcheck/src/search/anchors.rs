@@ -2,28 +2,29 @@
 //!
 //! Read `engine.rs` first.
 //!
-//! A read may need a write to begin the value that it returned: the put that the value starts with. Once all such
-//! writes are placed, the read is *anchored*. No later write can help it, so it must stay reachable from every state
-//! until it is placed, however far ahead it is.
+//! A read may depend on a write that starts its value: the put that is its prefix. Once all such writes are placed,
+//! the read is *anchored*. No later write can start its value, so it must stay reachable from every state until it is
+//! placed, however far ahead it is.
 
 use super::model::Model;
 use super::states::States;
 
 pub(super) struct Anchors {
-    /// For each class of writes, the classes of reads that they may begin.
+    /// For each class of writes, the classes of reads whose values they may start.
     begins: Vec<Vec<u32>>,
-    /// For each class of reads, the number of remaining writes that may begin it, and the number of remaining reads.
+    /// For each class of reads, the number of remaining writes that may start its value, and the number of remaining
+    /// reads.
     left: Vec<(u32, u32)>,
     /// The classes of anchored reads, which the current state must lead to.
     pub(super) anchored: Vec<u32>,
-    /// Where each class is in `anchored`.
+    /// The index of each class in `anchored`.
     place: Vec<u32>,
 }
 
 const NOWHERE: u32 = u32::MAX;
 
 impl Anchors {
-    /// Takes the class of each operation that is not placed yet.
+    /// Takes the class of each unplaced operation.
     pub(super) fn new<M: Model>(states: &States<'_, M>, open: impl Iterator<Item = u32>) -> Anchors {
         let classes = states.classes();
         let mut counts = vec![0; classes];
@@ -48,12 +49,12 @@ impl Anchors {
         anchors
     }
 
-    /// Returns true if a read of this class is not placed yet.
+    /// Returns true if a read of this class is still unplaced.
     pub(super) fn is_open(&self, read: u32) -> bool {
         self.left[read as usize].1 > 0
     }
 
-    /// Notes that an operation of this class was placed or taken back.
+    /// Records that an operation of this class was placed or removed.
     pub(super) fn change(&mut self, class: u32, is_read: bool, is_placed: bool) {
         let count = |number: &mut u32| if is_placed { *number -= 1 } else { *number += 1 };
         if is_read {

@@ -1,14 +1,14 @@
-//! Finds the operations that disagree with an explanation of a few others.
+//! Finds the operations that conflict with a state sequence that explains the kept operations.
 //!
-//! Read `shrink.rs` first. An explanation from `sweep.rs` begins with the first operation kept. What came before is
-//! taken from a linearization of the longest linearizable prefix.
+//! Read `shrink.rs` first. A sequence from `sweep.rs` starts at the first kept operation. Earlier states are taken
+//! from a linearization of the longest linearizable prefix.
 
 use std::cmp::Reverse;
 
 use super::model::Model;
 use super::sweep::{ANYTHING, Cause, Moment, Span, Sweep};
 
-/// A linearization of what was known just before an operation responded.
+/// A linearization of the history up to just before an operation's response.
 pub(super) struct Prefix {
     /// The event of that response.
     end: u32,
@@ -21,7 +21,7 @@ struct Step {
     op: usize,
     /// The state after it.
     state: u32,
-    /// The first event after which it may have taken effect, given that all before it have.
+    /// The earliest event after which it may have taken effect, given all earlier steps.
     since: u32,
 }
 
@@ -38,8 +38,8 @@ impl Prefix {
         Prefix { end: sweep.spans[last].response, steps }
     }
 
-    /// Returns the operations that disagree with `way`, the states that explain `kept`. The most informative come
-    /// first: the latest ones, then the writes without a response.
+    /// Returns the operations that conflict with `way`, the state sequence that explains `kept`. The most informative
+    /// come first: the latest operations, then the writes without a response.
     pub(super) fn conflict<M: Model>(
         &self,
         sweep: &mut Sweep<'_, M>,
@@ -52,8 +52,8 @@ impl Prefix {
             let mut known: Vec<Moment> =
                 way.iter().copied().filter(|moment| moment.state != ANYTHING).collect();
             let cut = self.join(sweep, &mut known, kept, limit);
-            // What takes effect on the way cannot have done so before. Without it, earlier operations may no longer
-            // fit.
+            // An operation that takes effect in `way` cannot also have done so earlier. Without it, earlier
+            // operations may no longer fit.
             let mut needs_kept = false;
             let mut first = cut;
             for (at, step) in self.steps[..cut].iter().enumerate() {
@@ -80,8 +80,8 @@ impl Prefix {
         conflict
     }
 
-    /// Joins the way to the first `limit` steps of the prefix, as late as possible. Adds the state at that point, and
-    /// returns the number of steps before it.
+    /// Joins the state sequence to the first `limit` steps of the prefix, as late as possible. Adds the state at the
+    /// join and returns the number of steps before it.
     fn join<M: Model>(
         &self,
         sweep: &mut Sweep<'_, M>,
@@ -91,7 +91,7 @@ impl Prefix {
     ) -> usize {
         let steps = &self.steps[..limit];
         let Some(&Moment { from: until, state: first, cause: Cause::Kept(next) }) = known.first() else {
-            // The way begins with the initial state. The prefix replaces as much of it as possible.
+            // The sequence starts in the initial state. The prefix replaces as much of it as possible.
             for index in (1..known.len()).rev() {
                 let until = known.get(index + 1).map_or(self.end, |next| next.from);
                 let is_same = |step: &Step| step.since <= until && step.state == known[index].state;
@@ -109,7 +109,7 @@ impl Prefix {
         if let Some(at) = cut.checked_sub(1) {
             joint = Moment { from: steps[at].since, state: steps[at].state, ..joint };
         }
-        // A write that replaces everything may also lead there.
+        // A write that overwrites the whole state may also lead there.
         for op in 0..sweep.spans.len() {
             let Span { class, invocation, response, always_succeeds, .. } = sweep.spans[op];
             let time = response.min(until);
@@ -130,7 +130,7 @@ impl Prefix {
         cut
     }
 
-    /// Adds the steps before `cut` that do not fit without the one at `at`. Returns true if the states agree again
+    /// Adds the steps before `cut` that become invalid without the step at `at`. Returns true if the states converge
     /// before `cut`.
     fn without<M: Model>(
         &self,
@@ -198,7 +198,7 @@ fn agrees<M: Model>(sweep: &mut Sweep<'_, M>, known: &[Moment], op: usize) -> bo
             return false;
         }
         let after = sweep.after(moment.state, op);
-        // It may also have led to the next state, or have been overwritten by it at once.
+        // It may also have produced the next state, or been overwritten by it immediately.
         let is_change = next.is_some_and(|next| {
             let is_replaced = match next.cause {
                 Cause::Start => false,

@@ -2,30 +2,29 @@
 //!
 //! Read `model.rs` first. The parts of a search are in `timeline.rs`, `states.rs`, `visited.rs` and `lookahead.rs`.
 //!
-//! The search places one operation after the other. The candidates for the next place are the operations that were
-//! invoked before the first response among those not placed yet. A branch ends when none of them fits. This is the
-//! algorithm of J. Wing and C. Gong (1993), with the cache that G. Lowe added (*Testing for Linearizability*, 2017): if
-//! a set of operations has led to some state, it need not be tried again in another order. What makes it fast here:
+//! The search places operations one at a time. The candidates for the next position are the unplaced operations
+//! invoked before the first unplaced response. A branch ends when no candidate fits. This is the algorithm of J. Wing
+//! and C. Gong (1993), with G. Lowe's cache (*Testing for Linearizability*, 2017): once a set of operations has led
+//! to some state, it need not be tried again in another order. This implementation adds these optimisations:
 //!
-//! - States are numbered, and a set of operations is represented by the exclusive-or of a random 128-bit word for each.
-//!   So the cost of a step does not grow with the history. A verdict could only be wrong if two different sets had the
-//!   same word.
-//! - A read that fits the state is placed at once and stays placed. It changes nothing, so any linearization that has
-//!   it later also works with it here.
-//! - Of operations with the same input and output, the one that responds first is placed first. In any linearization,
-//!   it can be swapped with the others.
-//! - An open operation that would change nothing is not placed. The open operations that were used up on the way to a
-//!   state are remembered with it: a path that reaches the same state after using up more of them can be abandoned.
-//! - Writes that always succeed, such as a put, can be *dropped* when they are due to respond: placed just before an
-//!   earlier write that replaced everything, where no read could see them. So the search never tries different orders
-//!   of unseen writes, and places a write only if something may depend on it or it is due.
-//! - A state is abandoned if one of the next operations to respond can follow neither from it nor from a write that is
-//!   still to come. The same applies if an operation is invoked only after another one that needs such a write, and no
-//!   such write is left for it.
-//! - A search that reaches a dead end starts again and looks further ahead. One that turns out to be hard starts again
-//!   with *anchors* (`anchors.rs`): reads that must be reachable from the current state, however far ahead they are.
-//! - The operation that responds first is tried first, then those that make it possible.
-//! - The search ends once all complete operations are placed. Open ones need not have taken effect.
+//! - States are interned, and a set of operations is represented by the XOR of one random 128-bit word per operation,
+//!   so the cost of a step does not grow with the history. A verdict could be wrong only if two sets collided.
+//! - A read that matches the state is placed immediately and stays placed. It changes nothing, so any linearization
+//!   that places it later remains valid with it here.
+//! - Among operations with the same input and output, the one that completes first is placed first. They are
+//!   interchangeable in any linearization.
+//! - An open operation that would change nothing is not placed. Each cached state records the open operations
+//!   consumed to reach it, and a path that reaches the same state after consuming more of them is pruned.
+//! - Writes that always succeed, such as puts, can be *dropped* when their response is due: placed just before an
+//!   earlier write that overwrote the whole state, where no read could observe them. The search therefore never
+//!   permutes unobserved writes, and places a write only if it is due or something may depend on it.
+//! - A state is pruned if one of the next operations to complete can follow neither from it nor from a remaining
+//!   write. The same applies if an operation is invoked only after another one that needs such a write, and no such
+//!   write is left for it.
+//! - A search that reaches a dead end restarts with a longer lookahead. A search that proves hard restarts with
+//!   *anchors* (`anchors.rs`): reads that must be reachable from the current state, however far ahead they are.
+//! - The operation that completes first is tried first, followed by the operations that enable it.
+//! - The search ends once all completed operations are placed. Open operations need not have taken effect.
 
 use super::anchors::Anchors;
 use super::lookahead::Lookahead;
@@ -35,9 +34,9 @@ use super::timeline::Timeline;
 use super::visited::{KeySet, OpSet, random_word};
 use crate::event::Event;
 
-/// An operation as the search sees it.
+/// An operation as represented in the search.
 ///
-/// Unlike an [`Operation`](super::Operation), it may have a known output without a known time of response.
+/// Unlike an [`Operation`](super::Operation), it may have a known output but an unknown response time.
 pub(super) struct SearchOp<'a, M: Model> {
     pub(super) exchange: Exchange<'a, M>,
     pub(super) invocation: u64,
@@ -47,11 +46,11 @@ pub(super) struct SearchOp<'a, M: Model> {
 /// The progress of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Progress {
-    /// It has found a linearization.
+    /// A linearization was found.
     Found,
     /// There is no linearization.
     Impossible,
-    /// It has used up its steps, and can be resumed.
+    /// The step budget is exhausted. The search can be resumed.
     Paused,
 }
 
@@ -78,7 +77,7 @@ pub(super) struct Search<'a, M: Model> {
     anchors: Option<Anchors>,
     /// The number of upcoming responses that a state is tested against.
     look_ahead: usize,
-    /// The latest operation that some state could not lead to.
+    /// The latest operation that was unreachable from some state.
     blocker: Option<u32>,
     /// The number of steps taken so far.
     pub(super) steps: u64,
@@ -88,13 +87,13 @@ struct Frame {
     state: u32,
     /// The length of the trail before the operations that led here were placed.
     trail: usize,
-    /// Where its choices begin. Those of the next frame begin where they end.
+    /// The start of its choices, which end where the next frame's begin.
     choices: usize,
     next: usize,
-    /// The operation that responds first.
+    /// The operation that completes first.
     urgent: u32,
     covered: u32,
-    /// True if the state was made by a write that nothing depends on yet and that could have been placed later.
+    /// True if the state was produced by a write that nothing depends on yet and that could have been placed later.
     is_idle: bool,
 }
 
@@ -102,7 +101,7 @@ struct Frame {
 enum Choice {
     /// Places an operation.
     Op(u32),
-    /// Places a write where another one has replaced it at once.
+    /// Places a write where another write immediately overwrites it.
     Drop(u32),
 }
 
@@ -117,7 +116,7 @@ const LOOK_FAR_AHEAD: usize = 16;
 /// The number of steps after which a search is hard enough for [`Anchors`] to pay off.
 const HARD: u64 = 1_000;
 
-/// Salts of the random words.
+/// Salts for the random words.
 const STATE: u64 = 2;
 const DROPPABLE: u64 = 3;
 
@@ -162,7 +161,7 @@ impl<'a, M: Model> Search<'a, M> {
             if self.missing == 0 {
                 return Progress::Found;
             }
-            // Anchors would be of little help at this point: an anchored read often shows that the search went wrong much
+            // Restart rather than add anchors here: an anchored read often shows that the search went wrong much
             // earlier.
             if self.steps >= HARD && self.anchors.is_none() {
                 self.restart(true);
@@ -190,8 +189,8 @@ impl<'a, M: Model> Search<'a, M> {
 
     /// Returns the linearization, once it is found.
     pub(super) fn linearization(&self) -> Vec<u32> {
-        // Each dropped write belongs before the last write that replaced everything. Reading backwards, it comes up
-        // before that write.
+        // Each dropped write belongs before the last overwriting write. In reverse order, it is encountered before
+        // that write.
         let (mut order, mut dropped) = (Vec::with_capacity(self.trail.len()), Vec::new());
         for &op in self.trail.iter().rev() {
             if op & DROPPED != 0 {
@@ -207,8 +206,8 @@ impl<'a, M: Model> Search<'a, M> {
         order
     }
 
-    /// After the search has ruled out every linearization, returns the operation whose response does so, or a somewhat
-    /// later one.
+    /// After the search has ruled out every linearization, returns the operation whose response rules them out, or a
+    /// slightly later one.
     pub(super) fn blocker(&self) -> usize {
         self.blocker.unwrap_or_default() as usize
     }
@@ -218,7 +217,7 @@ impl<'a, M: Model> Search<'a, M> {
         self.seen.bytes() + self.states.bytes()
     }
 
-    /// Makes a choice, unless it is pointless.
+    /// Follows a choice unless it can be pruned.
     fn follow(&mut self, state: u32, choice: Choice, urgent: u32, is_idle: bool) {
         let trail = self.trail.len();
         let op = match choice {
@@ -231,7 +230,7 @@ impl<'a, M: Model> Search<'a, M> {
         };
         let class = self.class[op as usize];
         let replaces = self.states.replaces(class);
-        // The write that made an idle state could have been dropped instead.
+        // The write that produced an idle state could have been dropped instead.
         if replaces && is_idle {
             return;
         }
@@ -242,7 +241,7 @@ impl<'a, M: Model> Search<'a, M> {
             return;
         }
         if !self.is_useful(next) {
-            // It can just as well come later, just before it responds or before a write that replaces everything.
+            // It can equally be placed later, just before its response or before an overwriting write.
             if op != urgent {
                 return;
             }
@@ -255,8 +254,8 @@ impl<'a, M: Model> Search<'a, M> {
         self.enter(next, trail, op != urgent && self.states.always_succeeds(class));
     }
 
-    /// Enters a state: places all reads that fit. Opens a frame, unless that completes a linearization or the state
-    /// leads nowhere.
+    /// Enters a state and places all matching reads. Pushes a frame unless that completes a linearization or the
+    /// state is a dead end.
     fn enter(&mut self, state: u32, trail: usize, is_idle: bool) {
         let before = self.trail.len();
         let droppable = self.place_reads(state);
@@ -285,7 +284,7 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    /// Starts again, and looks far ahead from now on, with anchors if asked to.
+    /// Restarts with the long lookahead, and with anchors if requested.
     fn restart(&mut self, with_anchors: bool) {
         self.take_back(0);
         self.frames.clear();
@@ -297,7 +296,7 @@ impl<'a, M: Model> Search<'a, M> {
         self.enter(0, 0, false);
     }
 
-    /// Returns true if it may matter that a write led to this state. If writes always succeed, only a read can notice.
+    /// Returns true if reaching this state can matter. If writes always succeed, only a read can observe it.
     fn is_useful(&mut self, state: u32) -> bool {
         let Some(anchors) = self.anchors.as_ref().filter(|_| self.states.writes_always_succeed()) else {
             return true;
@@ -341,15 +340,15 @@ impl<'a, M: Model> Search<'a, M> {
         droppable
     }
 
-    /// Returns true if a write may have been overwritten at once by one that is already placed.
+    /// Returns true if a write may have been immediately overwritten by one that is already placed.
     fn may_drop(&self, op: u32) -> bool {
         self.timeline.invocation(op) < self.covered
             && !self.is_open(op)
             && self.states.always_succeeds(self.class[op as usize])
     }
 
-    /// Collects the operations that may come next, most promising first. Returns the operation that responds first, or
-    /// `None` if one that responds soon can no longer be reached.
+    /// Collects the operations that may come next, most promising first. Returns the operation that completes first,
+    /// or `None` if one that completes soon is no longer reachable.
     fn find_choices(&mut self, state: u32) -> Option<u32> {
         let first = self.choices.len();
         self.ahead.begin();
@@ -390,8 +389,8 @@ impl<'a, M: Model> Search<'a, M> {
         self.sort_choices(state, first, most_urgent).then_some(most_urgent)
     }
 
-    /// Sorts the choices by how close they get to the operation that responds first, then by their own responses.
-    /// Returns false if none of them helps it.
+    /// Sorts the choices by their distance from the operation that completes first, then by their own response times.
+    /// Returns false if no choice can enable that operation.
     fn sort_choices(&mut self, state: u32, first: usize, most_urgent: u32) -> bool {
         let urgent = self.class[most_urgent as usize];
         let may_drop = self.may_drop(most_urgent);
@@ -417,8 +416,8 @@ impl<'a, M: Model> Search<'a, M> {
         !is_hopeless
     }
 
-    /// Notes a write. If it may come next, it becomes a choice, unless one of the same class with an earlier response
-    /// already is.
+    /// Records a write. If it may come next, it becomes a choice, unless a write of the same class with an earlier
+    /// response is already a choice.
     fn note_write(&mut self, op: u32, may_be_next: bool) {
         let class = self.class[op as usize];
         let first = self.ahead.meet_write(class, self.states.input(class), self.choices.len());
@@ -437,7 +436,7 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    /// Returns true if one of the writes ahead may begin what operations of this class need.
+    /// Returns true if an upcoming write may start the value that operations of this class need.
     fn may_start(&self, class: u32) -> bool {
         self.ahead.writes.iter().any(|&write| self.states.may_start(write, class))
     }

@@ -1,4 +1,4 @@
-//! The longest partial linearizations of a history, for pictures.
+//! The longest partial linearizations of a history, for diagrams.
 //!
 //! This is the plain search of Wing and Gong with Lowe's cache. For each operation, it keeps the longest order found
 //! that contains it. No verdict depends on it.
@@ -8,12 +8,11 @@ use std::collections::HashSet;
 use super::model::{Model, Operation};
 use super::timeline::Timeline;
 
-/// The maximum number of operations that are placed, and the maximum memory for what was tried, in words of 64
-/// operations.
+/// The maximum number of placements, and the maximum size of the cache in 64-bit words.
 const STEPS_MAX: usize = 200_000;
 const WORDS_MAX: usize = 20_000_000;
 
-/// Some of the operations of a history, in an order in which the object could have executed them.
+/// A subset of a history's operations, in an order in which the object could have executed them.
 pub(crate) struct Order<S> {
     /// Their indices in the history.
     pub(crate) operations: Vec<u32>,
@@ -60,7 +59,7 @@ pub(crate) fn longest_orders<M: Model>(
             entry = next;
             continue;
         }
-        // Nothing more can be placed before an operation that has responded, or at all.
+        // Nothing more can be placed: the next event is a response, or no events remain.
         found.note(&stack);
         let is_whole = entry == 0;
         let Some((op, before, invocation)) = stack.pop().filter(|_| !is_whole && !is_over) else { break };
@@ -71,7 +70,7 @@ pub(crate) fn longest_orders<M: Model>(
     let with_states = |operations: Vec<u32>| {
         let mut state = model.initial();
         let states = operations.iter().map(|&op| {
-            state = step(&state, op).expect("the search has taken this step");
+            state = step(&state, op).expect("the search already took this step");
             state.clone()
         });
         let states = states.collect();

@@ -1,11 +1,11 @@
-//! What a search finds as it looks ahead along the timeline for operations that may come next.
+//! The results of scanning the timeline for operations that may come next.
 //!
-//! `engine.rs` drives it. Its memory is reused for the next scan, to save allocations.
+//! `engine.rs` drives the scan. The buffers are reused between scans to avoid allocation.
 
 use super::model::Model;
 
 pub(super) struct Lookahead<'a, M: Model> {
-    /// The number of the scan.
+    /// The current scan number.
     number: u32,
     /// For each class, the last scan that found it, and the index of its choice at that time.
     met: Vec<(u32, u32)>,
@@ -15,13 +15,13 @@ pub(super) struct Lookahead<'a, M: Model> {
     pub(super) inputs: Vec<&'a M::Input>,
     /// The reads that were invoked after some write had certainly overwritten the state.
     pub(super) late_reads: Vec<u32>,
-    /// The choices while they are being sorted: the distance of each from the operation that responds first, its own
+    /// Scratch space for sorting choices: each one's distance from the operation that completes first, its own
     /// response, and the operation.
     pub(super) sorted: Vec<(u8, u32, u32)>,
 }
 
 impl<'a, M: Model> Lookahead<'a, M> {
-    /// Creates the memory for operations of this many classes.
+    /// Allocates buffers for this many operation classes.
     pub(super) fn new(classes: usize) -> Lookahead<'a, M> {
         Lookahead {
             number: 0,
@@ -41,8 +41,8 @@ impl<'a, M: Model> Lookahead<'a, M> {
         self.late_reads.clear();
     }
 
-    /// Notes a write. For the first of its class in this scan, this records `choice` as its choice and returns `None`.
-    /// For any other, it returns the choice of the first.
+    /// Records a write. For the first write of its class in this scan, stores `choice` and returns `None`. For later
+    /// ones, returns the stored choice.
     pub(super) fn meet_write(&mut self, class: u32, input: &'a M::Input, choice: usize) -> Option<usize> {
         let (walk, first) = &mut self.met[class as usize];
         if *walk == self.number {

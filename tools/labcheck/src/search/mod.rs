@@ -27,17 +27,18 @@ use engine::{Progress, Search, SearchOp};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Witness {
     /// Their indices in the history, ascending. No order explains them, even if every other write may take effect any
-    /// number of times between its invocation and its response, or never, and every other read may return anything.
+    /// number of times (including zero) between its invocation and its response, and every other read may return
+    /// anything.
     ///
-    /// Usually there are two. If a small proof takes too long to find, these are all operations up to the one that went
-    /// wrong.
+    /// Usually there are two. If a small proof takes too long to find, this lists all operations up to the offending
+    /// one.
     pub operations: Vec<usize>,
 }
 
 /// Decides whether the history of an object is linearizable.
 ///
-/// The order of the slice does not matter. If a history involves several independent objects, check each of them
-/// separately: the whole is linearizable if every part is.
+/// The order of the slice does not matter. If a history involves several independent objects, check each separately:
+/// the whole history is linearizable if every part is.
 ///
 /// See [`Model`] for an example.
 pub fn check_model<M: Model>(
@@ -48,10 +49,10 @@ pub fn check_model<M: Model>(
     check_in_turn(&[history], model, limits).map(|(_, witness)| witness)
 }
 
-/// Checks several histories together. They take turns, with more steps in every round, so that a hard one does not hide
-/// a fault in another.
+/// Checks several histories round-robin, with a larger step budget in each round, so that a hard history does not
+/// hide a violation in another.
 ///
-/// The check ends at the first one that turns out to be illegal, and returns its index with the witness.
+/// Stops at the first illegal history and returns its index with the witness.
 pub(crate) fn check_in_turn<M: Model>(
     histories: &[&[Operation<M::Input, M::Output>]],
     model: &M,
@@ -80,7 +81,7 @@ pub(crate) fn check_in_turn<M: Model>(
     undecided.map_or(Verdict::Linearizable, Verdict::Undecided)
 }
 
-/// The number of steps in the first turn of a search, and in its longest turns. Memory is measured between turns.
+/// The number of steps in a search's first and longest time slices. Memory is measured between slices.
 const FIRST_SLICE: u64 = 1 << 10;
 const LAST_SLICE: u64 = 1 << 15;
 
@@ -88,7 +89,7 @@ const LAST_SLICE: u64 = 1 << 15;
 struct Check<'a, M: Model> {
     model: &'a M,
     ops: Vec<SearchOp<'a, M>>,
-    /// The index of each of them in the history.
+    /// The index of each operation in the history.
     indices: Vec<usize>,
     search: Search<'a, M>,
 }

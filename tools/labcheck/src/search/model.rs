@@ -5,15 +5,15 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
-/// Describes a deterministic object: its initial state, and what each operation does to a state.
+/// The sequential specification of a deterministic object: its initial state and its transitions.
 ///
-/// Only [`initial`](Model::initial) and [`step`](Model::step) are required. All other methods let the search skip
-/// hopeless branches: without them, verdicts are the same, but take longer.
+/// Only [`initial`](Model::initial) and [`step`](Model::step) are required. The other methods let the search prune
+/// branches; without them, verdicts are the same but take longer.
 ///
 /// ```
 /// use labcheck::{Limits, Model, Operation, check_model};
 ///
-/// /// A counter that hands out numbers from 1.
+/// /// A counter that issues consecutive numbers, starting at 1.
 /// struct Tickets;
 ///
 /// impl Model for Tickets {
@@ -36,19 +36,19 @@ use std::hash::Hash;
 ///     invocation,
 ///     response: Some((response, ticket)),
 /// };
-/// // Two overlap, and may take effect in either order.
+/// // Concurrent operations may take effect in either order.
 /// let history = [draw(0, 3, 2), draw(1, 2, 1)];
 /// assert!(check_model(&history, &Tickets, Limits::default()).is_linearizable());
-/// // Here the second was invoked after the first had returned.
+/// // Here the second was invoked after the first completed.
 /// let history = [draw(0, 1, 2), draw(2, 3, 1)];
 /// assert!(check_model(&history, &Tickets, Limits::default()).is_illegal());
 /// ```
 pub trait Model {
     /// The state of the object.
     type State: Clone + Eq + Hash;
-    /// A request of a client.
+    /// A client request.
     type Input: Eq + Hash + Debug;
-    /// The result that a client gets.
+    /// The result returned to the client.
     type Output: Eq + Hash + Debug;
 
     /// Returns the state before the first operation.
@@ -56,8 +56,8 @@ pub trait Model {
 
     /// Returns the state after an operation, or `None` if it cannot return `output` in this state.
     ///
-    /// Without an `output`, the outcome is unknown: return the state after the operation if this state allows
-    /// it at all.
+    /// If `output` is `None`, the outcome is unknown: return the next state if this state allows the operation at
+    /// all.
     fn step(
         &self,
         state: &Self::State,
@@ -65,16 +65,16 @@ pub trait Model {
         output: Option<&Self::Output>,
     ) -> Option<Self::State>;
 
-    /// Returns true if this operation leaves every state as it is.
+    /// Returns true if this operation leaves every state unchanged.
     ///
-    /// It is not enough to leave some states as they are: a write of the current value is not a read.
+    /// Leaving only some states unchanged is not enough: a write of the current value is not a read.
     fn is_read(&self, input: &Self::Input) -> bool {
         let _ = input;
         false
     }
 
-    /// Returns the state after an operation, if that does not depend on the state before: for a register, the value
-    /// that a write wrote or a read returned.
+    /// Returns the state after an operation if it is independent of the previous state. For a register, that is the
+    /// value written or read.
     ///
     /// Without it, the proof that a history is illegal may contain more operations than necessary.
     fn state_after(&self, input: &Self::Input, output: Option<&Self::Output>) -> Option<Self::State> {
@@ -109,14 +109,14 @@ pub trait Model {
         true
     }
 
-    /// Returns true if every state allows this operation, which is not a read, whatever it returned.
+    /// Returns true if this write is valid in every state, regardless of its output.
     fn always_succeeds(&self, input: &Self::Input) -> bool {
         let _ = input;
         false
     }
 
     /// Returns true if some of these writes, each used any number of times, may lead to a state in which
-    /// `read` returns `output`. They begin with `state` or, without one, with a write for which
+    /// `read` returns `output`. The sequence starts from `state` or, if that is `None`, with a write for which
     /// [`may_start`](Model::may_start) holds.
     ///
     /// The search calls this only if [`may_follow`](Model::may_follow) or [`may_start`](Model::may_start) holds.
@@ -145,16 +145,16 @@ pub trait Model {
 
 /// An operation on an object.
 ///
-/// All invocations and responses are numbered by the same clock. Two operations are concurrent unless one of them
-/// responded at a lower number than that of the other's invocation. Leave out operations that are known not to have
-/// taken effect.
+/// All invocations and responses are timestamped by the same clock. Two operations are concurrent unless one's
+/// response has a lower timestamp than the other's invocation. Omit operations that are known not to have taken
+/// effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation<I, O> {
     /// The request.
     pub input: I,
     /// When it was invoked.
     pub invocation: u64,
-    /// When it responded, and with what result. A response before the invocation counts as one at the invocation.
+    /// When it completed, and its result. A response time before the invocation is clamped to the invocation.
     ///
     /// `None` if the outcome is unknown: the operation may have taken effect at any time since its invocation, may
     /// still do so, or may never do so.

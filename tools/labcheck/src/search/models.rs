@@ -9,7 +9,7 @@ use crate::history::KvInput;
 
 /// A key of a key-value store. It starts out empty, and every write succeeds.
 ///
-/// Gets return the value, writes the empty string.
+/// Gets return the value; writes return the empty string.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct KvModel<'a>(PhantomData<&'a str>);
 

@@ -1,20 +1,20 @@
 //! Reduces a refutation to a small counterexample: the few operations that contradict each other.
 //!
-//! Read `engine.rs` first, then this page, then `sweep.rs` and `conflict.rs`.
+//! Read `engine.rs` first, then this file, then `sweep.rs` and `conflict.rs`.
 //!
 //! **What is omitted.** A proof keeps a few operations and omits all others. An omitted read may have returned
 //! anything. An omitted write may have taken effect at any time between its invocation and its response (or at any time
 //! after its invocation, if it never responded), any number of times, or never. This is sound: take any linearization
-//! of the whole history, and let each omitted write take effect once, at its place in that linearization. Then the
-//! operations that are kept have a linearization, too. So if they have none, neither has the whole history. Keeping
-//! more operations can only rule out more.
+//! of the whole history, and let each omitted write take effect once, at its position in that linearization. The kept
+//! operations then also have a linearization, so if they have none, neither does the whole history. Keeping more
+//! operations only adds constraints.
 //!
-//! **What is kept.** As long as the kept operations fit together, `sweep.rs` shows how: which state the object was in
-//! at which time. Most of the history agrees with that. The operations that do not form a *conflict*, and every proof
-//! must keep at least one operation of each conflict. So the next set to try is a smallest one with an operation from
-//! every conflict found so far. The first such set that contradicts itself is a smallest proof, or close to one. (A.
-//! Ignatiev and others find smallest unsatisfiable subsets this way: *Smallest MUS Extraction with Minimal Hitting Set
-//! Dualization*, CP 2015.)
+//! **What is kept.** While the kept operations are consistent, `sweep.rs` returns a sequence of states that explains
+//! them. Most of the history agrees with that sequence. The operations that disagree form a *conflict*, and every
+//! proof must keep at least one operation from each conflict. So the next candidate is a minimum hitting set of the
+//! conflicts found so far. The first inconsistent candidate is a minimum proof, or close to one. (A. Ignatiev et al.
+//! find smallest unsatisfiable subsets this way: *Smallest MUS Extraction with Minimal Hitting Set Dualization*, CP
+//! 2015.)
 //!
 //! Whether a proof is valid depends only on the final check in `sweep.rs`. Everything else just makes it small.
 
@@ -23,26 +23,25 @@ use super::engine::{Progress, Search, SearchOp};
 use super::model::Model;
 use super::sweep::{MOST_KEPT, Outcome, Sweep};
 
-/// Proofs of up to this many operations are smallest ones. Larger proofs merely contain no superfluous operation.
+/// Proofs of up to this many operations have minimum size. Larger proofs merely contain no redundant operation.
 const MOST_OF_FEW: usize = 5;
 
-/// The maximum number of sets that are considered in the search for smallest ones, and of operations that are tried for
-/// each conflict.
+/// The maximum number of sets considered in the search for a minimum proof, and of operations tried per conflict.
 const SETS: u64 = 5_000;
 const CHOICES: usize = 64;
 
 /// The maximum number of steps for one check.
 const ONE_CHECK: u64 = 20_000;
 
-/// Returns the indices of operations that contradict each other, ascending. `ops` must have no linearization, not even
-/// of what was known when `last` responded. The search takes about as many `steps` as given.
+/// Returns the indices of contradictory operations, ascending. `ops` must already be non-linearizable at the response
+/// of `last`. The search takes approximately `steps` steps.
 pub(super) fn find<M: Model>(model: &M, ops: &[SearchOp<'_, M>], last: usize, steps: u64) -> Vec<usize> {
     let (last, order) = longest_prefix(model, ops, last, steps);
     let mut sweep = Sweep::new(model, ops);
     let prefix = Prefix::new(&mut sweep, last, order);
     let mut shrinker = Shrinker { sweep, prefix, conflicts: vec![vec![last]], sets: 0, steps };
     let few = shrinker.fewest().or_else(|| shrinker.grown());
-    // If there is no small proof, everything known by then is one.
+    // If there is no small proof, use the whole history up to that point.
     let mut witness = few.unwrap_or_else(|| {
         let end = ops[last].response.unwrap_or(u64::MAX);
         (0..ops.len()).filter(|&op| ops[op].invocation <= end).collect()
@@ -51,8 +50,8 @@ pub(super) fn find<M: Model>(model: &M, ops: &[SearchOp<'_, M>], last: usize, st
     witness
 }
 
-/// Finds the operation whose response ruled out every linearization, and a linearization of what was known just before.
-/// `last` is that operation or a later one. If the search takes too many steps, this returns `last` without a
+/// Finds the operation whose response ruled out every linearization, and a linearization of the history just before
+/// it. `last` is that operation or a later one. If the search takes too many steps, returns `last` without a
 /// linearization.
 fn longest_prefix<M: Model>(
     model: &M,
@@ -88,7 +87,8 @@ fn longest_prefix<M: Model>(
 struct Shrinker<'a, M: Model> {
     sweep: Sweep<'a, M>,
     prefix: Prefix,
-    /// Sets of operations. A proof must keep at least one of each. The most promising one comes first.
+    /// Sets of operations, each with its most promising operation first. A proof must keep at least one from each
+    /// set.
     conflicts: Vec<Vec<usize>>,
     /// The number of sets considered.
     sets: u64,
@@ -97,7 +97,7 @@ struct Shrinker<'a, M: Model> {
 }
 
 impl<M: Model> Shrinker<'_, M> {
-    /// Finds a smallest proof, unless that takes too long or needs too many operations.
+    /// Finds a minimum proof, unless that takes too long or needs too many operations.
     fn fewest(&mut self) -> Option<Vec<usize>> {
         let mut size = 1;
         while self.sweep.steps < self.steps {
@@ -123,7 +123,7 @@ impl<M: Model> Shrinker<'_, M> {
         None
     }
 
-    /// Adds operations until `kept` has one of each conflict. Returns false if more than `size` are needed.
+    /// Adds operations until `kept` hits every conflict. Returns false if more than `size` are needed.
     fn hit_all(&mut self, kept: &mut Vec<usize>, size: usize) -> bool {
         self.sets += 1;
         let is_open = |conflict: &&Vec<usize>| !conflict.iter().any(|op| kept.contains(op));
@@ -144,7 +144,7 @@ impl<M: Model> Shrinker<'_, M> {
         false
     }
 
-    /// Finds a proof by adding one operation of each new conflict, then removes those that are not needed.
+    /// Finds a proof by adding one operation from each new conflict, then removing redundant ones.
     fn grown(&mut self) -> Option<Vec<usize>> {
         self.steps *= 2;
         let mut kept = self.conflicts[0].clone();
@@ -171,7 +171,8 @@ impl<M: Model> Shrinker<'_, M> {
 
     fn check(&mut self, kept: &[usize]) -> Outcome {
         let outcome = self.sweep.run(kept, false, ONE_CHECK);
-        // Operations that fit after *anything* may still contradict the initial state or earlier writes.
+        // Operations that are consistent from the wildcard state may still contradict the initial state or earlier
+        // writes.
         let is_vague = kept.len() == 1 || kept.iter().any(|&op| self.sweep.shown(op).is_none());
         if !is_vague || !matches!(outcome, Outcome::Possible(_)) {
             return outcome;

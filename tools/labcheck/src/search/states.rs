@@ -1,4 +1,4 @@
-//! Numbers the states that a search reaches, and caches what operations do to them.
+//! Interns the states that a search reaches, and caches the transitions between them.
 //!
 //! Read `engine.rs` first.
 
@@ -7,7 +7,7 @@ use std::rc::Rc;
 use super::model::Model;
 use crate::hash::FastMap;
 
-/// The input and the output of an operation. Operations that agree in both form a class.
+/// The input and output of an operation. Operations with equal input and output form a class.
 pub(super) type Exchange<'a, M> = (&'a <M as Model>::Input, Option<&'a <M as Model>::Output>);
 
 /// The states and classes of a search, by number.
@@ -22,14 +22,14 @@ pub(super) struct States<'a, M: Model> {
     /// The memory that the states use, in bytes.
     bytes: usize,
     writes_always_succeed: bool,
-    /// For each state, the classes of reads that may follow it, once they are known.
+    /// For each state, the classes of reads that may follow it, computed lazily.
     followers: Vec<Option<Box<[u32]>>>,
 }
 
 struct Class<'a, M: Model> {
     exchange: Exchange<'a, M>,
     is_read: bool,
-    /// The state after it, if that does not depend on the state before.
+    /// The resulting state, if it is independent of the previous state.
     after: Option<u32>,
     /// True if it is a write that every state allows.
     always_succeeds: bool,
@@ -37,12 +37,11 @@ struct Class<'a, M: Model> {
 
 const IMPOSSIBLE: u32 = u32::MAX;
 
-/// Stands for all states that no read can follow, if writes always succeed. Only a write that replaces everything leads
-/// out of it.
+/// Represents all states that no read can follow, if writes always succeed. Only an overwriting write can leave it.
 pub(super) const DEAD_END: u32 = u32::MAX - 1;
 
 impl<'a, M: Model> States<'a, M> {
-    /// Gives the initial state the number 0.
+    /// The initial state is number 0.
     pub(super) fn new(model: &'a M) -> States<'a, M> {
         let mut states = States {
             model,
@@ -83,7 +82,7 @@ impl<'a, M: Model> States<'a, M> {
         self.classes[class as usize].is_read
     }
 
-    /// Returns the state after an operation of `class`, if that does not depend on the state before.
+    /// Returns the state after an operation of `class`, if it is independent of the previous state.
     pub(super) fn after(&self, class: u32) -> Option<u32> {
         self.classes[class as usize].after
     }
@@ -99,7 +98,7 @@ impl<'a, M: Model> States<'a, M> {
         }
         let Class { exchange: (input, output), is_read, .. } = self.classes[class as usize];
         let next = self.model.step(&self.states[state as usize], input, output).map(|next| {
-            // A read leaves the state as it is, which saves a look-up.
+            // A read leaves the state unchanged, which saves a lookup.
             if is_read { state } else { self.number_of(next) }
         });
         self.steps.insert(key, next.unwrap_or(IMPOSSIBLE));
@@ -121,7 +120,7 @@ impl<'a, M: Model> States<'a, M> {
         self.writes_always_succeed
     }
 
-    /// Asks [`Model::may_follow`] for operations of a class.
+    /// Calls [`Model::may_follow`] for operations of a class.
     pub(super) fn may_follow(&self, state: u32, class: u32) -> bool {
         if state == DEAD_END {
             return !self.is_read(class);
@@ -147,14 +146,14 @@ impl<'a, M: Model> States<'a, M> {
         self.followers[state as usize].as_deref().unwrap_or_default()
     }
 
-    /// Asks [`Model::may_lead`] for a write of one class and a read of another.
+    /// Calls [`Model::may_lead`] for a write of one class and a read of another.
     pub(super) fn may_lead(&self, state: u32, write: u32, read: u32) -> bool {
         let (read, output) = self.classes[read as usize].exchange;
         let write = self.classes[write as usize].exchange.0;
         output.is_none_or(|output| self.model.may_lead(&self.states[state as usize], write, read, output))
     }
 
-    /// Asks [`Model::may_start`] for operations of a class, after a write of another one.
+    /// Calls [`Model::may_start`] for operations of a class, after a write of another class.
     pub(super) fn may_start(&self, write: u32, class: u32) -> bool {
         match self.classes[class as usize].exchange {
             (input, Some(output)) => {
@@ -164,7 +163,7 @@ impl<'a, M: Model> States<'a, M> {
         }
     }
 
-    /// Asks [`Model::may_build`] for operations of a class, if they are reads.
+    /// Calls [`Model::may_build`] for operations of a class, if they are reads.
     pub(super) fn may_build(&self, state: Option<u32>, writes: &[&'a M::Input], class: u32) -> bool {
         let Class { exchange: (input, output), is_read, .. } = &self.classes[class as usize];
         let state = state.filter(|&state| state != DEAD_END).map(|state| &*self.states[state as usize]);

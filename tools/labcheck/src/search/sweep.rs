@@ -1,15 +1,15 @@
-//! Decides whether a few operations contradict each other, whatever all others did.
+//! Decides whether a few operations contradict each other, regardless of what the others did.
 //!
-//! Read `shrink.rs` first: it says what the others may do. Read `states.rs` next.
+//! Read `shrink.rs` first, which defines what the other operations may do, then `states.rs`.
 //!
-//! A *kept* operation takes effect as the history says. Every other write is *free*: it may take effect at any time
-//! between its invocation and its response, any number of times, or never. Every other read is ignored. So few
-//! operations are kept that a breadth-first search is enough: it walks along the events and keeps track of every state
-//! that the object could be in, with the kept operations that have taken effect by then. G. Lowe (*Testing for
+//! A *kept* operation takes effect as recorded in the history. Every other write is *free*: it may take effect any
+//! number of times (including zero) between its invocation and its response. Every other read is ignored. Few
+//! operations are kept, so a breadth-first search suffices: it walks the events and tracks every state that the
+//! object could be in, together with the kept operations that have taken effect. G. Lowe (*Testing for
 //! Linearizability*, 2017) calls this just-in-time linearization.
 //!
-//! It need not begin at the first event: a state that could be *anything* represents what came before the first kept
-//! operation. That only allows more, so a refutation is still valid.
+//! The walk need not start at the first event: a *wildcard* state represents everything before the first kept
+//! operation. This over-approximates, so a refutation is still valid.
 
 use super::engine::SearchOp;
 use super::model::Model;
@@ -43,9 +43,9 @@ pub(super) struct Span {
 pub(super) enum Outcome {
     /// They contradict each other.
     Impossible,
-    /// They fit. These states explain them.
+    /// They are consistent, as this state sequence shows.
     Possible(Vec<Moment>),
-    /// Finding out would take too many steps.
+    /// The check exceeded its step limit.
     TooHard,
 }
 
@@ -68,13 +68,14 @@ pub(super) enum Cause {
     Free(u32),
 }
 
-/// Represents a state that could be anything.
+/// The wildcard, which matches any state.
 pub(super) const ANYTHING: u32 = u32::MAX;
 
 /// The maximum number of operations that can be kept.
 pub(super) const MOST_KEPT: usize = 32;
 
-/// The object could be in `state`, and the kept operations in `placed`, a bit for each, have taken effect.
+/// A possible configuration: the object is in `state`, and the kept operations in the bitmask `placed` have taken
+/// effect.
 #[derive(Clone, Copy)]
 struct Config {
     placed: u32,
@@ -88,11 +89,11 @@ struct Config {
 /// The state of one walk along the events.
 struct Walk<'k> {
     kept: &'k [usize],
-    /// The kept operations that are open, a bit for each.
+    /// A bitmask of the kept operations that are open.
     open: u32,
-    /// The kept operations that never respond.
+    /// The kept operations that never complete.
     endless: u32,
-    /// For each class, the number of open free writes, and the classes for which it is not 0.
+    /// The number of open free writes per class, and the classes with a non-zero count.
     free: FastMap<u32, u32>,
     free_classes: Vec<u32>,
     configs: Vec<Config>,
@@ -122,8 +123,8 @@ impl<'a, M: Model> Sweep<'a, M> {
         Sweep { states, spans, events, steps: 0 }
     }
 
-    /// Decides whether these operations contradict each other, in at most this many steps. With `from_start`, the
-    /// history begins with the initial state, otherwise with anything.
+    /// Decides whether these operations contradict each other, in at most this many steps. Starts in the initial
+    /// state if `from_start` is set, and in the wildcard state otherwise.
     pub(super) fn run(&mut self, kept: &[usize], from_start: bool, steps: u64) -> Outcome {
         let complete = || kept.iter().map(|&op| &self.spans[op]).filter(|span| span.response != u32::MAX);
         let first = complete().map(|span| span.invocation).min().filter(|_| !from_start).unwrap_or_default();
@@ -175,7 +176,7 @@ impl<'a, M: Model> Sweep<'a, M> {
         }
     }
 
-    /// Returns the state after an operation, if that does not depend on the state before.
+    /// Returns the state after an operation, if it is independent of the previous state.
     pub(super) fn shown(&mut self, op: usize) -> Option<u32> {
         self.states.after(self.spans[op].class)
     }
@@ -215,7 +216,7 @@ impl<'a, M: Model> Sweep<'a, M> {
         self.complete(walk, known);
     }
 
-    /// Finds everything that is possible now, from the configuration at `next` on.
+    /// Expands all configurations that are reachable now, starting at index `next`.
     fn complete(&mut self, walk: &mut Walk<'_>, mut next: usize) {
         while let Some(&config) = walk.alive.get(next)
             && self.steps <= walk.limit
@@ -263,7 +264,7 @@ impl<'a, M: Model> Sweep<'a, M> {
 
     fn add(&mut self, walk: &mut Walk<'_>, mut placed: u32, state: u32, before: u32, cause: Cause) {
         self.steps += 1;
-        // A read that fits changes nothing, so it may as well take effect at once.
+        // A matching read changes nothing, so it can take effect immediately.
         for (bit, &op) in walk.kept.iter().enumerate() {
             let Span { class, is_read, .. } = self.spans[op];
             if is_read
@@ -276,7 +277,7 @@ impl<'a, M: Model> Sweep<'a, M> {
         }
         let key = |placed: u32| u64::from(placed) << 32 | u64::from(state);
         let is_new = walk.met.insert(key(placed), ()).is_none();
-        // Anything that can follow can also follow with more writes to spare.
+        // A configuration is dominated by one that has the same state and more writes to spare.
         let spare = (0..walk.kept.len()).filter(|bit| placed & walk.endless & 1 << bit != 0);
         let is_worse = spare.map(|bit| key(placed & !(1 << bit))).any(|key| walk.met.contains_key(&key));
         if is_new && !is_worse {
@@ -287,7 +288,7 @@ impl<'a, M: Model> Sweep<'a, M> {
 }
 
 impl Walk<'_> {
-    /// Notes that a free write was invoked. Returns true if no other one of its class is open.
+    /// Records that a free write was invoked. Returns true if no other write of its class is open.
     fn open_free(&mut self, class: u32) -> bool {
         let open = self.free.entry(class).or_default();
         *open += 1;
@@ -305,7 +306,7 @@ impl Walk<'_> {
         }
     }
 
-    /// Returns the states on the way to a configuration.
+    /// Returns the state sequence that leads to a configuration.
     fn way_to(&self, mut config: u32) -> Vec<Moment> {
         let mut way = Vec::new();
         loop {

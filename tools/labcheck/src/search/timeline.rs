@@ -4,7 +4,7 @@
 
 use crate::event::Event;
 
-/// A doubly linked list, so that the operation removed last can be put back in its place.
+/// A doubly linked list, so that the most recently removed operation can be restored in place.
 pub(super) struct Timeline {
     /// Entry 0 is the head. A link to it marks the end.
     links: Vec<Link>,
@@ -68,7 +68,7 @@ impl Timeline {
         }
     }
 
-    /// Puts back the operation that was removed last.
+    /// Restores the most recently removed operation.
     pub(super) fn unlift(&mut self, op: u32) {
         let [invocation, response] = self.entries[op as usize];
         if response != 0 {

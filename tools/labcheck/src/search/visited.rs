@@ -1,24 +1,24 @@
-//! Remembers what a search has visited, with little memory.
+//! A compact cache of the configurations that a search has visited.
 //!
 //! Read `engine.rs` first.
 
-/// A set of 128-bit keys in one block of memory, each with the open operations that were spent to get there. The keys
-/// are random already, so they need no hashing.
+/// An open-addressed set of 128-bit keys, each with the open operations spent to reach it. The keys are already
+/// random, so they need no hashing.
 pub(super) struct KeySet {
-    /// Their number is a power of two. The key 0 marks an empty one.
+    /// The length is a power of two. Key 0 marks an empty slot.
     slots: Vec<(u128, u128)>,
     filled: usize,
 }
 
-/// A set of operations, represented by a key and a price for a [`KeySet`].
+/// A set of operations, represented as a key and a `spent` mask for a [`KeySet`].
 pub(super) struct OpSet {
-    /// The exclusive-or of the words of its operations, without those in `spent`.
+    /// The XOR of its operations' words, excluding those in `spent`.
     pub(super) key: u128,
     /// A bit for each open operation in it.
     pub(super) spent: u128,
     /// The random word of each operation.
     words: Vec<u128>,
-    /// The bit of each open operation. If there are too many, the first have none.
+    /// The bit of each open operation. If there are too many, the earliest get no bit.
     bits: Vec<u128>,
 }
 
@@ -32,13 +32,13 @@ pub(super) fn random_word(salt: u64, index: u64) -> u128 {
 }
 
 impl OpSet {
-    /// Creates an empty set for these operations. `are_open` says for each whether it never responds.
+    /// Creates an empty set for these operations. `are_open` indicates which ones never complete.
     pub(super) fn new(are_open: impl DoubleEndedIterator<Item = bool> + ExactSizeIterator) -> OpSet {
         let words = (0..are_open.len() as u64).map(|op| random_word(OPERATION, op)).collect();
         OpSet { key: 0, spent: 0, words, bits: bits(are_open) }
     }
 
-    /// Adds an operation, or removes it.
+    /// Toggles an operation's membership.
     #[inline]
     pub(super) fn flip(&mut self, op: u32) {
         match self.bits[op as usize] {
@@ -53,8 +53,8 @@ impl KeySet {
         KeySet { slots: vec![(0, 0); 256], filled: 0 }
     }
 
-    /// Adds a key with the operations that were spent, a bit for each. Returns true if the key is new at that price: if
-    /// it has not been seen with the same operations spent, or only some of them.
+    /// Inserts a key with a bitmask of spent operations. Returns true unless the key was already seen with a subset
+    /// of those operations spent.
     pub(super) fn insert(&mut self, key: u128, spent: u128) -> bool {
         // 0 marks an empty slot, so the key 0 is stored as 1.
         let key = key.max(1);
@@ -98,7 +98,7 @@ impl KeySet {
     }
 }
 
-/// The finisher of the generator splitmix64.
+/// The splitmix64 finaliser.
 fn mix(seed: u64) -> u64 {
     let mut word = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     word = (word ^ word >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -106,7 +106,7 @@ fn mix(seed: u64) -> u64 {
     word ^ word >> 31
 }
 
-/// Gives a bit to each of the last 128 operations that are open, and none to the others.
+/// Assigns a bit to each of the last 128 open operations.
 fn bits(are_open: impl DoubleEndedIterator<Item = bool>) -> Vec<u128> {
     let mut next = 1;
     let bit = |is_open| {

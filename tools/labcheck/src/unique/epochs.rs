@@ -1,4 +1,4 @@
-//! Reads all gets of a key to find out which writes each of them shows, and in which order these took effect.
+//! Analyses the gets of a key to determine which writes each one observed, and in what order they took effect.
 //!
 //! Read `mod.rs` first.
 
@@ -7,20 +7,20 @@ use crate::history::OpId;
 use crate::key_history::Op;
 use crate::proof::Proof;
 
-/// Stands for no epoch, and for no operation.
+/// A sentinel for no epoch or no operation.
 pub(super) const NONE: u32 = u32::MAX;
 
 /// The position of an operation: its epoch, and its rank there.
 #[derive(Clone, Copy)]
 pub(super) struct Position {
-    /// The number of an epoch, or of the cluster of a single unseen write; [`NONE`] if the operation belongs to
+    /// The number of an epoch, or of the cluster of a single unobserved write; [`NONE`] if the operation belongs to
     /// neither.
     pub(super) cluster: u32,
     /// Write number `p` of an epoch has rank `2p`. A get whose value ends with that write has `2p + 1`.
     pub(super) rank: u32,
 }
 
-/// The writes of an epoch, as far as gets show them.
+/// The observed writes of an epoch.
 pub(super) struct Epoch<'a> {
     /// The longest value seen. Every other value must be a prefix of it.
     chain: &'a str,
@@ -35,7 +35,7 @@ pub(super) struct Epoch<'a> {
     first_write: u32,
 }
 
-/// The result of reading all gets of a key.
+/// The result of analysing all gets of a key.
 pub(super) struct Reading<'a> {
     ops: &'a [Op<'a>],
     code: Tokenizer<'a>,
@@ -45,7 +45,7 @@ pub(super) struct Reading<'a> {
     pub(super) positions: Vec<Position>,
 }
 
-/// Reads the gets one by one. Fails with a proof if one contradicts an earlier one.
+/// Analyses the gets in order. Fails with a proof if one contradicts an earlier one.
 pub(super) fn read<'a>(ops: &'a [Op<'a>], code: Tokenizer<'a>) -> Result<Reading<'a>, Proof> {
     let positions = vec![Position { cluster: NONE, rank: 0 }; ops.len()];
     let mut reading = Reading { ops, code, epochs: vec![Epoch::initial()], positions };
@@ -60,18 +60,18 @@ pub(super) fn read<'a>(ops: &'a [Op<'a>], code: Tokenizer<'a>) -> Result<Reading
 }
 
 impl<'a> Reading<'a> {
-    /// Returns the id of an operation in the whole history.
+    /// Returns an operation's ID in the full history.
     pub(super) fn id(&self, op: u32) -> OpId {
         self.ops[op as usize].id
     }
 
-    /// Returns the first write of its epoch that a get does not show, if there is one.
+    /// Returns the first write in a get's epoch that the get did not observe, if any.
     pub(super) fn missed_by(&self, get: u32) -> Option<u32> {
         let epoch = &self.epochs[self.positions[get as usize].cluster as usize];
         epoch.writes.get(self.shown_by(get).len()).copied()
     }
 
-    /// Returns the writes that a get shows, in the order in which they took effect.
+    /// Returns the writes that a get observed, in the order they took effect.
     pub(super) fn shown_by(&self, get: u32) -> &[u32] {
         let Position { cluster, rank } = self.positions[get as usize];
         let epoch = &self.epochs[cluster as usize];
@@ -108,7 +108,8 @@ impl<'a> Reading<'a> {
         Ok(epoch)
     }
 
-    /// Counts the writes of its epoch that a get shows. The chain grows if it shows more than any earlier get.
+    /// Counts the writes in its epoch that a get observed, extending the chain if it observed more than any earlier
+    /// get.
     fn place(&mut self, get: usize, number: usize) -> Result<usize, Proof> {
         let text = self.ops[get].value;
         let epoch = &self.epochs[number];
@@ -134,7 +135,7 @@ impl<'a> Reading<'a> {
         Ok(epoch.writes.len())
     }
 
-    /// Adds a write that a get shows at the end of its epoch.
+    /// Appends an observed write to the get's epoch.
     fn extend(&mut self, get: usize, number: usize, write: u32) -> Result<(), Proof> {
         let Position { cluster, .. } = self.positions[write as usize];
         let (get_id, write_id) = (self.id(get as u32), self.id(write));
@@ -209,18 +210,17 @@ impl<'a> Epoch<'a> {
         }
     }
 
-    /// The number of writes that gets show.
+    /// The number of observed writes.
     pub(super) fn len(&self) -> usize {
         self.writes.len()
     }
 
-    /// Returns true if `text` begins with the first write. Then it cannot begin with any other.
+    /// Returns true if `text` starts with the epoch's first write, in which case it cannot start with any other.
     fn begins(&self, text: &str) -> bool {
         self.ends.first().is_some_and(|&end| text.as_bytes().starts_with(&self.chain.as_bytes()[..end]))
     }
 
-    /// Counts the writes that `text` shows. Returns `None` unless it is a prefix of the chain that ends with a complete
-    /// write.
+    /// Counts the writes in `text`. Returns `None` unless it is a prefix of the chain that ends on a write boundary.
     fn shown_by(&self, text: &str) -> Option<usize> {
         if text.is_empty() {
             return Some(0);

@@ -1,4 +1,4 @@
-//! Compares what the gets show with real time, and finds a linearization or proves that there is none.
+//! Checks the observed write order against real time, and finds a linearization or proves that none exists.
 //!
 //! Read `mod.rs` first, then `epochs.rs`.
 
@@ -7,21 +7,21 @@ use crate::history::OpId;
 use crate::key_history::{KeyHistory, Op};
 use crate::proof::{Missed, Proof};
 
-/// An epoch, or a single write that no get shows. Its operations are adjacent in every linearization: between two gets
-/// of an epoch, nothing can take effect that they do not show.
+/// An epoch, or a single unobserved write. Its operations are adjacent in every linearization: no write can take
+/// effect between two gets of an epoch without being observed.
 #[derive(Clone, Copy)]
 struct Cluster {
-    /// When the first operation responded. Everything invoked from then on comes after it.
+    /// The time of the first response. Every operation invoked later is ordered after it.
     first_response: u32,
-    /// When the last operation was invoked.
+    /// The time of the last invocation.
     last_invocation: u32,
-    /// The operation that responded first.
+    /// The operation that completed first.
     first: u32,
     /// The operation that was invoked last.
     last: u32,
 }
 
-/// Finds a linearization of all operations that are complete or shown by a get, or proves that there is none.
+/// Finds a linearization of all operations that completed or were observed by a get, or proves that none exists.
 pub(super) fn find(key: &KeyHistory<'_>, reading: &mut Reading<'_>) -> Result<Vec<u32>, Proof> {
     let clusters = sweep(key, reading)?;
     let by_response = in_order_of_first_response(&clusters);
@@ -31,7 +31,7 @@ pub(super) fn find(key: &KeyHistory<'_>, reading: &mut Reading<'_>) -> Result<Ve
     Ok(emit(&key.ops, reading, &clusters, by_response))
 }
 
-/// Goes through the events once, and checks that the ranks inside each epoch agree with real time.
+/// Checks in one pass over the events that the ranks within each epoch agree with real time.
 fn sweep(key: &KeyHistory<'_>, reading: &mut Reading<'_>) -> Result<Vec<Cluster>, Proof> {
     let mut clusters = vec![Cluster::empty(); give_clusters_to_unseen(&key.ops, reading)];
     // The initial epoch begins before everything else.
@@ -64,8 +64,8 @@ fn sweep(key: &KeyHistory<'_>, reading: &mut Reading<'_>) -> Result<Vec<Cluster>
     Ok(clusters)
 }
 
-/// Makes a cluster of each complete write that no get shows, and returns the number of clusters. An incomplete write
-/// that no get shows need not have taken effect, and gets no cluster.
+/// Creates a cluster for each completed but unobserved write, and returns the number of clusters. An unobserved write
+/// that did not complete need not have taken effect, so it gets no cluster.
 fn give_clusters_to_unseen(ops: &[Op<'_>], reading: &mut Reading<'_>) -> usize {
     let mut next = reading.epochs.len() as u32;
     for (op, position) in ops.iter().zip(&mut reading.positions) {
@@ -149,7 +149,7 @@ fn emit(ops: &[Op<'_>], reading: &Reading<'_>, clusters: &[Cluster], mut order: 
     let mut slots = 0;
     for &number in &order {
         first_slot[number as usize] = slots;
-        // A cluster of one write has one rank. The initial epoch has ranks for a put that nobody invoked.
+        // A single-write cluster has one rank. The initial epoch reserves ranks for an implicit put.
         slots += reading.epochs.get(number as usize).map_or(1, |epoch| 2 * epoch.len() + 2);
     }
     let placed = || (0..ops.len()).filter(|&op| reading.positions[op].cluster != NONE);
@@ -171,8 +171,7 @@ fn emit(ops: &[Op<'_>], reading: &Reading<'_>, clusters: &[Cluster], mut order: 
     sorted
 }
 
-/// Builds the proof from two operations of an epoch. `first` had returned before `second` was invoked, but ranks
-/// higher.
+/// Builds the proof from two operations of an epoch. `first` completed before `second` was invoked but ranks higher.
 fn explain_pair(ops: &[Op<'_>], reading: &Reading<'_>, first: u32, second: u32) -> Proof {
     let cluster = reading.positions[first as usize].cluster;
     let longest = reading.id(reading.epochs[cluster as usize].longest);
@@ -184,8 +183,8 @@ fn explain_pair(ops: &[Op<'_>], reading: &Reading<'_>, first: u32, second: u32) 
     contradiction((&ops[first as usize], &ops[second as usize]), longest, has_put, missed)
 }
 
-/// Builds the proof from two operations of an epoch. The first had returned before the second was invoked, but ranks
-/// higher, as the get `longest` shows. If the second is a get, it does not show `missed`.
+/// Builds the proof from two operations of an epoch. The first completed before the second was invoked but ranks
+/// higher, as the get `longest` shows. If the second is a get, `missed` is the write it did not observe.
 pub(super) fn contradiction(
     (first, second): (&Op<'_>, &Op<'_>),
     longest: OpId,
@@ -220,8 +219,8 @@ fn explain_cycle(
     let begun = if epoch == 0 { None } else { optional(span.first) };
     if write >= epochs {
         let unseen = clusters[write as usize].last;
-        // If a write that was invoked after this one had returned took effect, then this one never did. Without such a
-        // write, the last get may simply have returned an old value.
+        // If a strictly later write took effect, this one was lost. Without such a write, the last get may simply be
+        // a stale read.
         let is_newer = |other: &&u32| ops[**other as usize].invocation > ops[unseen as usize].response;
         let shown = reading.epochs[epoch as usize].writes.iter().find(is_newer).copied();
         let is_in_sight = reading.shown_by(span.last).iter().any(|other| is_newer(&other));
@@ -237,8 +236,7 @@ fn explain_cycle(
     explain_epochs(ops, reading, (one, clusters[one as usize]), (other, clusters[other as usize]))
 }
 
-/// Builds the proof from two epochs that must each come before the other. `old` is the one that responded
-/// first.
+/// Builds the proof from two epochs that must each come before the other. `old` has the earlier first response.
 fn explain_epochs(
     ops: &[Op<'_>],
     reading: &Reading<'_>,
@@ -248,11 +246,11 @@ fn explain_epochs(
     let op = |op: u32| &ops[op as usize];
     // The initial epoch is never the newer one.
     let put = reading.put_of(other).unwrap_or(new.first);
-    // The put of the newer epoch makes a simpler argument than one of its later operations.
+    // The newer epoch's put gives a simpler proof than one of its later operations.
     let is_late = one == 0 || op(old.first).response < op(put).invocation;
     let newer = if is_late { put } else { new.last };
     let earlier = (one != 0).then(|| (reading.id(old.first), reading.id(newer)));
-    // A get shows which epoch it belongs to, and a put begins its own. Other writes need a get as evidence.
+    // A get's value identifies its epoch, and a put starts its own. Other writes need a get as evidence.
     let needs_proof = |&op: &u32| ops[op as usize].is_write() && reading.positions[op as usize].rank > 0;
     let of_old = if one == 0 { vec![old.last] } else { vec![old.first, old.last] };
     let shown_by = [(one, of_old), (other, vec![newer, new.first])]

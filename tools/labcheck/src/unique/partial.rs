@@ -1,16 +1,17 @@
-//! Refutes a history in which some values were written more than once, if the others suffice for that.
+//! Refutes a history with repeated values when its unique values suffice.
 //!
-//! Read `mod.rs`, `epochs.rs` and `order.rs` first: this file does the part of their work that is still possible.
+//! Read `mod.rs`, `epochs.rs` and `order.rs` first: this file performs the subset of their checks that still applies.
 //!
-//! A value that only one operation wrote can still be recognized inside a longer one. So can the epochs that begin with
-//! such a value, and the initial epoch. A contradiction among these refutes the history, whatever the other writes did.
-//! So does a get that shows a value more times than it had been written by then. Without either, there is no verdict.
+//! A value written by only one operation can still be recognized inside a longer one, which also identifies the
+//! initial epoch and the epochs that start with such a value. A contradiction among these refutes the history,
+//! regardless of the other writes. A get that observed a value more times than it had been written also refutes it.
+//! Otherwise there is no verdict.
 
 use super::order;
 use crate::key_history::{KeyHistory, Op};
 use crate::proof::{Missed, Proof};
 
-/// A text that one or more operations wrote.
+/// A string written by one or more operations.
 struct Text<'a> {
     text: &'a str,
     /// The operations that wrote it, in the order of invocation.
@@ -19,20 +20,20 @@ struct Text<'a> {
     appends: usize,
 }
 
-/// All texts that were written to a key, sorted. None is a prefix of another.
+/// All strings written to a key, sorted. None is a prefix of another.
 struct Texts<'a>(Vec<Text<'a>>);
 
-/// The writes of an epoch, as far as gets show them.
+/// The observed writes of an epoch.
 #[derive(Default)]
 struct Epoch {
     is_begun_by_put: bool,
-    /// The texts that make up the longest value, as indices into [`Texts`].
+    /// The strings that make up the longest value, as indices into [`Texts`].
     chain: Vec<usize>,
     longest: Option<u32>,
 }
 
 /// The position of an operation, if it is known: its epoch, and its rank there. Write number `p` has rank `2p + 2`, and
-/// a get that shows `n` writes has `2n + 1`.
+/// a get that observed `n` writes has `2n + 1`.
 type Position = Option<(usize, u32)>;
 
 /// Proves the history of a key illegal, if the values that were written only once are enough for that.
@@ -66,8 +67,8 @@ pub(super) fn refute(key: &KeyHistory<'_>) -> Option<Proof> {
     sweep(key, &texts, &epochs, &positions)
 }
 
-/// Goes through the events once. An operation must not rank higher than one of the same epoch that was invoked after it
-/// had returned.
+/// Checks in one pass over the events that no operation ranks higher than one in the same epoch that was invoked
+/// after it completed.
 fn sweep(key: &KeyHistory<'_>, texts: &Texts<'_>, epochs: &[Epoch], positions: &[Position]) -> Option<Proof> {
     let mut highest: Vec<Option<(u32, usize)>> = vec![None; epochs.len()];
     for event in &key.events {
@@ -92,7 +93,7 @@ fn sweep(key: &KeyHistory<'_>, texts: &Texts<'_>, epochs: &[Epoch], positions: &
 }
 
 impl<'a> Texts<'a> {
-    /// Returns `None` if some value could be split in two ways: a text is empty, or a prefix of another.
+    /// Returns `None` if a value could be split in two ways, because a string is empty or a prefix of another.
     fn new(ops: &[Op<'a>]) -> Option<Texts<'a>> {
         let text = |op: &u32| ops[*op as usize].value;
         let mut writes: Vec<u32> = (0..ops.len() as u32).filter(|&op| ops[op as usize].is_write()).collect();
@@ -111,7 +112,7 @@ impl<'a> Texts<'a> {
         (!is_ambiguous).then_some(Texts(texts))
     }
 
-    /// Splits a value into texts. Fails with the position of the first byte that is not part of any.
+    /// Splits a value into written strings. Fails with the offset of the first byte that matches none.
     fn read(&self, value: &str) -> Result<Vec<usize>, usize> {
         let mut shown = Vec::new();
         let mut at = 0;
@@ -127,9 +128,10 @@ impl<'a> Texts<'a> {
         Ok(shown)
     }
 
-    /// Proves a get wrong, if that is possible without another get. `times` has a 0 for each text, before and after.
+    /// Refutes a get on its own, if possible. `times` is scratch space with one counter per string, all zero before
+    /// and after.
     fn refute(&self, ops: &[Op<'_>], get: &Op<'_>, shown: &[usize], times: &mut [usize]) -> Option<Proof> {
-        // A value that begins with the text of a put shows nothing that had returned before that put was invoked.
+        // A value that starts with a put cannot contain a write that completed before that put was invoked.
         let begun_by = shown.first().map(|&first| &self.0[first]).filter(|text| text.appends == 0);
         let begun_by = begun_by.map(|text| &ops[text.writes[0] as usize]);
         for (index, &number) in shown.iter().enumerate() {
@@ -152,7 +154,7 @@ impl<'a> Texts<'a> {
         None
     }
 
-    /// Finds the epoch of a value that consists of these texts, if it is known.
+    /// Finds the epoch of a value that consists of these strings, if it can be determined.
     fn epoch_of(
         &self,
         shown: &[usize],
@@ -177,7 +179,7 @@ impl Text<'_> {
         self.writes.len() == 1
     }
 
-    /// Proves a get wrong that shows this text so many `times`, if fewer writes can have contributed to it.
+    /// Refutes a get that observed this string `times` times, if fewer writes could have contributed to it.
     fn shown_too_often(
         &self,
         ops: &[Op<'_>],
@@ -188,7 +190,7 @@ impl Text<'_> {
         let may_be_shown =
             |write: &&Op<'_>| !get.precedes(write) && begun_by.is_none_or(|put| !write.precedes(put));
         let writes = self.writes.iter().map(|&write| &ops[write as usize]).filter(may_be_shown);
-        // If none can, another proof says more about the value.
+        // If none could, another proof is more informative.
         if !(1..times).contains(&writes.clone().count()) {
             return None;
         }
@@ -201,7 +203,7 @@ impl Text<'_> {
 }
 
 impl Epoch {
-    /// Adds a get. It must show a prefix of what the longest value shows, or more.
+    /// Adds a get. Its value must be a prefix or an extension of the longest value.
     fn place(&mut self, ops: &[Op<'_>], texts: &Texts<'_>, get: u32, shown: Vec<usize>) -> Result<(), Proof> {
         let same = self.chain.iter().zip(&shown).take_while(|(one, other)| one == other).count();
         if same < self.chain.len().min(shown.len()) {

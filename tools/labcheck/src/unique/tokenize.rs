@@ -4,9 +4,9 @@
 
 use crate::key_history::Op;
 
-/// The values written to a key, as a code in which every text can be read in at most one way.
+/// The values written to a key, treated as a uniquely decodable code.
 pub(super) struct Tokenizer<'a> {
-    /// Sorted. The only token that a text can begin with is the last one that does not come after it.
+    /// Sorted. A string can only start with the greatest token that is less than or equal to it.
     tokens: Vec<Token<'a>>,
     /// True if nothing is ever appended, so that every value is a single token or empty.
     pub(super) is_whole: bool,
@@ -21,8 +21,8 @@ struct Token<'a> {
 }
 
 impl<'a> Tokenizer<'a> {
-    /// Returns `None` if some text could be read in two ways: a value is empty, is written twice, or is a prefix of
-    /// another one. Prefixes do no harm if nothing is appended.
+    /// Returns `None` if decoding could be ambiguous: a value is empty, is written twice, or is a prefix of another.
+    /// Prefixes are harmless if there are no appends.
     pub(super) fn new(ops: &[Op<'a>]) -> Option<Tokenizer<'a>> {
         let mut tokens = Vec::with_capacity(ops.len());
         for (index, op) in ops.iter().enumerate().filter(|(_, op)| op.is_write()) {
@@ -40,7 +40,7 @@ impl<'a> Tokenizer<'a> {
         (!is_ambiguous).then_some(Tokenizer { tokens, is_whole })
     }
 
-    /// Returns the write whose value `text` begins with.
+    /// Returns the write whose value is a prefix of `text`.
     pub(super) fn first(&self, text: &str) -> Option<u32> {
         let head = head(text);
         let after = self.tokens.partition_point(|token| (token.head, token.text) <= (head, text));
@@ -50,7 +50,7 @@ impl<'a> Tokenizer<'a> {
     }
 }
 
-/// Returns a number that sorts texts as their first eight bytes do.
+/// Returns a sort key for the first eight bytes of `text`.
 fn head(text: &str) -> u64 {
     let mut bytes = [0; 8];
     let length = text.len().min(8);

@@ -1,6 +1,6 @@
 //! Each anomaly gets the right name, witness and report.
 //!
-//! Students see these reports. After a change, `INSTA_UPDATE=always` updates them; read every one of them.
+//! Students see these reports. After a change, update them with `INSTA_UPDATE=always` and review each one.
 
 use insta::assert_snapshot;
 use labcheck::{
@@ -30,7 +30,7 @@ fn assert_fits(report: &str) {
     assert!(report.lines().all(|line| line.chars().count() <= 100), "{report}");
 }
 
-/// Makes a test from each script, with the anomaly in its history and the operations that prove it.
+/// Generates a test for each script, given the expected anomaly and witness.
 macro_rules! scripts {
     ($($test:ident: $anomaly:ident $operations:tt $script:literal;)*) => {$(
         #[test]
@@ -279,7 +279,7 @@ fn a_search_without_steps_is_undecided() {
     assert_eq!(verdict, Verdict::Undecided(Undecided::LimitReached { steps: 0 }));
     assert_snapshot!(report_kv(&history, &verdict), @r"
     KV history is UNDECIDED: the search reached its limit after 0 steps.
-    This is neither a pass nor proof of a fault.
+    This is neither a pass nor a failure.
     ");
 }
 
@@ -290,7 +290,7 @@ fn a_witness_of_another_history_does_not_panic() {
     assert_fits(&report_kv(&KvHistory::new(), &verdict));
 }
 
-/// A fault in a store is named correctly, unless what clients see could have another explanation.
+/// An injected fault is classified correctly, unless the clients' observations allow another explanation.
 #[test]
 fn injected_faults_are_named() {
     use Anomaly::{Disagreement, DuplicateAppend, FutureRead, Interleaved, LostWrite, StaleRead};
@@ -307,7 +307,7 @@ fn injected_faults_are_named() {
         Anomaly::LostWrite,
         Anomaly::Interleaved,
     ];
-    // Each fault, its name, what else it may look like, and the minimum percentage that must be named correctly.
+    // Each fault, its expected anomaly, the acceptable alternatives, and the minimum percentage classified correctly.
     for (fault, name, others, percent) in [
         (Fault::DuplicateAppend, DuplicateAppend, &[][..], 100),
         (Fault::LostWrite, LostWrite, &[StaleRead], 90),

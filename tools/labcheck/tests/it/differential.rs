@@ -1,4 +1,4 @@
-//! Compares both engines with a checker that tries every order, on many small histories.
+//! Compares both engines with a brute-force checker on many small histories.
 
 use labcheck::{
     Anomaly, KvHistory, KvInput, KvModel, KvOutcome, KvWitness, Limits, Operation, RegisterInput,
@@ -9,7 +9,7 @@ use crate::common::brute::{is_kv_linearizable, is_register_linearizable};
 use crate::common::store::{FAULTS, Plan, Values};
 use crate::common::{RegisterOperation, Rng, store};
 
-/// Without steps, only engine A can decide.
+/// With a step limit of 0, only engine A can decide.
 const NO_SEARCH: Limits = Limits { steps: 0, bytes: 0 };
 
 /// How often each verdict was reached.
@@ -26,7 +26,7 @@ impl Counts {
         self.illegal += usize::from(verdict.is_illegal());
     }
 
-    /// A test in which nearly all cases have the same verdict would show little.
+    /// The test would prove little if nearly all cases had the same verdict.
     fn assert_both_are_frequent(&self) {
         println!("{self:?}");
         let all = self.linearizable + self.illegal;
@@ -45,7 +45,7 @@ fn engine_b_agrees_with_trying_every_order_where_values_repeat() {
     compare_all(80_000, Values::Few);
 }
 
-/// These histories are longer and more concurrent than those for which every order can be tried.
+/// These histories are too long and too concurrent for brute force.
 #[test]
 fn both_engines_agree_on_longer_histories() {
     let mut counts = Counts::default();
@@ -84,7 +84,7 @@ fn engine_b_agrees_with_trying_every_order_on_registers() {
         );
         assert!(!verdict.is_undecided(), "seed {seed}");
         if let Some(witness) = verdict.witness() {
-            // A witness must still be a proof without all other reads, but with all writes.
+            // A witness must remain a proof when all other reads are removed and all writes are kept.
             let mut rest = history.clone();
             let mut indices = 0..;
             rest.retain(|operation| {
@@ -114,7 +114,7 @@ fn plan(rng: &mut Rng, values: Values) -> Plan {
     }
 }
 
-/// Compares the verdicts on a history for each seed.
+/// Compares the verdicts on one history per seed.
 fn compare_all(seeds: u64, values: Values) -> Counts {
     let mut counts = Counts::default();
     for seed in 0..seeds {
@@ -141,7 +141,7 @@ fn compare(history: &KvHistory, seed: u64, counts: &mut Counts) {
     }
 }
 
-/// The witness must be small and on one key, and the history illegal without all other gets.
+/// The witness must be small and on one key, and the history must stay illegal when all other gets are removed.
 fn assert_witness_is_enough(history: &KvHistory, witness: &KvWitness, seed: u64) {
     let range = match witness.anomaly {
         Anomaly::NeverWritten => 1..=1,
@@ -153,7 +153,7 @@ fn assert_witness_is_enough(history: &KvHistory, witness: &KvWitness, seed: u64)
     };
     assert!(range.contains(&witness.operations.len()), "seed {seed}: {witness:?} {history:#?}");
     for &id in &witness.operations {
-        let operation = history.get(id).expect("the witness is of this history");
+        let operation = history.get(id).expect("the witness belongs to this history");
         assert_eq!(operation.key, witness.key, "seed {seed}");
     }
     let rest = without_other_gets(history, witness);
@@ -201,7 +201,7 @@ fn search(history: &KvHistory, limits: Limits) -> Option<bool> {
     Some(is_linearizable)
 }
 
-/// Draws the history of a register. In some histories, reads return arbitrary values. Events may share a time.
+/// Generates a register history. In some histories, reads return arbitrary values. Events may share a timestamp.
 fn register_history(rng: &mut Rng) -> Vec<RegisterOperation> {
     let (mut time, mut value, mut history) = (0, None, Vec::new());
     let count = 2 + rng.below(7);

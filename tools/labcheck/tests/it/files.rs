@@ -1,4 +1,4 @@
-//! History files: which ones are accepted, and with what message the others are rejected.
+//! Tests which history files are accepted, and the error messages for the rest.
 
 use insta::assert_snapshot;
 use labcheck::{FileReport, Limits, check_file_text, check_file_text_from};
@@ -12,10 +12,10 @@ fn check(text: &str) -> FileReport {
 
 #[track_caller]
 fn error(text: &str) -> String {
-    check_file_text(text, Limits::default()).expect_err("the text is no history").to_string()
+    check_file_text(text, Limits::default()).expect_err("the text is not a valid history").to_string()
 }
 
-/// The same line after one valid event, so that the error is not on line 1.
+/// Prepends one valid event, so that the error is not on line 1.
 #[track_caller]
 fn error_on_line_2(line: &str) -> String {
     error(&format!("{{:process 0, :type :invoke, :f :get, :key \"x\", :value nil}}\n{line}"))
@@ -204,14 +204,14 @@ fn lines_that_are_no_events() {
 
 #[test]
 fn events_that_say_too_little() {
-    assert_eq!(error_on_line_2("{}"), "line 2: expected :process with a number from 0, found none");
+    assert_eq!(error_on_line_2("{}"), "line 2: expected :process with a non-negative integer, found none");
     assert_eq!(
         error_on_line_2("{:process -1, :type :invoke, :f :get, :key \"x\"}"),
-        "line 2: expected :process with a number from 0, found -1"
+        "line 2: expected :process with a non-negative integer, found -1"
     );
     assert_eq!(
         error_on_line_2("{:process \"a\", :type :invoke, :f :get, :key \"x\"}"),
-        r#"line 2: expected :process with a number from 0, found "a""#
+        r#"line 2: expected :process with a non-negative integer, found "a""#
     );
     assert_eq!(
         error_on_line_2("{:process 1, :type :invoke}"),
@@ -282,7 +282,7 @@ fn events_that_do_not_fit_together() {
     );
     assert_eq!(
         error_on_line_2("{:process 0, :type :invoke, :f :get, :key \"x\"}"),
-        "line 2: expected the end of the operation that process 0 invoked on line 1, found another :invoke"
+        "line 2: expected the completion of the operation that process 0 invoked on line 1, found another :invoke"
     );
     assert_eq!(
         error_on_line_2("{:process 0, :type :ok, :f :put, :key \"x\"}"),
@@ -356,7 +356,7 @@ fn an_unknown_format_is_answered_with_the_known_ones() {
     }
 }
 
-/// However a valid file is damaged, the result is a verdict or an error, never a panic.
+/// Corrupting a valid file yields a verdict or an error, never a panic.
 #[test]
 fn damaged_files_do_no_harm() {
     let good = r#"{:process 9, :type :invoke, :f :append, :key "0", :value "x 9 0 y"}
@@ -382,7 +382,7 @@ fn damaged_files_do_no_harm() {
     assert!(refused > 5_000 && refused < 20_000, "{refused}");
 }
 
-/// A write of 3 and a read of it, as each release of Jepsen logs them.
+/// A write of 3 and a read of it, in the log format of each Jepsen release.
 #[test]
 fn logs_of_all_releases_of_jepsen() {
     let lines = [
@@ -441,5 +441,5 @@ fn a_register_may_hold_words_and_start_with_a_value() {
 #[test]
 fn json_is_named() {
     let json = "[{\"process\": 0, \"type\": \"invoke\"}]";
-    assert!(error(json).ends_with("found JSON, which is not read"), "{}", error(json));
+    assert!(error(json).ends_with("found JSON, which is not supported"), "{}", error(json));
 }

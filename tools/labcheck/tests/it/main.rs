@@ -1,5 +1,5 @@
-//! Tests of the checker through its public interface. They form one program, so the generators in `common` and the
-//! generic search are compiled once.
+//! Tests of the checker's public interface. They form one binary, so the generators in `common` and the generic
+//! search are compiled once.
 
 mod anomalies;
 mod common;

@@ -1,4 +1,4 @@
-//! Every proof holds by itself, whatever the omitted operations did.
+//! Every proof is valid on its own, regardless of what the omitted operations did.
 //!
 //! This test shares no code with the checker. It tries everything that the omitted operations may have done: a read may
 //! have returned anything; a write may have taken effect at any time between its invocation and its response, any
@@ -13,8 +13,8 @@ use crate::common::register::{self, RegisterPlan};
 use crate::common::store::{FAULTS, Plan, Values};
 use crate::common::{Rng, store};
 
-/// Returns true if the operations in `kept` fit together. `may_matter` is false for states that no kept read can
-/// follow: writes need not lead there.
+/// Returns true if the operations in `kept` are consistent. `may_matter` is false for states that no kept read can
+/// follow, which are pruned.
 fn fits<S: Clone + Ord>(
     actions: &[Action<S>],
     kept: &[usize],

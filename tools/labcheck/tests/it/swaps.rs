@@ -1,5 +1,4 @@
-//! Keys whose values are swapped: the verdicts are compared with a checker that tries every order, and what students see in
-//! a report is a snapshot.
+//! Tests keys with swaps: verdicts are compared with a brute-force checker, and reports with snapshots.
 
 use insta::assert_snapshot;
 use labcheck::{Anomaly, KvHistory, KvInput, KvOutcome, OpId, Verdict, check_kv, explain_kv, report_kv};
@@ -8,11 +7,11 @@ use crate::common::Rng;
 use crate::common::brute::{Action, Apply, is_linearizable};
 use crate::common::script::history;
 
-/// A client's operation that has not returned.
+/// A client's pending operation.
 struct Running {
     id: OpId,
     request: Request,
-    /// The value that it has found, once it is executed.
+    /// The value it found, once executed.
     found: Option<String>,
 }
 
@@ -22,8 +21,8 @@ enum Request {
     Swap(String, String),
 }
 
-/// Runs a store with one key. If it is faulty, it executes some swaps twice, or on an old value.
-/// Returns the history with the ids of its operations.
+/// Runs a store with one key. A faulty store executes some swaps twice or against a stale value. Returns the history
+/// and the IDs of its operations.
 fn run(rng: &mut Rng) -> (KvHistory, Vec<OpId>) {
     let (is_faulty, has_appends) = (!rng.one_in(3), rng.one_in(3));
     let (clients, operations) = (1 + rng.below(4), 3 + rng.below(7));
@@ -41,7 +40,7 @@ fn run(rng: &mut Rng) -> (KvHistory, Vec<OpId>) {
             None => None,
             Some(mut operation) if operation.found.is_none() => {
                 if rng.one_in(8) {
-                    // Nobody learns whether it has taken effect.
+                    // The outcome stays unknown.
                     if rng.one_in(2) {
                         execute(&operation.request, &mut held, None);
                     }
@@ -81,7 +80,7 @@ fn invoke(rng: &mut Rng, history: &mut KvHistory, client: usize, has_appends: bo
     Running { id, request, found: None }
 }
 
-/// Executes an operation, which finds the `old` value if there is one. Returns what it has found.
+/// Executes an operation, against the value `old` if given. Returns the value it found.
 fn execute(request: &Request, held: &mut Vec<String>, old: Option<String>) -> String {
     let found = old.or_else(|| held.last().cloned()).unwrap_or_default();
     match request {
@@ -94,10 +93,10 @@ fn execute(request: &Request, held: &mut Vec<String>, old: Option<String>) -> St
     found
 }
 
-/// The operations as the simple checker takes them.
+/// Converts the operations for the brute-force checker.
 fn actions(history: &KvHistory, ids: &[OpId]) -> Vec<Action<String>> {
     let action = |&id: &OpId| {
-        let operation = history.get(id).expect("the id is of this history");
+        let operation = history.get(id).expect("the ID belongs to this history");
         let found = match &operation.outcome {
             KvOutcome::Ok(found) => found.clone(),
             _ => None,
@@ -138,7 +137,7 @@ fn verdicts_on_swaps_agree_with_trying_every_order() {
     assert!(linearizable > 8_000 && illegal > 8_000, "{linearizable} {illegal}");
 }
 
-/// Returns the report on a history with this anomaly, which these operations prove.
+/// Checks the anomaly and the witness for a scripted history, and returns the report.
 #[track_caller]
 fn report(script: &str, anomaly: Anomaly, operations: &[usize]) -> String {
     let history = history(script);

@@ -1,4 +1,4 @@
-//! A simple, slow checker that tries every order. The engines are compared with it.
+//! A brute-force checker that tries every order, used as an oracle for the engines.
 
 use std::collections::HashSet;
 use std::hash::Hash;
@@ -15,7 +15,7 @@ pub(crate) struct Action<S> {
     pub(crate) apply: Apply<S>,
 }
 
-/// Returns the state after an action, or `None` if the state before does not allow it.
+/// Returns the state after an action, or `None` if the previous state does not allow it.
 pub(crate) type Apply<S> = Box<dyn Fn(&S) -> Option<S>>;
 
 /// Returns true if each key of a history is linearizable.
@@ -46,7 +46,7 @@ pub(crate) fn register_actions(history: &[RegisterOperation]) -> Vec<Action<Opti
     history.iter().map(action).collect()
 }
 
-/// Returns true if some order of all complete actions, and of any of the others, can be executed from
+/// Returns true if all completed actions, plus any subset of the others, can be executed in some order from
 /// `initial`.
 pub(crate) fn is_linearizable<S: Clone + Eq + Hash>(actions: &[Action<S>], initial: S) -> bool {
     assert!(actions.len() <= 32);
@@ -81,7 +81,7 @@ fn search<S: Clone + Eq + Hash>(
     false
 }
 
-/// Returns the operations on a key, without those that failed.
+/// Returns the operations on a key, excluding failed ones.
 pub(crate) fn actions_on(history: &KvHistory, key: &str) -> Vec<Action<String>> {
     let mut actions = Vec::new();
     for operation in history.operations().filter(|operation| operation.key == key) {

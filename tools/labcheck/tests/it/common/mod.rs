@@ -12,7 +12,7 @@ use labcheck::{Operation, RegisterInput};
 
 pub(crate) type RegisterOperation = Operation<RegisterInput, Option<i64>>;
 
-/// The generator splitmix64. It is small, and its output will never change.
+/// The splitmix64 generator. It is small, and its output will never change.
 pub(crate) struct Rng(u64);
 
 impl Rng {
@@ -28,7 +28,7 @@ impl Rng {
         word ^ word >> 31
     }
 
-    /// Draws a number below `end`, which must not be 0.
+    /// Returns a random number below `end`, which must not be 0.
     pub(crate) fn below(&mut self, end: usize) -> usize {
         (self.next() % end as u64) as usize
     }

@@ -1,4 +1,4 @@
-//! A register with clients. Its histories are linearizable unless wrong reads are requested.
+//! A simulated register and its clients. Its histories are linearizable unless wrong reads are injected.
 
 use labcheck::{Operation, RegisterInput};
 
@@ -9,11 +9,11 @@ use super::{RegisterOperation, Rng};
 pub(crate) struct RegisterPlan {
     pub(crate) clients: usize,
     pub(crate) operations: usize,
-    /// An idle client invokes an operation once in this many turns: the higher, the less the operations overlap.
+    /// An idle client invokes an operation once in this many turns. Higher values mean less concurrency.
     pub(crate) rests: usize,
     /// The outcome of one in this many operations stays unknown; 0 for none.
     pub(crate) unknown: usize,
-    /// In a row of this many operations, all reads return a wrong value.
+    /// All reads in a run of this many consecutive operations return a wrong value.
     pub(crate) wrong_reads: usize,
 }
 
@@ -23,7 +23,7 @@ impl RegisterPlan {
         RegisterPlan { clients: 50, operations: 1_700, rests: 6, unknown: 0, wrong_reads: 0 };
 }
 
-/// A client of a register. It is idle or in an operation, given by its index.
+/// A client of a register: either idle or executing the operation with the given index.
 #[derive(Clone, Copy)]
 enum Client {
     Idle,

@@ -4,16 +4,17 @@ use std::collections::BTreeMap;
 
 use labcheck::{KvHistory, KvInput, OpId};
 
-/// Records a history from a script with one event on each line.
+/// Records a history from a script with one event per line.
 ///
-/// `3 put a` invokes an operation, as does `3 swap a b`; `3 ok`, `3 ok value`, `3 fail` and `3 unknown` end it. The number is
-/// the client's. All operations are on key `x`. In values, `_` means a space, and `-` alone is the empty value.
+/// `3 put a` and `3 swap a b` invoke an operation; `3 ok`, `3 ok value`, `3 fail` and `3 unknown` complete it. The
+/// number is the client ID. All operations are on key `x`. In values, `_` means a space, and a lone `-` is the empty
+/// value.
 pub(crate) fn history(script: &str) -> KvHistory {
     let mut history = KvHistory::new();
     let mut open: BTreeMap<u64, OpId> = BTreeMap::new();
     for line in script.lines().map(str::trim).filter(|line| !line.is_empty()) {
         let words: Vec<&str> = line.split(' ').collect();
-        let client = words[0].parse().expect("a line begins with a client's number");
+        let client = words[0].parse().expect("a line starts with a client ID");
         let value_at = |place: usize| match words.get(place) {
             None | Some(&"-") => String::new(),
             Some(value) => value.replace('_', " "),
@@ -33,7 +34,7 @@ pub(crate) fn history(script: &str) -> KvHistory {
                     "ok" => history.ok(id, Some(value)),
                     "fail" => history.fail(id),
                     "unknown" => history.unknown(id),
-                    _ => panic!("no event: {line}"),
+                    _ => panic!("not an event: {line}"),
                 }
                 continue;
             }

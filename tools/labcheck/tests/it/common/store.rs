@@ -1,4 +1,4 @@
-//! A key-value store with clients. Its histories are linearizable unless a fault is requested.
+//! A simulated key-value store and its clients. Its histories are linearizable unless a fault is injected.
 
 use labcheck::{KvHistory, KvInput, KvOutcome, OpId, Operation};
 
@@ -8,7 +8,7 @@ use super::Rng;
 #[derive(Clone, Copy)]
 pub(crate) struct Plan {
     pub(crate) clients: usize,
-    /// An idle client invokes an operation once in this many turns: the higher, the less the operations overlap.
+    /// An idle client invokes an operation once in this many turns. Higher values mean less concurrency.
     pub(crate) rests: usize,
     pub(crate) operations: usize,
     pub(crate) keys: usize,
@@ -29,11 +29,11 @@ pub(crate) struct Plan {
 /// The values that clients write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Values {
-    /// Each value is written once, and can be told apart from all others.
+    /// Each value is written once and is distinguishable from all others.
     Unique,
-    /// As above, but clients start again from the first value after this many operations.
+    /// Like `Unique`, but the values repeat after this many operations.
     Restarting(usize),
-    /// A few short values, again and again. Some are prefixes of others.
+    /// A few short, repeated values. Some are prefixes of others.
     Few,
 }
 
@@ -44,9 +44,9 @@ pub(crate) enum Fault {
     LostWrite,
     StaleRead,
     FutureRead,
-    /// A get shows two writes in the wrong order.
+    /// A get observes two writes in the wrong order.
     Reordered,
-    /// Gets return anything.
+    /// Gets return arbitrary values.
     Random,
 }
 
@@ -60,7 +60,7 @@ pub(crate) const FAULTS: [Fault; 6] = [
 ];
 
 impl Plan {
-    /// A correct store with one key, unique values, and clients that never rest.
+    /// A correct store with one key, unique values, and clients that are never idle.
     pub(crate) const CORRECT: Plan = Plan {
         clients: 5,
         rests: 1,
@@ -103,11 +103,11 @@ struct Store<'a> {
     /// Operations with an unknown outcome that may still take effect.
     lost: Vec<Running>,
     has_struck: bool,
-    /// The write that a get has shown too early. It is invoked next.
+    /// The write that a get observed too early. It is invoked next.
     promised: Option<Request>,
 }
 
-/// Runs a store: clients invoke operations, the store executes them, clients get responses, in random order.
+/// Runs a store, interleaving invocations, executions and responses at random.
 pub(crate) fn run(rng: &mut Rng, plan: Plan) -> KvHistory {
     let mut store = Store {
         rng,
@@ -138,7 +138,7 @@ pub(crate) fn run(rng: &mut Rng, plan: Plan) -> KvHistory {
     store.history
 }
 
-/// Returns the operations on a key as a search takes them, without those that failed.
+/// Converts the operations on a key into the search's input format, excluding failed ones.
 pub(crate) fn operations_on<'a>(
     history: &'a KvHistory,
     key: &str,
@@ -191,7 +191,7 @@ impl Store<'_> {
         }
     }
 
-    /// Takes an operation one step further. Returns `None` once it is over.
+    /// Advances an operation by one step. Returns `None` once it has finished.
     fn proceed(&mut self, mut operation: Running) -> Option<Running> {
         if operation.is_unknown {
             if self.rng.one_in(2) {
@@ -267,7 +267,7 @@ impl Store<'_> {
         }
     }
 
-    /// Returns true if a late fault occurs now. Faults of writes affect puts and appends, all others gets.
+    /// Returns true if a late fault occurs now. Write faults affect puts and appends; all others affect gets.
     fn strikes_late(&mut self, input: &KvInput) -> bool {
         let strikes_gets = !matches!(self.plan.fault, Some(Fault::DuplicateAppend | Fault::LostWrite));
         let is_near_the_end = self.history.len() * 5 > self.plan.operations * 4;
