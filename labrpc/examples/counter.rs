@@ -1,4 +1,4 @@
-//! A service that counts, on a network that loses one message in ten.
+//! A counter service on a network that drops one message in ten.
 //!
 //! `cargo run -p labrpc --example counter -- 7` runs it on seed 7. The chapter `handouts/src/tour.md` walks
 //! through it. Feel free to change this file: it is not graded.
@@ -10,11 +10,11 @@ use labrpc::sync::{Arc, Mutex};
 use labrpc::{Config, Handlers, Peer, Request, run, unreliable};
 use serde::{Deserialize, Serialize};
 
-/// A client asks the server to add one.
+/// A request to increment the counter.
 #[derive(Debug, Serialize, Deserialize)]
 struct AddOne {
     client: u64,
-    /// The request's number; `None` if this client does not number its requests.
+    /// The request's sequence number; `None` if this client does not use sequence numbers.
     number: Option<u64>,
 }
 
@@ -23,11 +23,11 @@ impl Request for AddOne {
     const KIND: &'static str = "AddOne";
 }
 
-/// What the server remembers.
+/// The server's state.
 #[derive(Default)]
 struct Counter {
     value: u64,
-    /// The number of each client's last request that was executed.
+    /// The sequence number of each client's last executed request.
     last: BTreeMap<u64, u64>,
 }
 
@@ -43,7 +43,7 @@ impl Counter {
     }
 }
 
-/// The ways in which a client can ask.
+/// The client's retry strategy.
 #[derive(Clone, Copy)]
 enum Way {
     Once,
@@ -51,7 +51,7 @@ enum Way {
     UntilAnsweredByNumber,
 }
 
-/// Adds one a hundred times. Returns how many requests were answered, and the counter's value.
+/// Sends 100 increments. Returns how many received a reply, and the counter's final value.
 fn add_hundred(seed: u64, way: Way) -> (u64, u64) {
     let report = run(&Config::new(seed), move |world| {
         for rule in unreliable() {
@@ -62,7 +62,7 @@ fn add_hundred(seed: u64, way: Way) -> (u64, u64) {
         let started = world.start(server, Duration::from_secs(1), || {
             Handlers::new().with(move |request: AddOne| shared.lock().add_one(request))
         });
-        started.expect("the server starts at once");
+        started.expect("the server starts immediately");
 
         let mut answered = 0;
         for number in 1..=100 {
@@ -83,12 +83,14 @@ fn add_hundred(seed: u64, way: Way) -> (u64, u64) {
 }
 
 fn main() {
-    let seed = std::env::args().nth(1).map_or(1, |seed| seed.parse().expect("a seed is a whole number"));
+    let seed = std::env::args()
+        .nth(1)
+        .map_or(1, |seed| seed.parse().expect("the seed must be a non-negative integer"));
     println!("seed {seed:<18}answered  counted");
     let ways = [
-        ("ask once", Way::Once),
-        ("ask until answered", Way::UntilAnswered),
-        ("the same, numbered", Way::UntilAnsweredByNumber),
+        ("no retries", Way::Once),
+        ("retries", Way::UntilAnswered),
+        ("retries, deduplicated", Way::UntilAnsweredByNumber),
     ];
     for (name, way) in ways {
         let (answered, counted) = add_hundred(seed, way);

@@ -1,6 +1,6 @@
-//! Encodes values as bytes, and decodes them again.
+//! Serialises values to bytes and back.
 //!
-//! The format is bincode, through serde. No other file depends on it.
+//! The format is bincode, via serde. No other file depends on the format.
 
 use std::fmt::{self, Display};
 
@@ -36,16 +36,16 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     encode_as(value)
 }
 
-/// Encodes a value like [`encode`], into bytes that can be shared.
+/// Like [`encode`], but returns shareable bytes.
 ///
 /// # Panics
 ///
-/// Like [`encode`].
+/// See [`encode`].
 pub fn encode_shared<T: Serialize + ?Sized>(value: &T) -> Bytes {
     encode_as(value)
 }
 
-/// Encodes a value into a `B`, which is only as large as needed.
+/// Encodes a value into a `B` with no excess capacity.
 pub(crate) fn encode_as<T: Serialize + ?Sized, B: for<'a> From<&'a [u8]> + From<Vec<u8>>>(value: &T) -> B {
     let mut buffer = [0; MESSAGE_BYTES];
     let encoded = match bincode::serde::encode_into_slice(value, &mut buffer, bincode::config::standard()) {
@@ -62,15 +62,15 @@ pub(crate) fn encode_as<T: Serialize + ?Sized, B: for<'a> From<&'a [u8]> + From<
     }
 }
 
-/// Returns the size of a value once it is encoded. Bytes are not copied for that.
+/// Returns the encoded size of a value without copying any bytes.
 pub(crate) fn encoded_size<T: Serialize + ?Sized>(value: &T) -> usize {
     let mut size = SizeWriter::default();
     let counted = bincode::serde::encode_into_writer(value, &mut size, bincode::config::standard());
-    // Whatever is wrong with the value shows when it is encoded.
+    // Any error surfaces later, when the value is encoded.
     counted.map_or(0, |()| size.bytes_written)
 }
 
-/// Decodes a value that [`encode`] encoded.
+/// Decodes a value produced by [`encode`].
 ///
 /// # Errors
 ///
@@ -81,12 +81,12 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Malformed> {
 
 /// Decodes a value from untrusted bytes.
 ///
-/// Malformed bytes can announce a string of any length. [`decode`] would allocate that much memory before
-/// reading on, which can abort the process.
+/// Malformed input can declare a string of any length. [`decode`] would allocate that much memory up front, which can
+/// abort the process.
 ///
 /// # Errors
 ///
-/// Like [`decode`], and if the value would take more than a gigabyte.
+/// In the same cases as [`decode`], or if the value would need more than a gigabyte.
 pub fn decode_foreign<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Malformed> {
     decode_with(bytes, bincode::config::standard().with_limit::<{ 1 << 30 }>())
 }

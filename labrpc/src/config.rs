@@ -1,4 +1,4 @@
-//! The settings of a run, and of a node's stalls.
+//! Settings for a run and for a node's stalls.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -21,13 +21,13 @@ pub struct Config {
     pub record: Recording,
     /// Time until a call to an unreachable server returns.
     pub unreachable: Range<Duration>,
-    /// Makes the run take a different course from some moment on.
+    /// Makes the run diverge from a given time onward.
     pub turn: Option<Turn>,
     /// Mean number of operations between preemptions; `None` lets the seed choose.
     pub preemption_mean: Option<u32>,
     /// Decides which thread runs next.
     pub schedule: Schedule,
-    /// Identifies the run if a failure ends the whole process; see [`crate::on_fatal`].
+    /// Identifies the run if a failure terminates the process; see [`crate::on_fatal`].
     pub label: String,
     /// A thread that uses this much CPU time without calling into labrpc is considered stuck.
     pub stuck_after: Duration,
@@ -36,11 +36,11 @@ pub struct Config {
     ///
     /// [`Report::unwritten`]: crate::Report::unwritten
     pub allow_unwritten: bool,
-    /// Destroys threads that were spawned by a node's code without unwinding them, in crashes and at the end
-    /// of the run. This saves up to a fifth of a run's time.
+    /// Destroys threads spawned by a node's code without unwinding them, in crashes and at the end of the run. This
+    /// saves up to a fifth of the run time.
     ///
     /// The destructors of such threads do not run, so everything they own leaks. This applies to the first
-    /// [`LEFT_BEHIND_MAX`] threads of a process. Later ones unwind when their run is over.
+    /// [`LEFT_BEHIND_MAX`] threads of a process. Later threads unwind when their run ends.
     ///
     /// Do not set this if a node can reach values that are pinned to another node's stacks, as in an
     /// intrusive list: the destructors that would unlink them do not run.
@@ -78,11 +78,10 @@ impl Config {
     }
 }
 
-/// A moment from which a run takes a different course. Two runs that differ only in this are identical up to
-/// then.
+/// A divergence point. Two runs that differ only in this setting are identical up to that point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Turn {
-    /// The moment, in virtual time.
+    /// The virtual time of the divergence.
     pub at: Duration,
     /// Selects one of the possible continuations.
     pub way: u64,
@@ -91,11 +90,11 @@ pub struct Turn {
 /// How much of a run is recorded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recording {
-    /// Nothing beyond the events that an [`Observer`](crate::Observer) always sees.
+    /// Only the events that an [`Observer`](crate::Observer) always receives.
     Off,
-    /// The observer also sees notes, facts and stalls, so that it can keep its own record.
+    /// The observer also receives notes, facts and stalls, so that it can keep its own record.
     Details,
-    /// The same, and the [`Report`](crate::Report) has a trace.
+    /// Like `Details`, and the [`Report`](crate::Report) also contains a trace.
     Trace,
 }
 
@@ -112,14 +111,14 @@ pub enum Schedule {
 
 /// How often the threads of a node stall, and for how long.
 ///
-/// A stalled thread does not run, as if the operating system had given its core to another program.
+/// A stalled thread does not run, as if the operating system had descheduled it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stalls {
-    /// One in this many stall points stalls the thread that reaches it, on average. Every operation, such as
-    /// a lock or a send, is a stall point; so are the moments before a disk read, after a save, and after a
-    /// wake-up from a condition variable. An unlock counts as eight.
+    /// On average, one in this many stall points stalls the thread that reaches it. Stall points occur at every
+    /// operation, such as a lock or a send, and also before a disk read, after a save, and after waking from a
+    /// condition variable. An unlock counts as eight.
     pub one_in: u32,
-    /// The length of a stall. Each doubling is equally likely: between 1 and 16 ms, a stall takes 1 to 2 ms
-    /// as often as 8 to 16 ms.
+    /// The duration of a stall, roughly log-uniform: in the range 1 to 16 ms, a stall lasts 1 to 2 ms as often as 8
+    /// to 16 ms.
     pub span: Range<Duration>,
 }

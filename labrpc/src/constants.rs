@@ -1,6 +1,6 @@
-//! The constants of the simulated world: delays, losses and limits.
+//! Simulator constants: delays, loss rates and limits.
 //!
-//! The network's values are those of the original labs, so existing advice still applies.
+//! The network parameters match the original labs, so existing advice still applies.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -11,13 +11,13 @@ pub const RELIABLE_DELAY: Range<Duration> = Duration::from_micros(500)..Duration
 /// One-way delay of a request on an unreliable link: 0 to 26 ms. Replies take [`RELIABLE_DELAY`].
 pub const UNRELIABLE_DELAY: Range<Duration> = Duration::ZERO..Duration::from_millis(26);
 
-/// Probability that an unreliable link loses a message, request or reply.
+/// Probability that an unreliable link drops a request or a reply.
 pub const UNRELIABLE_LOSS: f64 = 0.10;
 
-/// Probability that long reordering holds a message back.
+/// Probability that long reordering delays a message.
 pub const LONG_REORDERING_CHANCE: f64 = 2.0 / 3.0;
 
-/// Extra delay of a message that long reordering holds back: 200 to 2,200 ms.
+/// Extra delay that long reordering adds to a message: 200 to 2,200 ms.
 pub const LONG_REORDERING_DELAY: Range<Duration> = Duration::from_millis(200)..Duration::from_millis(2_200);
 
 /// Time until a call to an unreachable server returns in lab 2: 0 to 7,000 ms.
@@ -32,15 +32,16 @@ pub const UNREACHABLE_LAB3: Range<Duration> = Duration::ZERO..Duration::from_mil
 /// operations happen at the same instant.
 pub const OPERATION_COST: Duration = Duration::from_nanos(200);
 
-/// The number of operations that a thread can make without waiting for time, a message or a signal: 0.2 s of
-/// virtual time. A thread that makes more is polling.
+/// The number of operations that a thread can perform without waiting for a timer, a message or a signal: 0.2 s of
+/// virtual time. A thread that exceeds it is busy-waiting.
 pub const BUSY_MAX: u64 = 1_000_000;
 
-/// Starting a thread counts as this many operations towards [`BUSY_MAX`]: a loop that calls its peers without a pause
-/// costs far more than one that only looks at the clock.
+/// Spawning a thread counts as this many operations towards [`BUSY_MAX`]: a loop that calls its peers without pausing
+/// costs far more than one that only reads the clock.
 pub const BUSY_PER_SPAWN: u64 = 50;
 
-/// A timeout this short is no wait: a thread that calls `recv_timeout` with it again and again is polling.
+/// A timeout this short does not count as waiting: a thread that repeatedly passes it to `recv_timeout` is
+/// busy-waiting.
 pub const POLL: Duration = Duration::from_micros(10);
 
 /// Mean number of operations between two preemptions of a thread; the actual number lies between 1 and twice
@@ -52,21 +53,20 @@ pub const PREEMPTION_MEANS: [u32; 3] = [4, 16, 64];
 pub const THREADS_MAX: usize = 30_000;
 
 /// The maximum number of threads that crashes destroy without unwinding in one run; see
-/// [`Config::leaves_threads`](crate::Config::leaves_threads). Such threads may keep their stacks until the
-/// run is over.
+/// [`Config::leaves_threads`](crate::Config::leaves_threads). Such threads may keep their stacks until the run ends.
 pub const SPARED_MAX: usize = 1_500;
 
-/// The maximum number of threads that one process leaves behind, at about two kilobytes each; see
+/// The maximum number of threads that one process leaks, at about two kilobytes each; see
 /// [`Config::leaves_threads`](crate::Config::leaves_threads).
 pub const LEFT_BEHIND_MAX: usize = 100_000;
 
 /// Stack size of a simulated thread. Only the pages that are touched cost memory.
 pub const STACK_BYTES: usize = 256 * 1024;
 
-/// A thread that uses this much CPU time without calling into labrpc is considered to be in an endless loop.
+/// A thread that uses this much CPU time without calling into labrpc is considered to be in an infinite loop.
 pub const STUCK_AFTER: Duration = Duration::from_secs(3);
 
-/// A run fails if a thread catches its own crash, with `catch_unwind`, more often than this.
+/// A run fails if a thread catches its own crash with `catch_unwind` more than this many times.
 pub const SWALLOWED_CRASHES_MAX: u32 = 64;
 
 /// Virtual time after which a run fails, unless the test sets another limit.

@@ -11,10 +11,10 @@ use std::ops::Deref;
 use std::ptr::{self, NonNull};
 use std::thread::LocalKey;
 
-/// A thread-local pointer to what the OS thread is running; null outside a simulation.
+/// A thread-local pointer to the running kernel or simulation; null outside a simulation.
 pub(crate) struct Slot<T>(Cell<*const T>);
 
-/// A reference to what a [`Slot`] points to.
+/// A reference to the value in a [`Slot`].
 ///
 /// It cannot leave its OS thread, and no code keeps one beyond the call that fetched it.
 pub(crate) struct Current<T>(NonNull<T>);
@@ -39,7 +39,7 @@ impl<T> Slot<T> {
     ///
     /// # Panics
     ///
-    /// If the slot is taken.
+    /// If the slot is already occupied.
     pub(crate) fn enter<'a>(slot: &'static LocalKey<Slot<T>>, value: &'a T) -> Entered<'a, T> {
         let previous = slot.with(|slot| slot.0.replace(value));
         assert!(previous.is_null(), "a simulation cannot be started inside a simulation");

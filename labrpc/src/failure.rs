@@ -28,73 +28,73 @@ pub enum Cause {
         /// The panic's message.
         message: String,
     },
-    /// Every thread waits and nothing can wake one, or some threads wait for each other's locks in a cycle.
+    /// All threads are blocked and nothing can wake them, or some threads form a cycle of lock waits.
     Deadlock {
         /// True for a cycle of locks. Other threads may still have been running.
         cycle: bool,
         /// The waiting threads.
         waiting: Vec<Stuck>,
     },
-    /// A thread of a crashed node kept running: it caught the unwinding again and again.
+    /// A thread of a crashed node kept running by repeatedly catching the unwind.
     SwallowedCrash {
         /// The thread, and the last operation from which it was unwound.
         place: Place,
-        /// How often it caught the unwinding.
+        /// How many times it caught the unwind.
         times: u32,
     },
-    /// A destructor that ran during a crash or a panic needed a lock that a living thread held.
+    /// A destructor running during a crash or a panic needed a lock held by a live thread.
     LockNeededByDrop {
-        /// The unwinding thread, and the line at which it asked for the lock.
+        /// The unwinding thread, and the line at which it requested the lock.
         place: Place,
         /// The thread that holds the lock, and the line at which it took the lock.
         holder: Option<Place>,
     },
-    /// The run took more virtual time than allowed.
+    /// The run exceeded its virtual time limit.
     TimeLimit {
         /// The limit.
         limit: Duration,
     },
-    /// The run took more operations than allowed.
+    /// The run exceeded its operation limit.
     StepLimit {
         /// The limit.
         limit: u64,
         /// The thread that was running, and its last operation.
         place: Place,
     },
-    /// A thread made [`BUSY_MAX`](crate::constants::BUSY_MAX) operations without waiting for time, a message
+    /// A thread performed [`BUSY_MAX`](crate::constants::BUSY_MAX) operations without waiting for a timer, a message
     /// or a signal.
     Polling {
         /// The thread, and its last operation.
         place: Place,
     },
-    /// The run reached [`THREADS_MAX`](crate::constants::THREADS_MAX) living threads.
+    /// The run reached [`THREADS_MAX`](crate::constants::THREADS_MAX) live threads.
     TooManyThreads {
-        /// One of the threads that wait at the most common line; `None` if none waits.
+        /// A thread blocked at the most common line; `None` if no thread is blocked.
         like: Option<Box<Stuck>>,
-        /// The number of threads that wait there for the same thing.
+        /// The number of threads blocked at that line for the same reason.
         alike: usize,
     },
-    /// A thread neither called into labrpc nor ended. This ends the process.
+    /// A thread neither called into labrpc nor exited. This terminates the process.
     Stuck {
         /// The thread, and its last call into labrpc.
         place: Place,
         /// True if the thread is asleep in the operating system, false if it is computing.
         blocked: bool,
-        /// The thread's stack frames in the code under test, innermost first, as far as they are known.
+        /// The thread's known stack frames in the code under test, innermost first.
         frames: Vec<String>,
     },
-    /// A thread overflowed its stack. This ends the process.
+    /// A thread overflowed its stack. This terminates the process.
     StackOverflow {
         /// The thread, and its last call into labrpc.
         place: Place,
         /// The size of its stack in KiB.
         kib: usize,
-        /// The thread's stack frames in the code under test, innermost first, as far as they are known.
+        /// The thread's known stack frames in the code under test, innermost first.
         frames: Vec<String>,
     },
-    /// The test ended the run, through [`crate::World::fail`].
+    /// The test failed the run by calling [`crate::World::fail`].
     Stopped {
-        /// The message that the test gave.
+        /// The test's message.
         message: String,
     },
 }
@@ -104,7 +104,7 @@ pub enum Cause {
 pub struct Stuck {
     /// The thread, and the line at which it waits.
     pub place: Place,
-    /// The thing that would end its wait, such as `a lock`.
+    /// What it is waiting for, such as `a lock`.
     pub waiting_for: String,
     /// For a lock, the thread that holds it, and the line at which it took the lock.
     pub holder: Option<Place>,
@@ -113,8 +113,8 @@ pub struct Stuck {
 }
 
 impl Cause {
-    /// If the cause is a `todo!`, returns its message, which says what is still to be written, or
-    /// `this function` if it has none.
+    /// If the cause is a `todo!`, returns its message, which names the unimplemented code, or `this function` if it
+    /// has none.
     pub fn unwritten(&self) -> Option<&str> {
         let Cause::Panic { message, .. } = self else { return None };
         let rest = message.strip_prefix("not yet implemented")?;
@@ -144,13 +144,13 @@ impl Display for Cause {
             }
             Cause::SwallowedCrash { place, times } => write!(
                 f,
-                "{} kept running after its node crashed: it caught the unwinding {times} times with catch_unwind, last at {}",
+                "{} kept running after its node crashed: it caught the unwind {times} times with catch_unwind, most recently at {}",
                 place.thread, place.line
             ),
             Cause::LockNeededByDrop { place, holder } => {
                 write!(
                     f,
-                    "a Drop in {} needs a lock at {}, but a thread cannot wait while a crash or a panic unwinds it",
+                    "a Drop in {} needs a lock at {}, but a thread cannot block while it is unwinding from a crash or a panic",
                     place.thread, place.line
                 )?;
                 match holder {
@@ -165,20 +165,18 @@ impl Display for Cause {
             }
             Cause::StepLimit { limit, place } => write!(
                 f,
-                "the run exceeded its limit of {limit} operations, such as locks and sends; the last was that of {} at {}",
+                "the run exceeded its limit of {limit} operations, such as locks and sends; the last one was in {} at {}",
                 place.thread, place.line
             ),
-            Cause::Polling { place } => write!(
-                f,
-                "{} polls without sleeping: it keeps running at {}, and never waits",
-                place.thread, place.line
-            ),
+            Cause::Polling { place } => {
+                write!(f, "{} polls without sleeping: it is busy-waiting at {}", place.thread, place.line)
+            }
             Cause::TooManyThreads { like, alike } => {
-                write!(f, "{THREADS_MAX} threads are alive, which is the most that a run can have")?;
+                write!(f, "the run reached its limit of {THREADS_MAX} live threads")?;
                 match like {
                     Some(stuck) => write!(
                         f,
-                        "; {alike} of them wait for {} at {}, such as {}",
+                        "; {alike} of them are waiting for {} at {}, such as {}",
                         stuck.waiting_for, stuck.place.line, stuck.place.thread
                     ),
                     None => Ok(()),
@@ -192,7 +190,7 @@ impl Display for Cause {
                 let where_blocked = at_frames(frames);
                 write!(f, "{} is blocked by something outside the simulation{where_blocked}", place.thread)?;
                 write!(f, "\n  its last call into labrpc was at {}", place.line)?;
-                f.write_str("\n  does it wait for a lock, a channel or a timeout of std or parking_lot? Use labrpc::sync and labrpc::channel instead")
+                f.write_str("\n  is it waiting on a lock, channel or timeout from std or parking_lot? Use labrpc::sync and labrpc::channel instead")
             }
             Cause::StackOverflow { place, kib, frames } => {
                 write!(f, "{} overflowed its stack of {kib} KiB{}", place.thread, at_frames(frames))?;

@@ -1,4 +1,4 @@
-//! Requests, and the handlers that answer them.
+//! Requests and their handlers.
 
 use std::fmt::Debug;
 use std::rc::Rc;
@@ -18,7 +18,7 @@ pub trait Request: Serialize + DeserializeOwned + Debug + Send + 'static {
     const KIND: &'static str;
 }
 
-/// A node's handlers, one for each kind of request that it answers.
+/// A node's handlers, one for each kind of request that it serves.
 #[derive(Default)]
 pub struct Handlers {
     handlers: Vec<(&'static str, Box<Handler>)>,
@@ -38,7 +38,7 @@ impl Handlers {
     /// If requests of that kind already have a handler.
     #[must_use]
     pub fn with<R: Request>(mut self, handler: impl Fn(R) -> R::Reply + Send + Sync + 'static) -> Handlers {
-        assert!(!self.offers(R::KIND), "requests of kind {} have a handler already", R::KIND);
+        assert!(!self.offers(R::KIND), "requests of kind {} already have a handler", R::KIND);
         let handle = move |bytes: &[u8], delivered: &dyn Fn(&dyn Body)| {
             let request: R = decode_foreign(bytes)?;
             delivered(&request);
@@ -57,7 +57,7 @@ impl Handlers {
     #[must_use]
     pub fn and(mut self, other: Handlers) -> Handlers {
         for (kind, _) in &other.handlers {
-            assert!(!self.offers(kind), "requests of kind {kind} have a handler already");
+            assert!(!self.offers(kind), "requests of kind {kind} already have a handler");
         }
         self.handlers.extend(other.handlers);
         self
@@ -82,7 +82,7 @@ impl Handlers {
     }
 }
 
-/// Decodes a request, passes it to the callback, has the handler answer it, and encodes the reply.
+/// Decodes a request, passes it to the callback, runs the handler, and encodes the reply.
 pub(crate) type Handler = dyn Fn(&[u8], &dyn Fn(&dyn Body)) -> Result<Reply, Malformed> + Send + Sync;
 
 /// The reply of a handler, before and after encoding.

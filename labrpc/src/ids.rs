@@ -1,6 +1,6 @@
-//! Identifiers for the nodes of a simulated world and their incarnations.
+//! Identifiers for simulated nodes and their incarnations.
 
-/// Identifies a node, that is, a host in the simulated world. Node 0 is the tester's and never crashes.
+/// Identifies a node, that is, a simulated host. Node 0 runs the tester and never crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct NodeId(pub u32);
 
@@ -13,11 +13,11 @@ impl NodeId {
     }
 }
 
-/// One incarnation of a node: its life from a start to the next crash.
+/// One incarnation of a node: the period from a start to the next crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Incarnation {
     /// The node.
     pub node: NodeId,
-    /// Its number among the incarnations of the node, counting from 1.
+    /// The incarnation number, starting at 1.
     pub number: u32,
 }

@@ -6,11 +6,11 @@
 //! For code under test: [`thread`], [`sync`], [`channel`], [`time`], [`rng`], and [`Peer::call`].
 //!
 //! For tests: [`run`] and [`World`] (start here), [`LinkRule`] to inject network faults, [`Observer`] to watch a
-//! run, [`Trace`] to read what happened, [`Stream`] to draw random plans.
+//! run, [`Trace`] to read what happened, [`Stream`] to generate random plans.
 //!
-//! For maintainers: `kernel/` decides which thread runs and when, `nodes/` adds everything else that a host has, `net/`
-//! carries messages, `disk/` keeps what survives a crash, `record/` logs what happens, `host/` deals with the real
-//! operating system, and `sim/` puts the parts together.
+//! For maintainers: `kernel/` schedules threads, `nodes/` models the rest of a host, `net/` delivers messages,
+//! `disk/` provides durable storage, `record/` logs events, `host/` interfaces with the real operating system, and
+//! `sim/` assembles the parts.
 
 pub mod channel;
 pub mod codec;

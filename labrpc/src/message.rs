@@ -33,18 +33,18 @@ pub enum Leg {
 /// A request or a reply.
 #[derive(Debug)]
 pub struct Message<'a> {
-    /// The number of the call, counting from 1. The request, the reply and all duplicates share it.
+    /// The call ID, starting at 1. The request, the reply and all duplicates share it.
     pub call: u64,
     /// Whether this is the request or the reply.
     pub leg: Leg,
-    /// The kind of the request, on replies too.
+    /// The request's kind, which its reply shares.
     pub kind: &'static str,
     /// The sender.
     pub from: Incarnation,
     /// The receiver.
     pub to: NodeId,
-    /// For a delivered request, the number of that delivery, counting from 1 over the whole run. A reply
-    /// carries the number of the delivery it answers. A request that has not been delivered has 0.
+    /// For a delivered request, the delivery ID, starting at 1 and unique within the run. A reply carries the
+    /// delivery ID of its request. An undelivered request has 0.
     pub delivery: u64,
     /// The encoded message.
     pub bytes: &'a [u8],
@@ -53,10 +53,10 @@ pub struct Message<'a> {
     pub body: Option<&'a dyn Body>,
 }
 
-/// The reason why a message did not arrive.
+/// Why a message did not arrive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LossReason {
-    /// An unreliable link lost it.
+    /// An unreliable link dropped it.
     Chance,
     /// The link was cut.
     Cut,
@@ -64,7 +64,7 @@ pub enum LossReason {
     Down,
     /// The sender crashed while the message was in flight.
     SenderCrashed,
-    /// Nobody was waiting for this reply: the call had already returned, or its caller was gone.
+    /// No caller was waiting for this reply: the call had already returned, or its caller no longer existed.
     NobodyWaits,
     /// The network held the message, and the test then dropped it.
     Dropped,
@@ -76,8 +76,8 @@ impl Display for LossReason {
             LossReason::Chance => "lost",
             LossReason::Cut => "lost: the link is cut",
             LossReason::Down => "lost: the receiver is down",
-            LossReason::SenderCrashed => "lost: the sender has crashed",
-            LossReason::NobodyWaits => "ignored: the call is over",
+            LossReason::SenderCrashed => "lost: the sender crashed",
+            LossReason::NobodyWaits => "ignored: the call has ended",
             LossReason::Dropped => "dropped by the test",
         })
     }

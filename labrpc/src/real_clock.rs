@@ -1,11 +1,12 @@
-//! The clock of a server outside a simulation: that of the operating system, except that it can stand still.
+//! The clock of a server outside a simulation: the operating system's clock, except that it can be paused.
 //!
-//! Timeouts in students' code stand for a number of steps that others need. On a busy machine, a thread may wait for a
-//! processor, or a save for the disk, for longer than a whole election timeout. If the clock goes on, one election
-//! follows the other. So it stops while something below the students' code is in the way.
+//! Timeouts in students' code assume that peers get to run in the meantime. On a busy machine, a thread may wait for
+//! a CPU, or a save may wait for the disk, for longer than an election timeout. If the clock kept running, the
+//! cluster would hold one election after another. So the clock pauses while a layer below the students' code is
+//! causing the delay.
 //!
-//! The clock of a leader never stops: it may answer reads for as long as a lease lasts, and meanwhile real time passes for
-//! everybody else.
+//! A leader's clock never pauses: it may serve reads for the duration of a lease, and real time keeps passing for the
+//! other servers.
 
 use std::ops::Range;
 use std::sync::OnceLock;
@@ -18,27 +19,27 @@ use crate::units::{Nanos, nanos};
 static CLOCK: Mutex<Clock> =
     const_mutex(Clock { real: 0, shown: 0, may_stop: true, stops: Vec::new(), last: 0 });
 
-/// The shortest wait while the clock stands still, so that code that waits for the rest of a time does not spin.
+/// The minimum wait while the clock is paused, so that code waiting out the rest of a timeout does not spin.
 const SHORTEST_WAIT: Duration = Duration::from_millis(1);
 
 struct Clock {
-    /// The time of the operating system when this was last brought up to date, and the time that the clock showed.
+    /// The operating system's time and this clock's time at the last update.
     real: Nanos,
     shown: Nanos,
     may_stop: bool,
-    /// For each reason to stand still: its number, and the time during which it counts.
+    /// The ID and the time range of each pause.
     stops: Vec<(u64, Range<Nanos>)>,
-    /// The number of the last reason.
+    /// The most recently assigned ID.
     last: u64,
 }
 
-/// Keeps the real clock of this process from going on until it is dropped.
+/// Pauses this process's real clock until dropped.
 #[derive(Debug)]
-#[must_use = "the clock goes on when this is dropped"]
+#[must_use = "the clock resumes when this is dropped"]
 pub struct ClockStop(u64);
 
 impl ClockStop {
-    /// Stops the clock after `grace`, unless this is dropped before.
+    /// Pauses the clock after `grace`, unless this is dropped first.
     pub fn after(grace: Duration) -> ClockStop {
         let mut clock = CLOCK.lock();
         clock.go_on(real_now());
@@ -48,8 +49,8 @@ impl ClockStop {
         ClockStop(number)
     }
 
-    /// Lets the clock go on after `limit`, even if this has not been dropped by then. Whatever may itself wait for time to
-    /// pass needs a limit.
+    /// Resumes the clock after `limit`, even if this has not been dropped by then. Any operation that may itself wait
+    /// for time to pass needs a limit.
     pub fn end_within(&self, limit: Duration) {
         let mut clock = CLOCK.lock();
         clock.go_on(real_now());
@@ -58,7 +59,7 @@ impl ClockStop {
         own.for_each(|(_, stop)| stop.end = stop.end.min(end));
     }
 
-    /// Says whether the clock may stop at all. Nobody may rely on it to measure a lease while it may.
+    /// Sets whether the clock may pause at all. While it may, it must not be used to measure a lease.
     pub fn allow(may_stop: bool) {
         let mut clock = CLOCK.lock();
         if clock.may_stop != may_stop {
@@ -77,10 +78,10 @@ impl Drop for ClockStop {
 }
 
 impl Clock {
-    /// Brings the clock up to date. It shows the time that has passed outside all stops.
+    /// Updates the clock, counting only the time outside all pauses.
     fn go_on(&mut self, real: Nanos) {
         self.stops.sort_by_key(|(_, stop)| stop.start);
-        // Everything before this moment has been counted, or lies in a stop.
+        // All time before this point has been counted or falls within a pause.
         let mut done = self.real;
         for (_, stop) in self.stops.iter().filter(|_| self.may_stop) {
             self.shown += stop.start.min(real).saturating_sub(done);
@@ -96,14 +97,14 @@ fn real_now() -> Nanos {
     nanos(ORIGIN.get_or_init(std::time::Instant::now).elapsed())
 }
 
-/// Returns the time that the clock shows.
+/// Returns the clock's current time.
 pub(crate) fn now() -> Nanos {
     let mut clock = CLOCK.lock();
     clock.go_on(real_now());
     clock.shown
 }
 
-/// Calls `wait` with the time that is left, until it returns something or until `limit` has passed on the clock.
+/// Calls `wait` with the remaining time until it returns `Some` or `limit` has elapsed on the clock.
 pub(crate) fn wait_within<T>(limit: Duration, mut wait: impl FnMut(Duration) -> Option<T>) -> Option<T> {
     let deadline = now().saturating_add(nanos(limit));
     let mut left = limit;
@@ -131,15 +132,15 @@ mod tests {
             clock.shown
         };
         assert_eq!(shown(10, &[]), 10);
-        // A stop that begins at 15, and one that is over before it counts.
+        // A pause that begins at 15, and one that is cancelled before it begins.
         assert_eq!(shown(12, &[(15, OPEN), (20, OPEN)]), 12);
         assert_eq!(shown(18, &[(15, OPEN), (20, OPEN)]), 15);
         assert_eq!(shown(30, &[(15, OPEN)]), 15);
         assert_eq!(shown(31, &[]), 16);
-        // Another thread has read the time a moment earlier.
+        // Another thread read the time slightly earlier.
         assert_eq!(shown(30, &[]), 16);
         assert_eq!(shown(40, &[(20, OPEN)]), 16);
-        // Some stops end by themselves: here, the clock goes on from 45 to 50 and from 70 on.
+        // Some pauses expire automatically: here, the clock runs from 45 to 50 and from 70 onward.
         assert_eq!(shown(80, &[(60, 70), (50, 65), (20, 45), (90, OPEN)]), 31);
         clock.may_stop = false;
         clock.go_on(90);

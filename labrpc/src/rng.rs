@@ -1,4 +1,4 @@
-//! Random numbers, in place of the crate `rand`.
+//! Random numbers that replace the `rand` crate.
 //!
 //! Inside a simulation, each node draws from its own stream, which is derived from the run's seed. Outside,
 //! each OS thread has a stream that the operating system seeds.
@@ -23,18 +23,18 @@ pub fn next_u64() -> u64 {
 /// If `range` is empty.
 #[track_caller]
 pub fn range(range: Range<u64>) -> u64 {
-    assert!(range.start < range.end, "rng::range needs a range that is not empty, got {range:?}");
+    assert!(range.start < range.end, "rng::range needs a non-empty range, got {range:?}");
     with_stream(|stream| stream.range(range))
 }
 
-/// Returns a random time span in `range`, in whole nanoseconds.
+/// Returns a random duration in `range`, in whole nanoseconds.
 ///
 /// # Panics
 ///
 /// If `range` is empty.
 #[track_caller]
 pub fn duration(range: Range<Duration>) -> Duration {
-    assert!(range.start < range.end, "rng::duration needs a range that is not empty, got {range:?}");
+    assert!(range.start < range.end, "rng::duration needs a non-empty range, got {range:?}");
     with_stream(|stream| stream.duration(&range))
 }
 

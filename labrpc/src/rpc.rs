@@ -16,11 +16,11 @@ use crate::sim::here;
 
 /// Carries requests to another process, outside a simulation.
 pub trait Transport: Send + Sync {
-    /// Sends an encoded request and waits for the encoded reply; `None` if none will come.
+    /// Sends an encoded request and waits for the encoded reply; `None` if none will arrive.
     fn call(&self, kind: &str, request: &[u8]) -> Option<Vec<u8>>;
 
-    /// Told that a request of so many bytes is about to be encoded, which can take a while, and sent. If this returns
-    /// false, the request is lost.
+    /// Called before a request of the given size is encoded and sent, since encoding can be slow. If this returns
+    /// false, the request is dropped.
     fn announce(&self, _kind: &str, _bytes: usize) -> bool {
         true
     }
@@ -51,20 +51,20 @@ impl Peer {
 
     /// Sends `request` and waits for the reply.
     ///
-    /// Returns `None` if no reply came. The request or the reply may have been lost, or the server may be
-    /// down or cut off. `None` does not tell you which, and the server may have carried out the request
-    /// anyway. A call to an unreachable server takes up to 7 s to return in lab 2, and up to 100 ms in lab 3.
+    /// Returns `None` if no reply arrived. The request or the reply may have been lost, or the server may be down or
+    /// partitioned. `None` does not tell you which, and the server may have executed the request anyway. A call to an
+    /// unreachable server takes up to 7 s to return in lab 2, and up to 100 ms in lab 3.
     ///
     /// The network can delay, reorder and duplicate requests. The call itself returns once, with the first
     /// reply to arrive.
     ///
-    /// Do not hold a lock across a call. Threads are cheap, so give each call its own.
+    /// Do not hold a lock across a call. Threads are cheap, so make each call on its own thread.
     ///
     /// # Panics
     ///
     /// If the peer belongs to a simulation and the caller runs outside one.
     #[track_caller]
-    #[must_use = "a call can go unanswered: `None` means that no reply came"]
+    #[must_use = "a call can fail: `None` means that no reply arrived"]
     pub fn call<R: Request>(&self, request: &R) -> Option<R::Reply> {
         match &self.route {
             Route::Simulated(to) => call_simulated(*to, request, Location::caller()),

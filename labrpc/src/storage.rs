@@ -1,7 +1,7 @@
 //! The handle through which a node reads and writes its disk.
 //!
-//! The labs wrap it in a typed interface, which is what students see. A disk is simulated, exists only in
-//! memory, or is a real one, written by a [`Storage`] outside this crate.
+//! The labs wrap it in a typed interface for students. A disk is simulated, in-memory, or real; a real disk is
+//! written by a [`Storage`] outside this crate.
 
 use std::fmt::{self, Debug};
 use std::panic::Location;
@@ -17,13 +17,13 @@ use crate::sim::{Sim, here};
 pub trait Storage: Send + Sync {
     /// Makes `write` durable before returning. Writes never overlap.
     ///
-    /// The server continues as soon as this returns, so a storage that fails must end the process instead of
-    /// returning.
+    /// The server continues as soon as this returns, so on failure an implementation must terminate the process
+    /// instead of returning.
     fn write(&self, write: &DiskWrite);
 
-    /// Returns what [`Disk::bytes_without_blob`] reports. When that reaches a limit, a service replaces the
-    /// records by a new blob. Next to a large blob, this costs more than a few records do, so a storage can
-    /// report less than their size.
+    /// Returns the size that [`Disk::bytes_without_blob`] reports. When that reaches a limit, a service replaces the
+    /// records with a new blob. Rewriting a large blob costs more than keeping a few records, so an implementation
+    /// may report less than their actual size.
     fn reported_bytes(&self, sizes: &Sizes) -> usize {
         sizes.without_blob
     }
@@ -40,7 +40,7 @@ enum Backend {
     Real(Arc<RealDisk>),
 }
 
-/// A real disk, and a copy of its content in memory, which serves all reads.
+/// A real disk, with an in-memory copy of its contents that serves all reads.
 struct RealDisk {
     storage: Box<dyn Storage>,
     /// Held during a write. Reads do not wait for it.
@@ -69,7 +69,7 @@ impl Disk {
         })))
     }
 
-    /// Returns the content of the disk.
+    /// Returns the contents of the disk.
     ///
     /// # Panics
     ///
@@ -79,22 +79,22 @@ impl Disk {
         self.with(|stored| stored.content.clone())
     }
 
-    /// Returns only the blob. Unlike [`Disk::read`], this does not take longer if there are many records.
+    /// Returns only the blob. Unlike [`Disk::read`], its cost does not grow with the number of records.
     ///
     /// # Panics
     ///
-    /// Like [`Disk::read`].
+    /// See [`Disk::read`].
     #[track_caller]
     pub fn read_blob(&self) -> Bytes {
         self.with(|stored| stored.content.blob.clone())
     }
 
-    /// Returns the total size of header and records in bytes, or what a real disk's [`Storage`] reports in its
-    /// place.
+    /// Returns the total size of the header and records in bytes or, for a real disk, the size that its [`Storage`]
+    /// reports.
     ///
     /// # Panics
     ///
-    /// Like [`Disk::read`].
+    /// See [`Disk::read`].
     #[track_caller]
     pub fn bytes_without_blob(&self) -> usize {
         match &self.0 {
@@ -115,7 +115,7 @@ impl Disk {
         }
     }
 
-    /// Carries out `write`, and returns once it is durable. Tests and traces see `body`, the saved value
+    /// Performs `write` and returns once it is durable. Tests and traces see `body`, the saved value
     /// before encoding.
     ///
     /// # Panics

@@ -2,7 +2,7 @@
 //!
 //! Every source of randomness in a simulation has its own stream, so removing one fault from a run does not
 //! reshuffle everything else. The generator's output is fixed by its definition, and range sampling is
-//! written out here instead of taken from a library, so a seed keeps its meaning when dependencies are
+//! implemented here instead of taken from a library, so a seed keeps its meaning when dependencies are
 //! updated.
 
 use std::cell::Cell;
@@ -19,7 +19,7 @@ use crate::units::nanos;
 pub enum Purpose {
     /// Picks the next thread, and the operation at which it is preempted.
     Scheduler,
-    /// Delays, loses and duplicates the messages of one directed link.
+    /// Delays, drops and duplicates the messages on one directed link.
     Link,
     /// Random numbers for the code on a node, through [`crate::rng`].
     Node,
@@ -35,7 +35,7 @@ pub enum Purpose {
     Faults,
     /// Decides when a node's threads stall, and for how long.
     Stalls,
-    /// Gives threads their priorities, and decides when these change.
+    /// Assigns thread priorities and decides when they change.
     Priorities,
 }
 
@@ -71,7 +71,7 @@ impl Stream {
     ///
     /// If `range` is empty.
     pub fn range(&mut self, range: Range<u64>) -> u64 {
-        assert!(range.start < range.end, "Stream::range needs a range that is not empty, got {range:?}");
+        assert!(range.start < range.end, "Stream::range needs a non-empty range, got {range:?}");
         range.start + self.below(range.end - range.start)
     }
 
@@ -109,8 +109,7 @@ thread_local! {
     static TURN: Cell<u64> = const { Cell::new(0) };
 }
 
-/// Makes all streams of this OS thread, and so of its simulation, continue with different numbers for each
-/// `way`.
+/// Perturbs all streams on this OS thread, and hence in its simulation. Each `way` yields different numbers.
 pub(crate) fn turn(way: u64) {
     TURN.set(spread(way));
 }

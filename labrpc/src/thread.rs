@@ -1,4 +1,4 @@
-//! Threads, in place of `std::thread`.
+//! Threads that replace `std::thread`.
 //!
 //! Inside a simulation, a thread belongs to the node whose code spawned it, and a crash of that node destroys
 //! it. Outside, it is a `std` thread.
@@ -29,14 +29,14 @@ pub fn spawn<T: Send + 'static>(body: impl FnOnce() -> T + Send + 'static) -> Jo
     }
 }
 
-/// Starts a thread with a name, which appears in reports and traces.
+/// Spawns a thread with a name, which appears in reports and traces.
 #[derive(Debug, Default)]
 pub struct Builder {
     name: Option<String>,
 }
 
 impl Builder {
-    /// Creates a builder for a thread without a name.
+    /// Creates a builder for an unnamed thread.
     pub fn new() -> Builder {
         Builder::default()
     }
@@ -111,7 +111,7 @@ pub fn yield_now() {
     }
 }
 
-/// A handle for waiting until a thread ends.
+/// A handle for joining a thread.
 pub struct JoinHandle<T>(Kind<T>);
 
 enum Kind<T> {
@@ -170,7 +170,7 @@ fn spawn_simulated<T: Send + 'static>(
         // A destructor that runs during a crash cannot start a thread that outlives the crash.
         drop(main);
     } else if size_of_val(&main) > CLOSURE_BYTES_MAX {
-        // A box is one more thing to unwind when the thread is destroyed, so only large closures get one.
+        // A box adds work when the thread is unwound, so only large closures are boxed.
         kernel.spawn_here(name, Box::new(main));
     } else {
         kernel.spawn_here(name, main);
@@ -188,7 +188,7 @@ pub(crate) struct Completion<T> {
     waiters: WaitQueue,
 }
 
-/// The state of a thread, as seen by those that wait for it.
+/// The state of a thread, as seen by the threads that join it.
 pub(crate) enum Progress<T> {
     Running,
     Returned(T),
@@ -197,7 +197,7 @@ pub(crate) enum Progress<T> {
 }
 
 impl<T> Completion<T> {
-    /// Returns the closure that a thread must run in order to run `body`, and the thread's completion.
+    /// Wraps `body` as a thread's entry point, and returns it together with the thread's completion.
     pub(crate) fn of(body: impl FnOnce() -> T) -> (impl FnOnce(), Arc<Completion<T>>) {
         let completion = Arc::new(Completion {
             progress: parking_lot::Mutex::new(Progress::Running),

@@ -1,4 +1,4 @@
-//! Time, in place of `std::time`.
+//! Time types that replace `std::time`.
 //!
 //! Inside a simulation, time is virtual: it passes when threads sleep or work. Each node has its own clock,
 //! and a test can make it drift.
@@ -12,10 +12,10 @@ pub use crate::timer::Timer;
 use crate::units::nanos;
 use crate::{kernel, real_clock};
 
-/// A moment on one node's clock. Do not compare moments from different nodes, or from different runs.
+/// A point in time on one node's clock. Do not compare instants from different nodes or different runs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Instant {
-    /// Time since the simulation began; outside one, since the program first asked for the time.
+    /// Time since the simulation began or, outside a simulation, since the program first read the clock.
     nanos: u64,
 }
 
@@ -29,12 +29,12 @@ impl Instant {
         Instant { nanos }
     }
 
-    /// Returns the time since this moment, or zero if it lies in the future.
+    /// Returns the time elapsed since this instant, or zero if it is in the future.
     pub fn elapsed(self) -> Duration {
         Instant::now().saturating_duration_since(self)
     }
 
-    /// Returns the time from `earlier` to this moment, or zero if `earlier` is in fact later.
+    /// Returns the time from `earlier` to this instant, or zero if `earlier` is in fact later.
     pub fn saturating_duration_since(self, earlier: Instant) -> Duration {
         Duration::from_nanos(self.nanos.saturating_sub(earlier.nanos))
     }
@@ -57,7 +57,7 @@ impl AddAssign<Duration> for Instant {
 impl Sub<Duration> for Instant {
     type Output = Instant;
 
-    /// Saturates at the earliest possible moment.
+    /// Saturates at the earliest representable instant.
     fn sub(self, span: Duration) -> Instant {
         Instant { nanos: self.nanos.saturating_sub(nanos(span)) }
     }

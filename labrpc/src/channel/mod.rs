@@ -1,8 +1,8 @@
-//! Channels, in place of `std::sync::mpsc`.
+//! Channels that replace `std::sync::mpsc`.
 //!
-//! They work like crossbeam's: you can clone both ends, and each message is received once. A channel made
-//! inside a simulation (`simulated.rs`) can only be used there. One made outside is a crossbeam channel. To
-//! wait for several channels at once, use [`Select`].
+//! They work like crossbeam's: you can clone both ends, and each message is received once. A channel created inside a
+//! simulation (`simulated.rs`) can only be used there; one created outside is a crossbeam channel. To wait on several
+//! channels, use [`Select`].
 
 mod select;
 mod simulated;
@@ -23,9 +23,9 @@ use crate::kernel::{self, Kernel};
 use crate::location::CallSite;
 use crate::real_clock;
 
-/// Creates a channel that holds at most `capacity` messages. If it is full, a send waits for room.
+/// Creates a channel that buffers at most `capacity` messages. Sends block while it is full.
 ///
-/// With capacity 0 the channel is a rendezvous: a send waits until its message has been received.
+/// With capacity 0 it is a rendezvous channel: a send blocks until its message is received.
 pub fn bounded<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
     match kernel::current() {
         None => real(crossbeam_channel::bounded(capacity)),
@@ -33,7 +33,7 @@ pub fn bounded<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
     }
 }
 
-/// Creates a channel that holds any number of messages. A send never waits.
+/// Creates a channel of unlimited capacity. Sends never block.
 pub fn unbounded<T>() -> (Sender<T>, Receiver<T>) {
     match kernel::current() {
         None => real(crossbeam_channel::unbounded()),
@@ -70,15 +70,15 @@ enum ReceiverKind<T> {
 
 /// Returns the kernel of the running simulation.
 fn kernel_here() -> Current<Kernel> {
-    kernel::current().expect("a channel made inside a simulation can only be used there")
+    kernel::current().expect("a channel created inside a simulation can only be used there")
 }
 
 impl<T> Sender<T> {
-    /// Sends a message. Waits for room, or on a rendezvous channel until the message is received.
+    /// Sends a message. Blocks while the channel is full or, on a rendezvous channel, until the message is received.
     ///
     /// # Errors
     ///
-    /// If every receiver is gone. The error returns the message.
+    /// If all receivers have been dropped. The error contains the message.
     #[track_caller]
     pub fn send(&self, message: T) -> Result<(), SendError<T>> {
         match &self.0 {
@@ -89,12 +89,12 @@ impl<T> Sender<T> {
         }
     }
 
-    /// Sends a message if there is room for it, without waiting.
+    /// Attempts to send a message without blocking.
     ///
     /// # Errors
     ///
-    /// If there is no room, if no receiver is waiting on a rendezvous channel, or if every receiver is gone.
-    /// The error returns the message.
+    /// If the channel is full, no receiver is waiting on a rendezvous channel, or all receivers have been dropped.
+    /// The error contains the message.
     #[track_caller]
     pub fn try_send(&self, message: T) -> Result<(), TrySendError<T>> {
         match &self.0 {
@@ -107,7 +107,7 @@ impl<T> Sender<T> {
     ///
     /// # Errors
     ///
-    /// If the limit passes, or if every receiver is gone. The error returns the message.
+    /// If the timeout expires or all receivers have been dropped. The error contains the message.
     #[track_caller]
     pub fn send_timeout(&self, message: T, limit: Duration) -> Result<(), SendTimeoutError<T>> {
         match &self.0 {
@@ -123,7 +123,7 @@ impl<T> Sender<T> {
                     }
                 });
                 result.unwrap_or_else(|| {
-                    let message = unsent.expect("it comes back when the limit passes");
+                    let message = unsent.expect("a timeout returns the message");
                     Err(SendTimeoutError::Timeout(message))
                 })
             }
@@ -153,7 +153,7 @@ impl<T> Receiver<T> {
     ///
     /// # Errors
     ///
-    /// If the channel is empty and every sender is gone.
+    /// If the channel is empty and all senders have been dropped.
     #[track_caller]
     pub fn recv(&self) -> Result<T, RecvError> {
         self.recv_at(Location::caller())
@@ -166,11 +166,11 @@ impl<T> Receiver<T> {
         }
     }
 
-    /// Receives a message if there is one, without waiting.
+    /// Attempts to receive a message without blocking.
     ///
     /// # Errors
     ///
-    /// `Empty` if there is none, or `Disconnected` if every sender is gone as well.
+    /// `Empty` if there is no message, or `Disconnected` if all senders have also been dropped.
     #[track_caller]
     pub fn try_recv(&self) -> Result<T, TryRecvError> {
         match &self.0 {
@@ -179,12 +179,11 @@ impl<T> Receiver<T> {
         }
     }
 
-    /// Waits for a message, but no longer than `limit`. Receives a message that is already there even if the
-    /// limit is zero.
+    /// Waits up to `limit` for a message. A buffered message is returned even if `limit` is zero.
     ///
     /// # Errors
     ///
-    /// If the limit passes, or if the channel is empty and every sender is gone.
+    /// If the timeout expires, or the channel is empty and all senders have been dropped.
     #[track_caller]
     pub fn recv_timeout(&self, limit: Duration) -> Result<T, RecvTimeoutError> {
         match &self.0 {
@@ -202,7 +201,7 @@ impl<T> Receiver<T> {
         }
     }
 
-    /// Yields messages as they arrive, until the channel is empty and every sender is gone.
+    /// Yields messages as they arrive, until the channel is empty and all senders have been dropped.
     #[track_caller]
     pub fn iter(&self) -> impl Iterator<Item = T> + '_ {
         let at = Location::caller();

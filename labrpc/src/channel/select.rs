@@ -1,4 +1,4 @@
-//! Waiting for several channels at once.
+//! Waiting on several channels.
 
 use std::fmt::{self, Debug};
 use std::panic::Location;
@@ -13,11 +13,11 @@ use crate::location::CallSite;
 use crate::real_clock;
 use crate::units::Nanos;
 
-/// Waits until one of several channel operations can go ahead.
+/// Waits until one of several channel operations can proceed.
 ///
-/// Add operations with [`Select::recv`] and [`Select::send`], which number them from 0, then wait with
-/// [`Select::ready`]. It returns the number of an operation that is ready, chosen at random if there are
-/// several. Then try that operation. It can still fail, if another thread got there first:
+/// Add operations with [`Select::recv`] and [`Select::send`], which assign indices from 0, then wait with
+/// [`Select::ready`]. It returns the index of a ready operation, chosen at random if there are several. Then attempt
+/// that operation, which can still fail if another thread got there first:
 ///
 /// ```
 /// use labrpc::channel::{self, Select};
@@ -58,11 +58,11 @@ impl<'a> Select<'a> {
         Select { real: crossbeam_channel::Select::new(), simulated: Vec::new(), has_real: false }
     }
 
-    /// Adds a receive operation, and returns its number.
+    /// Adds a receive operation and returns its index.
     ///
     /// # Panics
     ///
-    /// If you mix channels of a simulation with real ones.
+    /// If you mix simulated and real channels.
     pub fn recv<T>(&mut self, receiver: &'a Receiver<T>) -> usize {
         match &receiver.0 {
             ReceiverKind::Real(receiver) => {
@@ -73,11 +73,11 @@ impl<'a> Select<'a> {
         }
     }
 
-    /// Adds a send operation, and returns its number.
+    /// Adds a send operation and returns its index.
     ///
     /// # Panics
     ///
-    /// If you mix channels of a simulation with real ones.
+    /// If you mix simulated and real channels.
     pub fn send<T>(&mut self, sender: &'a Sender<T>) -> usize {
         match &sender.0 {
             SenderKind::Real(sender) => {
@@ -88,7 +88,7 @@ impl<'a> Select<'a> {
         }
     }
 
-    /// Waits until an operation would not block, and returns its number.
+    /// Waits until an operation would not block, and returns its index.
     ///
     /// # Panics
     ///
@@ -108,7 +108,7 @@ impl<'a> Select<'a> {
     ///
     /// # Errors
     ///
-    /// If the limit passes first.
+    /// If the timeout expires first.
     #[track_caller]
     pub fn ready_timeout(&mut self, limit: Duration) -> Result<usize, ReadyTimeoutError> {
         match kernel::current() {
@@ -121,7 +121,7 @@ impl<'a> Select<'a> {
         }
     }
 
-    /// Returns the number of an operation that would not block, without waiting for one.
+    /// Returns the index of a ready operation, without blocking.
     ///
     /// # Errors
     ///
@@ -142,20 +142,20 @@ impl<'a> Select<'a> {
 
     fn added_real(&mut self, number: usize) -> usize {
         self.has_real = true;
-        assert!(self.simulated.is_empty(), "a select cannot mix channels of a simulation with real ones");
+        assert!(self.simulated.is_empty(), "a select cannot mix simulated and real channels");
         number
     }
 
     fn added_simulated(&mut self, end: Box<dyn Watchable + 'a>) -> usize {
-        assert!(!self.has_real, "a select cannot mix channels of a simulation with real ones");
+        assert!(!self.has_real, "a select cannot mix simulated and real channels");
         self.simulated.push(end);
         self.simulated.len() - 1
     }
 
     fn wait(&self, kernel: &Kernel, deadline: Option<Nanos>, at: CallSite) -> Option<usize> {
-        assert!(!self.simulated.is_empty(), "a select without operations would wait for ever");
+        assert!(!self.simulated.is_empty(), "a select with no operations would block forever");
         if kernel.step(at) == Mode::Unwinding {
-            // A destructor must not wait. Whichever operation it tries returns at once.
+            // A destructor must not block. Any operation it attempts returns immediately.
             return Some(0);
         }
         loop {

@@ -1,7 +1,7 @@
 //! Channels inside a simulation.
 //!
-//! Every change to a channel wakes all threads that it might affect, and each of them checks again. Waking
-//! only one is not enough: its node may crash before it runs.
+//! Every change to a channel wakes all threads that it might affect, and each rechecks its condition. Waking only one
+//! is not enough: its node may crash before it runs.
 
 use std::collections::VecDeque;
 
@@ -16,14 +16,14 @@ const A_MESSAGE: Waiting = Waiting::Event("a message on a channel");
 /// The state that both ends of a channel share.
 pub(super) struct SimChannel<T> {
     state: parking_lot::Mutex<State<T>>,
-    /// Threads that wait for room, or for their offer to be taken.
+    /// Threads waiting for capacity, or for their offer to be taken.
     senders: WaitQueue,
-    /// Threads that wait for a message.
+    /// Threads waiting for a message.
     receivers: WaitQueue,
 }
 
 struct State<T> {
-    /// `None` means no limit, 0 a rendezvous.
+    /// `None` means unbounded; 0 means a rendezvous channel.
     capacity: Option<usize>,
     messages: VecDeque<Message<T>>,
     offers_made: u64,
@@ -34,7 +34,7 @@ struct State<T> {
 
 struct Message<T> {
     value: T,
-    /// On a rendezvous channel, the number of the offer if its sender is waiting.
+    /// On a rendezvous channel, the offer's ID if its sender is waiting.
     offer: Option<u64>,
 }
 
@@ -47,7 +47,7 @@ impl<T> State<T> {
         self.capacity == Some(0)
     }
 
-    /// Returns true if a send need not wait.
+    /// Returns true if a send would not block.
     fn can_send(&self) -> bool {
         self.receiver_count == 0 || self.has_room() || self.meets_a_receiver()
     }
@@ -131,7 +131,7 @@ impl<T> SimChannel<T> {
             state.messages.push_back(Message { value, offer: Some(number) });
             number
         };
-        // If the sender crashes, dropping this withdraws the message, so that nobody receives it.
+        // If the sender crashes, dropping this withdraws the message, so it is never received.
         let offer = Offer { channel: self, number };
         self.receivers.wake_all(kernel);
         while offer.is_open() {
@@ -228,8 +228,8 @@ impl<T> SimChannel<T> {
         wake_if(last, &self.receivers);
     }
 
-    /// Removes a receiver. Once the last one is gone, nobody can receive the messages, so they are dropped.
-    /// That matters when the receiver's node has crashed: one of them may hold a sender's lock.
+    /// Removes a receiver. Removing the last one drops the buffered messages, which can no longer be received. That
+    /// matters when the receiver's node has crashed: a message may hold a sender's lock.
     pub(super) fn drop_receiver(&self) {
         let mut state = self.state.lock();
         state.receiver_count -= 1;
@@ -252,7 +252,7 @@ fn wake_if(condition: bool, queue: &WaitQueue) {
     }
 }
 
-/// A message offered on a rendezvous channel. Dropping this withdraws the message if nobody has taken it.
+/// A message offered on a rendezvous channel. Dropping this withdraws the message if it has not been received.
 struct Offer<'a, T> {
     channel: &'a SimChannel<T>,
     number: u64,
@@ -296,15 +296,15 @@ impl<T> Drop for WaitingReceiver<'_, T> {
     }
 }
 
-/// One end of a channel with any type of message, as [`super::Select`] sees it.
+/// A type-erased channel end, for [`super::Select`].
 pub(super) trait Watchable {
     fn queue(&self) -> &WaitQueue;
     fn is_ready(&self) -> bool;
-    /// Tells the channel that a thread is waiting at this end, until the token is dropped.
+    /// Registers a thread as waiting at this end until the token is dropped.
     fn expect(&self) -> Option<Box<dyn Token + '_>>;
 }
 
-/// An effect that lasts until this is dropped.
+/// A guard whose effect lasts until it is dropped.
 pub(super) trait Token {}
 
 impl<T> Token for WaitingReceiver<'_, T> {}

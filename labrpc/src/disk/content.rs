@@ -1,10 +1,10 @@
-//! The content of a disk, and the writes that change it.
+//! Disk contents, and the writes that change them.
 
 use std::collections::VecDeque;
 
 use crate::message::Bytes;
 
-/// The content of a disk.
+/// The contents of a disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Content {
     /// A small piece of data that every write replaces.
@@ -24,13 +24,13 @@ pub struct DiskWrite {
     pub drop_front: usize,
     /// Number of records to drop, starting from the newest.
     pub drop_back: usize,
-    /// Records to append after those that stay.
+    /// Records to append after the retained ones.
     pub append: Vec<Bytes>,
     /// The new blob; `None` keeps the old one.
     pub blob: Option<Bytes>,
 }
 
-/// How much a disk holds.
+/// The sizes of a disk's contents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sizes {
     /// The number of records.
@@ -41,7 +41,7 @@ pub struct Sizes {
     pub blob: usize,
 }
 
-/// The content of a disk, with the total size of its records, which is needed often and slow to compute.
+/// The contents of a disk, with the total record size cached because it is needed often and slow to compute.
 #[derive(Debug, Default)]
 pub(crate) struct Stored {
     pub(crate) content: Content,
@@ -60,7 +60,7 @@ impl Stored {
         Sizes { records: records.len(), without_blob, blob: blob.len() }
     }
 
-    /// Carries out a write, and returns the number of old records that stay.
+    /// Applies a write and returns the number of old records retained.
     pub(crate) fn apply(&mut self, write: DiskWrite) -> usize {
         let Content { header, records, blob } = &mut self.content;
         let kept = records.len().checked_sub(write.drop_front + write.drop_back);

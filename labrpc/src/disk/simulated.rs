@@ -15,7 +15,7 @@ use crate::record::{Recorder, What};
 use crate::streams::{Purpose, Stream};
 use crate::units::nanos;
 
-/// Before a thread reads the disk. The content may change during the stall.
+/// Before a thread reads the disk. The contents may change during the stall.
 const BEFORE_READ: StallPoint = StallPoint { words: "before it read the disk at", weight: 1 };
 
 /// After a write became durable, before the call returns.
@@ -28,7 +28,7 @@ struct NodeDisk {
     random: Stream,
 }
 
-/// The disks of all nodes. They outlive crashes.
+/// The disks of all nodes. They survive crashes.
 pub(crate) struct Disks {
     kernel: Rc<Kernel>,
     nodes: Rc<Nodes>,
@@ -51,7 +51,7 @@ impl Disks {
         self.disks.borrow_mut().push(NodeDisk { stored: Stored::default(), delay, random });
     }
 
-    /// Delays every write to the node's disk by a draw from `delay`. An empty range ends this.
+    /// Delays every write to the node's disk by a random duration in `delay`. An empty range disables the delay.
     pub(crate) fn set_delay(&self, node: NodeId, delay: Range<Duration>) {
         self.with(node, |disk| disk.delay = delay);
     }
@@ -64,7 +64,7 @@ impl Disks {
 
     pub(crate) fn write(&self, node: NodeId, write: DiskWrite, body: &dyn Body, at: CallSite) {
         if self.kernel.step(at) == Mode::Unwinding {
-            // A destructor that runs during a crash must not write to the disk, as the crash came first.
+            // A destructor that runs during a crash must not write to the disk, because the node is already down.
             return;
         }
         self.nodes.reach(&Moment::BeforeSave);

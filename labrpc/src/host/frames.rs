@@ -4,14 +4,14 @@ use std::backtrace::Backtrace;
 
 use crate::location::tidy;
 
-/// Returns the source lines of the current thread's stack frames, innermost first, without those in labrpc or
-/// in a library.
+/// Returns the source lines of the current thread's stack frames, innermost first, excluding frames in labrpc or in a
+/// library.
 pub(super) fn students_frames() -> Vec<String> {
     const SHOWN: usize = 3;
     let trace = Backtrace::force_capture().to_string();
     let places = trace.lines().filter_map(|line| line.trim().strip_prefix("at "));
     let own = places.map(|place| tidy(place.strip_prefix("./").unwrap_or(place))).filter(|place| {
-        // Paths that start with `src/` are this crate's own, when it is built from its own folder.
+        // Paths that start with `src/` belong to this crate when it is built from its own directory.
         let others = place.starts_with("/rustc/") || place.contains("/.cargo/registry/");
         place.contains(".rs:") && !others && !place.contains("labrpc/src/") && !place.starts_with("src/")
     });

@@ -1,13 +1,13 @@
 //! Hides the operating system's randomness, clocks, threads, sleep and output from code in a simulation. Linux only.
 //!
 //! This is one of the few files with `unsafe` code. It defines functions that normally come from the C
-//! library, and std then calls these instead. Outside a simulation, they pass every call on.
+//! library, so std calls these instead. Outside a simulation, they forward every call.
 //!
-//! - `getrandom` returns bytes that depend only on the seed. So does the order of a std `HashMap`.
-//! - `clock_gettime` returns the node's virtual time, so std's clocks show it.
+//! - `getrandom` returns bytes that depend only on the seed, which makes std's `HashMap` order deterministic.
+//! - `clock_gettime` returns the node's virtual time, so std's clocks are virtual.
 //! - `pthread_create` fails the run, because a real thread would run outside the simulation.
 //! - `nanosleep` and `clock_nanosleep` fail the run, because they would block all servers in real time.
-//! - `write` adds what is printed to the trace, if the run is recorded.
+//! - `write` adds printed output to the trace, if the run is recorded.
 //!
 //! On other platforms, nothing is hidden. There, a run that depends on one of these is detected only if it
 //! gives a different result when repeated.
@@ -24,16 +24,16 @@ use crate::current::Current;
 use crate::kernel::{Kernel, current};
 use crate::sim::here;
 
-/// Returns the kernel if simulated code is calling, and `None` if labrpc itself is.
+/// Returns the kernel if the caller is simulated code, and `None` if it is labrpc itself.
 fn simulation() -> Option<Current<Kernel>> {
     current().filter(|kernel| !kernel.is_outside())
 }
 
-/// Returns the C library's own function of this name, and keeps it in `found`. Null if there is none.
+/// Looks up the C library's function of this name and caches it in `found`. Returns null if there is none.
 fn original(name: &CStr, found: &AtomicPtr<c_void>) -> *mut c_void {
     let mut function = found.load(Ordering::Relaxed);
     if function.is_null() {
-        // SAFETY: the name ends in a zero byte.
+        // SAFETY: the name is NUL-terminated.
         function = unsafe { libc::dlsym(libc::RTLD_NEXT, name.as_ptr()) };
         found.store(function, Ordering::Relaxed);
     }
@@ -42,14 +42,14 @@ fn original(name: &CStr, found: &AtomicPtr<c_void>) -> *mut c_void {
 
 /// # Safety
 ///
-/// As for the C library's function of this name: `buffer` must be valid for `length` bytes.
+/// Same as the C library's function: `buffer` must be valid for `length` bytes.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn getrandom(buffer: *mut c_void, length: usize, flags: c_uint) -> isize {
     match simulation().and_then(|_| here()) {
-        // SAFETY: the caller vouches for the buffer.
+        // SAFETY: the caller guarantees that the buffer is valid.
         None => unsafe { libc::syscall(libc::SYS_getrandom, buffer, length, flags) as isize },
         Some(sim) => {
-            // SAFETY: the caller vouches for the buffer.
+            // SAFETY: the caller guarantees that the buffer is valid.
             let bytes = unsafe { std::slice::from_raw_parts_mut(buffer.cast::<u8>(), length) };
             sim.fill_random(bytes);
             length as isize
@@ -59,18 +59,18 @@ unsafe extern "C" fn getrandom(buffer: *mut c_void, length: usize, flags: c_uint
 
 /// # Safety
 ///
-/// As for the C library's function of this name: `buffer` must be valid for `length` bytes.
+/// Same as the C library's function: `buffer` must be valid for `length` bytes.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn write(file: c_int, buffer: *const c_void, length: usize) -> isize {
     let is_print = matches!(file, libc::STDOUT_FILENO | libc::STDERR_FILENO) && !is_ending();
     if is_print && let Some(sim) = simulation().and_then(|_| here()) {
-        // SAFETY: the caller vouches for the buffer.
+        // SAFETY: the caller guarantees that the buffer is valid.
         let bytes = unsafe { std::slice::from_raw_parts(buffer.cast::<u8>(), length) };
         if sim.print(bytes) {
             return length as isize;
         }
     }
-    // SAFETY: the caller vouches for the buffer.
+    // SAFETY: the caller guarantees that the buffer is valid.
     unsafe { libc::syscall(libc::SYS_write, file, buffer, length) as isize }
 }
 
@@ -78,16 +78,16 @@ type ClockGettime = unsafe extern "C" fn(libc::clockid_t, *mut libc::timespec) -
 
 /// # Safety
 ///
-/// As for the C library's function of this name: `time` must be valid for a write.
+/// Same as the C library's function: `time` must be valid for writes.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, time: *mut libc::timespec) -> c_int {
     let shown = matches!(clock, libc::CLOCK_MONOTONIC | libc::CLOCK_REALTIME | libc::CLOCK_BOOTTIME);
     match simulation().filter(|_| shown) {
         None => {
-            // The C library reads the clock without a system call, and a real server reads it many times for a request.
+            // The C library reads the clock without a system call, and a real server reads it many times per request.
             static REAL: AtomicPtr<c_void> = AtomicPtr::new(ptr::null_mut());
             let real = original(c"clock_gettime", &REAL);
-            // SAFETY: the C library's function has this signature, and the caller vouches for `time`.
+            // SAFETY: the C library's function has this signature, and the caller guarantees that `time` is valid.
             unsafe {
                 match std::mem::transmute::<*mut c_void, Option<ClockGettime>>(real) {
                     Some(read) => read(clock, time),
@@ -97,7 +97,7 @@ unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, time: *mut libc::time
         }
         Some(kernel) => {
             let now = std::time::Duration::from_nanos(kernel.local_now());
-            // SAFETY: the caller vouches for `time`.
+            // SAFETY: the caller guarantees that `time` is valid.
             unsafe {
                 time.write(libc::timespec {
                     tv_sec: now.as_secs() as libc::time_t,
@@ -111,16 +111,16 @@ unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, time: *mut libc::time
 
 /// # Safety
 ///
-/// As for the C library's function of this name, which gets the same arguments.
+/// Same as the C library's function, to which the arguments are forwarded.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn nanosleep(time: *const libc::timespec, rest: *mut libc::timespec) -> c_int {
     match simulation() {
-        // SAFETY: the caller vouches for the arguments.
+        // SAFETY: the caller guarantees that the arguments are valid.
         None => unsafe { libc::syscall(libc::SYS_nanosleep, time, rest) as c_int },
         Some(kernel) => match refuse_sleep(&kernel) {
             0 => 0,
             error => {
-                // SAFETY: each thread has its own error number.
+                // SAFETY: `errno` is thread-local.
                 unsafe { *libc::__errno_location() = error };
                 -1
             }
@@ -130,7 +130,7 @@ unsafe extern "C" fn nanosleep(time: *const libc::timespec, rest: *mut libc::tim
 
 /// # Safety
 ///
-/// As for the C library's function of this name, which gets the same arguments.
+/// Same as the C library's function, to which the arguments are forwarded.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn clock_nanosleep(
     clock: libc::clockid_t,
@@ -141,16 +141,16 @@ unsafe extern "C" fn clock_nanosleep(
     if let Some(kernel) = simulation() {
         return refuse_sleep(&kernel);
     }
-    // SAFETY: the caller vouches for the arguments.
+    // SAFETY: the caller guarantees that the arguments are valid.
     let result = unsafe { libc::syscall(libc::SYS_clock_nanosleep, clock, flags, time, rest) };
     // Unlike `nanosleep`, this function returns its error.
-    // SAFETY: each thread has its own error number.
+    // SAFETY: `errno` is thread-local.
     if result == 0 { 0 } else { unsafe { *libc::__errno_location() } }
 }
 
-/// Notes that the running thread wanted to sleep in real time. Returns the error that makes std panic there.
+/// Records that the running thread tried to sleep in real time. Returns an error that makes std panic at the call.
 fn refuse_sleep(kernel: &Kernel) -> c_int {
-    // A second panic would end the process, and the run is about to end anyway.
+    // A second panic would abort the process, and the run is about to end anyway.
     if std::thread::panicking() {
         return 0;
     }
@@ -158,11 +158,11 @@ fn refuse_sleep(kernel: &Kernel) -> c_int {
     libc::EINVAL
 }
 
-/// The messages that replace those of std's panics.
+/// Replacements for std's panic messages.
 const REAL_THREAD: &str =
     "std::thread::spawn starts a real thread, outside the simulation; use labrpc::thread::spawn instead";
 const REAL_SLEEP: &str =
-    "std::thread::sleep stops all servers, in real time; use labrpc::thread::sleep instead";
+    "std::thread::sleep blocks all servers in real time; use labrpc::thread::sleep instead";
 
 fn refuse(kernel: &Kernel, what: &'static str) {
     let line = students_frames().into_iter().next();
@@ -178,7 +178,7 @@ type PthreadCreate = unsafe extern "C" fn(
 
 /// # Safety
 ///
-/// As for the C library's function of this name, which gets the same arguments.
+/// Same as the C library's function, to which the arguments are forwarded.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn pthread_create(
     thread: *mut libc::pthread_t,
@@ -188,7 +188,7 @@ unsafe extern "C" fn pthread_create(
 ) -> c_int {
     if let Some(kernel) = simulation() {
         refuse(&kernel, REAL_THREAD);
-        // std returns this as an error, or panics in the code that asked for the thread.
+        // std returns this as an error, or panics in the code that spawned the thread.
         return libc::EAGAIN;
     }
     static REAL: AtomicPtr<c_void> = AtomicPtr::new(ptr::null_mut());
@@ -196,6 +196,6 @@ unsafe extern "C" fn pthread_create(
     assert!(!real.is_null(), "the C library has no pthread_create");
     // SAFETY: this pointer comes from the C library, whose function has this signature.
     let create = unsafe { std::mem::transmute::<*mut c_void, PthreadCreate>(real) };
-    // SAFETY: the caller vouches for the arguments.
+    // SAFETY: the caller guarantees that the arguments are valid.
     unsafe { create(thread, attributes, start, argument) }
 }

@@ -1,7 +1,6 @@
 //! The real operating system underneath a simulation.
 //!
-//! `interpose.rs` hides it from simulated code. The other files use it to find threads that are stuck, and to
-//! report where.
+//! `interpose.rs` hides it from simulated code. The other files use it to detect and locate stuck threads.
 
 #[cfg(target_os = "linux")]
 mod frames;

@@ -25,7 +25,7 @@ impl OsThread {
     }
 
     pub(super) fn interrupt(&self) {
-        // SAFETY: the thread is running a simulation that is being watched, and it ends only after that.
+        // SAFETY: the thread is running a watched simulation, and exits only after the watch ends.
         unsafe { libc::pthread_kill(self.handle, ASK) };
     }
 }

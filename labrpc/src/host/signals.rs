@@ -1,8 +1,8 @@
 //! Signal handlers that report stuck threads and stack overflows. Linux only.
 //!
 //! This is one of the few files with `unsafe` code. The handlers do things that a signal handler should not
-//! do, such as allocate memory. That is acceptable because the process is about to end anyway, and the
-//! watchdog ends the process if a handler hangs.
+//! do, such as allocate memory. That is acceptable because the process is about to exit anyway, and the watchdog
+//! terminates it if a handler hangs.
 
 #![allow(unsafe_code)]
 
@@ -105,18 +105,18 @@ extern "C" fn on_fault(signal: libc::c_int, info: *mut libc::siginfo_t, _context
     }
 }
 
-/// Returns true if `address` is in the guard page of the stack that begins at `limit`, or at 0 if no simulated
+/// Returns true if `address` is in the guard page of the stack that begins at `limit`, which is 0 if no simulated
 /// thread is running. Some machines have pages of 16 or 64 KiB.
 fn is_in_guard(limit: usize, page_bytes: usize, address: usize) -> bool {
     limit != 0 && (limit..limit + page_bytes).contains(&address)
 }
 
 fn page_bytes() -> usize {
-    // SAFETY: it only returns a number, which every Linux knows.
+    // SAFETY: this only queries a value that is available on every Linux system.
     unsafe { libc::sysconf(libc::_SC_PAGESIZE) as usize }
 }
 
-/// Ends the process with a report on the running thread.
+/// Terminates the process with a report on the running thread.
 fn report_fatal(kernel: &Kernel, cause: impl FnOnce(Place) -> Cause) -> ! {
     let mut place = kernel.place_of_last_operation();
     if kernel.is_outside() {

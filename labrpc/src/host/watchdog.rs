@@ -1,17 +1,17 @@
 //! The watchdog: detects a simulation that neither makes progress nor ends.
 //!
-//! One OS thread watches all simulations of the process. It never judges by wall-clock time, which depends on
-//! the load of the machine. A simulation is stuck in one of three cases:
+//! One OS thread watches all simulations in the process. It never relies on wall-clock time, which depends on machine
+//! load. A simulation is stuck in any of three cases:
 //!
 //! - Its OS thread has used a lot of CPU time without calling into labrpc. This is an endless loop.
-//! - Its OS thread was asleep in the operating system whenever the watchdog looked, and used no CPU time.
-//!   This is a real lock, held by a simulated thread that let another one run.
-//! - Its OS thread was asleep again and again, for longer than virtual time advanced. This is a wait in real
-//!   time, such as a timeout of std's channels, in a loop that does call into labrpc.
+//! - Its OS thread was asleep in the operating system at every check, and used no CPU time. This is a real lock, held
+//!   by a simulated thread that yielded to another.
+//! - Its OS thread slept repeatedly, for longer than virtual time advanced. This is a real-time wait, such as a
+//!   timeout on a std channel, in a loop that does call into labrpc.
 //!
 //! Only Linux provides this information about another thread. On other platforms, such a program hangs.
 //!
-//! A stuck thread cannot be unwound, so the watchdog ends the process. The report goes to the hook set with
+//! A stuck thread cannot be unwound, so the watchdog terminates the process. The report goes to the hook set with
 //! [`on_fatal`].
 
 // On other platforms, nothing reads the vitals.
@@ -37,10 +37,10 @@ const ASLEEP_LOOKS: u32 = 30;
 /// information.
 const REPORT_WITHIN: Duration = Duration::from_secs(3);
 
-/// The exit code of a process that ends with a fatal failure.
+/// The exit code after a fatal failure.
 const EXIT_CODE: i32 = 101;
 
-/// A failure that ends the process.
+/// A failure that terminates the process.
 #[derive(Clone, Debug)]
 pub struct Fatal {
     /// The label of the run, from [`Config::label`].
@@ -55,19 +55,19 @@ type Hook = Box<dyn Fn(&Fatal) + Send + Sync>;
 
 static HOOK: OnceLock<Hook> = OnceLock::new();
 
-/// Sets a hook for failures that end the process: endless loops, real locks and stack overflows.
+/// Sets a hook for failures that terminate the process: endless loops, real locks and stack overflows.
 ///
-/// The process ends when the hook returns. Only the first call has an effect. Without a hook, the failure
+/// The process exits when the hook returns. Only the first call has an effect. Without a hook, the failure
 /// goes to standard error.
 ///
-/// This starts the watchdog's thread, to which later restrictions of the calling thread, such as a sandbox,
-/// do not apply.
+/// This starts the watchdog thread, so restrictions later placed on the calling thread, such as a sandbox, do not
+/// apply to it.
 pub fn on_fatal(hook: impl Fn(&Fatal) + Send + Sync + 'static) {
     let _ = HOOK.set(Box::new(hook));
     start();
 }
 
-/// True once the process is about to end. What it prints from then on is the report.
+/// True once the process is about to exit. All output from then on is the report.
 static IS_ENDING: AtomicBool = AtomicBool::new(false);
 
 #[cfg(target_os = "linux")]
@@ -75,7 +75,7 @@ pub(super) fn is_ending() -> bool {
     IS_ENDING.load(Ordering::Relaxed)
 }
 
-/// Reports a fatal failure and ends the process.
+/// Reports a fatal failure and exits the process.
 pub(super) fn end_process(fatal: &Fatal) -> ! {
     IS_ENDING.store(true, Ordering::Relaxed);
     match HOOK.get() {
@@ -93,7 +93,7 @@ pub(super) enum Suspicion {
     Blocked = 2,
 }
 
-/// Everything that the watchdog knows about a simulation.
+/// The state that the watchdog tracks for a simulation.
 #[derive(Debug)]
 pub(super) struct Vitals {
     label: String,
@@ -115,7 +115,7 @@ impl Vitals {
         HERE.with_borrow(Option::clone)
     }
 
-    /// Adds the run to a failure that ends the process.
+    /// Attaches the run's label and seed to a fatal failure.
     pub(super) fn fatal(&self, failure: Failure) -> Fatal {
         Fatal { label: self.label.clone(), seed: self.seed, failure }
     }
@@ -135,7 +135,7 @@ static WATCHED: Mutex<Vec<Arc<Vitals>>> = Mutex::new(Vec::new());
 pub(crate) struct Watched(Arc<Vitals>);
 
 impl Watched {
-    /// Starts to watch the simulation that the current OS thread is about to run.
+    /// Starts watching the simulation that the current OS thread is about to run.
     pub(crate) fn new(config: &Config, pulse: Arc<ProgressCounter>) -> Watched {
         let vitals = Arc::new(Vitals {
             label: config.label.clone(),
@@ -188,12 +188,12 @@ mod linux {
 
     /// Observations of a simulation.
     struct Sample {
-        /// Since it last called into labrpc.
+        /// Measured since the last call into labrpc.
         steps: u64,
         cpu_then: Duration,
         cpu_last: Duration,
         asleep: u32,
-        /// Since virtual time last kept up with the time that the thread was asleep.
+        /// Measured since virtual time last kept up with the time spent asleep.
         virtual_then: Duration,
         asleep_in_all: u32,
     }
@@ -249,15 +249,15 @@ mod linux {
         Some((Duration::from_millis(ticks * 10), *fields.first()? == "S"))
     }
 
-    /// Returns true if a thread may be waiting for its output to be read. On a busy machine, that can take
-    /// long without being a bug.
+    /// Returns true if a thread may be waiting for its output to be read. On a busy machine, that can take a long
+    /// time without indicating a bug.
     fn is_writing(id: i32) -> bool {
         let call = fs::read_to_string(format!("/proc/self/task/{id}/syscall")).unwrap_or_default();
         let number = call.split_whitespace().next().and_then(|number| number.parse::<libc::c_long>().ok());
         number.is_none_or(|number| [libc::SYS_write, libc::SYS_writev].contains(&number))
     }
 
-    /// Asks the thread to report where it is, which only the thread itself can find out. Does not return.
+    /// Signals the thread to report its location, which only that thread can determine. Does not return.
     fn ask_to_report(vitals: &Arc<Vitals>, suspicion: Suspicion) {
         vitals.suspicion.store(suspicion as u8, Ordering::Relaxed);
         vitals.thread.interrupt();

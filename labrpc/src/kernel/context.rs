@@ -1,7 +1,7 @@
 //! A thin layer over the coroutine library: creates, resumes, suspends and recycles stacks.
 //!
 //! This is one of the few files with `unsafe` code. The scheduler handles simulated threads only through this
-//! file. Running them in another way, such as on OS threads that take turns, would need no change elsewhere.
+//! file. A different implementation, such as OS threads that take turns, would need no change elsewhere.
 //! OS threads would make a switch 30 to 600 times slower.
 
 #![allow(unsafe_code)]
@@ -15,12 +15,12 @@ use parking_lot::Mutex;
 
 use crate::constants::STACK_BYTES;
 
-/// The order that a thread gets when it is resumed.
+/// The command passed to a thread when it is resumed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Resume {
     /// Continue.
     Run,
-    /// Unwind: the thread's node has crashed, or the simulation is over.
+    /// Unwind: the thread's node crashed, or the simulation ended.
     Kill,
 }
 
@@ -29,7 +29,7 @@ pub(crate) enum Resume {
 pub(crate) enum Yielded {
     /// It is waiting, or was preempted.
     Paused,
-    /// It has left an errand, which must run outside all threads.
+    /// It queued a task that must run outside all threads.
     Errand,
     /// It can neither continue nor unwind. The scheduler must leak its stack and end the run.
     Abandoned,
@@ -41,17 +41,17 @@ pub(crate) struct Context {
     limit: usize,
 }
 
-/// The way out of a running thread's stack, back to the scheduler. Valid only on that stack, while the thread
+/// The handle through which a running thread yields to the scheduler. Valid only on that thread's stack, while it
 /// runs.
 #[derive(Clone, Copy)]
 pub(crate) struct Door(*const Yielder<Resume, Yielded>);
 
-/// Holds the door of the running thread, if there is one.
+/// Holds the running thread's [`Door`], if a thread is running.
 pub(crate) struct Gate(Cell<Option<Door>>);
 
 impl Context {
-    /// Creates a thread that will run `body` on a stack from `pool`. The body gets its door and its first
-    /// order.
+    /// Creates a thread that will run `body` on a stack from `pool`. The body receives its [`Door`] and its first
+    /// [`Resume`] command.
     pub(crate) fn new(pool: &StackPool, body: impl FnOnce(Door, Resume) + 'static) -> Context {
         let stack = pool.take();
         let limit = stack.limit().get();
@@ -59,7 +59,7 @@ impl Context {
         Context { coroutine, limit }
     }
 
-    /// Runs the thread until it gives up control. Returns `None` if it ran to its end.
+    /// Runs the thread until it yields. Returns `None` if it ran to completion.
     pub(crate) fn resume(&mut self, how: Resume) -> Option<Yielded> {
         match self.coroutine.resume(how) {
             CoroutineResult::Yield(yielded) => Some(yielded),
@@ -67,7 +67,7 @@ impl Context {
         }
     }
 
-    /// Gives the stack of a thread that has ended back to `pool`.
+    /// Returns the stack of a finished thread to `pool`.
     pub(crate) fn recycle(self, pool: &StackPool) {
         pool.give_back(self.coroutine.into_stack());
     }
@@ -77,7 +77,7 @@ impl Context {
         self.limit
     }
 
-    /// Ends the thread without unwinding it. What it owns is leaked, but its stack goes back to the pool.
+    /// Ends the thread without unwinding it. Everything it owns is leaked, but its stack returns to the pool.
     ///
     /// Call this only when no other thread of its node will run again.
     pub(crate) fn leave_behind(mut self, pool: &StackPool) {
@@ -103,13 +103,13 @@ impl Gate {
         Gate(Cell::new(None))
     }
 
-    /// Opens the gate for a thread that has just started to run, which passes its own door.
+    /// Installs the door of a thread that has just started running.
     pub(crate) fn open(&self, door: Door) {
         self.0.set(Some(door));
     }
 
-    /// Closes the gate before the scheduler resumes a thread. Returns the door of the thread that asked for
-    /// this, if one did, for [`Gate::restore`].
+    /// Clears the gate before the scheduler resumes a thread. Returns the calling thread's door, if any, for
+    /// [`Gate::restore`].
     pub(crate) fn close(&self) -> Option<Door> {
         self.0.take()
     }
@@ -124,7 +124,7 @@ impl Gate {
         self.0.get().is_none()
     }
 
-    /// Suspends the running thread. Returns when it is resumed, with the gate open for it again.
+    /// Suspends the running thread. Returns when it is resumed, with its door reinstalled.
     ///
     /// # Panics
     ///
@@ -144,7 +144,7 @@ impl Gate {
 /// Stacks for reuse. Mapping a new one takes thirty times as long as the rest of a spawn.
 pub(crate) struct StackPool(RefCell<Vec<DefaultStack>>);
 
-/// Stacks that no simulation is using. A simulation takes some whenever it has none left.
+/// Stacks that no simulation is using. A simulation takes a batch whenever its own pool is empty.
 static IDLE_STACKS: Mutex<Vec<DefaultStack>> = Mutex::new(Vec::new());
 
 /// The maximum number of idle stacks that a simulation takes at once. If it took all, a simulation running in
@@ -169,8 +169,7 @@ impl StackPool {
             pool.extend(idle.drain(stay..));
         }
         pool.pop().unwrap_or_else(|| {
-            DefaultStack::new(STACK_BYTES)
-                .expect("the operating system has no memory for another thread's stack")
+            DefaultStack::new(STACK_BYTES).expect("cannot allocate a stack for another thread")
         })
     }
 

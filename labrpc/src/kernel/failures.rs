@@ -1,4 +1,4 @@
-//! Detects and reports what ends a run early, such as a panic or a deadlock.
+//! Detects and reports failures that end a run early, such as panics and deadlocks.
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -44,13 +44,13 @@ impl Kernel {
         self.termination.failure.borrow_mut().take()
     }
 
-    /// Takes the list of each `todo!` that a thread reached. Empty if a `todo!` ends the run.
+    /// Takes the list of `todo!`s that threads reached. Empty if a `todo!` ends the run.
     pub(crate) fn take_unwritten(&self) -> Vec<Failure> {
         self.termination.unwritten.as_ref().map(std::cell::RefCell::take).unwrap_or_default()
     }
 
-    /// Notes that code in the simulation has asked the operating system for something forbidden, at `line`.
-    /// Std is about to panic because of that, and `what` replaces its message.
+    /// Records that simulated code made a forbidden operating system call at `line`. std is about to panic as a
+    /// result, and `what` replaces the panic message.
     #[cfg(target_os = "linux")]
     pub(crate) fn note_refused(&self, what: &'static str, line: String) {
         *self.termination.refused.borrow_mut() = Some((what, line));
@@ -61,7 +61,7 @@ impl Kernel {
         Cause::Deadlock { cycle: false, waiting: self.stuck(|_| true) }
     }
 
-    /// Describes a run that has too many threads, by what most of them are waiting for.
+    /// Describes a run that has too many threads, using their most common wait.
     pub(super) fn too_many_threads(&self) -> Cause {
         let mut alike: BTreeMap<(String, String), Vec<Stuck>> = BTreeMap::new();
         for stuck in self.stuck(|_| true) {
@@ -76,10 +76,10 @@ impl Kernel {
         self.stuck(|candidate| candidate == node)
     }
 
-    /// Fails the run if the running thread, by waiting for a lock that `holders` hold, would close a cycle of
-    /// threads that wait for each other. The cycle can be the thread alone.
+    /// Fails the run if waiting for a lock held by `holders` would put the running thread in a wait cycle. The cycle
+    /// may consist of that thread alone.
     ///
-    /// Waiting until nothing can run would not find it: the test itself always goes on sleeping or polling.
+    /// Waiting until nothing can run would miss the deadlock, because the test itself keeps sleeping or polling.
     pub(crate) fn check_for_cycle(&self, holders: &[Holder], at: CallSite) {
         let me = self.me();
         let mut cycle = Vec::new();
@@ -104,7 +104,7 @@ impl Kernel {
     }
 
     /// Returns true if `from` is `target` or waits for it through a chain of held locks. Adds the threads of
-    /// that chain to `way`, the last one first.
+    /// that chain to `way`, in reverse order.
     fn leads_to(&self, from: ThreadId, target: ThreadId, way: &mut Vec<ThreadId>) -> bool {
         if from == target {
             return true;
@@ -153,8 +153,8 @@ impl Kernel {
     }
 }
 
-/// Installs a panic hook that notes panics inside simulations instead of printing them, and passes all others
-/// to the previous hook.
+/// Installs a panic hook that records panics inside simulations instead of printing them, and forwards all others to
+/// the previous hook.
 pub(crate) fn install_panic_hook() {
     static INSTALLED: Once = Once::new();
     INSTALLED.call_once(|| {

@@ -5,7 +5,7 @@
 //! the thread was suspended then throws a [`KillToken`]. That unwinds like a panic, but calls no hook and
 //! prints no message, and it ends at the bottom of the thread's stack.
 //!
-//! Unwinding takes time. With [`Config::leaves_threads`], most threads are spared: they end without it.
+//! Unwinding is slow. With [`Config::leaves_threads`], most threads are *spared*: they end without unwinding.
 //!
 //! [`Config::leaves_threads`]: crate::Config::leaves_threads
 
@@ -24,11 +24,11 @@ use crate::location::{CallSite, Place};
 /// The payload with which a killed thread unwinds.
 pub(super) struct KillToken;
 
-/// The number of threads that this process has left behind.
+/// The number of threads that this process has leaked.
 static LEFT_BEHIND: AtomicUsize = AtomicUsize::new(0);
 
 impl Kernel {
-    /// Destroys all threads, the tester's last. Call this once the run is over.
+    /// Destroys all threads, the tester's last. Call this once the run has ended.
     pub(crate) fn destroy_all(&self) {
         for is_meant in [|node| node != NodeId::TESTER, |_| true] {
             let (spared, others) = self.kill(|thread| is_meant(thread.node));
@@ -37,14 +37,14 @@ impl Kernel {
                 self.unwind(spared);
             }
         }
-        // Actions of timers can own references to this kernel, which would keep it alive.
+        // Timer actions can own references to this kernel, which would keep it alive.
         drop(self.timers.take());
     }
 
     /// Destroys the threads of a node. Call this only outside all threads.
     ///
-    /// Those that can be spared only stop. If the process cannot leave more threads behind, they unwind once
-    /// the run is over, so that a run never depends on earlier runs.
+    /// Spared threads simply stop. If the process cannot leak more threads, they unwind after the run ends, so that a
+    /// run never depends on earlier runs.
     pub(crate) fn destroy_threads_of(&self, node: NodeId) {
         let (spared, others) = self.kill(|thread| thread.node == node && !thread.is_killed());
         self.unwind(others);
@@ -61,7 +61,7 @@ impl Kernel {
     /// All are marked before the first one unwinds, because its destructors must not wake any of the others.
     fn kill(&self, is_meant: impl Fn(&SimThread) -> bool) -> (Vec<ThreadId>, Vec<ThreadId>) {
         let mut threads = self.threads.borrow_mut();
-        // Other threads wait for the test's own threads to end, and these own all that the test has
+        // The test's own threads must unwind: other threads join them, and they own everything the test has
         // collected, which is too much to leak.
         let can_be_spared = |thread: &&SimThread| self.leaves_threads && thread.is_nodes_own;
         let (spared, others): (Vec<&SimThread>, Vec<&SimThread>) =
@@ -80,7 +80,7 @@ impl Kernel {
     }
 
     /// Ends threads without unwinding them, except those that were already unwound to release a lock. Returns
-    /// false, and does nothing, if this process has left too many behind.
+    /// false, and does nothing, if this process has already leaked too many.
     fn leave_behind(&self, killed: &[ThreadId]) -> bool {
         if LEFT_BEHIND.load(Ordering::Relaxed) >= LEFT_BEHIND_MAX {
             return false;
@@ -112,11 +112,11 @@ impl Kernel {
         if std::thread::panicking() { Mode::Unwinding } else { self.raise_kill() }
     }
 
-    /// Helps an unwinding thread whose destructor needs a lock that another thread holds. Returns when it
-    /// should try the lock again.
+    /// Handles an unwinding thread whose destructor needs a lock that another thread holds. Returns when the thread
+    /// should retry the lock.
     ///
-    /// In a crash, the holder may be another thread of the node that is still to be unwound, so this unwinds
-    /// that one first. Otherwise the holder is alive, and the run fails: an unwinding thread cannot wait for it.
+    /// In a crash, the holder may be another thread of the node that has yet to unwind, so it is unwound first.
+    /// Otherwise the holder is alive and the run fails, because an unwinding thread cannot wait for it.
     pub(crate) fn clear_the_way(&self, holder: Option<Holder>, at: CallSite) {
         let my_node = self.my_node();
         let is_killed_too = |holder: &Holder| {

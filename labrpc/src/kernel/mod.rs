@@ -1,15 +1,14 @@
-//! The kernel: simulated threads, and virtual time.
+//! The kernel: simulated threads and virtual time.
 //!
 //! The kernel decides which thread runs. It preempts, wakes and destroys threads, and advances time when no
-//! thread can run. It knows nothing about networks, disks or tests. Of the node that a thread belongs to, it
-//! knows only the number. For everything else, it asks the [`NodeModel`], which the layer above implements.
-//! Start with `scheduler.rs`, then read `kill.rs` (how threads are destroyed) and `failures.rs` (how a run
-//! fails).
+//! thread can run. It is independent of networks, disks and tests. It stores only the ID of each thread's node, and
+//! queries the [`NodeModel`], implemented by the layer above, for everything else. Start with `scheduler.rs`, then
+//! read `kill.rs` (how threads are destroyed) and `failures.rs` (how a run fails).
 //!
 //! A run must depend on nothing but its seed. So nothing here iterates over a hash map, compares addresses or
 //! reads a real clock. Threads are visited in the order in which they were spawned, and timers due at the
-//! same instant fire in the order in which they were set. Random numbers are drawn only where the simulated
-//! world has a choice.
+//! same instant fire in the order in which they were set. Random numbers are drawn only where the simulation has a
+//! choice to make.
 
 mod context;
 mod describe;
@@ -52,7 +51,7 @@ pub(crate) use self::wait_queue::WaitQueue;
 /// The settings of a run that matter to the kernel.
 pub(crate) struct Settings {
     pub(crate) seed: u64,
-    /// The time and the way of a [`Turn`](crate::Turn) that lies ahead.
+    /// The `at` and `way` of a pending [`Turn`](crate::Turn).
     pub(crate) turn: Option<(Nanos, u64)>,
     /// Fails the run once this much virtual time has passed.
     pub(crate) time_limit: Nanos,
@@ -77,7 +76,7 @@ pub(crate) struct Kernel {
     now: Cell<Nanos>,
     running: Running,
     threads: RefCell<ThreadTable>,
-    /// The threads from which the next one to run is picked.
+    /// The ready queue, from which the next thread is picked.
     ready: RefCell<Vec<ThreadId>>,
     timers: RefCell<Timers<Action>>,
     stacks: StackPool,
@@ -89,16 +88,16 @@ pub(crate) struct Kernel {
     may_delay: Cell<bool>,
     /// True while a running thread can stall.
     may_stall: Cell<bool>,
-    /// The end of the last of the stalls so far.
+    /// When the latest stall so far ends.
     stalled_until: Cell<Nanos>,
-    /// Left by a thread that has just given up control. Runs before the next thread does.
+    /// A task queued by the thread that just yielded. Runs before the next thread.
     errand: Cell<Option<Errand>>,
     termination: Termination,
     /// Number of threads that crashes have destroyed without unwinding.
     spared: Cell<usize>,
     steps: Cell<u64>,
     switches: Cell<u64>,
-    /// The time and the way of a [`Turn`](crate::Turn) that lies ahead.
+    /// The `at` and `way` of a pending [`Turn`](crate::Turn).
     turn: Cell<Option<(Nanos, u64)>>,
     hash: Rc<RunHash>,
     pulse: Arc<ProgressCounter>,
@@ -119,16 +118,16 @@ type Errand = Box<dyn FnOnce()>;
 
 /// The effect of a timer that fires.
 enum Action {
-    /// Ends the thread's wait number `wait` with a timeout. Has no effect if that wait is already over.
+    /// Times out the thread's wait number `wait`. Has no effect if that wait has already ended.
     Wake { thread: ThreadId, wait: u32 },
-    /// Makes a thread ready that was late or stalled.
+    /// Makes a delayed or stalled thread ready.
     Ready(ThreadId),
-    /// Does the work of another layer, such as the delivery of a message.
+    /// Runs a callback from another layer, such as a message delivery.
     Run(Errand),
 }
 
 impl Kernel {
-    /// Creates a kernel without threads, which mixes its decisions into `hash`.
+    /// Creates a kernel with no threads. It mixes its decisions into `hash`.
     pub(crate) fn new(settings: &Settings, hash: Rc<RunHash>) -> Kernel {
         let mut random = Stream::new(settings.seed, Purpose::Scheduler, 0);
         let mean =
@@ -167,9 +166,9 @@ impl Kernel {
         Slot::enter(&CURRENT, self)
     }
 
-    /// Sets the model of the nodes. Call this once, before the first thread starts.
+    /// Sets the node model. Call this once, before the first thread starts.
     pub(crate) fn set_node_model(&self, model: Weak<dyn NodeModel>) {
-        assert!(self.node_model.set(model).is_ok(), "a kernel has only one model of its nodes");
+        assert!(self.node_model.set(model).is_ok(), "a kernel has only one node model");
     }
 
     /// Sets whether threads that become ready may have to wait, because some node is paused or slow.
@@ -182,7 +181,7 @@ impl Kernel {
         self.may_stall.set(may_stall);
     }
 
-    /// Returns the virtual time since the simulation began, on the world's clock.
+    /// Returns the virtual time since the simulation began, on the global clock.
     #[inline]
     pub(crate) fn now(&self) -> Nanos {
         self.now.get()
@@ -193,7 +192,7 @@ impl Kernel {
         self.node_model().local_time(self.my_node(), self.now())
     }
 
-    /// Returns the world's time at which the clock of the running thread's node will have advanced by `span`.
+    /// Returns the global time at which the running thread's node clock will have advanced by `span`.
     pub(crate) fn deadline(&self, span: std::time::Duration) -> Nanos {
         let span = self.node_model().world_span(self.my_node(), crate::units::nanos(span));
         self.now().saturating_add(span)
@@ -225,8 +224,8 @@ impl Kernel {
         self.running.killed.get()
     }
 
-    /// Returns the lowest address of the running thread's stack, where its guard page is, or 0 while none
-    /// runs.
+    /// Returns the lowest address of the running thread's stack, where its guard page is, or 0 if no thread is
+    /// running.
     #[cfg(target_os = "linux")]
     pub(crate) fn stack_limit(&self) -> usize {
         self.running.stack_limit.get()
@@ -246,7 +245,7 @@ impl Kernel {
         handlers.map(|thread| thread.id).collect()
     }
 
-    /// Returns the number of threads that the code on `node` has started, without those that wait for a reply.
+    /// Returns the number of threads spawned by the code on `node`, excluding those waiting for a reply.
     pub(crate) fn started_on(&self, node: NodeId) -> usize {
         let is_at_work = |thread: &threads::SimThread| match thread.state {
             threads::State::Blocked { waiting: Waiting::Reply { .. }, .. } => true,
@@ -284,7 +283,7 @@ impl Kernel {
         self.threads.borrow().spawned()
     }
 
-    /// Returns the pulse that shows other OS threads that the simulation is making progress.
+    /// Returns the counter that shows other OS threads that the simulation is making progress.
     pub(crate) fn pulse(&self) -> &Arc<ProgressCounter> {
         &self.pulse
     }
@@ -296,6 +295,6 @@ impl Kernel {
 
     fn node_model(&self) -> Rc<dyn NodeModel> {
         let model = self.node_model.get().and_then(Weak::upgrade);
-        model.expect("the model of the nodes lives as long as the simulation")
+        model.expect("the node model lives as long as the simulation")
     }
 }

@@ -1,4 +1,4 @@
-//! What the kernel needs to know about nodes. The layer above implements it.
+//! The kernel's interface to nodes. The layer above implements it.
 
 use std::rc::Rc;
 
@@ -7,34 +7,33 @@ use crate::ids::NodeId;
 use crate::location::CallSite;
 use crate::units::Nanos;
 
-/// Everything that the kernel needs to know about nodes. To the kernel itself, a node is only a number that
-/// some threads share.
+/// The kernel's interface to nodes. To the kernel itself, a node is only an ID shared by some threads.
 pub(crate) trait NodeModel {
     /// Returns the node's name in reports.
     fn name(&self, node: NodeId) -> Rc<str>;
 
-    /// Returns the time on the node's clock when the world's clock shows `now`.
+    /// Converts the global time `now` to the node's local time.
     fn local_time(&self, node: NodeId, now: Nanos) -> Nanos;
 
-    /// Returns the time that passes on the world's clock while the node's clock advances by `span`.
+    /// Returns the global time that passes while the node's clock advances by `span`.
     fn world_span(&self, node: NodeId, span: Nanos) -> Nanos;
 
-    /// If the node is paused, takes charge of a thread that is ready to run, and returns true.
+    /// If the node is paused, parks a ready thread and returns true.
     fn park_if_paused(&self, thread: ThreadId, node: NodeId) -> bool;
 
     /// Draws the delay of a thread that has just become ready. Returns `None` if the node is not slow.
     fn draw_lateness(&self, node: NodeId) -> Option<Nanos>;
 
-    /// Called when the running thread reaches a stall point. If the thread stalls there, returns until when.
+    /// Called when the running thread reaches a stall point. If the thread stalls there, returns when the stall ends.
     fn stall_at(&self, point: StallPoint, at: CallSite) -> Option<Nanos>;
 }
 
-/// A point at which a thread can stall, as if the operating system had taken its core away.
+/// A point at which a thread can stall, as if the operating system had descheduled it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StallPoint {
     /// The words before the source line in a report, such as `after it saved at`.
     pub(crate) words: &'static str,
-    /// The number of ordinary stall points that this one counts for.
+    /// The weight of this stall point, relative to an ordinary one.
     pub(crate) weight: u32,
 }
 

@@ -1,4 +1,4 @@
-//! Scheduling by priority: of all ready threads, the one with the highest priority runs.
+//! Priority scheduling: the ready thread with the highest priority runs.
 //!
 //! Some seeds use this scheduler, and the others pick threads at random. A random scheduler rarely keeps a
 //! thread waiting for long. Some bugs appear only when one thread lags far behind all others, which
@@ -6,11 +6,11 @@
 //!
 //! The design follows PCT (Burckhardt et al., "A randomized scheduler with probabilistic guarantees of
 //! finding bugs", ASPLOS 2010). Each thread starts with a random priority. At a few random points, the
-//! running thread drops below all others.
+//! running thread is demoted below all others.
 //!
-//! With priorities alone, a thread that polls could keep all others from running. So a thread also drops
-//! below the others when it yields, when it tries to take a lock or a message and fails, and when it has run
-//! for [`TURN_MAX`] while others were ready.
+//! With priorities alone, a polling thread could starve all others. So a thread is also demoted when it yields, when
+//! a non-blocking attempt to take a lock or a message fails, and when it has run for [`TURN_MAX`] while others were
+//! ready.
 
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
@@ -19,10 +19,10 @@ use super::threads::{Priority, ThreadId, ThreadTable};
 use crate::streams::{Purpose, Stream};
 use crate::units::Nanos;
 
-/// A thread that has run for longer than this while others were ready drops below them.
+/// A thread that has run for longer than this while others were ready is demoted.
 pub(super) const TURN_MAX: Duration = Duration::from_millis(1);
 
-/// The next change of priorities comes after 2^(n-1) to 2^n operations, with `n` drawn from this range.
+/// The next priority change occurs after 2^(n-1) to 2^n operations, with `n` drawn from this range.
 const CHANGE_AFTER_EXPONENT: std::ops::Range<u64> = 7..15;
 
 /// The state of the priority scheduler.
@@ -31,7 +31,7 @@ pub(super) struct Priorities {
     lowest: Cell<Priority>,
     /// The number of operations after which the next change is due.
     change_at: Cell<u64>,
-    /// The thread picked last, and the time at which its turn began.
+    /// The most recently picked thread, and when its time slice began.
     turn: Cell<Option<(ThreadId, Nanos)>>,
 }
 
@@ -64,7 +64,7 @@ impl Priorities {
         best
     }
 
-    /// Drops a thread below all others.
+    /// Demotes a thread below all others.
     pub(super) fn demote(&self, thread: ThreadId, threads: &mut ThreadTable) {
         self.lowest.set(self.lowest.get() - 1);
         if let Some(found) = threads.get_mut(thread) {
@@ -72,8 +72,8 @@ impl Priorities {
         }
     }
 
-    /// Returns true if the running thread must drop: either a change of priorities is due, or the thread has
-    /// had its turn and others are ready.
+    /// Returns true if the running thread must be demoted: either a priority change is due, or its time slice has
+    /// expired and other threads are ready.
     pub(super) fn is_due(&self, steps: u64, now: Nanos, others_are_ready: bool) -> bool {
         if steps >= self.change_at.get() {
             self.plan_change(steps);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::units::Nanos;
 
-/// Counts how often control has come back to the kernel, and shows the virtual time.
+/// Counts how often control has returned to the kernel, and publishes the virtual time.
 #[derive(Debug, Default)]
 pub(crate) struct ProgressCounter {
     beats: AtomicU64,
@@ -22,14 +22,14 @@ impl ProgressCounter {
     }
 }
 
-/// What the watchdog reads. Only Linux has one.
+/// Accessors for the watchdog, which exists only on Linux.
 #[cfg(target_os = "linux")]
 impl ProgressCounter {
     pub(crate) fn beats(&self) -> u64 {
         self.beats.load(Ordering::Relaxed)
     }
 
-    /// The virtual time at the last beat.
+    /// The virtual time at the last update.
     pub(crate) fn now(&self) -> Duration {
         Duration::from_nanos(self.now.load(Ordering::Relaxed))
     }

@@ -13,7 +13,8 @@ use crate::location::CallSite;
 pub(crate) enum Mode {
     /// The thread may wait.
     Normal,
-    /// A crash or a panic is unwinding the thread. Every operation returns at once, because a destructor must
+    /// The thread is unwinding from a crash or a panic. Every operation returns immediately, because a destructor
+    /// must
     /// not wait for threads that may never run again.
     Unwinding,
 }

@@ -5,7 +5,7 @@
 //! at random or by priority (`priorities.rs`), depending on the seed. When no thread is ready, time jumps to
 //! the next timer. Each operation also takes a little time, so a thread that polls does not stop the clock.
 //!
-//! The life of a thread switch: an operation calls [`Kernel::step`] or [`Kernel::block`], which suspends the
+//! A thread switch works as follows. An operation calls [`Kernel::step`] or [`Kernel::block`], which suspends the
 //! thread. That returns control to [`Kernel::resume`], and from there to [`Kernel::run`]. [`Kernel::run`]
 //! fires all timers that are due, picks the next thread and resumes it.
 
@@ -93,7 +93,7 @@ impl Kernel {
         Mode::Normal
     }
 
-    /// Counts operations of the running thread. Returns true if it has made too many without waiting.
+    /// Counts the running thread's operations. Returns true if it has performed too many without waiting.
     fn is_polling(&self, operations: u64) -> bool {
         let mut threads = self.threads.borrow_mut();
         threads.get_mut(self.me()).is_some_and(|thread| {
@@ -102,8 +102,8 @@ impl Kernel {
         })
     }
 
-    /// Drops the running thread below all others, if threads have priorities. Operations that had no effect
-    /// call this, because a thread that repeats them could otherwise keep all others from running.
+    /// Demotes the running thread below all others under priority scheduling. Operations that had no effect call
+    /// this, because a thread that repeats them could otherwise starve all others.
     pub(crate) fn fall_behind(&self) {
         if let Some(priorities) = &self.priorities {
             priorities.demote(self.me(), &mut self.threads.borrow_mut());
@@ -123,7 +123,7 @@ impl Kernel {
         if self.is_outside() || self.is_killed() || std::thread::panicking() {
             return;
         }
-        // A stalled thread must not own a reference to the model: a crash can leave it behind with all that it owns.
+        // A stalled thread must not own a reference to the model: a crash can leak the thread and everything it owns.
         let until = self.node_model().stall_at(point, at);
         if let Some(until) = until {
             self.stall(until, at);
@@ -140,7 +140,7 @@ impl Kernel {
     fn stall(&self, until: Nanos, at: CallSite) {
         let me = self.me();
         let state = State::Stalled { at, since: self.now() };
-        self.threads.borrow_mut().get_mut(me).expect("it runs").state = state;
+        self.threads.borrow_mut().get_mut(me).expect("the thread is running").state = state;
         self.stalled_until.set(until.max(self.stalled_until.get()));
         self.timers.borrow_mut().set(until, Action::Ready(me));
         self.suspend(Yielded::Paused);
@@ -159,7 +159,7 @@ impl Kernel {
     /// Blocks the running thread until it is woken or `deadline` has passed.
     ///
     /// Before this call, the caller must check with [`Kernel::step`] that the thread is not unwinding, and
-    /// must store the thread's id where the thread that is to wake it will find it.
+    /// must store the thread's ID where its waker will find it.
     pub(crate) fn block(&self, waiting: Waiting, at: CallSite, deadline: Option<Nanos>) -> Woken {
         let me = self.me();
         let wait = {
@@ -193,7 +193,7 @@ impl Kernel {
         self.timers.borrow_mut().set(due, Action::Run(Box::new(action)));
     }
 
-    /// Creates a thread on `node`, ready to run. The run fails if it now has too many.
+    /// Creates a ready thread on `node`. Fails the run if that reaches the thread limit.
     pub(crate) fn spawn(&self, node: NodeId, name: ThreadName, body: impl FnOnce() + 'static) -> ThreadId {
         let context = Context::new(&self.stacks, move |door, first| run_thread(door, first, body));
         self.admit(node, name, context)
@@ -203,7 +203,7 @@ impl Kernel {
     fn admit(&self, node: NodeId, name: ThreadName, context: Context) -> ThreadId {
         let thread = self.threads.borrow_mut().insert(node, name, context);
         if let Some(priorities) = &self.priorities {
-            self.threads.borrow_mut().get_mut(thread).expect("it was just entered").priority =
+            self.threads.borrow_mut().get_mut(thread).expect("it was just inserted").priority =
                 priorities.draw();
         }
         self.hash.mix(u64::from(thread.serial) << 32 | u64::from(node.0));
@@ -214,16 +214,16 @@ impl Kernel {
         thread
     }
 
-    /// Creates a thread on the node of the running one, for the code that runs there.
+    /// Spawns a thread on the current node, on behalf of that node's code.
     pub(crate) fn spawn_here(&self, name: ThreadName, body: impl FnOnce() + 'static) {
         let thread = self.spawn(self.my_node(), name, body);
         let mut threads = self.threads.borrow_mut();
-        threads.get_mut(thread).expect("it was just entered").is_nodes_own = true;
-        threads.get_mut(self.me()).expect("it runs").busy += BUSY_PER_SPAWN;
+        threads.get_mut(thread).expect("it was just inserted").is_nodes_own = true;
+        threads.get_mut(self.me()).expect("the thread is running").busy += BUSY_PER_SPAWN;
     }
 
-    /// Makes a thread available for picking, immediately or, if its node is slow, a little later. If its node
-    /// is paused, the thread waits there instead.
+    /// Adds a thread to the ready queue, either immediately or, if its node is slow, after a delay. If its node is
+    /// paused, parks the thread instead.
     pub(crate) fn make_ready(&self, thread: ThreadId, node: NodeId) {
         if self.may_delay.get() {
             let nodes = self.node_model();
@@ -239,7 +239,7 @@ impl Kernel {
         self.ready.borrow_mut().push(thread);
     }
 
-    /// Makes a thread ready that was late or stalled, unless it has been killed or its node is paused.
+    /// Makes a delayed or stalled thread ready, unless it was killed or its node is paused.
     fn end_delay(&self, thread: ThreadId) {
         let node = match self.threads.borrow_mut().get_mut(thread) {
             Some(found) if matches!(found.state, State::Ready | State::Stalled { .. }) => {
@@ -253,8 +253,7 @@ impl Kernel {
         }
     }
 
-    /// Removes the threads of `node` from those that can be picked, and returns them in the order in which
-    /// they became ready.
+    /// Removes the threads of `node` from the ready queue, and returns them in the order in which they became ready.
     pub(crate) fn take_ready(&self, node: NodeId) -> Vec<ThreadId> {
         let threads = self.threads.borrow();
         let is_here = |id: &ThreadId| threads.get(*id).is_some_and(|thread| thread.node == node);
@@ -276,15 +275,15 @@ impl Kernel {
         }
     }
 
-    /// Gives up control for good. The run is over, and the thread will be destroyed with all others.
+    /// Yields permanently. The run has ended, and the thread will be destroyed with all others.
     pub(crate) fn wait_for_the_end(&self) -> ! {
         loop {
             self.suspend(Yielded::Paused);
         }
     }
 
-    /// Resumes a thread, and handles the way in which it gives up control. Calls can nest: a thread that is
-    /// being killed may resume others of its node, to unwind these first.
+    /// Resumes a thread and handles its next yield. Calls can nest: a thread that is being killed may resume other
+    /// threads of its node to unwind them first.
     pub(super) fn resume(&self, thread: ThreadId, how: Resume) {
         let taken = {
             let mut threads = self.threads.borrow_mut();
@@ -327,8 +326,8 @@ impl Kernel {
             found.context = Some(context);
         }
         if yielded == Yielded::Errand {
-            self.errand.take().expect("the thread has left an errand")();
-            // The thread that left the errand continues at once, unless the errand has killed it.
+            self.errand.take().expect("the thread queued a task")();
+            // The thread that queued the task continues immediately, unless the task killed it.
             if self.is_alive(thread) {
                 self.resume(thread, Resume::Run);
             }

@@ -5,13 +5,13 @@ use std::cell::{Cell, RefCell};
 use crate::failure::Failure;
 use crate::location::Place;
 
-/// Whether the run is over, and what has gone wrong so far.
+/// Whether the run has ended, and the failures so far.
 pub(super) struct Termination {
     pub(super) over: Cell<bool>,
     pub(super) failure: RefCell<Option<Failure>>,
     /// The panic that is unwinding a thread, with its message. Set by the panic hook.
     pub(super) panicked: RefCell<Option<(Place, String)>>,
-    /// The message and the line that replace those of std's next panic.
+    /// The message and line to substitute into std's next panic.
     pub(super) refused: RefCell<Option<(&'static str, String)>>,
     /// Each `todo!` that a thread reached, or `None` if a `todo!` ends the run.
     pub(super) unwritten: Option<RefCell<Vec<Failure>>>,

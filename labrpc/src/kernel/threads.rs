@@ -17,8 +17,7 @@ pub(crate) struct ThreadId {
 }
 
 impl ThreadId {
-    /// Packs the id into one number, to store in an atomic. The result is never 0, because serials start at
-    /// 1.
+    /// Packs the ID into one integer, for storing in an atomic. The result is never 0, because serials start at 1.
     pub(crate) fn to_bits(self) -> u64 {
         u64::from(self.serial) << 32 | u64::from(self.slot)
     }
@@ -31,11 +30,11 @@ impl ThreadId {
 /// A thread's name in reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ThreadName {
-    /// The name that the code gave it.
+    /// An explicit name.
     Given(Cow<'static, str>),
     /// The thread handles a request of this kind.
     Handler(&'static str),
-    /// The thread has no name, and reports say where it was spawned.
+    /// The thread is unnamed, so reports show where it was spawned.
     SpawnedAt(CallSite),
 }
 
@@ -64,7 +63,7 @@ pub(crate) enum State {
     Ready,
     /// The thread is waiting.
     Blocked { waiting: Waiting, at: CallSite, since: Nanos },
-    /// The thread could run, but does not until its stall ends.
+    /// The thread is runnable, but is not scheduled until its stall ends.
     Stalled { at: CallSite, since: Nanos },
     /// The thread is being killed. It unwinds when it is resumed.
     Killed,
@@ -77,8 +76,7 @@ pub(crate) enum Woken {
     TimedOut,
 }
 
-/// A thread's priority. Threads that have dropped have negative priorities, and the last one to drop has the
-/// lowest.
+/// A thread's priority. Demoted threads have negative priorities, and the most recently demoted has the lowest.
 pub(super) type Priority = i64;
 
 pub(crate) struct SimThread {
@@ -188,7 +186,7 @@ impl ThreadTable {
         threads
     }
 
-    /// Returns the number of living threads.
+    /// Returns the number of live threads.
     pub(crate) fn living(&self) -> usize {
         self.slots.len() - self.free.len() - self.killed
     }

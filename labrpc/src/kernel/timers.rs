@@ -1,4 +1,4 @@
-//! Timers, ordered by the time at which they are due.
+//! Timers, ordered by deadline.
 //!
 //! Timers due at the same instant fire in the order in which they were set, so the order never depends on the
 //! heap's internals.
@@ -8,10 +8,10 @@ use std::collections::BinaryHeap;
 
 use crate::units::Nanos;
 
-/// The time at which a timer is due, the number of the timer, and the slot of its action.
+/// A timer's deadline, its serial number, and the slot of its action.
 ///
 /// A single 128-bit number holds all three, because the heap constantly compares and moves these keys.
-/// Actions are several times as large, so they stay where they are.
+/// Actions are several times larger, so they are stored separately.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Key(u128);
 
@@ -59,7 +59,7 @@ impl<A> Timers<A> {
         self.heap.push(Reverse(Key::new(due, self.set, slot)));
     }
 
-    /// Returns the time at which the next timer is due. That timer may be stale.
+    /// Returns the deadline of the next timer, which may be stale.
     #[inline]
     pub(super) fn next_due(&self) -> Option<Nanos> {
         self.heap.peek().map(|Reverse(key)| key.due())

@@ -43,8 +43,8 @@ impl WaitQueue {
         kernel.block(waiting, at, deadline)
     }
 
-    /// Adds a thread to the queue until the returned place is dropped. [`crate::channel::Select`] joins
-    /// several queues at once.
+    /// Adds a thread to the queue until the returned guard is dropped. [`crate::channel::Select`] joins several
+    /// queues at once.
     pub(crate) fn join(&self, thread: ThreadId) -> PlaceInQueue<'_> {
         self.threads.lock().push(thread);
         self.occupied.store(true, Ordering::Relaxed);
@@ -53,7 +53,7 @@ impl WaitQueue {
 
     /// Wakes every thread in the queue.
     ///
-    /// Locks and channels wake all, because a single thread that was chosen could crash before it runs.
+    /// Locks and channels wake all waiters, because a single chosen thread could crash before it runs.
     pub(crate) fn wake_all(&self, kernel: &Kernel) {
         if self.is_occupied() {
             self.occupied.store(false, Ordering::Relaxed);
@@ -77,8 +77,8 @@ impl WaitQueue {
     }
 }
 
-/// A thread's place in a queue. A wake-up removes the thread from the queue. If the wait ends in another way,
-/// by a timeout or a crash of the node, dropping the place does.
+/// A thread's entry in a queue. A wake-up removes the entry. If the wait ends with a timeout or a node crash instead,
+/// dropping this guard removes it.
 pub(crate) struct PlaceInQueue<'a> {
     queue: &'a WaitQueue,
     thread: ThreadId,

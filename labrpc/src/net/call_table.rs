@@ -20,14 +20,14 @@ pub(super) struct Call {
     pub(super) caller: ThreadId,
     pub(super) from: Incarnation,
     pub(super) to: NodeId,
-    /// Number of copies of the request or the reply that can still answer the call.
+    /// Number of copies of the request or the reply that can still complete the call.
     pub(super) open: u32,
     /// How many of these are requests that are being handled.
     pub(super) handled: u32,
     pub(super) outcome: Outcome,
 }
 
-/// What has become of a call.
+/// The status of a call.
 #[derive(Default)]
 pub(super) enum Outcome {
     /// A reply can still arrive.
@@ -64,11 +64,11 @@ pub(crate) struct Packet {
 /// A message that the network holds because of a rule with [`Effect::Hold`](crate::Effect::Hold).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HeldMessage {
-    /// The number of its call.
+    /// The ID of its call.
     pub call: u64,
     /// Whether this is the request or the reply.
     pub leg: Leg,
-    /// The kind of the request, on replies too.
+    /// The request's kind, which its reply shares.
     pub kind: &'static str,
     /// The sender.
     pub from: Incarnation,
@@ -103,7 +103,7 @@ impl CallTable {
         self.get_mut(id).filter(|call| matches!(call.outcome, Outcome::Pending))
     }
 
-    /// Takes the outcome of a call, if it has one by now.
+    /// Takes the outcome of a call, if it has one.
     pub(super) fn take_outcome(&mut self, id: CallId) -> Outcome {
         self.get_mut(id).map(|call| mem::take(&mut call.outcome)).unwrap_or_default()
     }
@@ -114,18 +114,18 @@ impl CallTable {
         self.slots[id.slot].take()
     }
 
-    /// Counts a new delivery of a request, and returns its number.
+    /// Allocates and returns the next delivery ID.
     pub(super) fn count_delivery(&mut self) -> u64 {
         self.deliveries += 1;
         self.deliveries
     }
 
-    /// Returns how many calls were ever made. This is also the number of the last one.
+    /// Returns the number of calls made so far, which is also the ID of the latest.
     pub(super) fn made(&self) -> u64 {
         self.made
     }
 
-    /// Returns the number of the oldest call that has not returned yet.
+    /// Returns the ID of the oldest pending call.
     pub(super) fn oldest(&self) -> Option<u64> {
         self.slots.iter().flatten().map(|call| call.number).min()
     }
@@ -139,8 +139,8 @@ impl CallTable {
         }
     }
 
-    /// Notes that the handlers running on `node` will never reply. Returns the calls that can no longer be
-    /// answered, with their callers' nodes.
+    /// Records that the handlers running on `node` will never reply. Returns the calls that can no longer get a
+    /// reply, with their callers' nodes.
     pub(super) fn lose_handlers_of(&mut self, node: NodeId) -> Vec<(CallId, NodeId)> {
         let mut orphaned = Vec::new();
         for (slot, call) in self.slots.iter_mut().enumerate() {

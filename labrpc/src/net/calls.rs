@@ -1,7 +1,7 @@
-//! The life of a call, from the request through the handler to the reply.
+//! The lifecycle of a call, from the request through the handler to the reply.
 //!
 //! A call stays open while any copy of its request or reply is in flight, held or being handled. The first
-//! reply to arrive answers the call. Once no reply can arrive, the call returns `None`: immediately if an
+//! reply to arrive completes the call. Once no reply can arrive, the call returns `None`: immediately if an
 //! unreliable link lost the last message, and after the unreachable delay otherwise.
 //!
 //! Read this file from top to bottom. [`Network::call`] sends the request, `deliver_request` starts a thread that
@@ -22,7 +22,7 @@ use crate::record::What;
 use crate::units::nanos;
 
 impl Network {
-    /// Makes a call from the running thread and waits for the reply. Returns `None` if none can come.
+    /// Makes a call from the running thread and waits for the reply. Returns `None` if none can arrive.
     pub(crate) fn call(
         self: &Rc<Self>,
         to: NodeId,
@@ -155,7 +155,7 @@ impl Network {
         self.tell(&What::Delivered(&packet.as_message(Some(body))));
     }
 
-    /// Returns the reason why a message cannot arrive now, if there is one.
+    /// Returns why a message cannot be delivered now, if anything prevents it.
     fn obstacle(&self, packet: &Packet) -> Option<LossReason> {
         if self.is_cut(packet.from.node, packet.to) {
             Some(LossReason::Cut)
@@ -168,7 +168,7 @@ impl Network {
         }
     }
 
-    /// Loses one copy of a message. If it was the last open one, the call ends without a reply.
+    /// Drops one copy of a message. If it was the last open copy, the call ends without a reply.
     pub(super) fn lose(self: &Rc<Self>, packet: &Packet, reason: LossReason) {
         self.tell(&What::Lost(&packet.as_message(None), reason));
         let caller = {
@@ -188,7 +188,7 @@ impl Network {
         self.give_up_after(packet.call, delay);
     }
 
-    /// Forgets the calls that a crashed node made, and ends those to it that can no longer be answered.
+    /// Removes a crashed node's outgoing calls, and fails calls to it that can no longer get a reply.
     pub(crate) fn node_crashed(self: &Rc<Self>, node: NodeId) {
         self.calls.borrow_mut().forget_callers_on(node);
         let orphaned = self.calls.borrow_mut().lose_handlers_of(node);

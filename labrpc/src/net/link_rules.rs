@@ -1,4 +1,4 @@
-//! Fault rules, which define the messages that are delayed, lost, duplicated or held.
+//! Fault rules, which determine which messages are delayed, dropped, duplicated or held.
 //!
 //! When a node sends a message, all rules that match it change its [`Fate`], in the order in which they were
 //! added. Cut links are not rules; see [`crate::World::cut`].
@@ -36,9 +36,9 @@ pub struct LinkRuleId(pub(super) u64);
 pub enum Links {
     /// Every link.
     All,
-    /// All links on which this node sends.
+    /// All outgoing links of this node.
     From(NodeId),
-    /// All links on which this node receives.
+    /// All incoming links of this node.
     To(NodeId),
     /// The link from the first node to the second.
     One(NodeId, NodeId),
@@ -66,7 +66,7 @@ impl Kinds {
 /// The effect of a rule on a message.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
-    /// Replaces the message's delay with a draw from this range.
+    /// Replaces the message's delay with a random duration in this range.
     Delay(Range<Duration>),
     /// Delays the message further, with some probability.
     ExtraDelay {
@@ -75,7 +75,7 @@ pub enum Effect {
         /// The range of the extra delay.
         delay: Range<Duration>,
     },
-    /// Loses the message with this probability.
+    /// Drops the message with this probability.
     Lose(f64),
     /// Delivers a second copy of the message, with some probability.
     Duplicate {
@@ -98,8 +98,8 @@ pub fn unreliable() -> Vec<LinkRule> {
     ]
 }
 
-/// Returns the rule of long reordering: two thirds of all requests, or of all replies, arrive 200 to 2,200 ms
-/// later.
+/// Returns the rule for long reordering: two thirds of all requests, or of all replies, are delayed by 200 to 2,200
+/// ms.
 pub fn long_reordering(leg: Leg) -> LinkRule {
     let effect = Effect::ExtraDelay { chance: LONG_REORDERING_CHANCE, delay: LONG_REORDERING_DELAY };
     LinkRule { links: Links::All, kinds: Kinds::All, leg: Some(leg), effect }

@@ -1,4 +1,4 @@
-//! The network: links between nodes, faults on these links, and counts of the traffic.
+//! The network: links between nodes, link faults and traffic counters.
 //!
 //! `link_rules.rs` defines the faults that can affect a message, and `calls.rs` follows a call from its
 //! request to its outcome. Faults are data: a test adds and removes rules instead of writing code that runs
@@ -32,8 +32,7 @@ pub struct Traffic {
     pub calls_made: u64,
     /// Number of calls that other nodes made to this one, whether or not the request arrived.
     pub calls_received: u64,
-    /// Number of requests and replies that the node sent. Empty ones, which are mere acknowledgements, do not
-    /// count.
+    /// Number of requests and replies that the node sent, excluding empty acknowledgements.
     pub messages_sent: u64,
     /// Total size of these messages in bytes, as encoded.
     pub bytes_sent: u64,
@@ -90,7 +89,7 @@ impl Network {
         network
     }
 
-    /// Makes room for `nodes` nodes in total. Existing links keep their state.
+    /// Grows the network to `nodes` nodes. Existing links keep their state.
     pub(crate) fn make_room(&self, nodes: usize) {
         let old_size = self.size.replace(nodes);
         let mut old: Vec<Option<Link>> = self.links.take().into_iter().map(Some).collect();
@@ -109,7 +108,7 @@ impl Network {
         self.traffic.borrow_mut().resize(nodes, Traffic::default());
     }
 
-    /// Cuts or mends the link from one node to another.
+    /// Cuts or restores the link from one node to another.
     pub(crate) fn set_cut(&self, from: NodeId, to: NodeId, cut: bool) {
         let link = self.index(from, to);
         self.links.borrow_mut()[link].cut = cut;
@@ -126,7 +125,7 @@ impl Network {
         id
     }
 
-    /// Removes a rule. Returns false if it was already gone.
+    /// Removes a rule. Returns false if it was already removed.
     pub(crate) fn remove_rule(&self, id: LinkRuleId) -> bool {
         let mut rules = self.rules.borrow_mut();
         let before = rules.len();
@@ -146,22 +145,22 @@ impl Network {
         self.traffic.borrow()[node.index()]
     }
 
-    /// Returns how many calls were ever made. This is also the number of the last one.
+    /// Returns the number of calls made so far, which is also the ID of the latest.
     pub(crate) fn calls_made(&self) -> u64 {
         self.calls.borrow().made()
     }
 
-    /// Returns the number of the oldest call that has not returned yet.
+    /// Returns the ID of the oldest pending call.
     pub(crate) fn oldest_call(&self) -> Option<u64> {
         self.calls.borrow().oldest()
     }
 
-    /// Returns the messages that rules hold, in the order in which they were sent.
+    /// Returns the held messages in the order in which they were sent.
     pub(crate) fn held(&self) -> Vec<HeldMessage> {
         self.held.borrow().iter().map(Packet::as_held).collect()
     }
 
-    /// Releases the held messages that `select` picks, each with a new delay. Returns their number.
+    /// Releases the held messages that match `select`, each with a new delay. Returns how many were released.
     pub(crate) fn release_held(self: &Rc<Self>, select: impl Fn(&HeldMessage) -> bool) -> usize {
         let picked = self.take_held(select);
         let count = picked.len();
@@ -172,7 +171,7 @@ impl Network {
         count
     }
 
-    /// Drops the held messages that `select` picks. Returns their number.
+    /// Drops the held messages that match `select`. Returns how many were dropped.
     pub(crate) fn drop_held(self: &Rc<Self>, select: impl Fn(&HeldMessage) -> bool) -> usize {
         let picked = self.take_held(select);
         picked.iter().for_each(|packet| self.lose(packet, LossReason::Dropped));

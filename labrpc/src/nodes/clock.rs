@@ -6,11 +6,11 @@ use crate::units::Nanos;
 const TRUE_RATE: u64 = 1_000_000;
 
 pub(super) struct Clock {
-    /// Nanoseconds that the clock advances in a millisecond of world time.
+    /// Nanoseconds that the clock advances per millisecond of global time.
     rate: u64,
-    /// World time of the last change of rate.
+    /// Global time of the last rate change.
     set_at: Nanos,
-    /// Time on this clock at the last change of rate.
+    /// Local time of the last rate change.
     shown_then: Nanos,
 }
 
@@ -21,7 +21,7 @@ impl Clock {
 
     /// Changes the rate from `now` on. The clock does not jump.
     pub(super) fn set_rate(&mut self, now: Nanos, rate: u64) {
-        assert!(rate > 0, "a clock that stands still would make every sleep endless");
+        assert!(rate > 0, "with a clock rate of 0, no sleep would ever end");
         *self = Clock { rate, set_at: now, shown_then: self.shown(now) };
     }
 
@@ -32,7 +32,7 @@ impl Clock {
         self.shown_then + scale(now - self.set_at, self.rate, TRUE_RATE)
     }
 
-    /// Returns the world time that passes while the clock advances by `span`.
+    /// Returns the global time that passes while the clock advances by `span`.
     pub(super) fn world_span(&self, span: Nanos) -> Nanos {
         if self.rate == TRUE_RATE { span } else { scale(span, TRUE_RATE, self.rate) }
     }

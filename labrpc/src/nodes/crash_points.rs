@@ -1,9 +1,9 @@
-//! Crash points: crashes that a test schedules for a certain moment in a node's life.
+//! Crash points: crashes that a test schedules for a specific point in a node's execution.
 
 use crate::ids::NodeId;
 use crate::message::Leg;
 
-/// What happens to messages that a node sent before it crashed and that have not yet arrived.
+/// What happens to a node's in-flight messages when it crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InFlight {
     /// They are lost.
@@ -12,7 +12,7 @@ pub enum InFlight {
     Delivered,
 }
 
-/// A moment in the life of a node at which a test can make it crash.
+/// A point in a node's execution at which a test can crash it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Moment {
     /// When a disk write begins, so the write is lost.
@@ -28,8 +28,8 @@ pub enum Moment {
     },
     /// Just after the node sent any message, request or reply.
     SentAny,
-    /// Just after the node sent its first message since a disk write. The message may have told others what
-    /// was saved.
+    /// Just after the node sent its first message since a disk write. The message may have revealed the saved state
+    /// to other nodes.
     SentAfterSave,
 }
 
@@ -37,7 +37,7 @@ pub enum Moment {
 struct CrashPoint {
     node: NodeId,
     moment: Moment,
-    /// How often the node will reach this moment before it crashes there.
+    /// How many more times the node passes this point before it crashes there.
     to_pass: u32,
     in_flight: InFlight,
 }
@@ -61,7 +61,7 @@ impl CrashPoints {
         self.0.is_empty()
     }
 
-    /// Notes that `node` has reached `moment`. If a crash is due now, removes and returns it.
+    /// Records that `node` reached `moment`. If a crash is due, removes and returns it.
     pub(super) fn take_due(&mut self, node: NodeId, moment: &Moment) -> Option<InFlight> {
         let mut due = None;
         self.0.retain_mut(|point| {

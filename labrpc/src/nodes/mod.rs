@@ -1,7 +1,7 @@
-//! Nodes, the hosts of the simulated world. Each can be up, down, paused or slow, and has a clock and stalls.
+//! Nodes, the simulated hosts. Each can be up, down, paused or slow, and has its own clock and stall settings.
 //!
-//! The kernel runs the nodes' threads. Whenever it needs to know more about a node than its number, it asks
-//! this module through [`NodeModel`]. Crashes happen in [`Nodes::crash_outside`].
+//! The kernel runs the nodes' threads, and queries this module through [`NodeModel`] for anything beyond a node's ID.
+//! Crashes happen in [`Nodes::crash_outside`].
 
 mod clock;
 mod crash_points;
@@ -70,8 +70,8 @@ impl Node {
         }
     }
 
-    /// Takes the node down. When it comes back, it is not paused or slow, and has no stalls. Returns the
-    /// handlers, as their destructors must not run while the nodes are borrowed.
+    /// Takes the node down. After a restart, it is not paused or slow, and has no stalls. Returns the handlers,
+    /// because their destructors must not run while the nodes are borrowed.
     fn crash(&mut self, in_flight: InFlight) -> Option<Rc<Handlers>> {
         self.is_up = false;
         self.crashes.push(in_flight);
@@ -117,7 +117,7 @@ impl Nodes {
 
     /// Calls `hook` after each crash, with the node that crashed.
     pub(crate) fn after_crash(&self, hook: impl Fn(NodeId) + 'static) {
-        assert!(self.after_crash.set(Box::new(hook)).is_ok(), "there is only one hook for crashes");
+        assert!(self.after_crash.set(Box::new(hook)).is_ok(), "only one crash hook can be set");
     }
 
     /// Adds a node, which is down until it is started.
@@ -135,7 +135,7 @@ impl Nodes {
     /// If it is already up.
     pub(crate) fn start(&self, node: NodeId) {
         let incarnation = self.with(node, |found| {
-            assert!(!found.is_up, "node {} is up already", found.name);
+            assert!(!found.is_up, "node {} is already up", found.name);
             found.is_up = true;
             found.incarnation += 1;
             found.incarnation
@@ -143,7 +143,7 @@ impl Nodes {
         self.tell(&What::NodeStarted { node, incarnation });
     }
 
-    /// Makes the node answer requests with `handlers` from now on.
+    /// Installs the node's request handlers.
     pub(crate) fn offer(&self, node: NodeId, handlers: Rc<Handlers>) {
         self.with(node, |found| found.handlers = Some(handlers));
     }
@@ -160,7 +160,7 @@ impl Nodes {
         self.with(node, |found| found.is_up)
     }
 
-    /// Returns the node with its current incarnation, or with its last one while it is down.
+    /// Returns the node's current incarnation, or its last one if it is down.
     pub(crate) fn incarnation(&self, node: NodeId) -> Incarnation {
         Incarnation { node, number: self.with(node, |found| found.incarnation) }
     }
@@ -171,7 +171,7 @@ impl Nodes {
         self.with(sender.node, |found| past.and_then(|past| found.crashes.get(past)) == Some(&InFlight::Lost))
     }
 
-    /// Draws from the stream for code on the running thread's node.
+    /// Draws from the random stream of the running thread's node.
     pub(crate) fn draw<R>(&self, f: impl FnOnce(&mut Stream) -> R) -> R {
         self.with(self.kernel.my_node(), |node| f(&mut node.random))
     }
@@ -197,17 +197,17 @@ impl Nodes {
         self.crash_points.borrow_mut().forget(node);
     }
 
-    /// Notes that the node has saved something.
+    /// Records that the node saved something.
     pub(crate) fn note_save(&self, node: NodeId) {
         self.with(node, |found| found.has_untold_save = true);
     }
 
-    /// Notes that the node sends a message. Returns true if it is the first since a save.
+    /// Records that the node is sending a message. Returns true if it is the first since a save.
     pub(crate) fn tells_of_save(&self, node: NodeId) -> bool {
         self.with(node, |found| std::mem::take(&mut found.has_untold_save))
     }
 
-    /// Notes that the running thread has reached `moment`. Does not return if its node crashes there.
+    /// Records that the running thread reached `moment`. Does not return if its node crashes there.
     pub(crate) fn reach(self: &Rc<Self>, moment: &Moment) {
         if self.crash_points.borrow().is_empty() || self.kernel.is_killed() {
             return;
@@ -226,7 +226,7 @@ impl Nodes {
         self.kernel.run_outside(move || nodes.crash_outside(node, in_flight));
     }
 
-    /// Carries out a crash. Runs outside all threads.
+    /// Performs a crash. Runs outside all threads.
     fn crash_outside(&self, node: NodeId, in_flight: InFlight) {
         if !self.is_up(node) {
             return;
@@ -265,27 +265,28 @@ impl Nodes {
         }
     }
 
-    /// Delays every wake-up of the node's threads by a draw from `lateness`. An empty range ends this.
+    /// Delays every wake-up of the node's threads by a random duration in `lateness`. An empty range disables the
+    /// delay.
     pub(crate) fn set_lateness(&self, node: NodeId, lateness: Range<Duration>) {
         self.tell(&What::NodeSlowed { node, lateness: lateness.end });
         self.with(node, |found| found.lateness = lateness);
         self.tell_kernel();
     }
 
-    /// Makes the node's clock advance by `rate` nanoseconds in each millisecond of world time.
+    /// Makes the node's clock advance by `rate` nanoseconds per millisecond of global time.
     pub(crate) fn set_clock_rate(&self, node: NodeId, rate: u64) {
         self.tell(&What::ClockRate { node, rate });
         self.with(node, |found| found.clock.set_rate(self.kernel.now(), rate));
     }
 
-    /// Makes the node's threads stall now and then; `None` ends this. A stall that has begun runs to its end.
+    /// Enables random stalls of the node's threads; `None` disables them. A stall in progress runs to completion.
     pub(crate) fn set_stalls(&self, node: NodeId, stalls: Option<Stalls>) {
         self.tell(&What::NodeStalls { node, stalls: stalls.as_ref() });
         self.with(node, |found| found.stalls.set(stalls));
         self.tell_kernel();
     }
 
-    /// Stalls each thread of the node that is handling a request of this kind now, at its next operation.
+    /// Stalls each of the node's running handlers for this kind of request at its next operation.
     pub(crate) fn stall_handlers(&self, node: NodeId, kind: &'static str, span: Duration) {
         for thread in self.kernel.handlers_of(node, kind) {
             self.thread_stalls.borrow_mut().order(thread, 1, span);
@@ -299,7 +300,7 @@ impl Nodes {
         self.tell_kernel();
     }
 
-    /// Returns true while the node's threads stall now and then.
+    /// Returns true while random stalls are enabled on the node.
     pub(crate) fn has_stalls(&self, node: NodeId) -> bool {
         self.with(node, |found| found.stalls.is_on())
     }
@@ -309,7 +310,7 @@ impl Nodes {
         self.kernel.stalled_on(node)
     }
 
-    /// Records that the running thread stalls, and returns until when.
+    /// Records that the running thread stalls, and returns when the stall ends.
     fn begin_stall(&self, node: NodeId, point: StallPoint, at: CallSite, span: Duration) -> Nanos {
         let me = self.kernel.me();
         let since = self.kernel.now();
@@ -340,7 +341,7 @@ impl Nodes {
         }
     }
 
-    /// Notes that the running thread, on this node, is about to send or save something.
+    /// Records that the running thread, on this node, is about to send or save something.
     pub(crate) fn note_act(&self, node: NodeId) {
         if self.thread_stalls.borrow().has_idle() && !self.kernel.is_outside() {
             let stall = self.thread_stalls.borrow_mut().take_idle(self.kernel.me());
@@ -348,7 +349,7 @@ impl Nodes {
         }
     }
 
-    /// Tells the kernel which kinds of fault are active, so that it does not ask about the others.
+    /// Updates the kernel's flags for the active kinds of fault, so that it can skip checks for the others.
     fn tell_kernel(&self) {
         let nodes = self.nodes.borrow();
         let no_thread = self.thread_stalls.borrow_mut().forget_ended(|thread| self.kernel.is_alive(thread));
@@ -395,7 +396,7 @@ impl NodeModel for Nodes {
         let ordered = self.thread_stalls.borrow_mut().take_ordered(me);
         if let Some(span) = ordered {
             let until = self.begin_stall(node, point, at, span);
-            // This may have been the last stall that was ordered.
+            // This may have been the last scheduled stall.
             self.tell_kernel();
             return Some(until);
         }

@@ -1,5 +1,4 @@
-//! Stalls: a thread does not run for a while, as if the operating system had given its core to another
-//! program.
+//! Stalls: a thread stops running for a while, as if the operating system had descheduled it.
 //!
 //! Most races between a server's own threads need exactly this: a thread reads some state, releases the lock,
 //! and acts on what it read after the state has changed. On a node with [`Stalls`], threads stall at
@@ -44,8 +43,7 @@ impl NodeStalls {
         }
     }
 
-    /// Decides whether a thread stalls at a point that counts as `weight` stall points, and returns for how
-    /// long.
+    /// Decides whether a thread stalls at a point of the given `weight`, and returns the duration if it does.
     pub(super) fn draw(&mut self, weight: u32) -> Option<Duration> {
         let span = self.stalls.as_ref()?.span.clone();
         if self.left > weight {
@@ -58,15 +56,14 @@ impl NodeStalls {
     }
 }
 
-/// Stalls that belong to a thread: those that a test has ordered, and those whose record is incomplete.
+/// Per-thread stalls: those that a test has scheduled, and those whose record is incomplete.
 #[derive(Default)]
 pub(super) struct ThreadStalls {
-    /// Threads that will stall, at which of their next operations, counted from 1, and for how long.
+    /// Scheduled stalls: the thread, the operation at which it stalls (1 is the next), and the duration.
     ordered: Vec<(ThreadId, u32, Duration)>,
-    /// Threads whose last stall was recorded, with its number, but not yet what they did next.
+    /// Threads whose last stall, identified by its number, was recorded but whose next operation was not.
     unfinished: Vec<(ThreadId, usize)>,
-    /// Threads that have continued after the stall with this number, and have neither sent nor saved anything
-    /// since.
+    /// Threads that resumed from the stall with this number and have not sent or saved anything since.
     idle: Vec<(ThreadId, usize)>,
 }
 
@@ -76,7 +73,7 @@ impl ThreadStalls {
         self.ordered.push((thread, nth, span));
     }
 
-    /// Counts an operation of the thread. Returns for how long it stalls there, if that was ordered.
+    /// Counts an operation of the thread. Returns the stall duration if one is scheduled there.
     pub(super) fn take_ordered(&mut self, thread: ThreadId) -> Option<Duration> {
         let place = self.ordered.iter().position(|(listed, ..)| *listed == thread)?;
         let left = &mut self.ordered[place].1;
@@ -88,7 +85,7 @@ impl ThreadStalls {
         self.unfinished.push((thread, number));
     }
 
-    /// Notes that the thread continues. Returns the number of its last stall if that was not known yet.
+    /// Records that the thread resumed. Returns the number of its last stall if that stall's record was incomplete.
     pub(super) fn take_unfinished(&mut self, thread: ThreadId) -> Option<usize> {
         let number = take(&mut self.unfinished, thread)?;
         take(&mut self.idle, thread);
@@ -96,8 +93,7 @@ impl ThreadStalls {
         Some(number)
     }
 
-    /// Notes that the thread sends or saves something. Returns the number of its last stall if this is the
-    /// first time since.
+    /// Records a send or a save by the thread. Returns the number of its last stall if this is the first since then.
     pub(super) fn take_idle(&mut self, thread: ThreadId) -> Option<usize> {
         take(&mut self.idle, thread)
     }
@@ -107,7 +103,7 @@ impl ThreadStalls {
         !self.idle.is_empty()
     }
 
-    /// Forgets threads that have ended, and returns true if none are left.
+    /// Removes threads that have ended, and returns true if none are left.
     pub(super) fn forget_ended(&mut self, is_alive: impl Fn(ThreadId) -> bool) -> bool {
         self.ordered.retain(|(thread, ..)| is_alive(*thread));
         self.unfinished.retain(|(thread, _)| is_alive(*thread));
@@ -121,8 +117,8 @@ fn take<T>(list: &mut Vec<(ThreadId, T)>, thread: ThreadId) -> Option<T> {
     Some(list.swap_remove(place).1)
 }
 
-/// Draws a duration in `span` so that each doubling is equally likely. Uses only integers, so the result is
-/// the same on every machine.
+/// Draws a duration in `span` so that each octave is equally likely. Uses only integers, so the result is the same on
+/// every machine.
 fn draw_by_doublings(random: &mut Stream, span: &Range<Duration>) -> Duration {
     let (low, high) = (nanos(span.start).max(1), nanos(span.end));
     // Count the octaves that begin below `high`.

@@ -1,4 +1,4 @@
-//! The events of a simulated world, as tests and traces see them.
+//! Simulation events, as delivered to tests and traces.
 //!
 //! `net/calls.rs` shows when each of the message events occurs.
 
@@ -11,10 +11,10 @@ use crate::message::{Body, Bytes, LossReason, Message};
 use crate::record::Stall;
 use crate::units::nanos;
 
-/// Sees every event of a run as it happens.
+/// Receives every event of a run as it happens.
 ///
 /// An observer runs on the stack of the thread that caused the event, or on the kernel's. It may read the
-/// state of the world, take notes and call [`crate::World::fail`], but it must not block.
+/// simulation's state, add notes and call [`crate::World::fail`], but it must not block.
 pub trait Observer {
     /// Called once for each event, in order.
     fn observe(&self, event: &Event<'_>);
@@ -23,7 +23,7 @@ pub trait Observer {
 /// An event, with its time.
 #[derive(Debug)]
 pub struct Event<'a> {
-    /// Virtual time, on the world's clock.
+    /// Virtual time on the global clock.
     pub at: Duration,
     /// The event itself.
     pub what: &'a What<'a>,
@@ -46,20 +46,20 @@ pub enum What<'a> {
         from: Incarnation,
         /// The node that it called.
         to: NodeId,
-        /// The number of the call.
+        /// The call ID.
         call: u64,
         /// The kind of the request.
         kind: &'static str,
     },
     /// A disk write became durable.
     Saved {
-        /// The node whose disk it is.
+        /// The node that owns the disk.
         node: NodeId,
         /// The node's incarnation, counting from 1.
         incarnation: u32,
         /// Number of bytes written.
         bytes: usize,
-        /// Number of old records that stay on the disk.
+        /// Number of old records retained.
         kept: usize,
         /// The saved value, before encoding.
         body: &'a dyn Body,
@@ -97,7 +97,7 @@ pub enum What<'a> {
         /// The upper limit of the delay; zero if the node is no longer slow.
         lateness: Duration,
     },
-    /// A node's threads began to stall from time to time, or stopped doing so.
+    /// Random stalls were enabled or disabled on a node.
     NodeStalls {
         /// The node.
         node: NodeId,
@@ -108,7 +108,7 @@ pub enum What<'a> {
     ClockRate {
         /// The node.
         node: NodeId,
-        /// Nanoseconds that the clock advances in a millisecond of world time.
+        /// Nanoseconds that the clock advances per millisecond of global time.
         rate: u64,
     },
     /// The test changed the network.
@@ -116,14 +116,14 @@ pub enum What<'a> {
         /// The test's description of the change.
         text: &'a str,
     },
-    /// A line for the record, written by the test or by the code on a node.
+    /// A log line written by the test or by the code on a node.
     Note {
         /// The node whose code wrote the line; [`NodeId::TESTER`] for the test.
         node: NodeId,
         /// The line.
         text: &'a str,
     },
-    /// A fact about a node that the test has learned other than from a message. Like a note, it exists only
+    /// A fact about a node that the test learned from a source other than a message. Like a note, it exists only
     /// while the run is recorded.
     Fact {
         /// The node.
@@ -131,9 +131,9 @@ pub enum What<'a> {
         /// The fact.
         body: &'a dyn Body,
     },
-    /// A thread stalls. Reported only while the run is recorded.
+    /// A thread stalled. Reported only while the run is recorded.
     Stalled(&'a Stall),
-    /// A stalled thread has continued. Reported only while the run is recorded.
+    /// A stalled thread resumed. Reported only while the run is recorded.
     WentOn {
         /// The number of the stall, counting from 0 in the order in which stalls began.
         stall: usize,
@@ -143,7 +143,7 @@ pub enum What<'a> {
 }
 
 /// The fact that a thread is about to send or save something for the first time since it stalled. The next event is
-/// what it does.
+/// that send or save.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Acted {
     /// The number of the stall, as in [`What::WentOn`].

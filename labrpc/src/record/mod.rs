@@ -29,7 +29,7 @@ pub(crate) struct Recorder {
     /// True while the observer handles an event. It runs on the stack of the thread that caused the event,
     /// which must not stall in the meantime.
     is_observing: Cell<bool>,
-    /// True once the run is over and only destructors still run.
+    /// True once the run has ended and only destructors still run.
     is_closed: Cell<bool>,
 }
 
@@ -47,7 +47,7 @@ impl Recorder {
         }
     }
 
-    /// Shows every event to `observer` from now on. A run has at most one observer.
+    /// Passes every subsequent event to `observer`. A run has at most one observer.
     pub(crate) fn observe(&self, observer: Rc<dyn Observer>) {
         assert!(self.observer.set(observer).is_ok(), "a simulation has at most one observer");
     }
@@ -73,7 +73,7 @@ impl Recorder {
         }
     }
 
-    /// Mixes bytes into the hash that are not part of any event.
+    /// Mixes bytes that are not part of any event into the hash.
     pub(crate) fn mix_bytes(&self, bytes: &[u8]) {
         self.hash.mix_bytes(bytes);
     }
@@ -89,7 +89,7 @@ impl Recorder {
         self.stalls.replace(self.stalls.get() + 1)
     }
 
-    /// Returns true if the run is recorded, and so worth preparing text for.
+    /// Returns true if the run is recorded, so that formatting text is worthwhile.
     pub(crate) fn is_recording(&self) -> bool {
         self.recording != Recording::Off
     }
@@ -98,7 +98,7 @@ impl Recorder {
         self.is_observing.get()
     }
 
-    /// Ignores all events from now on, because the run is over.
+    /// Ignores all further events, because the run has ended.
     pub(crate) fn close(&self) {
         self.is_closed.set(true);
     }

@@ -7,8 +7,8 @@ use super::event::{Acted, Event, What};
 use crate::ids::NodeId;
 use crate::message::{Leg, Message};
 
-/// The maximum number of rows in a trace. At this number, the older half is dropped, because a server that
-/// sends messages in an endless loop would otherwise exhaust the memory.
+/// The maximum number of rows in a trace. At this limit, the older half is dropped, because a server that sends
+/// messages in an endless loop would otherwise exhaust memory.
 const ROWS_MAX: usize = 1 << 20;
 
 /// One stall of a thread; see [`crate::Stalls`].
@@ -30,8 +30,8 @@ pub struct Stall {
     pub then: Option<String>,
 }
 
-/// Everything that happened in a run, in order, for tests of the simulator itself. Of more than a million
-/// events, only the latest half million or more are kept, and the first line says how many are missing.
+/// All events of a run, in order, for tests of the simulator itself. Beyond a million events, only the latest half
+/// million or more are kept, and the first line reports how many were dropped.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Trace {
     names: Vec<String>,
@@ -90,7 +90,7 @@ impl Display for Trace {
     /// Writes one line for each row, with time, node and text.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.gone > 0 {
-            writeln!(f, "{} earlier rows are left out: a trace keeps the latest ones", self.gone)?;
+            writeln!(f, "{} earlier rows omitted: a trace keeps only the latest rows", self.gone)?;
         }
         self.rows.iter().try_for_each(|row| {
             write!(f, "{:>12.6}  {:<6}  ", row.at.as_secs_f64(), self.names[row.node.index()])?;
@@ -120,7 +120,7 @@ fn text_of(what: &What<'_>) -> (NodeId, Text) {
             (message.from.node, Text::Other("-| ", message.to, format!(" {} held", named(message))))
         }
         What::Unanswered { from, to, call, kind } => {
-            (from.node, Text::Other("no answer from ", to, format!(" to {kind} #{call}")))
+            (from.node, Text::Other("no reply from ", to, format!(" to {kind} #{call}")))
         }
         What::Saved { node, body, .. } => plain(node, format!("saved {body:?}")),
         What::Network { text } => plain(NodeId::TESTER, format!("network: {text}")),
@@ -145,7 +145,7 @@ impl What<'_> {
         self.describe()
     }
 
-    /// Describes an event that affects a whole node. Returns an empty text for all other events.
+    /// Describes an event that affects a whole node. Returns an empty string for all other events.
     pub fn describe(&self) -> String {
         match *self {
             What::NodeStarted { incarnation: 1, .. } => "started".into(),
@@ -158,7 +158,7 @@ impl What<'_> {
             What::NodeStalls { stalls: None, .. } => "threads no longer stall".into(),
             What::NodeStalls { stalls: Some(stalls), .. } => {
                 let (start, end) = (stalls.span.start, stalls.span.end);
-                format!("threads stall now and then, for {start:?} to {end:?}")
+                format!("threads stall at random for {start:?} to {end:?}")
             }
             What::ClockRate { rate, .. } => format!("clock advances {rate} ns per ms"),
             _ => String::new(),

@@ -1,8 +1,8 @@
-//! Writes what the code under test logs and prints into the trace.
+//! Captures log and print output from the code under test in the trace.
 //!
-//! A student's `tracing::info!(...)` or `println!(...)` appears in the trace with its node and its virtual time. While
-//! no trace is recorded, there is no subscriber, so a `tracing` event costs next to nothing, and what is printed goes
-//! to the terminal.
+//! A student's `tracing::info!(...)` or `println!(...)` appears in the trace with its node and virtual time. When no
+//! trace is recorded, there is no subscriber, so a `tracing` event costs almost nothing, and printed output goes to
+//! the terminal.
 
 use std::fmt::{Debug, Write as _};
 

@@ -1,4 +1,4 @@
-//! Puts a simulation together from its parts.
+//! Assembles a simulation from its parts.
 //!
 //! `run.rs` runs a simulation, and `world.rs` is a test's handle to it. Each part depends only on those that
 //! come before it in [`Sim`].

@@ -31,18 +31,18 @@ pub struct Report<T> {
     pub switches: u64,
     /// Number of threads that were spawned.
     pub threads: u32,
-    /// The names of all nodes, by number. The tester's node comes first.
+    /// The names of all nodes, indexed by ID. The tester's node comes first.
     pub nodes: Vec<String>,
-    /// The trace, if the configuration asks for one.
+    /// The trace, if the configuration requests one.
     pub trace: Option<Trace>,
     /// Each `todo!` that a thread reached, in order, if [`Config::allow_unwritten`] is set.
     pub unwritten: Vec<Failure>,
 }
 
-/// Runs `test` in a new simulated world, and waits for it to end.
+/// Runs `test` in a new simulation and waits for it to finish.
 ///
-/// The run is over when `test` returns. All other threads are then destroyed, wherever they are, and their
-/// destructors run, except for what [`Config::leaves_threads`] allows.
+/// The run ends when `test` returns. All other threads are then destroyed, wherever they are, and their destructors
+/// run unless [`Config::leaves_threads`] applies.
 ///
 /// # Panics
 ///
@@ -55,8 +55,8 @@ pub fn run<T: Send + 'static>(config: &Config, test: impl FnOnce(World) -> T + S
 fn run_boxed<T: Send + 'static>(config: &Config, test: Box<dyn FnOnce(World) -> T + Send>) -> Report<T> {
     assert!(here().is_none(), "a simulation cannot be started inside a simulation");
     install_panic_hook();
-    // Each run gets a new OS thread, because thread-local state must not pass from one run to the next.
-    // Examples are the keys of std's hash maps and the count of panics.
+    // Each run gets a new OS thread, because thread-local state must not leak from one run to the next.
+    // Examples are std's hash map keys and the panic count.
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().name("simulation".into());
         let spawned = thread.spawn_scoped(scope, || run_here(config, test));

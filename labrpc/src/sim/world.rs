@@ -1,4 +1,4 @@
-//! A test's handle to its simulated world.
+//! A test's handle to its simulation.
 
 use std::borrow::Cow;
 use std::ops::Range;
@@ -22,7 +22,7 @@ use crate::streams::{Purpose, Stream};
 use crate::thread::{Completion, Progress};
 use crate::units::nanos;
 
-/// The simulated world, as seen and controlled by the test that runs in it.
+/// The handle through which a test inspects and controls its simulation.
 ///
 /// All methods panic outside a simulation.
 #[derive(Clone, Debug)]
@@ -36,7 +36,7 @@ impl World {
     }
 
     fn sim(&self) -> Current<Sim> {
-        here().expect("a world can only be used inside its simulation")
+        here().expect("a World can only be used inside its simulation")
     }
 
     /// Returns the seed of the run.
@@ -49,13 +49,13 @@ impl World {
         Stream::new(self.seed(), purpose, index)
     }
 
-    /// Returns the virtual time on the world's clock, which never drifts.
+    /// Returns the virtual time on the global clock, which never drifts.
     #[inline]
     pub fn now(&self) -> Duration {
         Duration::from_nanos(self.sim().kernel.now())
     }
 
-    /// Shows every event to `observer` from now on.
+    /// Passes every subsequent event to `observer`.
     ///
     /// # Panics
     ///
@@ -64,7 +64,7 @@ impl World {
         self.sim().record.observe(observer);
     }
 
-    /// Fails the run with `message`, and never returns. An [`Observer`] can call this too.
+    /// Fails the run with `message` and never returns. An [`Observer`] may also call this.
     pub fn fail(&self, message: impl Into<String>) -> ! {
         let sim = self.sim();
         sim.kernel.fail(Cause::Stopped { message: message.into() });
@@ -102,7 +102,7 @@ impl World {
         self.sim().add_node(name)
     }
 
-    /// Returns the names of all nodes, by their numbers.
+    /// Returns the names of all nodes, indexed by ID.
     pub fn names(&self) -> Vec<String> {
         self.sim().nodes.names()
     }
@@ -133,8 +133,7 @@ impl World {
         })
     }
 
-    /// Returns the number of threads that the code on the node has started, without those that wait for the reply to
-    /// a call.
+    /// Returns the number of threads spawned by the code on the node, excluding those waiting for a reply.
     pub fn started_threads(&self, node: NodeId) -> usize {
         self.sim().kernel.started_on(node)
     }
@@ -144,8 +143,8 @@ impl World {
         self.sim().kernel.waiting_on(node)
     }
 
-    /// Crashes a node now. All of its threads are destroyed, wherever they are, and all of its messages in
-    /// flight are lost. Only its disk survives. Does nothing if the node is down.
+    /// Crashes a node immediately. All of its threads are destroyed, wherever they are, and all of its in-flight
+    /// messages are lost. Only its disk survives. Does nothing if the node is down.
     pub fn crash(&self, node: NodeId) {
         self.crash_with(node, InFlight::Lost);
     }
@@ -165,7 +164,7 @@ impl World {
         self.sim().nodes.forget_crashes(node);
     }
 
-    /// Returns the number of the node's incarnation, counting from 1, or 0 before its first start.
+    /// Returns the node's incarnation number, starting at 1, or 0 before its first start.
     #[inline]
     pub fn incarnation(&self, node: NodeId) -> u32 {
         self.sim().nodes.incarnation(node).number
@@ -188,19 +187,20 @@ impl World {
         self.sim().nodes.set_paused(node, false);
     }
 
-    /// Delays every wake-up of the node's threads by a draw from `lateness`. An empty range ends this.
+    /// Delays every wake-up of the node's threads by a random duration in `lateness`. An empty range disables the
+    /// delay.
     pub fn slow(&self, node: NodeId, lateness: Range<Duration>) {
         self.sim().nodes.set_lateness(node, lateness);
     }
 
-    /// Makes the node's threads stall from time to time, as if the operating system had given their core to
-    /// another program. `None` ends this, but a stall that has begun runs to its end.
+    /// Makes the node's threads stall at random, as if the operating system had descheduled them. `None` disables
+    /// stalls, but a stall in progress runs to completion.
     pub fn stall(&self, node: NodeId, stalls: Option<Stalls>) {
         self.sim().nodes.set_stalls(node, stalls);
     }
 
-    /// Stalls the threads of the node that are handling a request of this kind now. Each stalls for `span` at
-    /// its next operation; [`World::stalled_threads`] does not count it before that.
+    /// Stalls the node's running handlers for this kind of request. Each stalls for `span` at its next operation;
+    /// [`World::stalled_threads`] does not count it until then.
     pub fn stall_handlers(&self, node: NodeId, kind: &'static str, span: Duration) {
         self.sim().nodes.stall_handlers(node, kind, span);
     }
@@ -211,7 +211,7 @@ impl World {
         self.sim().nodes.stall_here(nth, span);
     }
 
-    /// Returns true if the node's threads stall from time to time, or one of them is still stalled.
+    /// Returns true if random stalls are enabled on the node, or one of its threads is still stalled.
     pub fn has_stalls(&self, node: NodeId) -> bool {
         self.sim().nodes.has_stalls(node) || self.stalled_threads(node) > 0
     }
@@ -221,13 +221,13 @@ impl World {
         self.sim().nodes.stalled_threads(node)
     }
 
-    /// Makes the node's clock advance by `rate` nanoseconds in each millisecond of world time. A rate of
+    /// Makes the node's clock advance by `rate` nanoseconds per millisecond of global time. A rate of
     /// 1,000,000 is exact, and 1,010,000 is 1% fast.
     pub fn set_clock_rate(&self, node: NodeId, rate: u64) {
         self.sim().nodes.set_clock_rate(node, rate);
     }
 
-    /// Delays every write to the node's disk by a draw from `delay`. An empty range ends this.
+    /// Delays every write to the node's disk by a random duration in `delay`. An empty range disables the delay.
     pub fn set_disk_delay(&self, node: NodeId, delay: Range<Duration>) {
         self.sim().disks.set_delay(node, delay);
     }
@@ -255,11 +255,11 @@ impl World {
         self.run_on(node, "test", limit, Location::caller(), f)
     }
 
-    /// Runs `f` like [`World::on`], on a thread that is called `name` in reports and traces.
+    /// Like [`World::on`], but the thread is named `name` in reports and traces.
     ///
     /// # Errors
     ///
-    /// Like [`World::on`].
+    /// See [`World::on`].
     #[track_caller]
     pub fn on_named<T: 'static>(
         &self,
@@ -301,24 +301,24 @@ impl World {
 pub enum NoResult {
     /// The node is down.
     Down,
-    /// The time limit passed first.
+    /// The timeout expired first.
     TimedOut,
 }
 
 /// The network.
 impl World {
-    /// Cuts the link on which `from` sends to `to`. Messages that would arrive while it is cut are lost. The
-    /// opposite direction is not affected.
+    /// Cuts the link from `from` to `to`. Messages that would arrive while it is cut are lost. The opposite direction
+    /// is not affected.
     pub fn cut(&self, from: NodeId, to: NodeId) {
         self.sim().net.set_cut(from, to, true);
     }
 
-    /// Restores the link on which `from` sends to `to`.
+    /// Restores the link from `from` to `to`.
     pub fn mend(&self, from: NodeId, to: NodeId) {
         self.sim().net.set_cut(from, to, false);
     }
 
-    /// Returns true if the link on which `from` sends to `to` is cut.
+    /// Returns true if the link from `from` to `to` is cut.
     pub fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
         self.sim().net.is_cut(from, to)
     }
@@ -333,12 +333,12 @@ impl World {
         self.sim().net.add_rule(rule)
     }
 
-    /// Removes a rule. Returns false if it was already gone. Messages that the rule held stay held.
+    /// Removes a rule. Returns false if it was already removed. Messages that the rule held stay held.
     pub fn remove_rule(&self, rule: LinkRuleId) -> bool {
         self.sim().net.remove_rule(rule)
     }
 
-    /// Returns true while there are rules.
+    /// Returns true if any rule is installed.
     pub fn has_rules(&self) -> bool {
         self.sim().net.has_rules()
     }
@@ -348,17 +348,17 @@ impl World {
         self.sim().net.clear_rules();
     }
 
-    /// Returns the messages that rules hold, in the order in which they were sent.
+    /// Returns the held messages in the order in which they were sent.
     pub fn held(&self) -> Vec<HeldMessage> {
         self.sim().net.held()
     }
 
-    /// Releases the held messages that `select` picks, each with a new delay. Returns their number.
+    /// Releases the held messages that match `select`, each with a new delay. Returns how many were released.
     pub fn release(&self, select: impl Fn(&HeldMessage) -> bool) -> usize {
         self.sim().net.release_held(select)
     }
 
-    /// Drops the held messages that `select` picks. Returns their number.
+    /// Drops the held messages that match `select`. Returns how many were dropped.
     pub fn drop_held(&self, select: impl Fn(&HeldMessage) -> bool) -> usize {
         self.sim().net.drop_held(select)
     }
@@ -368,13 +368,12 @@ impl World {
         self.sim().net.traffic(node)
     }
 
-    /// Returns the number of calls so far. Calls are numbered from 1, so this is also the number of the last
-    /// one.
+    /// Returns the number of calls made so far. Call IDs start at 1, so this is also the ID of the latest call.
     pub fn calls_made(&self) -> u64 {
         self.sim().net.calls_made()
     }
 
-    /// Returns the number of the oldest call that has not returned yet.
+    /// Returns the ID of the oldest pending call.
     pub fn oldest_call(&self) -> Option<u64> {
         self.sim().net.oldest_call()
     }

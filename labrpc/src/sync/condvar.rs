@@ -12,14 +12,14 @@ use crate::units::Nanos;
 /// Lets threads wait until the value in a [`super::Mutex`] changes.
 ///
 /// Always test the condition in a loop, or use [`Condvar::wait_while`]. Between the notification and the
-/// moment the thread has the lock again, others may have changed the value back.
+/// moment the thread reacquires the lock, other threads may have changed the value back.
 #[derive(Debug, Default)]
 pub struct Condvar {
     waiters: WaitQueue,
     real: parking_lot::Condvar,
 }
 
-/// Says whether a wait timed out.
+/// Indicates whether a wait timed out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WaitTimeoutResult(bool);
 
@@ -36,7 +36,7 @@ impl Condvar {
         Condvar { waiters: WaitQueue::new(), real: parking_lot::Condvar::new() }
     }
 
-    /// Releases the lock, waits for a notification, and takes the lock again.
+    /// Releases the lock, waits for a notification, and reacquires the lock.
     #[track_caller]
     pub fn wait<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>) {
         match kernel::current() {
@@ -54,8 +54,8 @@ impl Condvar {
             None => {
                 let deadline = Instant::now() + limit;
                 let timed_out = self.real.wait_for(guard.inner_mut(), limit).timed_out();
-                // If the clock has stood still, the thread looks at its condition, and waits again. A second wait in
-                // here could miss a notification that has come between the two.
+                // If the clock was paused, the caller rechecks its condition and waits again. Waiting again here
+                // could miss a notification sent between the two waits.
                 WaitTimeoutResult(timed_out && Instant::now() >= deadline)
             }
             Some(kernel) => {
@@ -104,7 +104,7 @@ impl Condvar {
         WaitTimeoutResult(false)
     }
 
-    /// Wakes one waiting thread, chosen at random. Does nothing if none waits.
+    /// Wakes one waiting thread, chosen at random. Does nothing if no thread is waiting.
     ///
     /// If that thread's node crashes before the thread runs, the notification is lost.
     #[track_caller]

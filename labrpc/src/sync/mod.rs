@@ -1,7 +1,7 @@
-//! Locks and condition variables, in place of `std::sync`.
+//! Locks and condition variables that replace `std::sync`.
 //!
 //! They work like parking_lot's: `lock()` returns the guard itself, and no lock is ever poisoned. Inside a
-//! simulation, a thread that waits lets others run. Outside, parking_lot does the work.
+//! simulation, a blocked thread yields to others. Outside, they delegate to parking_lot.
 
 mod condvar;
 mod mutex;

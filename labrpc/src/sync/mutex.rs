@@ -14,13 +14,13 @@ use crate::location::CallSite;
 pub(super) const AFTER_UNLOCK: StallPoint =
     StallPoint { words: "after it released the lock it took at", weight: 8 };
 
-/// After a notification on a condition variable, before the thread takes the lock again.
+/// After a notification on a condition variable, before the thread reacquires the lock.
 const AFTER_WAKE_UP: StallPoint = StallPoint { words: "after it woke up at", weight: 1 };
 
-/// A lock around a value. Only one thread at a time can hold it.
+/// A mutual exclusion lock that protects a value.
 ///
-/// The lock is not re-entrant: a thread that takes it twice waits for itself, and a simulation reports that
-/// at once. A crash of the node releases it.
+/// The lock is not re-entrant: a thread that locks it twice deadlocks, which a simulation reports immediately. A node
+/// crash releases the lock.
 pub struct Mutex<T: ?Sized> {
     waiters: WaitQueue,
     holder: HolderCell,
@@ -59,7 +59,7 @@ impl HolderCell {
 }
 
 impl<T> Mutex<T> {
-    /// Creates a mutex around `value`, unlocked.
+    /// Creates an unlocked mutex containing `value`.
     pub const fn new(value: T) -> Mutex<T> {
         Mutex { waiters: WaitQueue::new(), holder: HolderCell::new(), inner: parking_lot::Mutex::new(value) }
     }
@@ -71,7 +71,7 @@ impl<T> Mutex<T> {
 }
 
 impl<T: ?Sized> Mutex<T> {
-    /// Waits until the lock is free, and takes it.
+    /// Blocks until the lock is free, then acquires it.
     #[inline]
     #[track_caller]
     pub fn lock(&self) -> MutexGuard<'_, T> {
@@ -92,7 +92,7 @@ impl<T: ?Sized> Mutex<T> {
         MutexGuard { mutex: self, inner: Some(inner) }
     }
 
-    /// Takes the lock if it is free, without waiting.
+    /// Attempts to acquire the lock without blocking.
     #[track_caller]
     pub fn try_lock(&self) -> Option<MutexGuard<'_, T>> {
         let at = Location::caller();
@@ -111,7 +111,7 @@ impl<T: ?Sized> Mutex<T> {
         inner.map(|inner| MutexGuard { mutex: self, inner: Some(inner) })
     }
 
-    /// Returns the value without locking: `&mut self` proves that nobody else can reach it.
+    /// Returns the value without locking: `&mut self` guarantees exclusive access.
     pub fn get_mut(&mut self) -> &mut T {
         self.inner.get_mut()
     }

@@ -8,10 +8,10 @@ use super::mutex::AFTER_UNLOCK;
 use crate::kernel::{self, Holder, Mode, ThreadId, WaitQueue, Waiting};
 use crate::location::CallSite;
 
-/// A lock around a value. Any number of threads may read it at the same time, or a single one may write it.
+/// A reader-writer lock, which allows any number of concurrent readers or a single writer.
 ///
-/// No thread may take the lock twice, not even to read. Outside a simulation, a waiting writer may keep new
-/// readers out.
+/// A thread must not acquire the lock twice, even for reading. Outside a simulation, a waiting writer may block new
+/// readers.
 pub struct RwLock<T: ?Sized> {
     waiters: WaitQueue,
     /// The threads that hold the lock, in a simulation.
@@ -33,8 +33,8 @@ pub struct RwLockWriteGuard<'a, T: ?Sized> {
     _hold: Hold<'a>,
 }
 
-/// Marks a thread as a holder of the lock. In the guards above it comes after the real guard, so it is
-/// dropped after it, and then wakes the waiting threads.
+/// Marks a thread as a holder of the lock. The guards above declare it after the real guard, so it is dropped after
+/// the lock is released, and then wakes the waiting threads.
 struct Hold<'a> {
     holders: &'a parking_lot::Mutex<Vec<Holder>>,
     waiters: &'a WaitQueue,
@@ -57,7 +57,7 @@ impl Drop for Hold<'_> {
 }
 
 impl<T> RwLock<T> {
-    /// Creates a lock around `value`, unlocked.
+    /// Creates an unlocked lock containing `value`.
     pub const fn new(value: T) -> RwLock<T> {
         RwLock {
             waiters: WaitQueue::new(),
@@ -73,14 +73,14 @@ impl<T> RwLock<T> {
 }
 
 impl<T: ?Sized> RwLock<T> {
-    /// Waits until no thread writes, and takes the lock for reading.
+    /// Blocks until there is no writer, then acquires the lock for reading.
     #[track_caller]
     pub fn read(&self) -> RwLockReadGuard<'_, T> {
         let (inner, hold) = self.acquire(Location::caller(), || self.inner.read(), || self.inner.try_read());
         RwLockReadGuard { inner, _hold: hold }
     }
 
-    /// Waits until no thread reads or writes, and takes the lock for writing.
+    /// Blocks until there are no readers or writers, then acquires the lock for writing.
     #[track_caller]
     pub fn write(&self) -> RwLockWriteGuard<'_, T> {
         let (inner, hold) =
@@ -88,7 +88,7 @@ impl<T: ?Sized> RwLock<T> {
         RwLockWriteGuard { inner, _hold: hold }
     }
 
-    /// Returns the value without locking: `&mut self` proves that nobody else can reach it.
+    /// Returns the value without locking: `&mut self` guarantees exclusive access.
     pub fn get_mut(&mut self) -> &mut T {
         self.inner.get_mut()
     }

@@ -1,4 +1,4 @@
-//! Channels of every capacity, and waiting for several channels at once.
+//! Channels of every capacity, and waiting on several channels.
 
 use labrpc::channel::{self, RecvTimeoutError, Select, SendTimeoutError, TryRecvError, TrySendError};
 use labrpc::thread;
@@ -119,7 +119,7 @@ fn select_returns_what_is_ready_and_waits_otherwise() {
             let (meeting, from_meeting) = channel::bounded(0);
             let (full, from_full) = channel::bounded(1);
             full.send(0).unwrap();
-            // The thread returns its channels, which keeps them open. A closed channel would be ready too.
+            // The thread returns its channels to keep them open. A closed channel would also be ready.
             let _open = thread::spawn(move || {
                 thread::sleep(ms(1));
                 fast.send(1).unwrap();

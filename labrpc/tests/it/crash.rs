@@ -131,7 +131,7 @@ fn crash_somewhere(world: &World) {
         let before = shared.dropped.load(Ordering::Relaxed);
         let (sent, taken) = *shared.signals.lock();
         assert!(taken <= sent);
-        // No thread of the node runs now: the lock is free, and its value no longer changes.
+        // No thread of the node is running now: the lock is free, and its value no longer changes.
         let count = *shared.lock.lock();
         thread::sleep(ms(50));
         assert_eq!(*shared.lock.lock(), count);
@@ -200,7 +200,7 @@ fn joining_a_thread_of_a_crashed_node_fails() {
             *slot.lock() = Some(thread::spawn(|| thread::sleep(ms(1000))));
         });
         world.crash(node);
-        let handle = handle.lock().take().expect("the node has spawned it");
+        let handle = handle.lock().take().expect("the node spawned it");
         assert!(handle.is_finished());
         assert!(handle.join().is_err());
     });
@@ -270,7 +270,7 @@ fn a_run_can_leave_threads_of_nodes_behind() {
     assert_eq!(hash_and_drops(true), (hash, 1));
 }
 
-/// A run does not depend on how many threads its process has left behind.
+/// A run does not depend on how many threads its process has leaked.
 #[test]
 fn what_a_process_has_left_behind_does_not_show_in_a_run() {
     let crashes = |seed| {

@@ -30,7 +30,7 @@ fn hash_of(seed: u64, program: Program) -> u64 {
     report.trace_hash
 }
 
-/// Returns the order of a hash set, for which std takes random keys from the operating system.
+/// Returns the iteration order of a hash set, which std seeds from the operating system.
 #[cfg(target_os = "linux")]
 fn hash_order() -> Vec<u64> {
     (0..20).collect::<HashSet<u64>>().into_iter().collect()

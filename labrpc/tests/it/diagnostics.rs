@@ -47,7 +47,7 @@ fn two_threads_that_wait_for_each_other_are_a_deadlock() {
                 let _first = same.0.lock();
             });
         });
-        // The deadlock is found at once, although the test's own thread could go on for long.
+        // The deadlock is detected immediately, although the test's own thread could keep running for a long time.
         thread::sleep(ms(1_000_000));
     });
     assert_snapshot!(text);
@@ -112,10 +112,10 @@ fn a_run_has_limits_on_time_and_operations() {
         while *busy.lock() {}
     };
     let report = labrpc::run(&config, poll);
-    assert_snapshot!(report.outcome.expect_err("it never ends"), @"[t=0.002003s] the run exceeded its limit of 10000 operations, such as locks and sends; the last was that of node tester thread 'test' at labrpc/tests/it/diagnostics.rs:112:21");
+    assert_snapshot!(report.outcome.expect_err("it never ends"), @"[t=0.002003s] the run exceeded its limit of 10000 operations, such as locks and sends; the last one was in node tester thread 'test' at labrpc/tests/it/diagnostics.rs:112:21");
 
     let report = labrpc::run(&Config::new(1), poll);
-    assert_snapshot!(report.outcome.expect_err("it never ends"), @"[t=0.200003s] node tester thread 'test' polls without sleeping: it keeps running at labrpc/tests/it/diagnostics.rs:112:21, and never waits");
+    assert_snapshot!(report.outcome.expect_err("it never ends"), @"[t=0.200003s] node tester thread 'test' polls without sleeping: it is busy-waiting at labrpc/tests/it/diagnostics.rs:112:21");
 }
 
 #[test]

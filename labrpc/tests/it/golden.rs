@@ -31,7 +31,7 @@ fn race(world: World) {
                         *turns
                     };
                     thread::sleep(rng::duration(ms(1)..ms(3)));
-                    sender.send((name, turn)).expect("somebody listens");
+                    sender.send((name, turn)).expect("the receiver is alive");
                 }
             });
         }
@@ -72,7 +72,7 @@ fn lost_calls_and_a_crashing_server() {
     assert_snapshot!(recorded(5, calls_and_a_crash));
 }
 
-/// `println!` ends here, too, unless the test runner captures it.
+/// `println!` output is also traced, unless the test runner captures it.
 #[test]
 #[cfg(target_os = "linux")]
 fn what_a_thread_prints_is_in_the_trace() {

@@ -1,4 +1,4 @@
-//! Failures that end the whole process: endless loops, real locks and stack overflows. Each of these hazards
+//! Failures that terminate the process: endless loops, real locks and stack overflows. Each of these hazards
 //! runs in a child process, and the snapshots show what a student sees.
 //!
 //! Only on Linux can labrpc find out where a thread is. On other platforms, these programs hang, or crash
@@ -33,7 +33,7 @@ fn last_words(hazard: &str) -> String {
     text
 }
 
-/// Runs the hazard that the environment names, or does nothing if it names none.
+/// Runs the hazard named in the environment, if there is one.
 #[test]
 fn child() {
     let Ok(hazard) = std::env::var(HAZARD) else { return };
@@ -53,7 +53,7 @@ fn child() {
         });
         thread::sleep(ms(1_000_000));
     });
-    panic!("the run came to an end: {:?}", report.outcome);
+    panic!("the run ended: {:?}", report.outcome);
 }
 
 fn endless_loop() {
@@ -68,7 +68,7 @@ fn std_lock() {
     let lock = std::sync::Arc::new(std::sync::Mutex::new(0));
     let same = lock.clone();
     let _held = lock.lock();
-    thread::spawn(move || *same.lock().expect("nobody panics") += 1);
+    thread::spawn(move || *same.lock().expect("not poisoned") += 1);
     thread::sleep(ms(5));
 }
 

@@ -1,4 +1,4 @@
-//! Tests of the simulated world through its public interface, one module for each subject.
+//! Tests of the simulator's public interface, with one module per topic.
 //!
 //! `golden.rs` pins whole traces, so it fails if random numbers are drawn in a different order.
 
@@ -22,7 +22,7 @@ use labrpc::sync::{Arc, Mutex};
 use labrpc::{Config, Handlers, NodeId, Peer, Report, Request, World};
 use serde::{Deserialize, Serialize};
 
-/// A request that servers answer with the number it contains.
+/// A request whose reply is the number it contains.
 #[derive(Debug, Serialize, Deserialize)]
 struct Echo(u64);
 
@@ -44,7 +44,7 @@ fn failure(seed: u64, test: impl FnOnce(World) + Send + 'static) -> String {
     report.outcome.expect_err("the run fails").to_string()
 }
 
-/// Starts a new node that answers [`Echo`].
+/// Starts a new node that serves [`Echo`].
 fn echo_server(world: &World, name: &str) -> NodeId {
     let node = world.add_node(name);
     start_echo(world, node);

@@ -11,7 +11,7 @@ use crate::{Echo, counting_server, echo, echo_server, ms, run};
 
 const TESTER: NodeId = NodeId::TESTER;
 
-/// Makes `count` calls, one after another, and returns how many were answered.
+/// Makes `count` sequential calls and returns how many received a reply.
 fn answered(server: NodeId, count: u64) -> u64 {
     (0..count).filter(|&n| echo(server, n) == Some(n)).count() as u64
 }
@@ -170,7 +170,7 @@ fn calls_and_bytes_are_counted() {
     });
 }
 
-/// Without the fault on one link, other links and other streams must behave as before.
+/// Removing the fault on one link must not affect other links or other random streams.
 #[test]
 fn removing_a_fault_on_one_link_leaves_the_others_alone() {
     let times = |faulty: bool| {

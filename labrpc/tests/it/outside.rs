@@ -15,8 +15,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Echo, ms, run};
 
-/// A small program with several threads: workers take words from a channel, count them under a lock, and
-/// announce when they are done, for which the main thread waits with a condition variable.
+/// A small multithreaded program. Workers receive words from a channel, count them under a lock, and signal
+/// completion to the main thread through a condition variable.
 fn word_count() -> (BTreeMap<&'static str, usize>, usize) {
     let (jobs, job) = channel::bounded::<&str>(2);
     let (results, result) = channel::bounded(0);
@@ -32,7 +32,7 @@ fn word_count() -> (BTreeMap<&'static str, usize>, usize) {
                     for word in job.iter() {
                         thread::sleep(rng::duration(ms(0)..ms(2)));
                         *counts.write().entry(word).or_insert(0) += 1;
-                        results.send(word.len()).expect("somebody listens");
+                        results.send(word.len()).expect("the receiver is alive");
                     }
                     *done.0.lock() += 1;
                     done.1.notify_all();
@@ -43,7 +43,7 @@ fn word_count() -> (BTreeMap<&'static str, usize>, usize) {
     drop((job, results));
     thread::spawn(move || {
         let text = "one two three two three three";
-        text.split(' ').for_each(|word| jobs.send(word).expect("somebody works"));
+        text.split(' ').for_each(|word| jobs.send(word).expect("a worker is alive"));
     });
     let mut letters = 0;
     for _ in 0..6 {
@@ -91,7 +91,7 @@ fn timeouts_work_on_real_threads() {
     assert!(Select::new().try_ready().is_err());
 }
 
-/// Passes requests and replies on as bytes, like a real network.
+/// Forwards requests and replies as bytes, like a real network.
 struct Loopback(Handlers);
 
 impl Transport for Loopback {
@@ -115,7 +115,7 @@ fn strangers_bytes_get_no_answer() {
     assert_eq!(handlers.dispatch("Echo", &encode(&Echo(1))), Some(encode(&2_u64)));
     assert_eq!(handlers.dispatch("echo", &encode(&Echo(1))), None);
     assert_eq!(handlers.dispatch("Echo", &[1, 1]), None);
-    // A string that claims to be longer than any memory.
+    // A string whose declared length exceeds any available memory.
     assert_eq!(handlers.dispatch("Shout", &encode(&(u64::MAX / 2))), None);
 }
 
@@ -127,7 +127,7 @@ impl Request for Shout {
     const KIND: &'static str = "Shout";
 }
 
-/// A storage that notes what it has written.
+/// A storage backend that records its writes.
 struct Notes(channel::Sender<DiskWrite>);
 
 impl Storage for Notes {
@@ -161,7 +161,7 @@ fn no_timeout_passes_while_the_clock_stands_still() {
     let waiting =
         [thread::spawn(move || thread::sleep(limit)), thread::spawn(move || _ = nothing.recv_timeout(limit))];
     let (mutex, condvar) = (Mutex::new(()), Condvar::new());
-    // Long enough for every limit above, by the clock of the operating system.
+    // Longer than every timeout above, on the operating system's clock.
     let end = std::time::Instant::now() + 50 * limit;
     while std::time::Instant::now() < end {
         assert!(!condvar.wait_for(&mut mutex.lock(), limit).timed_out());

@@ -1,4 +1,4 @@
-//! Scheduling by priority.
+//! Priority scheduling.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ fn by_priorities(seed: u64) -> Config {
 
 #[test]
 fn polling_threads_do_not_keep_others_from_running() {
-    /// One step of a thread that polls until a number has grown.
+    /// One step of a thread that polls until a counter increases.
     type Poll = fn(&Mutex<u64>) -> bool;
     let polls: [Poll; 3] = [
         |number| *number.lock() >= 100,
@@ -41,7 +41,7 @@ fn polling_threads_do_not_keep_others_from_running() {
                 world.now()
             });
             let took = report.outcome.expect("it comes to its end");
-            // A hundred sleeps of 1 ms, each followed by a turn of up to 1 ms for each of the three pollers.
+            // A hundred sleeps of 1 ms, each followed by a time slice of up to 1 ms for each of the three pollers.
             assert!(took < ms(100 * 5), "seed {seed}: {took:?}");
         }
     }
@@ -54,7 +54,9 @@ fn runs_with_priorities_repeat_and_differ_by_seed() {
             let (sender, receiver) = channel::unbounded();
             for number in 0..8_u64 {
                 let sender = sender.clone();
-                thread::spawn(move || (0..50).for_each(|_| sender.send(number).expect("somebody listens")));
+                thread::spawn(move || {
+                    (0..50).for_each(|_| sender.send(number).expect("the receiver is alive"))
+                });
             }
             drop(sender);
             receiver.iter().collect::<Vec<u64>>()

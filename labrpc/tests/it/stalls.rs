@@ -41,7 +41,7 @@ fn look_unlock_act(world: &World) -> (NodeId, Arc<Mutex<u64>>, Arc<Mutex<u64>>) 
     (node, source, copy)
 }
 
-/// Returns the greatest lag of the copy behind the original, measured every half millisecond.
+/// Returns the copy's maximum lag behind the original, sampled every half millisecond.
 fn greatest_lag(world: &World, stalls: Option<Stalls>) -> u64 {
     let (node, source, copy) = look_unlock_act(world);
     world.stall(node, stalls);
@@ -182,7 +182,7 @@ fn a_trace_shows_where_threads_stalled_and_what_they_did_next() {
     assert!(trace.to_string().contains(" stalls for "));
 }
 
-/// Reads a disk after each save, and notes how long that took at most.
+/// Reads a disk after each save and records the longest read time.
 struct Reader {
     world: World,
     longest: Rc<Cell<Duration>>,
@@ -245,7 +245,7 @@ fn stall_handlers_stalls_only_running_handlers() {
     });
 }
 
-/// Otherwise, each run would keep its stacks, until the operating system has no more.
+/// Otherwise, each run would leak its stacks until the process ran out of memory.
 #[test]
 fn a_stalled_thread_that_is_left_behind_keeps_nothing_of_its_run() {
     struct Witness {

@@ -6,7 +6,7 @@ use labrpc::time::{Instant, Timer};
 
 use crate::{ms, run};
 
-/// Starts a timer of 100 ms with two waiting threads, and calls `act` 50 ms later. Returns the times at which a thread
+/// Starts a 100 ms timer with two waiting threads, and calls `act` 50 ms later. Returns the times at which a thread
 /// woke up, in tens of milliseconds.
 fn firings(seed: u64, act: fn(&Timer)) -> Vec<u128> {
     run(seed, move |_| {

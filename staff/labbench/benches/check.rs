@@ -1,7 +1,8 @@
-//! Measures checks of short runs, long runs, a hot key, and histories that need a search.
+//! Benchmarks the linearizability checker on short runs, long runs, a hot key, and histories that need a search.
 //!
-//! `cargo bench -p labbench --bench check` measures a release build; add `--profile dev` for the build that `cargo lab` runs. The
-//! numbers are CPU times: the median and the best of several rounds. They include the witness, but not the report.
+//! `cargo bench -p labbench --bench check` measures a release build; add `--profile dev` for the build that `cargo
+//! lab` runs. The numbers are CPU times: the median and the best of several rounds. They include finding the witness,
+//! but not formatting the report.
 
 #[path = "../../../tools/labcheck/tests/it/common/mod.rs"]
 mod common;
@@ -23,29 +24,29 @@ fn main() {
     );
     let short = Plan { operations: 150, keys: 2, ..PLAN };
     kv("1,000 runs of 150 operations", &runs(1_000, short));
-    kv("the same, with stale reads", &runs(1_000, Plan { fault: Some(Fault::StaleRead), ..short }));
+    kv("  with stale reads", &runs(1_000, Plan { fault: Some(Fault::StaleRead), ..short }));
     let long = Plan { clients: 20, operations: 100_000, keys: 10, ..PLAN };
     kv("100,000 operations on 10 keys", &runs(1, long));
-    kv("the same, with a stale read", &[with_stale_read(long)]);
+    kv("  with a stale read", &[with_stale_read(long)]);
     let hot = Plan { clients: 15, operations: 2_000, puts: 0, ..PLAN };
     kv("one key, appends only, 15 clients, 2,000 operations", &runs(1, hot));
-    kv("the same, with a stale read", &[with_stale_read(hot)]);
+    kv("  with a stale read", &[with_stale_read(hot)]);
     let wide = Plan { clients: 50, operations: 1_700, ..PLAN };
     let restarting = Plan { values: Values::Restarting(300), rests: 6, ..wide };
-    kv_each("50 clients, 1,700 operations, values repeat", restarting);
-    kv_each("the same, with a stale read", late(Fault::StaleRead, restarting));
-    kv_each("the same, with a duplicate append", late(Fault::DuplicateAppend, restarting));
+    kv_each("50 clients, 1,700 operations, repeated values", restarting);
+    kv_each("  with a stale read", late(Fault::StaleRead, restarting));
+    kv_each("  with a duplicate append", late(Fault::DuplicateAppend, restarting));
     let few = Plan { values: Values::Few, puts: 10, ..wide };
-    kv_each("the same, puts of 4 values", few);
-    kv_each("the same, puts of 4 values, with a stale read", late(Fault::StaleRead, few));
+    kv_each("50 clients, 1,700 operations, puts of 4 values", few);
+    kv_each("  with a stale read", late(Fault::StaleRead, few));
     for (name, rests, unknown, faulty) in [
         ("register, 50 clients, 1,700 operations", 6, 0, false),
-        ("the same, 1 of 50 outcomes unknown", 6, 50, false),
-        ("the same, 1 of 10 outcomes unknown", 6, 10, false),
-        ("the same, with wrong reads", 6, 0, true),
-        ("the same, 1 of 50 unknown, with wrong reads", 6, 50, true),
-        ("register, 50 clients that never rest", 1, 0, false),
-        ("the same, 1 of 50 outcomes unknown", 1, 50, false),
+        ("  with 1 in 50 outcomes unknown", 6, 50, false),
+        ("  with 1 in 10 outcomes unknown", 6, 10, false),
+        ("  with wrong reads", 6, 0, true),
+        ("  with 1 in 50 outcomes unknown and wrong reads", 6, 50, true),
+        ("register, 50 clients that are never idle", 1, 0, false),
+        ("  with 1 in 50 outcomes unknown", 1, 50, false),
     ] {
         registers(
             name,
@@ -55,7 +56,7 @@ fn main() {
     report(&with_stale_read(long));
 }
 
-/// The outcome of one operation in fifty stays unknown.
+/// One operation in 50 has an unknown outcome.
 const PLAN: Plan = Plan { unknown: 50, ..Plan::CORRECT };
 
 fn runs(count: u64, plan: Plan) -> Vec<KvHistory> {
@@ -80,7 +81,7 @@ fn kv(name: &str, histories: &[KvHistory]) {
     row(name, [ok, illegal, histories.len() - ok - illegal], &times);
 }
 
-/// Measures each history separately, as they differ.
+/// Measures each history separately, because their costs vary.
 fn kv_each(name: &str, plan: Plan) {
     each(name, &runs(20, plan), check_kv);
 }
@@ -101,7 +102,7 @@ fn each<T, W>(name: &str, histories: &[T], check: impl Fn(&T) -> Verdict<W>) {
     }
     times.sort_by(f64::total_cmp);
     row(name, [ok, illegal, histories.len() - ok - illegal], &times);
-    println!("{:<52} {:>36.2}", "    the slowest", times[times.len() - 1]);
+    println!("{:<52} {:>36.2}", "    slowest", times[times.len() - 1]);
 }
 
 fn report(history: &KvHistory) {

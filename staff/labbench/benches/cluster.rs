@@ -1,12 +1,10 @@
-//! How much virtual time, and how many fault storms, a cluster of five servers gets through in a second of
-//! CPU time.
+//! Measures how much virtual time, and how many fault storms, a five-server cluster simulates per CPU second.
 //!
-//! `cargo bench -p labbench --features solution --bench cluster` measures the reference in release; with
-//! `--profile dev`, as `cargo lab` runs it. Rows named `watched`
-//! have all checks on, as in a graded test, and rows named `recorded` also record the run. With
-//! `-- --once ROW` one round of one row runs and nothing is timed, so that an instruction counter can be put
-//! around it. `-- --trace FILE` writes the trace of a busy minute of seven servers, to measure the page that
-//! `cargo lab view FILE` makes of it.
+//! `cargo bench -p labbench --features solution --bench cluster` measures a release build of the reference; add
+//! `--profile dev` for the build that `cargo lab` runs. Rows named `watched` enable all checks, as in a graded test,
+//! and rows named `recorded` also record the run. `-- --once ROW` runs one round of one row without timing, for use
+//! with an instruction counter. `-- --trace FILE` writes the trace of a busy minute on seven servers, for
+//! benchmarking the page that `cargo lab view FILE` renders from it.
 
 use std::time::Duration;
 
@@ -19,7 +17,7 @@ struct Row {
     body: ClusterBody,
 }
 
-/// Seeds of a storm that one measurement runs.
+/// The number of storm seeds per measurement.
 const STORM_SEEDS: u64 = 200;
 
 const STORMS: &[Row] = &[
@@ -39,27 +37,27 @@ const ROUNDS: u64 = 9;
 const SERVERS: usize = 5;
 const SPAN: Duration = Duration::from_secs(2_000);
 
-/// A leader and its heartbeats, and nothing else.
+/// An idle cluster in which the leader only sends heartbeats.
 fn idle(cluster: &mut Cluster) {
     cluster.sleep(SPAN);
 }
 
-/// The same over a network that delays by up to 26 ms and loses a tenth each way.
+/// An idle cluster on a network that delays messages by up to 26 ms and drops a tenth in each direction.
 fn lossy(cluster: &mut Cluster) {
     cluster.make_unreliable();
     cluster.sleep(SPAN);
 }
 
-/// Ten virtual seconds with twelve faults (cuts, losses, reordering, duplicates, held messages, pauses, slow
-/// disks, crashes and restarts) while a command is started every 150 ms or so and the services snapshot
-/// after every tenth; then the faults end, and the cluster agrees on one more command.
+/// Ten virtual seconds with twelve faults (partitions, message loss, reordering, duplicates, held messages, pauses,
+/// slow disks, crashes and restarts). A command is started about every 150 ms, and the services take a snapshot every
+/// ten commands. Then the faults end, and the cluster commits one more command.
 fn storm(cluster: &mut Cluster) {
     cluster.snapshot_every(10);
     cluster.storm(Duration::from_secs(10), 12, Mix::Crashes);
     cluster.one(cluster.len());
 }
 
-/// A minute in which commands arrive all the time. The servers exchange 50,000 messages.
+/// A minute of continuous commands, during which the servers exchange 50,000 messages.
 fn minute(cluster: &mut Cluster) {
     while cluster.now() < Duration::from_secs(60) {
         cluster.one(1);
@@ -78,7 +76,7 @@ fn main() {
             Some(row) => {
                 run_unjudged(SERVERS, 1, row.instrumentation, row.body);
             }
-            None => eprintln!("no row is called {name}"),
+            None => eprintln!("unknown row: {name}"),
         },
         ["--trace", file] => {
             let (length, trace) = run_unjudged(7, 1, Instrumentation::Recorder, minute);

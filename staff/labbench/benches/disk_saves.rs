@@ -1,4 +1,4 @@
-//! The CPU time that a save takes in a real cluster, without the disk:
+//! Measures the CPU time of a save in a real cluster, excluding disk I/O:
 //! `cargo bench -p labbench --features disks --bench disk_saves`.
 
 use std::fs::File;
@@ -14,11 +14,12 @@ const SAVES: u64 = 5000;
 const RECORDS: usize = 1000;
 
 fn main() {
-    // A file system in memory has no delays.
-    let folder = tempfile::tempdir_in("/dev/shm").expect("Linux has a file system in memory");
+    // An in-memory file system has no I/O latency.
+    let folder = tempfile::tempdir_in("/dev/shm").expect("Linux has an in-memory file system");
     let path = folder.path().join("saved");
     let file = File::options().read(true).write(true).create_new(true).open(&path).expect("a new file");
-    let store = Store::create(FileBackend::new(file).expect("nobody else has it")).expect("an empty file");
+    let store =
+        Store::create(FileBackend::new(file).expect("the file is not locked")).expect("an empty file");
     for together in [1, 10] {
         let begun = cpu_time();
         for save in 0..SAVES / together {

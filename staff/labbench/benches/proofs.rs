@@ -1,4 +1,4 @@
-//! Measures proofs: their size, how many have a name, and how long they take to find.
+//! Measures proofs: their size, how many identify a specific anomaly, and how long they take to find.
 //!
 //! `cargo bench -p labbench --bench proofs` checks 1,000 illegal histories of each kind, with 50 to 500 operations.
 //! *Deciding* is the CPU time for the same runs without the fault, and *refuting* the time for the illegal ones,
@@ -50,9 +50,9 @@ fn main() {
     }
 }
 
-/// Checks histories until enough of them are illegal. `pair` makes a correct history and a faulty one. `check` returns
-/// the verdict, with the size of the proof, and the report if requested. Without a report, it returns the name of the
-/// proof, if that is known.
+/// Checks histories until enough of them are illegal. `pair` generates a correct history and a faulty one. `check`
+/// returns the verdict, with the size of the proof, and the report if requested. Otherwise it returns the anomaly's
+/// name, if known.
 fn measure<T>(
     name: &str,
     reports: usize,
@@ -83,7 +83,7 @@ fn measure<T>(
         measured.refuting.push(time);
         measured.sizes.push(size);
         let report = if reports > 0 || anomaly.is_empty() { check(&faulty, true).1 } else { anomaly };
-        measured.named += usize::from(!report.contains("NO ORDER EXISTS"));
+        measured.named += usize::from(!report.contains("NO VALID ORDER"));
         if reports > 0 {
             println!("--- {name}, seed {seed}\n{report}");
         }
@@ -140,7 +140,7 @@ fn check_register(history: &[RegisterOperation], with_report: bool) -> (Verdict<
     (verdict, String::new())
 }
 
-/// The history as a file. Each operation has a process of its own.
+/// Formats the history as a file, with one process per operation.
 fn text_of(history: &[RegisterOperation]) -> String {
     let mut events = Vec::new();
     for (process, operation) in history.iter().enumerate() {
@@ -162,7 +162,7 @@ fn text_of(history: &[RegisterOperation]) -> String {
     let mut text = String::new();
     for (_, process, kind, function, value) in events {
         writeln!(text, "{{:process {process}, :type :{kind}, :f :{function}, :value {value}}}")
-            .expect("a String takes any text");
+            .expect("writing to a String cannot fail");
     }
     text
 }

@@ -1,4 +1,4 @@
-//! Benchmarks of the simulated world, one for each operation.
+//! Microbenchmarks of the simulator, one per operation.
 //!
 //! `cargo bench -p labbench --bench runtime` prints the CPU time per operation in nanoseconds, as the minimum and the median of
 //! several rounds. With `-- --once NAME`, it runs one round of one benchmark without measuring, for use with
@@ -43,7 +43,7 @@ fn main() {
         [] => ROWS.iter().for_each(measure),
         ["--once", name] => match ROWS.iter().find(|row| row.name == name) {
             Some(row) => (row.round)(row.operations),
-            None => eprintln!("no row is called {name}"),
+            None => eprintln!("unknown row: {name}"),
         },
         _ => eprintln!("usage: runtime [--once NAME]"),
     }
@@ -127,9 +127,9 @@ fn ping_pongs(n: u64) {
     simulated(64, move |_| {
         let (ping, pinged) = channel::unbounded();
         let (pong, ponged) = channel::unbounded();
-        thread::spawn(move || pinged.iter().for_each(|i: u64| pong.send(i).expect("somebody listens")));
+        thread::spawn(move || pinged.iter().for_each(|i: u64| pong.send(i).expect("the receiver is alive")));
         for i in 0..n {
-            ping.send(i).expect("somebody listens");
+            ping.send(i).expect("the receiver is alive");
             assert_eq!(ponged.recv(), Ok(i));
         }
     });

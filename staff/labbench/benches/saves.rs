@@ -2,7 +2,7 @@
 //!
 //! `cargo bench -p labbench --bench saves` measures an optimized build; with `--profile dev`, it measures the build that
 //! `cargo lab` runs. The number of bytes written does not grow with the log, because no entry is encoded
-//! twice. The time grows a little, because a save has to find out what has changed.
+//! twice. The time grows slightly, because a save has to determine what changed.
 
 use std::hint::black_box;
 
@@ -17,7 +17,7 @@ const ROUNDS: usize = 15;
 fn main() {
     println!(
         "{:>10} {:>12} {:>12} {:>14} {:>14}",
-        "entries", "us a save", "best", "bytes a save", "us to load"
+        "entries", "us per save", "best", "bytes per save", "us to load"
     );
     for length in LENGTHS {
         let mut times: Vec<f64> = (0..ROUNDS).map(|_| time_saves(length)).collect();

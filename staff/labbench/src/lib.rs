@@ -1,4 +1,4 @@
-//! Measures CPU time, for all benchmarks: `cargo bench -p labbench --bench NAME`.
+//! CPU time measurement, shared by all benchmarks: `cargo bench -p labbench --bench NAME`.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ pub fn cpu_time() -> Duration {
     Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
 }
 
-/// Returns wall time instead, on platforms where CPU time is not available.
+/// Falls back to wall-clock time on platforms where CPU time is not available.
 #[cfg(not(unix))]
 pub fn cpu_time() -> Duration {
     static START: std::sync::OnceLock<std::time::Instant> = std::sync::OnceLock::new();

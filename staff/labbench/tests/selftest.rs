@@ -1,4 +1,4 @@
-//! Tests of the harness itself, on the reference. They need the feature `solution`.
+//! Tests of the harness itself, run against the reference. They need the `solution` feature.
 
 use std::time::Duration;
 
@@ -16,7 +16,10 @@ fn a_run_that_does_not_repeat_is_reported_with_the_first_event_that_differs() {
     let report =
         repeat_report("2a::vote_table", 3, sleeps_by_address).expect("the run differs from its repetition");
     let lines: Vec<&str> = report.lines().map(str::trim).collect();
-    assert_eq!(lines[1], "the run went differently when it was repeated; the first event that differs:");
+    assert_eq!(
+        lines[1],
+        "the run diverged when it was repeated with the same seed; the first event that differs:"
+    );
     assert!(lines[2].starts_with("t=") && lines[3].starts_with("t=") && lines[2] != lines[3], "{report}");
     assert_eq!(lines[4], "checked   a run is a function of its seed");
 }
@@ -29,7 +32,7 @@ fn a_run_that_repeats_is_not_reported() {
     assert_eq!(repeat_report("2a::vote_table", 3, asks_once), None);
 }
 
-/// Courses' own tests may use these. It is enough that this compiles.
+/// Instructors' own tests may use these names. This only needs to compile.
 #[expect(dead_code)]
 fn released_names(
     kv: &mut harness::KvCluster,
