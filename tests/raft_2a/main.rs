@@ -1,13 +1,13 @@
 //! Stage 2A: leader election.
 //!
-//! Each test drives a cluster with the methods of `Cluster`. In addition to the test's own checks,
-//! the Raft checks watch every run: one vote per server and term, one leader per term, a majority
-//! behind each leader, and terms that never decrease.
+//! Each test drives a cluster through the methods of `Cluster`. In addition to the test's own checks, the Raft checks
+//! monitor every run: each server votes once per term, each term has at most one leader, each leader was elected by a
+//! majority, and terms never decrease.
 //!
-//! The checkpoints, with one rule each, are in `rules.rs`.
+//! The checkpoints, which test one rule each, are in `rules.rs`.
 //!
-//! Tests that share a name with one in MIT's 6.824 do the same. No server crashes in this stage, and no check
-//! looks at disks.
+//! Tests named after one in MIT's 6.824 run the same scenario. In this stage, servers do not crash and disks are not
+//! checked.
 
 #![cfg(in_catalog = "raft_2a")]
 
@@ -22,55 +22,55 @@ use labrpc::{Effect, HeldMessage, Kinds, Leg, LinkRule, Links};
 // The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/raft_2a.rs"));
 
-/// Long enough for any server without a leader to have stood for election several times.
+/// Long enough for any server without a leader to start several elections.
 const SEVERAL_TIMEOUTS: Duration = Duration::from_secs(2);
 
-/// The servers elect a leader. As nothing fails, it stays leader and all servers stay in its term.
+/// The servers elect a leader. With no failures, it remains leader and all servers stay in its term.
 fn initial_election(test: Graded) {
     test.with_cluster(3, |cluster| {
         let leader = cluster.check_settled();
         let term = cluster.check_terms();
         cluster.expect(
             rule::FIRST_TERM,
-            "the servers are in term 1 or later",
+            "the servers are in term 1 or higher",
             term >= 1,
-            format_args!("S{leader} leads, but the servers are in term 0"),
+            format_args!("S{leader} is leader, but the servers are in term 0"),
         );
         cluster.check_quiet(SEVERAL_TIMEOUTS);
         cluster.check_one_leader();
     });
 }
 
-/// A leader that is cut off is replaced and does not return to power. Without a majority there is no leader.
+/// An isolated leader is replaced and does not resume its old leadership. Without a majority, there is no leader.
 fn re_election(test: Graded) {
     test.with_cluster(3, |cluster| {
         let first = cluster.check_one_leader();
 
-        // The leader is cut off: the other two elect one of themselves.
+        // Isolate the leader: the other two elect a new one.
         cluster.disconnect(first);
         cluster.check_one_leader();
 
-        // The old leader comes back, which must not disturb the new one for long.
+        // The old leader rejoins, which must not disrupt the new one for long.
         cluster.connect(first);
         let second = cluster.check_settled();
 
-        // The leader and one follower are cut off: no majority, no leader.
+        // Isolate the leader and one follower: without a majority, there is no leader.
         cluster.disconnect(second);
         cluster.disconnect((second + 1) % 3);
         cluster.sleep(SEVERAL_TIMEOUTS);
         cluster.check_no_leader();
 
-        // A second server makes a majority again.
+        // Reconnecting a second server restores the majority.
         cluster.connect((second + 1) % 3);
         cluster.check_one_leader();
 
-        // The last one joins.
+        // The last server rejoins.
         cluster.connect(second);
         cluster.check_settled();
     });
 }
 
-/// Ten times, three of seven servers are cut off at random: the other four keep or elect a leader.
+/// In each of ten rounds, three random servers out of seven are isolated. The other four keep or elect a leader.
 fn many_elections(test: Graded) {
     test.with_cluster(7, |cluster| {
         cluster.check_one_leader();
@@ -89,13 +89,13 @@ fn many_elections(test: Graded) {
     });
 }
 
-/// Four servers are split two against two: neither half is a majority. Three of four are.
+/// Four servers are partitioned into two pairs. Neither pair is a majority, but three servers are.
 fn even_cluster(test: Graded) {
     test.with_cluster(4, |cluster| {
         let leader = cluster.check_settled();
         let term = cluster.check_terms();
 
-        // The half with the leader may keep it, but neither half may win a later term.
+        // The half with the leader may keep it, but neither half may win a higher term.
         let follower = (leader + 1) % 4;
         let others = [(leader + 2) % 4, (leader + 3) % 4];
         cluster.partition(&[&[leader, follower], &others]);
@@ -104,9 +104,9 @@ fn even_cluster(test: Graded) {
             if let Some((now, true)) = cluster.get_state(server) {
                 cluster.expect(
                     rule::MAJORITY_OF_VOTES,
-                    "no server wins an election while the cluster is split two against two",
+                    "no server wins an election while the cluster is partitioned into two pairs",
                     now <= term,
-                    format_args!("S{server} says that it leads term {now}"),
+                    format_args!("S{server} claims to be leader in term {now}"),
                 );
             }
         }
@@ -125,8 +125,8 @@ fn even_cluster(test: Graded) {
     });
 }
 
-/// A leader that can no longer send is replaced, and steps down because it still receives. So does a leader
-/// that receives only replies, if these carry a term. A leader that receives nothing at all may stay or step
+/// A leader that can no longer send is replaced, and steps down because it can still receive. A leader that receives
+/// only replies also steps down, provided that they carry a term. A leader that receives nothing may stay or step
 /// down; once it can receive again, there is one leader.
 fn one_way_link(test: Graded) {
     test.with_cluster(3, |cluster| {
@@ -135,15 +135,14 @@ fn one_way_link(test: Graded) {
         let others: Vec<usize> = (0..3).filter(|&server| server != leader).collect();
         others.iter().for_each(|&other| cluster.cut(leader, other));
 
-        // The others elect a leader. Its messages reach the old leader, but the answers are lost.
+        // The others elect a leader. Its requests reach the old leader, but the replies are lost.
         let successor = wait_for_successor(cluster, &others, term);
         check_deposed(cluster, leader, term, successor);
         cluster.heal();
         cluster.check_settled();
 
-        // A leader comes back from a partition and receives no requests, only replies to its own. They carry
-        // the new term, which is enough to depose it. Servers that define their own messages may leave the
-        // term out of replies.
+        // A leader rejoins after a partition and receives no requests, only replies to its own. They carry the new
+        // term, which is enough to depose it. Servers with custom messages may omit the term from replies.
         let leader = cluster.check_settled();
         let term = cluster.check_terms();
         cluster.disconnect(leader);
@@ -165,7 +164,7 @@ fn one_way_link(test: Graded) {
         cluster.heal();
         cluster.check_settled();
 
-        // Now the leader sends but hears nothing.
+        // Now the leader can send but cannot receive.
         let leader = cluster.check_settled();
         (0..3).filter(|&server| server != leader).for_each(|other| cluster.cut(other, leader));
         cluster.sleep(SEVERAL_TIMEOUTS);
@@ -174,11 +173,10 @@ fn one_way_link(test: Graded) {
     });
 }
 
-/// Votes that the network holds back arrive terms later. They count only in the term in which they were
-/// requested.
+/// Held votes arrive several terms later. They count only in the term in which they were requested.
 ///
-/// S0 and S2 do not hear each other, so both stand for election again and again, and both ask S1. S1's
-/// answers to S0 are held and arrive in bursts, when S0 is a candidate in a later term.
+/// S0 and S2 cannot reach each other, so both repeatedly start elections and request S1's vote. S1's replies to S0
+/// are held, and arrive in bursts when S0 is a candidate in a higher term.
 fn held_votes(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.check_settled();
@@ -190,7 +188,7 @@ fn held_votes(test: Graded) {
             cluster.release(|_| true);
         }
 
-        // The same with requests: an old candidacy reaches voters that are terms ahead.
+        // Now hold the requests instead: a stale vote request reaches voters that are several terms ahead.
         cluster.heal();
         for _ in 0..5 {
             cluster.release(|_| true);
@@ -211,8 +209,8 @@ fn held_votes(test: Graded) {
     });
 }
 
-/// Every vote request and every reply arrives twice, the second time up to two seconds later, while leaders
-/// are cut off and come back.
+/// Every vote request and reply is duplicated, with a delay of up to two seconds, while leaders are isolated and
+/// rejoin.
 fn duplicated_votes(test: Graded) {
     test.with_cluster(5, |cluster| {
         let delay = Duration::ZERO..Duration::from_secs(2);
@@ -232,8 +230,8 @@ fn duplicated_votes(test: Graded) {
     });
 }
 
-/// A leader cut off with one follower may continue to lead its term while the other three elect a leader in a
-/// later one: two leaders, in two terms. When the network heals, the later term wins.
+/// A leader partitioned with one follower may remain leader in its term while the other three elect a leader in a
+/// higher term: two leaders in two terms. When the partition heals, the higher term wins.
 fn two_leaders_two_terms(test: Graded) {
     test.with_cluster(5, |cluster| {
         let old = cluster.check_settled();
@@ -248,29 +246,31 @@ fn two_leaders_two_terms(test: Graded) {
             if let Some((term, true)) = cluster.get_state(server) {
                 cluster.expect(
                     rule::NO_LEADER_IN_MINORITY,
-                    format_args!("S{server}, in a minority of two, leads term {old_term} or none"),
+                    format_args!(
+                        "S{server}, in a minority of two, is leader in term {old_term} or not at all"
+                    ),
                     term == old_term,
-                    format_args!("S{server}, in a minority of two, says that it leads term {term}"),
+                    format_args!("S{server}, in a minority of two, claims to be leader in term {term}"),
                 );
             }
         }
 
-        // The network heals: one leader remains, in the new leader's term or a later one.
+        // The partition heals: one leader remains, in the new leader's term or a higher one.
         let (new_term, _) = cluster.get_state(new).expect("no server crashes in this stage");
         cluster.heal();
         cluster.check_settled();
         let term = cluster.check_terms();
         cluster.expect(
             rule::TERM_NEVER_FALLS,
-            format_args!("all servers are in term {new_term} or later"),
+            format_args!("all servers are in term {new_term} or higher"),
             term >= new_term,
             format_args!("all servers are in term {term}"),
         );
     });
 }
 
-/// Threads wake up late, so the state of the cluster may have changed before a thread continues. Meanwhile
-/// leaders come and go. Then the servers recover, and one leader stays.
+/// Threads wake up late while leadership changes, so the cluster's state may be different by the time a thread
+/// resumes. Then the delays end, and the cluster settles on one leader.
 fn slow_servers(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.check_settled();
@@ -289,18 +289,18 @@ fn slow_servers(test: Graded) {
     });
 }
 
-/// The delay of a slow server's threads: long enough for a message to arrive and be answered in between.
+/// The wake-up delay of a slow server's threads: long enough for a request to arrive and be handled in the meantime.
 const LATENESS: std::ops::Range<Duration> = Duration::ZERO..Duration::from_millis(30);
 
-/// Five servers have a leader and no faults: for half a minute no server stands for election. Then all are paused at once,
-/// as on a suspended computer, and go on.
+/// With five servers, a leader and no faults, no server starts an election for 30 s. Then all servers are paused
+/// together, as on a suspended computer, and resumed.
 fn quiet_cluster(test: Graded) {
     test.with_cluster(5, |cluster| {
         cluster.check_quiet(Duration::from_secs(30));
         let leader = cluster.check_one_leader();
         (0..5).for_each(|server| cluster.pause(server));
         cluster.sleep(Duration::from_secs(5));
-        // The leader goes on first, so it still leads for a moment.
+        // The leader resumes first, so it briefly remains leader.
         cluster.resume(leader);
         cluster.sleep(Duration::from_millis(1));
         (0..5).filter(|&server| server != leader).for_each(|server| cluster.resume(server));
@@ -308,13 +308,13 @@ fn quiet_cluster(test: Graded) {
     });
 }
 
-/// Threads stall now and then, at any point in the code, while leaders come and go.
+/// Threads stall at random points in the code while leadership changes.
 fn stalled_elections(test: Graded) {
     test.with_cluster(3, stalls::elections);
 }
 
-/// The seed picks the number of servers, and which faults of network and servers a run has. Then the faults
-/// end, and there is one leader, which stays.
+/// The seed determines the number of servers and the network and server faults. After the faults end, the cluster
+/// must have one stable leader.
 fn fault_storm(test: Graded) {
     test.with_any_cluster(1, |cluster| {
         cluster.storm(Duration::from_secs(15), 14, Mix::Network);
@@ -322,7 +322,7 @@ fn fault_storm(test: Graded) {
     });
 }
 
-/// Waits until one of `servers`, the only ones that can win, leads a term after `term`.
+/// Waits until one of `servers`, the only ones that can win, is leader in a term above `term`.
 fn wait_for_successor(cluster: &mut Cluster, servers: &[usize], term: u64) -> usize {
     loop {
         let leads = |&&server: &&usize| matches!(cluster.get_state(server), Some((new_term, true)) if new_term > term);
@@ -334,7 +334,7 @@ fn wait_for_successor(cluster: &mut Cluster, servers: &[usize], term: u64) -> us
     }
 }
 
-/// Waits until `leader` no longer claims to lead `term`, as it can hear that `successor` leads a later one.
+/// Waits until `leader` no longer claims to be leader in `term`, now that it can learn of `successor`'s higher term.
 /// Calls that were in progress when the network changed may keep it busy for a while.
 fn check_deposed(cluster: &mut Cluster, leader: usize, term: u64, successor: usize) {
     let deadline = cluster.now() + CALLS_RETURN_WITHIN + DEPOSED_WITHIN;
@@ -343,16 +343,17 @@ fn check_deposed(cluster: &mut Cluster, leader: usize, term: u64, successor: usi
             cluster.fail(
                 rule::LEADER_STEPS_DOWN,
                 format_args!(
-                    "S{leader} calls S{successor}, which leads a later term, or is called by it, and steps down"
+                    "S{leader} steps down after exchanging a message with S{successor}, the leader of a \
+                     higher term"
                 ),
-                format_args!("S{leader} still says that it leads term {term}"),
+                format_args!("S{leader} still claims to be leader in term {term}"),
             );
         }
         cluster.sleep(POLL_INTERVAL);
     }
 }
 
-/// Has the network hold vote messages until they are released.
+/// Holds vote messages in the network until they are released.
 fn hold_votes(cluster: &mut Cluster, links: Links, leg: Option<Leg>) {
     let kinds = cluster.kinds("RequestVote");
     let leg = leg.and_then(|leg| cluster.leg(leg));

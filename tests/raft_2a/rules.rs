@@ -1,7 +1,7 @@
 //! The rules of stage 2A, one checkpoint each, in the order in which students encounter them.
 //!
-//! S0 is the student's server; the harness plays all others: see `Script`. A checkpoint needs `make`
-//! and the functions that its rule is about. A thread that reaches a `todo!` elsewhere does no harm.
+//! S0 is the student's server, and the harness simulates the others: see `Script`. A checkpoint needs only `make` and
+//! the functions that its rule concerns. A thread that reaches a `todo!` elsewhere is harmless.
 
 mod roles;
 
@@ -14,18 +14,18 @@ use harness::{
 use labgrading::Class;
 use labraft::{RequestVoteReply, Term};
 
-/// Votes, row by row: the first candidate of a term gets the vote, even if it asks again, and no other
-/// candidate does. A later term frees the vote; a request from an earlier term is refused.
+/// A table of vote requests. The first candidate in a term gets the vote, even if it repeats its request, and no
+/// other candidate does. A higher term resets the vote; a request with a stale term is rejected.
 pub(super) fn vote_table(test: Graded) {
     test.with_script(3, |script| {
         let rows = [
-            (10, 1, true, "S0 votes for the first candidate of a term"),
-            (10, 1, true, "S0 votes for the same candidate again if it asks again"),
-            (10, 2, false, "S0 refuses another candidate of the same term"),
-            (9, 2, false, "S0 refuses a candidate of an earlier term"),
-            (20, 2, true, "S0 has a new vote in a later term"),
-            (20, 1, false, "S0 refuses another candidate of the new term"),
-            (15, 1, false, "S0 refuses a candidate of a term between the two"),
+            (10, 1, true, "S0 votes for the first candidate in a term"),
+            (10, 1, true, "S0 votes for the same candidate again if it repeats its request"),
+            (10, 2, false, "S0 denies its vote to a second candidate in the same term"),
+            (9, 2, false, "S0 denies its vote to a candidate with a stale term"),
+            (20, 2, true, "S0 can vote again in a higher term"),
+            (20, 1, false, "S0 denies its vote to a second candidate in the new term"),
+            (15, 1, false, "S0 denies its vote to a candidate whose term lies between its old and new terms"),
         ];
         let mut current = 0;
         let mut voted = (0, 0);
@@ -35,11 +35,11 @@ pub(super) fn vote_table(test: Graded) {
             let (rule, seen) = match reply.vote_granted {
                 false => (
                     rule::VOTES_FOR_FIRST.with_class(Class::Safety),
-                    format!("S0, in term {current}, refused its vote to S{candidate} in term {term}"),
+                    format!("S0, in term {current}, denied its vote to S{candidate} in term {term}"),
                 ),
                 true if term < current => (
                     rule::OLD_TERM_REJECTED,
-                    format!("S0, in term {current}, voted for S{candidate} in the earlier term {term}"),
+                    format!("S0, in term {current}, voted for S{candidate} in stale term {term}"),
                 ),
                 true => {
                     (rule::ONE_VOTE, format!("S0 voted for S{} and for S{candidate} in term {term}", voted.1))
@@ -54,7 +54,7 @@ pub(super) fn vote_table(test: Graded) {
     });
 }
 
-/// A heartbeat of the current term is accepted, and one of an earlier term is not.
+/// A heartbeat with the current term is accepted, and one with a stale term is rejected.
 pub(super) fn old_leader_rejected(test: Graded) {
     test.with_script(3, |script| {
         let mut current = 0;
@@ -67,7 +67,7 @@ pub(super) fn old_leader_rejected(test: Graded) {
             };
             script.expect(
                 rule,
-                "S0 accepts AppendEntries of the current or a later term, and rejects earlier ones",
+                "S0 accepts AppendEntries with the current or a higher term, and rejects stale terms",
                 reply.success == accepted,
                 format_args!("S0, in term {current}, {did} a heartbeat of term {term}"),
             );
@@ -76,7 +76,7 @@ pub(super) fn old_leader_rejected(test: Graded) {
     });
 }
 
-/// The server adopts a higher term at once, whichever message brings it, and becomes a follower.
+/// The server immediately adopts a higher term from any message, and becomes a follower.
 pub(super) fn higher_term_adopted(test: Graded) {
     test.with_script(3, |script| {
         script.append_entries(1, heartbeat(10, 1));
@@ -86,33 +86,32 @@ pub(super) fn higher_term_adopted(test: Graded) {
     });
 }
 
-/// A heartbeat does not change the vote of its term.
+/// A heartbeat does not clear the vote for its term.
 pub(super) fn heartbeat_keeps_vote(test: Graded) {
     test.with_script(3, |script| {
         let reply = script.request_vote(2, vote_request(10, 2));
         script.expect(
             rule::VOTES_FOR_FIRST.with_class(Class::Safety),
-            "S0 votes for S2, the first candidate of term 10",
+            "S0 votes for S2, the first candidate in term 10",
             reply.vote_granted,
-            "S0 refused its vote to S2, the first candidate of term 10",
+            "S0 denied its vote to S2, the first candidate in term 10",
         );
         script.expect(
             rule::LEADER_FOLLOWED.with_class(Class::Safety),
-            "S0 accepts the heartbeat of S2, which leads term 10",
+            "S0 accepts a heartbeat from S2, the leader of term 10",
             script.append_entries(2, heartbeat(10, 2)).success,
-            "S0 voted for S2 in term 10, but refused its heartbeat of that term",
+            "S0 voted for S2 in term 10, but rejected its heartbeat in that term",
         );
         script.expect(
             rule::ONE_VOTE,
             "S0 keeps its vote for S2 after a heartbeat of the same term",
             !script.request_vote(1, vote_request(10, 1)).vote_granted,
-            "S0 voted for S2 in term 10 and, after a heartbeat, for S1 too",
+            "S0 voted for S2 in term 10 and, after a heartbeat, also for S1",
         );
     });
 }
 
-/// Without a leader the server stands for election again and again, in ever later terms and at random
-/// intervals.
+/// Without a leader, the server repeatedly starts elections, with increasing terms and at random intervals.
 pub(super) fn stands_for_election(test: Graded) {
     test.with_script(3, |script| {
         let mut stands: Vec<(Duration, Term)> = Vec::new();
@@ -124,12 +123,12 @@ pub(super) fn stands_for_election(test: Graded) {
                 args.candidate_id == 0,
                 format_args!("S0 sent RequestVote with candidate_id {}", args.candidate_id),
             );
-            // Each candidacy counts once, by the first of its requests to arrive.
+            // Count each election once, when its first request arrives.
             match stands.last() {
                 Some(&(begun, last)) if args.term <= last && at - begun > SILENCE_MAX => script.fail(
                     rule::NEW_TERM_FOR_EACH,
-                    format_args!("S0 stands again in a term after {last}, because it won no vote in {last}"),
-                    format_args!("S0 has asked for votes in term {last} for {} s", SILENCE_MAX.as_secs()),
+                    format_args!("S0 received no votes in term {last}, so it retries in a term above {last}"),
+                    format_args!("S0 kept requesting votes in term {last} for {} s", SILENCE_MAX.as_secs()),
                 ),
                 Some(&(_, last)) if args.term <= last => {}
                 _ => stands.push((at, args.term)),
@@ -143,7 +142,7 @@ pub(super) fn stands_for_election(test: Graded) {
             EQUAL_BY_CHANCE,
             longest - shortest >= Duration::from_millis(3),
             format_args!(
-                "S0 stood for election {} times, at intervals of {} to {} ms",
+                "S0 started {} elections, at intervals of {} to {} ms",
                 stands.len(),
                 shortest.as_millis(),
                 longest.as_millis()
@@ -153,27 +152,27 @@ pub(super) fn stands_for_election(test: Graded) {
     });
 }
 
-/// A candidate cannot know which servers will vote for it, so it asks them all.
+/// A candidate cannot know which servers will vote for it, so it requests votes from all of them.
 fn check_asks_everybody(script: &mut Script) {
     for peer in [1, 2] {
         let asks = |arrived: &Arrived| arrived.peer == peer && arrived.is_candidacy_after(0);
         let asked = script.next_request(SILENCE_MAX, asks);
         script.expect(
             rule::ASKS_ALL,
-            "S0 asks both S1 and S2 for their votes each time it stands",
+            "S0 requests votes from both S1 and S2 in every election",
             asked.is_some(),
-            format_args!("S0 has not asked S{peer} for its vote for {} s", SILENCE_MAX.as_secs()),
+            format_args!("S0 has not requested S{peer}'s vote for {} s", SILENCE_MAX.as_secs()),
         );
     }
 }
 
-/// The expected spread of seven timeouts, and the chance that random ones look equal all the same: `n` values
+/// The expected spread of seven timeouts, and the chance that random ones nevertheless look equal: `n` values
 /// from a range of width `w` all lie within `r` with probability `n (r/w)^(n-1) - (n-1) (r/w)^n`.
-const EQUAL_BY_CHANCE: &str = "the intervals differ by at least 3 ms. Random timeouts from a range of 45 ms \
-                               look equal in one run in a million; a random choice between two fixed \
-                               timeouts does in one run in 64";
+const EQUAL_BY_CHANCE: &str = "the intervals differ by at least 3 ms. Random timeouts from a 45 ms range \
+                               look equal in one run in a million; with a random choice between two fixed \
+                               timeouts, it is one run in 64";
 
-/// Two of five votes are not a majority, however few servers answer; three are.
+/// Two votes out of five are not a majority, however few servers reply; three are.
 pub(super) fn counts_votes(test: Graded) {
     test.with_script(5, |script| {
         script.answer_votes(|peer, args| RequestVoteReply { term: args.term, vote_granted: peer == 1 });
@@ -183,8 +182,8 @@ pub(super) fn counts_votes(test: Graded) {
         if let Some(claim) = leaders_claim(script, Duration::from_secs(3)) {
             script.fail(
                 rule::MAJORITY_OF_VOTES,
-                "S0 does not lead with only two of five votes, its own and S1's",
-                format_args!("S0 leads term {} with two of five votes", claim.request.term()),
+                "S0 does not become leader with only two of five votes, its own and S1's",
+                format_args!("S0 became leader in term {} with two of five votes", claim.request.term()),
             );
         }
         script.answer_votes(|peer, args| RequestVoteReply { term: args.term, vote_granted: peer <= 2 });
@@ -192,18 +191,19 @@ pub(super) fn counts_votes(test: Graded) {
         if leads.is_some() {
             return;
         }
-        let expected = "S0 becomes leader with three of five votes, its own, S1's and S2's";
+        let expected = "S0 becomes leader with three of five votes: its own, S1's and S2's";
         match script.get_state() {
             (term, true) => script.fail(
                 rule::WINNER_SPEAKS,
                 expected,
-                format_args!("S0 says that it leads term {term}, but sends no AppendEntries"),
+                format_args!("S0 claims to be leader in term {term}, but sent no AppendEntries"),
             ),
             (term, false) => script.fail(
                 rule::MAJORITY_WINS,
                 expected,
                 format_args!(
-                    "S0, a candidate from term {} to {term}, got three of five votes but does not lead",
+                    "S0, a candidate in terms {} to {term}, received three of five votes but did not become \
+                     leader",
                     first.term
                 ),
             ),
@@ -211,11 +211,11 @@ pub(super) fn counts_votes(test: Graded) {
     });
 }
 
-/// Votes that arrive, or are counted, after the candidate has moved to a later term do not count there.
+/// Votes that arrive, or are counted, after the candidate has moved to a higher term do not count in that term.
 pub(super) fn late_votes(test: Graded) {
     test.with_script(3, |script| {
         let (_, first) = script.wait_for_candidate(0);
-        // S1 and S2 grant their votes in the next term, but the answers are held until S0 has left it.
+        // S1 and S2 grant their votes in the next term, but their replies are held until S0 has moved past it.
         let granted = first.term + 1;
         script.answer_votes(move |_, args| RequestVoteReply {
             term: args.term,
@@ -231,9 +231,13 @@ pub(super) fn late_votes(test: Graded) {
             script.fail(
                 rule::VOTE_COUNTS_IN_ITS_TERM,
                 format_args!(
-                    "S0 does not lead, because both votes were for term {granted} and arrived too late"
+                    "S0 does not become leader, because both votes were for term {granted} and arrived too \
+                     late"
                 ),
-                format_args!("S0 leads term {} with votes from term {granted}", claim.request.term()),
+                format_args!(
+                    "S0 became leader in term {} with votes from term {granted}",
+                    claim.request.term()
+                ),
             );
         }
         // Votes that arrive in time do count.
@@ -242,7 +246,7 @@ pub(super) fn late_votes(test: Graded) {
     });
 }
 
-/// A leader steps down at once when a reply refuses its request because of a later term.
+/// A leader steps down immediately when its request is rejected with a higher term.
 pub(super) fn leader_steps_down(test: Graded) {
     test.with_script(3, |script| {
         let term = script.elect();
@@ -257,38 +261,38 @@ pub(super) fn leader_steps_down(test: Graded) {
             script.wait_until(DEPOSED_WITHIN, POLL_INTERVAL, || script.get_state() != (term, true));
         script.expect(
             rule::LEADER_STEPS_DOWN,
-            format_args!("S0 steps down, because S1 and S2 refuse its heartbeats with term {later}"),
+            format_args!("S0 steps down, because S1 and S2 reject its heartbeats with term {later}"),
             steps_down,
-            format_args!("S0 still says that it leads term {term}"),
+            format_args!("S0 still claims to be leader in term {term}"),
         );
         let (now, is_leader) = script.get_state();
         script.expect(
             rule::LATER_TERM_ADOPTED,
-            format_args!("S0 is a follower in term {later} or later"),
+            format_args!("S0 is a follower in term {later} or higher"),
             now >= later && !is_leader,
-            format_args!("S0 says that it is in term {now}, leader: {is_leader}"),
+            format_args!("S0 reports term {now}, leader: {is_leader}"),
         );
-        // Like any follower, it stands for election when it hears nothing.
+        // Like any follower, it starts an election when it hears from no leader.
         script.wait_for_candidate(later);
     });
 }
 
-/// A leader steps down only for a later term, and not for a late candidate of its own term.
+/// A leader steps down only on a higher term, not on a delayed vote request from its own term.
 pub(super) fn leader_stays(test: Graded) {
     test.with_script(5, roles::leader_stays);
 }
 
-/// A candidate that hears from the leader of its own term becomes a follower and restarts its timer.
+/// A candidate that hears from the leader of its own term becomes a follower and resets its election timer.
 pub(super) fn candidate_follows(test: Graded) {
     test.with_script(3, roles::candidate_follows);
 }
 
-/// A candidate whose vote requests are refused with a later term adopts that term.
+/// A candidate whose vote requests are rejected with a higher term adopts that term.
 pub(super) fn refused_candidate_adopts(test: Graded) {
     test.with_script(3, roles::refused_candidate_adopts);
 }
 
-/// A server does not stand for election while its leader's heartbeats arrive.
+/// A server does not start an election while it receives its leader's heartbeats.
 pub(super) fn heartbeats_hold_off(test: Graded) {
     test.with_script(3, |script| {
         script.check_holds_off(
@@ -301,9 +305,8 @@ pub(super) fn heartbeats_hold_off(test: Graded) {
     });
 }
 
-/// Granting a vote restarts the timer, which gives the candidate time to win. Candidate after candidate asks,
-/// each in a later term and long before a timeout has passed since the last request, so S0 does not stand for
-/// election itself.
+/// Granting a vote resets the election timer, which gives the candidate time to win. Vote requests keep arriving,
+/// each with a higher term and well within a timeout of the previous one, so S0 never starts an election itself.
 pub(super) fn timer_after_grant(test: Graded) {
     test.with_script(3, |script| {
         let timeouts = script.watch_timeouts();
@@ -316,18 +319,18 @@ pub(super) fn timer_after_grant(test: Graded) {
             let reply = script.request_vote(2, vote_request(term, 2));
             script.expect(
                 rule::VOTES_FOR_FIRST,
-                "S0 votes for the first candidate of a later term",
+                "S0 votes for the first candidate in a higher term",
                 reply.vote_granted,
-                format_args!("S0 refused its vote to S2, the first candidate of term {term}"),
+                format_args!("S0 denied its vote to S2, the first candidate in term {term}"),
             );
             if let Some(stand) = candidacy_after(script, first) {
                 script.fail(
                     rule::GRANT_RESETS_TIMER,
                     format_args!(
-                        "S0 does not stand for election, because it grants a vote every {interval:.0?}"
+                        "S0 does not start an election, because it grants a vote every {interval:.0?}"
                     ),
                     format_args!(
-                        "S0 stood for election in term {}, less than {:.0?} after it had granted a vote",
+                        "S0 started an election in term {}, less than {:.0?} after granting a vote",
                         stand.request.term(),
                         2 * interval
                     ),
@@ -337,7 +340,7 @@ pub(super) fn timer_after_grant(test: Graded) {
     });
 }
 
-/// Heartbeats from a deposed leader of an earlier term do not keep the server from standing for election.
+/// Heartbeats from a stale leader do not prevent the server from starting an election.
 pub(super) fn stale_leader_ignored(test: Graded) {
     test.with_script(3, |script| {
         let timeouts = script.watch_timeouts();
@@ -354,15 +357,18 @@ pub(super) fn stale_leader_ignored(test: Graded) {
         script.expect(
             rule::OLD_LEADER_KEEPS_TIMER,
             format_args!(
-                "S0 stands for election, because it hears only heartbeats of the earlier term {stale}"
+                "S0 starts an election, because it receives only heartbeats with stale term {stale}"
             ),
             stands,
-            format_args!("S0, in term {current}, has not stood for election for {} s", SILENCE_MAX.as_secs()),
+            format_args!(
+                "S0, in term {current}, has not started an election for {} s",
+                SILENCE_MAX.as_secs()
+            ),
         );
     });
 }
 
-/// A new leader sends heartbeats at once, because the others are about to stand for election themselves.
+/// A new leader sends heartbeats immediately, because the other servers are about to start their own elections.
 pub(super) fn first_heartbeat(test: Graded) {
     test.with_script(3, |script| {
         script.grant_votes();
@@ -373,9 +379,9 @@ pub(super) fn first_heartbeat(test: Graded) {
             let Some(arrived) = script.next_request(SILENCE_MAX, leads_at_1) else {
                 script.fail(
                     rule::HEARTBEATS_FOR_ALL,
-                    format_args!("S1 receives {HEARTBEATS} heartbeats from S0, and answers each"),
+                    format_args!("S1 receives {HEARTBEATS} heartbeats from S0 and replies to each"),
                     format_args!(
-                        "S0 got every vote, but S1 has received {} heartbeats from it in {} s",
+                        "S0 won every vote, but S1 received {} heartbeats from it in {} s",
                         if heard.is_empty() { "no".into() } else { format!("only {}", heard.len()) },
                         SILENCE_MAX.as_secs()
                     ),
@@ -390,8 +396,8 @@ pub(super) fn first_heartbeat(test: Graded) {
     });
 }
 
-/// This many messages from a new leader show its heartbeat interval, even if it sends several at once: the
-/// interval is the longest time between two of them.
+/// The number of messages needed to determine a new leader's heartbeat interval, even if it sends several together.
+/// The interval is the longest gap between consecutive messages.
 const HEARTBEATS: usize = 12;
 
 /// Votes beyond the majority do not make a server leader again.
@@ -399,7 +405,7 @@ pub(super) fn wins_once(test: Graded) {
     test.with_script(9, roles::wins_once);
 }
 
-/// A leader's work for a term ends with that term.
+/// A leader stops its work for a term when that term ends.
 pub(super) fn leadership_ends(test: Graded) {
     test.with_script(3, roles::leadership_ends);
 }
@@ -413,7 +419,7 @@ fn candidacy_after(script: &mut Script, term: Term) -> Option<Arrived> {
     script.arrived().into_iter().find(|arrived| arrived.is_candidacy_after(term))
 }
 
-/// The first message that S0 sends as a leader within this time. All that came before it is skipped.
+/// The first message that S0 sends as leader within this time. Skips all earlier messages.
 fn leaders_claim(script: &mut Script, within: Duration) -> Option<Arrived> {
     let claim = script.next_request(within, |arrived| arrived.request.is_leaders());
     script.forget();
@@ -423,22 +429,22 @@ fn leaders_claim(script: &mut Script, within: Duration) -> Option<Arrived> {
 fn check_reply_term(script: &Script, term: Term, at_least: Term) {
     script.expect(
         rule::REPLY_CARRIES_TERM,
-        format_args!("S0 replies with term {at_least} or later"),
+        format_args!("S0 replies with term {at_least} or higher"),
         term >= at_least,
         format_args!("S0 replied with term {term}"),
     );
 }
 
-/// Checks that S0 has adopted term `at_least`, which `what` has brought.
+/// Checks that S0 has adopted term `at_least`, which it received in `what`.
 fn check_state(script: &Script, at_least: Term, what: &str) {
     let (term, is_leader) = script.get_state();
     script.expect(
         rule::LATER_TERM_FOLLOWED,
-        format_args!("S0 is in term {at_least} or later, and does not lead term {at_least}"),
+        format_args!("S0 is in term {at_least} or higher, and is not the leader of term {at_least}"),
         term >= at_least && (!is_leader || term != at_least),
         format_args!(
-            "S0 says that it {} term {term}, after {what} of term {at_least}",
-            if is_leader { "leads" } else { "is in" }
+            "S0 reports that it {} term {term}, after {what} with term {at_least}",
+            if is_leader { "is leader in" } else { "is in" }
         ),
     );
 }

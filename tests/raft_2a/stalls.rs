@@ -1,15 +1,15 @@
-//! Stage 2A: elections among servers whose threads stall now and then.
+//! Stage 2A: elections among servers whose threads stall at random.
 
 use std::time::Duration;
 
 use harness::Cluster;
 use labrpc::Stalls;
 
-/// Long enough for a later term to begin between two steps of a candidate.
+/// Long enough for a new term to begin between two steps of a candidate.
 const STALLS: Stalls = Stalls { one_in: 25, span: Duration::from_millis(1)..Duration::from_millis(700) };
 
-/// Threads stall while leaders are cut off and come back. Servers that stood for election in vain come back
-/// with later terms. All the while, the harness asks every server whether it leads.
+/// Threads stall while leaders are isolated and rejoin. Servers whose elections failed rejoin with higher terms.
+/// Throughout, the harness polls every server for leadership.
 pub(crate) fn elections(cluster: &mut Cluster) {
     cluster.check_settled();
     for _ in 0..4 {

@@ -1,14 +1,14 @@
-//! Stage 2B: the log.
+//! Stage 2B: log replication.
 //!
-//! Each test drives a cluster with the methods of `Cluster`. In addition to the test's own checks, the
-//! Raft checks watch every run, from this stage on including those of the log: equal entries have
-//! equal histories, votes go only to logs that are up to date, a majority accepts an entry in its leader's
-//! term before it is committed, every later leader has it, and every service receives the same commands.
+//! Each test drives a cluster through the methods of `Cluster`. In addition to the test's own checks, the Raft checks
+//! monitor every run. From this stage on, they also cover the log: logs that share an entry are identical up to it,
+//! only candidates with up-to-date logs receive votes, a majority accepts an entry in its leader's term before it is
+//! committed, every later leader has it, and every service receives the same commands.
 //!
-//! The checkpoints, with one rule each, are in `rules.rs`.
+//! The checkpoints, which test one rule each, are in `rules.rs`.
 //!
-//! Tests that share a name with one in MIT's 6.824 do the same. No server crashes in this stage, and no check
-//! looks at disks.
+//! Tests named after one in MIT's 6.824 run the same scenario. In this stage, servers do not crash and disks are not
+//! checked.
 
 #![cfg(in_catalog = "raft_2b")]
 
@@ -26,25 +26,25 @@ use labrpc::{Effect, HeldMessage, Kinds, Leg, LinkRule, Links, long_reordering};
 // The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/raft_2b.rs"));
 
-/// A request and its answer.
+/// A request and its reply.
 const LEGS: u64 = 2;
 
 /// The calls that a leader and two followers may make in an idle second: thirty heartbeats to each.
 const IDLE_CALLS: u64 = 60;
 
-/// The calls that they may make for ten commands at once, besides heartbeats.
+/// The calls that they may make for a burst of ten commands, excluding heartbeats.
 const CALLS_FOR_TEN: u64 = 42;
 
-/// Long enough for any server without a leader to have stood for election several times.
+/// Long enough for any server without a leader to start several elections.
 const SEVERAL_TIMEOUTS: Duration = Duration::from_secs(2);
 
-/// Three commands in a row get indexes 1, 2 and 3, and no server applies one before it was started. A command
-/// that is lost with its leader, and replaced by another, may leave its index used.
+/// Three consecutive commands get indexes 1, 2 and 3, and no server applies one before it is submitted. A command
+/// that is lost in a leader change, and replaced by another, may still use up its index.
 fn basic_agree(test: Graded) {
     test.with_cluster(3, |cluster| {
         let mut everywhere = Everywhere::default();
         for _ in 0..3 {
-            cluster.check_nothing_at(everywhere.index + 1, "no command has been started for this index");
+            cluster.check_nothing_at(everywhere.index + 1, "no command has been submitted for this index");
             let index = cluster.one(3);
             everywhere.check_next(cluster, index);
             everywhere = Everywhere::now(cluster, index);
@@ -52,12 +52,11 @@ fn basic_agree(test: Graded) {
     });
 }
 
-/// A leader sends each command to each follower once or twice, not again and again.
+/// A leader sends each command to each follower once or twice, not repeatedly.
 ///
-/// Ten commands of 5,000 bytes arrive one at a time. A plain Raft sends each of them twice, once to each
-/// follower, with a few hundred bytes around it. The limit is the classic one, three times the commands'
-/// bytes, plus 200 bytes for each of the thirty messages a second that each server may exchange with each
-/// other one.
+/// Ten commands of 5,000 bytes arrive one at a time. A plain Raft sends each of them twice, once to each follower,
+/// with a few hundred bytes of overhead. The limit is the classic one: three times the size of the commands, plus 200
+/// bytes for each of the thirty messages per second that each pair of servers may exchange in each direction.
 fn rpc_bytes(test: Graded) {
     test.with_cluster(3, |cluster| {
         const COMMANDS: u64 = 10;
@@ -79,7 +78,7 @@ fn rpc_bytes(test: Graded) {
     });
 }
 
-/// Without one of two followers, the others agree; without both, the leader must not commit.
+/// With one of two followers isolated, the others reach agreement; with both isolated, the leader must not commit.
 fn follower_failure(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -95,13 +94,12 @@ fn follower_failure(test: Graded) {
         let command = cluster.fresh_command();
         if let Some(started) = cluster.start(leader, &command) {
             cluster.sleep(SEVERAL_TIMEOUTS);
-            cluster.check_not_committed(started, "the leader is alone");
+            cluster.check_not_committed(started, "the leader is isolated");
         }
     });
 }
 
-/// Leaders are cut off one after the other: two of three servers still agree, but the last one must not
-/// commit.
+/// Two leaders are isolated in turn. Two of three servers still reach agreement, but a single server must not commit.
 fn leader_failure(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -117,18 +115,18 @@ fn leader_failure(test: Graded) {
         let committed = cluster.last_applied();
         let started: Vec<EntryId> = (0..3).filter_map(|server| cluster.start(server, &command)).collect();
         cluster.sleep(SEVERAL_TIMEOUTS);
-        // The first of the two leaders may not know what the others have committed without it.
+        // The first of the two leaders may not know what the others committed in its absence.
         let new = started.iter().map(|started| started.index).filter(|&index| index > committed);
         if let Some(index) = new.max() {
             cluster.check_nothing_at(
                 index,
-                "no two servers have reached each other since the command was started",
+                "no two servers have been connected since the command was submitted",
             );
         }
     });
 }
 
-/// A follower that was cut off catches up when it comes back.
+/// An isolated follower catches up when it rejoins.
 fn fail_agree(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -147,7 +145,7 @@ fn fail_agree(test: Graded) {
     });
 }
 
-/// Without a majority nothing is committed; once there is one again, the cluster makes progress.
+/// Without a majority, nothing is committed; once a majority is restored, the cluster makes progress.
 fn fail_no_agree(test: Graded) {
     test.with_cluster(5, |cluster| {
         let index = cluster.one(5);
@@ -159,7 +157,7 @@ fn fail_no_agree(test: Graded) {
         let started = cluster.start(leader, &command);
         cluster.sleep(SEVERAL_TIMEOUTS);
         if let Some(started) = started {
-            cluster.check_not_committed(started, "three of five servers are cut off");
+            cluster.check_not_committed(started, "three of five servers are isolated");
         }
 
         cut_off.iter().for_each(|&server| cluster.connect(server));
@@ -172,7 +170,7 @@ fn fail_no_agree(test: Graded) {
     });
 }
 
-/// Commands that are started at the same time get different indexes, and all are committed.
+/// Concurrently submitted commands get distinct indexes, and all are committed.
 fn concurrent_starts(test: Graded) {
     test.with_cluster(3, |cluster| {
         for _ in 0..4 {
@@ -190,7 +188,7 @@ fn concurrent_starts(test: Graded) {
     });
 }
 
-/// Two leaders with different logs come back from a partition, one after the other.
+/// Two partitioned leaders with divergent logs rejoin, one after the other.
 fn rejoin(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -211,14 +209,15 @@ fn rejoin(test: Graded) {
     });
 }
 
-/// Leaders in minorities collect long logs that are never committed. Later leaders repair these logs quickly.
+/// Leaders in minority partitions accumulate many entries that are never committed. Later leaders repair these logs
+/// quickly.
 fn backup(test: Graded) {
     test.with_cluster(5, |cluster| {
         cluster.one(5);
         let first = cluster.check_one_leader();
         let at = |step: usize| (first + step) % 5;
 
-        // The leader and one follower, alone, take 50 commands.
+        // The leader and one follower, partitioned from the rest, accept 50 commands.
         [at(2), at(3), at(4)].iter().for_each(|&server| cluster.disconnect(server));
         cluster.start_many(first, 50);
         cluster.sleep(SEVERAL_TIMEOUTS / 4);
@@ -228,16 +227,16 @@ fn backup(test: Graded) {
             cluster.one(3);
         }
 
-        // Of the three, the leader and one other lose the third, and take 50 commands.
+        // One of the three is isolated; the leader and the remaining follower accept 50 commands.
         let second = cluster.check_one_leader();
         let third = [at(2), at(3), at(4)].into_iter().find(|&server| server != second);
-        let third = third.expect("two of the three do not lead");
+        let third = third.expect("two of the three are followers");
         cluster.disconnect(third);
         cluster.start_many(second, 50);
         cluster.sleep(SEVERAL_TIMEOUTS / 4);
         (0..5).for_each(|server| cluster.disconnect(server));
 
-        // The first two come back with the third, which has all committed entries.
+        // The first two rejoin along with the isolated server, which has all committed entries.
         [at(0), at(1), third].iter().for_each(|&server| cluster.connect(server));
         for _ in 0..6 {
             cluster.one(3);
@@ -248,11 +247,11 @@ fn backup(test: Graded) {
     });
 }
 
-/// The servers send few messages for ten commands at once, and in an idle second before and after them.
+/// The servers send few messages for a burst of ten commands, and in an idle second before and after it.
 ///
 /// The limits are the classic ones. They count the requests of a leader to two followers, with thirty
-/// heartbeats a second for each. In a plain Raft an election takes 4 requests, ten commands take about 10,
-/// and an idle second 20. Each request may have an answer, as a reply or as a separate request.
+/// heartbeats per second for each. In a plain Raft, an election takes 4 requests, ten commands take about 10, and an
+/// idle second takes 20. Each request may have a response, either as a reply or as a separate request.
 fn count(test: Graded) {
     test.with_cluster(3, |cluster| {
         let leader = cluster.check_settled();
@@ -271,14 +270,14 @@ fn count(test: Graded) {
             cluster.check_messages(before, limit, "agreeing on ten commands");
         }
 
-        // Whatever was begun for a command has ended.
+        // Any work started for the commands must have finished by now.
         let idle_from = cluster.messages_sent();
         cluster.sleep(Duration::from_secs(1));
         cluster.check_messages(idle_from, IDLE_CALLS * LEGS, "an idle second after ten commands");
     });
 }
 
-/// Four servers are split two against two: neither half commits, but three of four do.
+/// Four servers are partitioned into two pairs. Neither pair can commit, but three servers can.
 fn even_cluster(test: Graded) {
     test.with_cluster(4, |cluster| {
         cluster.one(4);
@@ -290,7 +289,7 @@ fn even_cluster(test: Graded) {
             let started = cluster.start(leader, &command);
             cluster.sleep(SEVERAL_TIMEOUTS);
             if let Some(started) = started {
-                cluster.check_not_committed(started, "two of four servers are cut off");
+                cluster.check_not_committed(started, "two of four servers are unreachable");
             }
             cluster.heal();
             cluster.one(4);
@@ -302,8 +301,8 @@ fn even_cluster(test: Graded) {
     });
 }
 
-/// Three of five servers agree while calls to the other two take seconds and fail: no server stands for
-/// election, and commands are committed as quickly as ever.
+/// Three of five servers reach agreement while calls to the other two take seconds to fail. No server starts an
+/// election, and commands are committed as quickly as usual.
 fn dead_peers(test: Graded) {
     test.with_cluster(5, |cluster| {
         let leader = cluster.check_settled();
@@ -320,8 +319,8 @@ fn dead_peers(test: Graded) {
     });
 }
 
-/// A service calls its server while it receives a command, so the server must not hold its lock while it
-/// delivers.
+/// A service calls back into its server while receiving a command, so the server must not hold its lock while sending
+/// on the apply channel.
 fn service_calls_back(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.services_call_back();
@@ -335,10 +334,10 @@ fn service_calls_back(test: Graded) {
     });
 }
 
-/// A command is committed as soon as a majority has answered, without waiting for a tick.
+/// A command is committed as soon as a majority has replied, without waiting for a tick.
 ///
 /// A plain Raft needs two or three message delays, 3 to 6 ms; one that waits for its next heartbeat needs 50
-/// ms or more. The median over the seeds decides.
+/// ms or more. The verdict uses the median over all seeds.
 fn commit_time(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -351,17 +350,17 @@ fn commit_time(test: Graded) {
     });
 }
 
-/// A leader repairs a log with forty uncommitted entries without waiting for a tick at each of them.
+/// A leader repairs a log with forty uncommitted entries without waiting for a tick between attempts.
 ///
-/// Backing up one by one takes forty round trips, a tenth of a second. With a heartbeat interval for each, it
-/// takes four seconds. The median over the seeds decides.
+/// Backtracking one entry at a time takes forty round trips, or a tenth of a second. With a heartbeat interval per
+/// entry, it takes four seconds. The verdict uses the median over all seeds.
 fn backup_time(test: Graded) {
     test.with_cluster(5, |cluster| {
         cluster.one(5);
         let old = cluster.check_settled();
         cluster.disconnect(old);
         cluster.start_many(old, 40);
-        // The others get forty entries of a later term, and then a leader that starts at their end.
+        // The others store forty entries from a higher term, then elect a leader whose next index starts after them.
         let second = cluster.check_one_leader();
         let last = cluster.start_many(second, 40);
         if let Some(last) = last {
@@ -387,7 +386,7 @@ fn backup_time(test: Graded) {
     });
 }
 
-/// Requests overtake each other by seconds, and arrive twice. An old message must not undo a newer one.
+/// Requests are duplicated and reordered by up to seconds. An old message must not undo a newer one.
 fn reordered_appends(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -402,7 +401,7 @@ fn reordered_appends(test: Graded) {
     });
 }
 
-/// Acknowledgements are held while leaders come and go, and arrive terms later.
+/// Acknowledgements are held while leadership changes, and arrive several terms later.
 fn held_acks(test: Graded) {
     test.with_cluster(5, |cluster| {
         cluster.one(5);
@@ -432,8 +431,8 @@ fn held_acks(test: Graded) {
     });
 }
 
-/// Two servers cannot hear each other, but both hear all others. Whichever server leads, the cluster makes
-/// progress.
+/// Two servers cannot reach each other, but both can reach all the others. The cluster makes progress whichever
+/// server is leader.
 fn partial_partition(test: Graded) {
     test.with_cluster(5, |cluster| {
         cluster.one(5);
@@ -442,7 +441,7 @@ fn partial_partition(test: Graded) {
             let other = (leader + 1 + cluster.faults().below(4) as usize) % 5;
             cluster.cut(leader, other);
             cluster.cut(other, leader);
-            // The server without a link to the leader stands for election again and again, and may depose it.
+            // The server with no link to the leader repeatedly starts elections, and may depose it.
             for _ in 0..6 {
                 cluster.start_with_leaders(2);
                 cluster.sleep_some(100..900);
@@ -453,18 +452,18 @@ fn partial_partition(test: Graded) {
     });
 }
 
-/// A deposed leader gets more commands while its log is replaced and its threads stall now and then.
+/// A deposed leader receives more commands while its log is being replaced and its threads stall at random.
 fn stalled_starts(test: Graded) {
     test.with_cluster(3, stalls::starts);
 }
 
-/// Threads stall now and then while commands arrive; then no more commands arrive.
+/// Threads stall at random while commands arrive, and then the commands stop.
 fn stalled_applies(test: Graded) {
     test.with_cluster(3, stalls::applies);
 }
 
-/// The seed picks the number of servers, the pace of commands, and which faults of network and servers a run
-/// has. Then the faults end, the cluster agrees, and its leader stays.
+/// The seed determines the number of servers, the command rate, and the network and server faults. After the faults
+/// end, the cluster must reach agreement and keep its leader.
 fn fault_storm(test: Graded) {
     test.with_any_cluster(1, |cluster| {
         cluster.storm(Duration::from_secs(15), 14, Mix::Network);
@@ -472,7 +471,7 @@ fn fault_storm(test: Graded) {
     });
 }
 
-/// Every message arrives twice, the second time up to a second later.
+/// Duplicates messages, with a delay of up to a second.
 fn twice() -> LinkRule {
     let delay = Duration::ZERO..Duration::from_secs(1);
     LinkRule {

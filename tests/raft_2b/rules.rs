@@ -1,6 +1,6 @@
 //! The rules of stage 2B, one checkpoint each, in the order in which students encounter them.
 //!
-//! S0 is the student's server; the harness plays all others: see `Script`. The comments write a log as
+//! S0 is the student's server, and the harness simulates the others: see `Script`. Comments write a log as
 //! the terms of its entries: in [1, 1, 2], entry 3 has term 2.
 
 mod acknowledgements;
@@ -16,7 +16,7 @@ use harness::{
 };
 use labraft::{AppendEntriesArgs, AppendEntriesReply, ApplyMsg, EntryId, RequestVoteReply, Term};
 
-/// The reason, the preceding entry, the terms of the entries, and true if the server must accept them.
+/// The expectation, the preceding entry, the terms of the entries, and whether the server must accept them.
 type Row = (&'static str, EntryId, &'static [Term], bool);
 
 /// `start` accepts a command on a leader, and on no other server.
@@ -25,13 +25,13 @@ pub(super) fn start_appends(test: Graded) {
         if let Some(started) = script.start(&command("early")) {
             script.fail(
                 rule::ONLY_LEADER_STARTS,
-                "S0's `start` refuses, because S0 has not been elected",
+                "S0's `start` rejects the command, because S0 has not been elected",
                 format_args!("S0's `start` returned index {} in term {}", started.index, started.term),
             );
         }
         let term = script.elect();
         for index in 1..=3 {
-            // The same command three times makes three entries.
+            // Submitting the same command three times creates three entries.
             let started = script.start_as_leader(&command("c"));
             script.expect(
                 rule::START_TELLS_PLACE,
@@ -74,27 +74,27 @@ pub(super) fn sends_entries(test: Graded) {
     });
 }
 
-/// The server accepts or refuses entries, row by row, depending on whether its log matches.
+/// A table of AppendEntries requests, which the server accepts or rejects depending on whether its log matches.
 pub(super) fn append_table(test: Graded) {
     test.with_script(3, |script| {
         let rows: [Row; 10] = [
-            ("S0 accepts the first entries, which follow none", NO_ENTRY, &[1, 1], true),
+            ("S0 accepts the first entries of the log, which have no predecessor", NO_ENTRY, &[1, 1], true),
             ("S0 accepts entries that follow its last one", entry_id(2, 1), &[1], true),
             ("S0 accepts entries that it already has", NO_ENTRY, &[1, 1, 1], true),
-            ("S0 refuses, because its log ends at entry 3", entry_id(4, 1), &[1], false),
-            ("S0 refuses the heartbeat, because its log ends at entry 3", entry_id(4, 1), &[], false),
-            ("S0 refuses, because it has no entries 4 and 5", entry_id(5, 1), &[1], false),
-            ("S0 refuses the heartbeat, because it has no entries 4 and 5", entry_id(5, 1), &[], false),
-            ("S0 refuses, because its entry 3 has term 1", entry_id(3, 2), &[3], false),
-            ("S0 refuses the heartbeat, because its entry 3 has term 1", entry_id(3, 2), &[], false),
-            ("S0 accepts, because its entry 3 has term 1", entry_id(3, 1), &[3], true),
+            ("S0 rejects the entry, because its log ends at entry 3", entry_id(4, 1), &[1], false),
+            ("S0 rejects the heartbeat, because its log ends at entry 3", entry_id(4, 1), &[], false),
+            ("S0 rejects the entry, because it lacks entries 4 and 5", entry_id(5, 1), &[1], false),
+            ("S0 rejects the heartbeat, because it lacks entries 4 and 5", entry_id(5, 1), &[], false),
+            ("S0 rejects the entry, because its entry 3 has term 1", entry_id(3, 2), &[3], false),
+            ("S0 rejects the heartbeat, because its entry 3 has term 1", entry_id(3, 2), &[], false),
+            ("S0 accepts the entry, because its entry 3 has term 1", entry_id(3, 1), &[3], true),
         ];
         for (why, previous, terms, accepted) in rows {
             let reply = script.append_entries(1, append(5, 1, previous, terms, 0));
-            let did = if reply.success { "accepted" } else { "refused" };
+            let did = if reply.success { "accepted" } else { "rejected" };
             let what = match terms {
                 [] => "a heartbeat".into(),
-                terms => format!("entries of terms {terms:?}"),
+                terms => format!("entries with terms {terms:?}"),
             };
             let place = match previous {
                 NO_ENTRY => "at the beginning of the log".into(),
@@ -117,7 +117,10 @@ pub(super) fn old_append_after_newer(test: Graded) {
         append_accepted(script, append(5, 1, NO_ENTRY, &[5, 5], 0), "the older message with entries 1 and 2");
         append_accepted(script, append(5, 1, entry_id(1, 5), &[], 0), "an old heartbeat after entry 1");
         let causes = [
-            (entry_id(2, 5), "the older message, which has only entries 1 and 2, removed entries 3 and 4"),
+            (
+                entry_id(2, 5),
+                "the older message, which contains only entries 1 and 2, removed entries 3 and 4",
+            ),
             (entry_id(1, 5), "the old heartbeat after entry 1 removed entries 2 to 4"),
             (entry_id(6, 5), "S0 appended the two entries of the older message a second time"),
         ];
@@ -132,7 +135,7 @@ pub(super) fn conflict_cuts_tail(test: Graded) {
         append_accepted(script, append(1, 1, NO_ENTRY, &[1, 1, 1, 1], 0), "entries 1 to 4");
         let mut args = append(2, 2, entry_id(1, 1), &[2], 0);
         if script.random().chance(0.5) {
-            // A client that got no answer has given the new leader the same command.
+            // A client that received no reply has resubmitted the same command to the new leader.
             args.entries[0].command = command("2@1");
         }
         let reply = script.append_entries(2, args);
@@ -140,70 +143,71 @@ pub(super) fn conflict_cuts_tail(test: Graded) {
             rule::CONFLICT_REPLACED,
             "S0 replaces its entry 2 of term 1 with the leader's entry 2 of term 2",
             reply.success,
-            "S0 refused the leader's entry",
+            "S0 rejected the leader's entry",
         );
         let causes = [
             (entry_id(4, 1), "S0 kept entries 3 and 4, which followed the conflicting entry"),
             (entry_id(2, 1), "S0 kept entry 2 of term 1 and deleted only the entries after it"),
-            (entry_id(1, 1), "S0 deleted entry 2 of term 1, but did not store the one of term 2"),
+            (entry_id(1, 1), "S0 deleted entry 2 of term 1, but did not store entry 2 of term 2"),
             (entry_id(5, 2), "S0 appended the leader's entry 2 after the entries that conflict with it"),
         ];
         check_last(script, entry_id(1, 1), entry_id(2, 2), &causes);
     });
 }
 
-/// The server votes only for candidates whose log is at least as up to date as its own [1, 1, 2]: first the
-/// term of the last entry decides, then the length.
+/// The server votes only for candidates whose log is at least as up to date as its own, [1, 1, 2]. The term of the
+/// last entry is compared first, then the length.
 pub(super) fn vote_restriction(test: Graded) {
     test.with_script(3, |script| {
         let rows = [
-            (entry_id(1, 2), false, "a candidate whose last entry is of an earlier term"),
-            (entry_id(9, 1), false, "a candidate with a longer log whose last entry is of an earlier term"),
-            (entry_id(2, 2), false, "a candidate with a shorter log whose last entry is of the same term"),
+            (entry_id(1, 2), false, "a candidate whose last entry has a lower term"),
+            (entry_id(9, 1), false, "a candidate with a longer log whose last entry has a lower term"),
+            (entry_id(2, 2), false, "a candidate with a shorter log whose last entry has the same term"),
             (NO_ENTRY, false, "a candidate with an empty log"),
-            (entry_id(3, 2), true, "a candidate with an equal log"),
-            (entry_id(4, 2), true, "a candidate with a longer log whose last entry is of the same term"),
-            (entry_id(1, 3), true, "a candidate with a shorter log whose last entry is of a later term"),
+            (entry_id(3, 2), true, "a candidate with an identical log"),
+            (entry_id(4, 2), true, "a candidate with a longer log whose last entry has the same term"),
+            (entry_id(1, 3), true, "a candidate with a shorter log whose last entry has a higher term"),
         ];
         append_accepted(script, append(2, 1, NO_ENTRY, &[1, 1, 2], 0), "entries 1 to 3");
         let mut term = 10;
         for (last, granted, what) in rows {
             term += 10;
             let reply = script.request_vote(2, vote_request_with(term, 2, last));
-            let does = if granted { "votes for" } else { "refuses its vote to" };
-            let did = if reply.vote_granted { "voted for" } else { "refused its vote to" };
+            let does = if granted { "votes for" } else { "denies its vote to" };
+            let did = if reply.vote_granted { "voted for" } else { "denied its vote to" };
             script.expect(
                 rule::UP_TO_DATE_VOTE,
                 format_args!("S0 {does} {what}"),
                 reply.vote_granted == granted,
                 format_args!(
-                    "S0, which had accepted entries of terms [1, 1, 2], {did} {what}: it ends with {last}"
+                    "S0, which had accepted entries with terms [1, 1, 2], {did} {what}: the candidate's log \
+                     ends with {last}"
                 ),
             );
         }
-        // Others must be able to judge S0 by the same rule.
+        // S0's own vote requests must let other servers apply the same rule.
         claimed_last(script, term, entry_id(1, 1));
         overlaps::entries_overtake_votes(script);
     });
 }
 
-/// Three of five servers commit an entry; two do not.
+/// Three of five servers can commit an entry; two cannot.
 pub(super) fn commits_by_majority(test: Graded) {
     test.with_script(5, commits::commits_by_majority);
 }
 
-/// A follower's service receives what the leader has committed, in log order.
+/// A follower's service receives the entries that the leader has committed, in log order.
 pub(super) fn applies_in_order(test: Graded) {
     test.with_script(3, commits::applies_in_order);
 }
 
-/// A follower applies the entries that its leader has committed, but only those that it knows to match the
-/// leader's log. It does not apply entries left over from an earlier leader.
+/// A follower applies the entries that its leader has committed, but only those known to match the leader's log. It
+/// does not apply entries left over from a previous leader.
 pub(super) fn commits_with_leader(test: Graded) {
     test.with_script(3, commits::commits_with_leader);
 }
 
-/// A heartbeat brings the commit index to followers, without a further command.
+/// Heartbeats carry the commit index to followers, even if no new command arrives.
 pub(super) fn commit_travels(test: Graded) {
     test.with_script(3, commits::commit_travels);
 }
@@ -221,7 +225,7 @@ pub(super) fn resends(test: Graded) {
     });
 }
 
-/// A leader finds where a follower's log diverges from its own, with and without hints, and repairs it.
+/// A leader finds where a follower's log diverges from its own, with or without conflict hints, and repairs it.
 pub(super) fn backs_up(test: Graded) {
     test.with_script(3, |script| {
         // The conflicts of Figure 7 in the paper, and a term that only the follower has.
@@ -238,7 +242,7 @@ pub(super) fn backs_up(test: Graded) {
         let which = script.random().below(7) as usize;
         let hints = script.random().chance(0.5);
         script.append_entries(1, append(6, 1, NO_ENTRY, leaders, 0));
-        // S0's own term must be later than the term that only S1 has.
+        // S0's own term must be higher than the term that only S1 has.
         script.append_entries(1, append(8, 1, entry_id(10, 6), &[], 0));
         let log = |terms| FollowerLog { hints, ..FollowerLog::new(terms) };
         let logs = script.answer_appends_truthfully(&[log(followers[which]), log(leaders)]);
@@ -255,7 +259,8 @@ pub(super) fn backs_up(test: Graded) {
             format_args!("S0 repairs S1's log, so that its entries have terms {wanted:?}"),
             is_repaired,
             format_args!(
-                "S1 started with terms {:?} and after 5 s has {log:?}; its refusals come {} a ConflictHint",
+                "S1's log started with terms {:?} and after 5 s has {log:?}; its rejections are sent {} a \
+                 ConflictHint",
                 followers[which],
                 if hints { "with" } else { "without" }
             ),
@@ -263,11 +268,11 @@ pub(super) fn backs_up(test: Graded) {
     });
 }
 
-/// A leader does not back up past the beginning of the log, even if many late refusals arrive at once.
+/// A leader does not backtrack past the beginning of the log, even if many delayed rejections arrive together.
 pub(super) fn late_refusals(test: Graded) {
     test.with_script(3, |script| {
         script.append_entries(1, append(1, 1, NO_ENTRY, &[1], 0));
-        // S1's log is empty, so it refuses every heartbeat; the refusals reach S0 only later.
+        // S1's log is empty, so it rejects every heartbeat; the rejections reach S0 only later.
         let logs = script.answer_appends_truthfully(&[FollowerLog::default(), FollowerLog::new(&[1])]);
         script.hold_replies(1);
         let term = script.elect();
@@ -282,29 +287,28 @@ pub(super) fn late_refusals(test: Graded) {
             rule::LEADER_BACKS_UP,
             format_args!("S0 repairs S1's log, so that its entries have terms [1, {term}]"),
             log == [1, term],
-            format_args!("S1's log has entries of terms {log:?}"),
+            format_args!("S1's log has entries with terms {log:?}"),
         );
     });
 }
 
-/// Figure 8 on one server: S0 leads and has an entry of an earlier term. That entry is not committed even
-/// when a majority has stored it; an entry of S0's own term commits both.
+/// Figure 8 on a single server: S0 is leader and has an entry from a previous term. That entry is not committed even
+/// when a majority has stored it; committing an entry from S0's own term commits both.
 pub(super) fn figure_8_rule(test: Graded) {
     test.with_script(5, commits::figure_8_rule);
 }
 
-/// A reply acknowledges the entries of its request, not those that the leader has added since.
+/// A reply acknowledges only the entries in its request, not those that the leader has appended since.
 pub(super) fn ack_for_what_was_sent(test: Graded) {
     test.with_script(3, acknowledgements::ack_for_what_was_sent);
 }
 
-/// A reply from a term that S0 led earlier does not count in its current term.
+/// A reply from a previous term in which S0 was leader does not count in its current term.
 pub(super) fn ack_of_earlier_term(test: Graded) {
     test.with_script(5, acknowledgements::ack_of_earlier_term);
 }
 
-/// A leader steps down when a reply refuses its entries because of a later term; it does not back up any
-/// further.
+/// A leader whose entries are rejected with a higher term steps down instead of backtracking.
 pub(super) fn refused_by_later_term(test: Graded) {
     test.with_script(3, |script| {
         let term = script.elect();
@@ -316,23 +320,23 @@ pub(super) fn refused_by_later_term(test: Graded) {
         let (now, is_leader) = script.get_state();
         script.expect(
             rule::LEADER_STEPS_DOWN_AT_ONCE,
-            format_args!("S0 is in term {later} or later, and does not lead term {term}"),
+            format_args!("S0 is in term {later} or higher, and is no longer the leader of term {term}"),
             now >= later && !(is_leader && now == term),
             format_args!(
-                "S0 says that it is in term {now}, leader: {is_leader}, a second after a reply brought term \
+                "S0 reports term {now}, leader: {is_leader}, one second after receiving a reply with term \
                  {later}"
             ),
         );
     });
 }
 
-/// Candidates with logs that are too short do not keep a server with a better one from standing for election.
+/// Candidates whose logs are too short do not prevent a more up-to-date server from starting an election.
 pub(super) fn refused_votes_keep_timer(test: Graded) {
     test.with_script(3, |script| {
         let timeouts = script.watch_timeouts();
         let term = timeouts.term + 10;
         script.append_entries(1, append(term, 1, NO_ENTRY, &[term], 0));
-        // The first request raises the term, and may reset the timer. The others, in the same term, must not.
+        // The first request raises the term and may reset the timer. Later requests in the same term must not.
         let asking = term + 10;
         script.request_vote(2, vote_request(asking, 2));
         script.forget();
@@ -342,7 +346,7 @@ pub(super) fn refused_votes_keep_timer(test: Graded) {
             let reply = script.request_vote(2, vote_request(asking, 2));
             script.expect(
                 rule::UP_TO_DATE_VOTE,
-                "S0, which has an entry, refuses its vote to a candidate without one",
+                "S0, which has an entry, denies its vote to a candidate with an empty log",
                 !reply.vote_granted,
                 "S0 voted for a candidate with an empty log",
             );
@@ -351,25 +355,25 @@ pub(super) fn refused_votes_keep_timer(test: Graded) {
         }
         script.expect(
             rule::REFUSAL_KEEPS_TIMER,
-            "S0 stands for election, because it hears only from candidates that it refuses",
+            "S0 starts an election, because it hears only from candidates that it rejects",
             stands,
             format_args!(
-                "S0, asked for its vote again and again in term {asking}, has not stood for election for {} \
-                 s",
+                "S0, while receiving repeated vote requests in term {asking}, has not started an election \
+                 for {} s",
                 SILENCE_MAX.as_secs()
             ),
         );
     });
 }
 
-/// Messages from the current leader restart the election timer even while the logs do not match.
+/// Messages from the current leader reset the election timer even while the logs do not match.
 pub(super) fn rejected_appends_hold_off(test: Graded) {
     test.with_script(3, |script| {
         script.check_holds_off(
             rule::MISMATCH_HOLDS_OFF,
             &HeardOften {
                 happens: "its leader sends AppendEntries",
-                meanwhile: ", while its leader was looking for the index where their logs match",
+                meanwhile: ", while its leader was backtracking to find where their logs match",
             },
             |script, term| {
                 script.append_entries(1, append(term, 1, entry_id(5, 1), &[], 0));
@@ -378,49 +382,49 @@ pub(super) fn rejected_appends_hold_off(test: Graded) {
     });
 }
 
-/// A refused message adds no entry and commits nothing, whatever the reason for the refusal.
+/// A rejected request neither appends nor commits entries, whatever the reason for the rejection.
 pub(super) fn refusal_changes_nothing(test: Graded) {
     test.with_script(3, refusals::refusal_changes_nothing);
 }
 
-/// A hint, if there is one, names an index from which the leader can continue.
+/// A conflict hint, if present, gives an index from which the leader can continue.
 pub(super) fn hints_are_in_range(test: Graded) {
     test.with_script(3, refusals::hints_are_in_range);
 }
 
-/// A leader that refuses a request still steps down if the request brings a later term.
+/// A leader that rejects a request still steps down if the request carries a higher term.
 pub(super) fn refusing_leader_steps_down(test: Graded) {
     test.with_script(3, refusals::refusing_leader_steps_down);
 }
 
-/// A follower's acknowledgements count only in their own term: a new leader starts without any.
+/// A follower's acknowledgements count only in their own term: a new leader starts with none.
 pub(super) fn match_of_earlier_term(test: Graded) {
     test.with_script(5, acknowledgements::match_of_earlier_term);
 }
 
-/// A leader does not resend acknowledged entries, even if the follower falls silent now and then.
+/// A leader does not resend acknowledged entries, even if the follower is intermittently unresponsive.
 pub(super) fn acknowledged_once(test: Graded) {
     test.with_script(3, acknowledgements::acknowledged_once);
 }
 
-/// A leader does not send more and more messages to a follower that does not answer.
+/// A leader's message rate to an unresponsive follower does not keep growing.
 pub(super) fn silent_follower(test: Graded) {
     test.with_script(3, acknowledgements::silent_follower);
 }
 
-/// S1, as leader, sends `args`, which S0 must accept; `what` describes them.
+/// Sends `args` from S1 as leader, and checks that S0 accepts them; `what` describes them.
 fn append_accepted(script: &Script, args: AppendEntriesArgs, what: &str) {
     let text = format!("{args:?}");
     script.expect(
         rule::CONSISTENCY_CHECK,
-        format_args!("S0 accepts {what}, because the logs match up to there"),
+        format_args!("S0 accepts {what}, because the logs match up to that point"),
         script.append_entries(1, args).success,
-        format_args!("S0 refused {text}"),
+        format_args!("S0 rejected {text}"),
     );
 }
 
-/// Waits until S0 stands for election in a term after `after`, and returns the last entry that it claims.
-/// Fails the run if it claims to have none although it has the entry `first`.
+/// Waits until S0 starts an election in a term above `after`, and returns the last entry that it advertises. Fails
+/// the run if it advertises an empty log although it has the entry `first`.
 fn claimed_last(script: &mut Script, after: Term, first: EntryId) -> EntryId {
     script.forget();
     let (_, args) = script.wait_for_candidate(after);
@@ -432,7 +436,7 @@ fn claimed_last(script: &mut Script, after: Term, first: EntryId) -> EntryId {
             "S0's RequestVote carries the index and term of its last entry",
             !has_first,
             format_args!(
-                "S0's RequestVote names 0@0 as its last entry, but its log is not empty: it accepts a \
+                "S0's RequestVote gives 0@0 as its last entry, but its log is not empty: it accepts a \
                  heartbeat that follows entry {first}"
             ),
         );
@@ -440,17 +444,17 @@ fn claimed_last(script: &mut Script, after: Term, first: EntryId) -> EntryId {
     last
 }
 
-/// Compares the last entry that S0 claims when it stands for election. `first` is one that it has in any
-/// case, and `causes` explains some wrong ones.
+/// Checks the last entry that S0 advertises when it starts an election. `first` is an entry that it is known to have,
+/// and `causes` explains some likely wrong values.
 fn check_last(script: &mut Script, first: EntryId, expected: EntryId, causes: &[(EntryId, &str)]) {
     let last = claimed_last(script, 0, first);
     let cause = causes.iter().find(|(shown, _)| *shown == last);
     let cause = cause.map_or(String::new(), |(_, cause)| format!(": {cause}"));
-    let asks_with = |last: EntryId| format!("for votes with last entry {} of term {}", last.index, last.term);
+    let asks_with = |last: EntryId| format!("votes with last entry {} of term {}", last.index, last.term);
     script.expect(
         rule::ONLY_CONFLICTS_GO,
-        format_args!("S0 asks {}", asks_with(expected)),
+        format_args!("S0 requests {}", asks_with(expected)),
         last == expected,
-        format_args!("S0 asked {}{cause}", asks_with(last)),
+        format_args!("S0 requested {}{cause}", asks_with(last)),
     );
 }

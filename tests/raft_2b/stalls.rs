@@ -1,4 +1,4 @@
-//! Stage 2B: commands for servers whose threads stall now and then.
+//! Stage 2B: log replication on servers whose threads stall at random.
 
 use std::time::Duration;
 
@@ -9,10 +9,10 @@ use labrpc::Stalls;
 const WHILE_DEPOSED: Stalls =
     Stalls { one_in: 20, span: Duration::from_millis(1)..Duration::from_millis(200) };
 
-/// Longer than the round trip after which a command is committed.
+/// Longer than the round trip needed to commit a command.
 const WHILE_BUSY: Stalls = Stalls { one_in: 40, span: Duration::from_millis(2)..Duration::from_millis(60) };
 
-/// A leader that is cut off accepts commands that are never committed. When it comes back, more commands
+/// An isolated leader accepts commands that are never committed. When it rejoins, more commands
 /// arrive while the new leader replaces its log.
 pub(crate) fn starts(cluster: &mut Cluster) {
     cluster.one(3);
@@ -38,7 +38,7 @@ pub(crate) fn starts(cluster: &mut Cluster) {
     cluster.one(3);
 }
 
-/// Commands arrive while threads stall, and then no more do: every committed command is still applied.
+/// Commands arrive while threads stall, and then stop. Every committed command must still be applied.
 pub(crate) fn applies(cluster: &mut Cluster) {
     cluster.one(3);
     for _ in 0..8 {

@@ -1,12 +1,12 @@
 //! Stage 2C: persistence.
 //!
-//! Each test drives a cluster with the methods of `Cluster`. From this stage on, servers crash, at
-//! random and at chosen instants, and the Raft checks look at disks too: a server saves its
-//! promises before it answers, and keeps them on disk as long as they bind it.
+//! Each test drives a cluster through the methods of `Cluster`. From this stage on, servers crash, both at random and
+//! at chosen moments, and the Raft checks also inspect disks: a server persists its promises before it replies, and
+//! keeps them on disk for as long as they are binding.
 //!
-//! The checkpoints, with one rule each, are in `rules.rs`.
+//! The checkpoints, which test one rule each, are in `rules.rs`.
 //!
-//! Tests that share a name with one in MIT's 6.824 do the same, with random choices that come from the seed.
+//! Tests named after one in MIT's 6.824 run the same scenario, with random choices derived from the seed.
 
 #![cfg(in_catalog = "raft_2c")]
 
@@ -21,7 +21,7 @@ use labrpc::{Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, long_reorder
 // The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/raft_2c.rs"));
 
-/// All servers crash and come back, one by one and together; nothing is lost.
+/// All servers crash and restart, individually and together, without losing anything.
 fn persist1(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -48,7 +48,7 @@ fn persist1(test: Graded) {
 }
 
 /// First two of five servers are down, then the other three, so that each majority shares only one server
-/// with the one before.
+/// with the previous one.
 fn persist2(test: Graded) {
     test.with_cluster(5, |cluster| {
         for _ in 0..5 {
@@ -72,8 +72,8 @@ fn persist2(test: Graded) {
     });
 }
 
-/// The leader and a follower crash while the third server is cut off. The leader comes back to the third
-/// server first, then the follower.
+/// The leader and a follower crash while the third server is isolated. The leader restarts first and joins the third
+/// server, and then the follower restarts.
 fn persist3(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -91,8 +91,8 @@ fn persist3(test: Graded) {
     });
 }
 
-/// Figure 8 of the paper, by chance: leaders crash soon after they have accepted a command, and come back
-/// rounds later with entries of old terms.
+/// A randomised version of Figure 8 of the paper: leaders crash soon after accepting a command, and restart several
+/// rounds later with entries from old terms.
 fn figure_8(test: Graded) {
     test.with_cluster(5, |cluster| {
         cluster.one(1);
@@ -118,7 +118,7 @@ fn figure_8(test: Graded) {
     });
 }
 
-/// Many commands at once, over a network that loses a tenth of the messages each way.
+/// Many concurrent commands, over a network that loses 10 % of messages in each direction.
 fn unreliable_agree(test: Graded) {
     test.with_cluster(5, |cluster| {
         cluster.make_unreliable();
@@ -167,13 +167,13 @@ fn figure_8_unreliable(test: Graded) {
     });
 }
 
-/// Servers crash, come back, are cut off and reconnected, while clients start commands on any server that
-/// accepts them.
+/// Servers crash, restart, and are isolated and reconnected, while clients submit commands to any server that accepts
+/// them.
 fn reliable_churn(test: Graded) {
     test.with_cluster(5, churn);
 }
 
-/// The same over a network that loses a tenth of the messages each way.
+/// Churn over a network that loses 10 % of messages in each direction.
 fn unreliable_churn(test: Graded) {
     test.with_cluster(5, |cluster| {
         cluster.make_unreliable();
@@ -181,8 +181,8 @@ fn unreliable_churn(test: Graded) {
     });
 }
 
-/// Servers crash at the most delicate instants, while leaders come and go: before a save, after it, and
-/// between a save and the answer.
+/// Servers crash at critical moments while leadership changes: before a save, after a save, and between a save and
+/// the reply.
 fn crash_points(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -193,7 +193,7 @@ fn crash_points(test: Graded) {
             cluster.crash_at(server, moment, nth, InFlight::Delivered);
             cluster.start_everywhere();
             if cluster.faults().chance(0.3) {
-                // Forces an election, so that servers save and answer votes too.
+                // Force an election, so that servers also persist votes and reply to vote requests.
                 let leader = cluster.faults().below(3) as usize;
                 cluster.disconnect(leader);
                 cluster.sleep(Duration::from_millis(700));
@@ -210,8 +210,8 @@ fn crash_points(test: Graded) {
     });
 }
 
-/// Disks take up to twenty milliseconds for a save, and servers crash in between. In the later rounds, a copy of a request
-/// arrives during the save that the first one has begun.
+/// Saves take up to 20 ms, and servers crash in the meantime. In the later rounds, a duplicate request arrives during
+/// the save triggered by the original.
 fn slow_disks(test: Graded) {
     test.with_cluster(3, |cluster| {
         for round in 0..8 {
@@ -240,7 +240,7 @@ fn slow_disks(test: Graded) {
     });
 }
 
-/// Two of four servers crash again and again, not always the same two.
+/// Two of four servers crash in each round, not always the same two.
 fn even_cluster(test: Graded) {
     test.with_cluster(4, |cluster| {
         for _ in 0..6 {
@@ -260,12 +260,12 @@ fn even_cluster(test: Graded) {
     });
 }
 
-/// Threads stall now and then while two of three servers agree and servers crash.
+/// Threads stall at random while two of three servers replicate commands and servers crash.
 fn stalled_saves(test: Graded) {
     test.with_cluster(3, stalls::saves);
 }
 
-/// As in 2B, and the seed also picks crashes and slow disks.
+/// Like the storm in 2B, with crashes and slow disks added.
 fn fault_storm(test: Graded) {
     test.with_any_cluster(2, |cluster| {
         cluster.storm(Duration::from_secs(15), 20, Mix::Crashes);
@@ -288,7 +288,7 @@ fn churn(cluster: &mut Cluster) {
             let server = cluster.faults().below(5) as usize;
             cluster.crash1(server);
         }
-        // Enough time for a client to start a command, but often not for an answer before the next fault.
+        // Enough time for a client to submit a command, but often not to get a reply before the next fault.
         for _ in 0..7 {
             cluster.start_everywhere();
             cluster.sleep_some(20..160);
@@ -309,8 +309,8 @@ fn draw_moment(cluster: &mut Cluster) -> Moment {
     }
 }
 
-/// Voters crash as soon as they have voted. Then more vote requests arrive for the same term: late ones,
-/// duplicates, and those of another candidate.
+/// Voters crash immediately after voting. Then more vote requests arrive for the same term: delayed requests,
+/// duplicates, and requests from another candidate.
 fn votes_survive(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -346,9 +346,8 @@ fn votes_survive(test: Graded) {
     });
 }
 
-/// Two servers that do not hear each other both stand for election, and both ask the third for its vote. The
-/// third crashes whenever it has answered one of them, and comes back at once, while the other's request is
-/// on its way.
+/// Two servers that cannot reach each other both start elections and request the third server's vote. The third
+/// crashes whenever it replies to one of them, and restarts immediately, while the other's request is in flight.
 fn two_ask_one(cluster: &mut Cluster) {
     let voter = cluster.check_one_leader();
     let others = [(voter + 1) % 3, (voter + 2) % 3];
@@ -369,7 +368,7 @@ fn two_ask_one(cluster: &mut Cluster) {
                 break;
             }
             cluster.sleep(Duration::from_millis(5));
-            // `get_state` reveals two leaders of one term, which stay until they hear of each other.
+            // `get_state` reveals two leaders in one term, since both remain leader until they hear of each other.
             if step % 8 == 0 {
                 others.iter().for_each(|&server| _ = cluster.get_state(server));
             }
@@ -380,14 +379,14 @@ fn two_ask_one(cluster: &mut Cluster) {
     cluster.one(3);
 }
 
-/// A server sleeps through an election and wakes up after the deciding voter has crashed and come back. Now
-/// it stands for election in the same term itself. The test names no message and no save, so it works
+/// A server is paused during an election, and resumes after the deciding voter has crashed and restarted. It then
+/// starts its own election in the same term. The test does not refer to any specific message or save, so it works
 /// wherever a server records its vote.
 fn sleeper_stands(cluster: &mut Cluster) {
     let first = cluster.check_one_leader();
     let other = 1 + cluster.faults().below(2) as usize;
     let (sleeper, voter) = ((first + other) % 3, (first + 3 - other) % 3);
-    // Cut off, because otherwise it would receive all messages of the election when it wakes up.
+    // Isolate it, because otherwise it would receive all of the election's messages when it resumes.
     cluster.disconnect(sleeper);
     cluster.pause(sleeper);
     cluster.restart(first);
@@ -407,7 +406,7 @@ fn sleeper_stands(cluster: &mut Cluster) {
         cluster.start1(voter);
         cluster.connect(sleeper);
         cluster.resume(sleeper);
-        // Two leaders of one term show when they are asked.
+        // Polling reveals two leaders in one term.
         let woken = cluster.now();
         while cluster.now() - woken < Duration::from_secs(1) && !leads(cluster, sleeper) {
             leads(cluster, winner);

@@ -1,6 +1,6 @@
 //! The rules of stage 2C, one checkpoint each, in the order in which students encounter them.
 //!
-//! S0 is the student's server; the harness plays all others: see `Script`. The comments write a log as
+//! S0 is the student's server, and the harness simulates the others: see `Script`. Comments write a log as
 //! the terms of its entries: in [1, 1, 2], entry 3 has term 2.
 
 use std::time::Duration;
@@ -13,7 +13,7 @@ use labgrading::Class;
 use labraft::{AppendEntriesArgs, PersistentState, Term};
 use labrpc::{Leg, Moment};
 
-/// The term and the vote are on disk before the vote leaves.
+/// The term and the vote are persisted before the reply is sent.
 pub(super) fn vote_is_saved(test: Graded) {
     test.with_script(3, |script| {
         let granted = script.request_vote(2, vote_request(10, 2)).vote_granted;
@@ -21,7 +21,7 @@ pub(super) fn vote_is_saved(test: Graded) {
         let disk = script.disk_when_answered();
         script.expect(
             rule::SAVED_BEFORE_ANSWER,
-            "S0 votes for S2 in term 10, and saves the term and the vote",
+            "S0 votes for S2 in term 10, and persists the term and the vote",
             disk.current_term == 10 && disk.voted_for == Some(2),
             format_args!("S0 voted for S2 in term 10, but its disk has {disk:?}"),
         );
@@ -38,23 +38,23 @@ pub(super) fn vote_survives(test: Graded) {
             rule::ONE_VOTE,
             "S0 remembers after a crash that it voted for S2 in term 10",
             !script.request_vote(1, vote_request(10, 1)).vote_granted,
-            "S0 voted for S2 in term 10 and, after a crash, for S1 too",
+            "S0 voted for S2 in term 10 and, after a crash, also for S1",
         );
         let again = script.request_vote(2, vote_request(10, 2));
         script.expect(
             rule::VOTES_FOR_FIRST,
-            "S0, which voted for S2 in term 10, votes for S2 again if it asks again",
+            "S0, which voted for S2 in term 10, votes for S2 again if S2 repeats its request",
             again.vote_granted || again.term != 10,
-            "S0 voted for S2 in term 10 and, after a crash, refused S2 the same vote",
+            "S0 voted for S2 in term 10 and, after a crash, denied S2 the same vote",
         );
-        // S0 may have stood for election in the meantime and voted for itself; in a later term it has a new
-        // vote.
+        // S0 may have started an election in the meantime and voted for itself, but it can vote again in a higher
+        // term.
         let later = script.lead(1) + 1;
         script.expect(
             rule::VOTES_FOR_FIRST,
-            format_args!("after a crash, S0 votes for the first candidate of term {later}"),
+            format_args!("after a crash, S0 votes for the first candidate in term {later}"),
             script.request_vote(1, vote_request(later, 1)).vote_granted,
-            format_args!("after a crash, S0 refused its vote to S1, the first candidate of term {later}"),
+            format_args!("after a crash, S0 denied its vote to S1, the first candidate in term {later}"),
         );
     });
 }
@@ -70,18 +70,18 @@ pub(super) fn term_survives(test: Graded) {
         let reply = script.append_entries(2, heartbeat(9, 2));
         script.expect(
             rule::TERM_NEVER_FALLS,
-            "after a crash, S0 is in term 10 or later, and refuses a leader of term 9",
+            "after a crash, S0 is in term 10 or higher, and rejects a leader of term 9",
             term >= 10 && !reply.success,
             format_args!(
                 "S0 accepted an entry of term 10; after a crash it was in term {term}, and {} a leader of \
                  term 9",
-                if reply.success { "accepted" } else { "refused" }
+                if reply.success { "accepted" } else { "rejected" }
             ),
         );
     });
 }
 
-/// Entries are on disk before the follower acknowledges them, so they survive a crash.
+/// A follower persists entries before it acknowledges them, so they survive a crash.
 pub(super) fn entries_survive(test: Graded) {
     test.with_script(3, |script| {
         store(script, append(5, 1, NO_ENTRY, &[4, 5], 0));
@@ -94,12 +94,12 @@ pub(super) fn entries_survive(test: Graded) {
             rule::STORED_IS_KEPT,
             "S0 still has entry 3 of term 5 after a crash",
             script.append_entries(1, append(term, 1, entry_id(3, 5), &[5], 0)).success,
-            "S0 refused an entry that follows entry 3",
+            "S0 rejected an entry that follows entry 3",
         );
     });
 }
 
-/// A server replaces conflicting entries on its disk too.
+/// A server also replaces conflicting entries on disk.
 pub(super) fn replaced_entries_survive(test: Graded) {
     test.with_script(3, |script| {
         store(script, append(1, 1, NO_ENTRY, &[1, 1, 1], 0));
@@ -109,8 +109,8 @@ pub(super) fn replaced_entries_survive(test: Graded) {
         let longer = vote_request_with(9, 1, entry_id(3, 1));
         script.expect(
             rule::STORED_IS_KEPT,
-            "after a crash, S0 has entry 2 of term 2, and refuses its vote to a candidate whose last entry \
-             is of term 1",
+            "after a crash, S0 has entry 2 of term 2, and denies its vote to a candidate whose last entry \
+             has term 1",
             !script.request_vote(1, longer).vote_granted,
             "S0 voted for that candidate",
         );
@@ -127,7 +127,7 @@ fn check_replaced_by_as_many(script: &Script) {
     check_log(script, &[1, term]);
 }
 
-/// A leader saves an entry before it counts its own copy.
+/// A leader persists an entry before it counts its own replica.
 pub(super) fn start_is_saved(test: Graded) {
     test.with_script(3, |script| {
         script.answer_appends_truthfully(&[FollowerLog::default(), FollowerLog::default()]);
@@ -141,30 +141,30 @@ pub(super) fn start_is_saved(test: Graded) {
     });
 }
 
-/// A candidate has saved its new term and its vote for itself before it leads.
+/// A candidate persists its new term and its vote for itself before it acts as leader.
 pub(super) fn candidacy_is_saved(test: Graded) {
     test.with_script(3, |script| {
         let term = script.elect();
         let disk = script.disk();
         script.expect(
             rule::SAVED_BEFORE_ANSWER,
-            format_args!("S0 saves term {term} and its vote for itself before it leads that term"),
+            format_args!("S0 persists term {term} and its vote for itself before it acts as leader"),
             disk.current_term == term && disk.voted_for == Some(0),
-            format_args!("S0 leads term {term}, but its disk has {disk:?}"),
+            format_args!("S0 is leader in term {term}, but its disk has {disk:?}"),
         );
         script.restart();
         script.answer_votes(|_, args| labraft::RequestVoteReply { term: args.term, vote_granted: false });
         let again = script.request_vote(1, vote_request_with(term, 1, entry_id(9, term)));
         script.expect(
             rule::ONE_VOTE,
-            format_args!("S0, which led term {term} with its own vote, refuses its vote to S1"),
+            format_args!("S0, which won term {term} with its own vote, denies its vote to S1"),
             !again.vote_granted,
             format_args!("after a crash, S0 voted for S1 in term {term}"),
         );
     });
 }
 
-/// A server crashes right after its vote has left, and still keeps that vote.
+/// A server that crashes immediately after granting a vote still remembers that vote.
 pub(super) fn crash_after_vote(test: Graded) {
     test.with_script(3, |script| {
         script.crash_at(Moment::Sent { leg: Leg::Reply, kind: "RequestVote" }, 1);
@@ -174,14 +174,14 @@ pub(super) fn crash_after_vote(test: Graded) {
         let again = script.request_vote(1, vote_request(10, 1)).vote_granted;
         script.expect(
             rule::ONE_VOTE,
-            "S0 saves its vote for S2 before the vote leaves",
+            "S0 persists its vote for S2 before it replies",
             !again,
             "S0 voted for S2 in term 10, crashed, and voted for S1 in the same term",
         );
     });
 }
 
-/// A server crashes right after it has acknowledged entries, and still has them.
+/// A server that crashes immediately after acknowledging entries still has them.
 pub(super) fn crash_after_ack(test: Graded) {
     test.with_script(3, |script| {
         script.append_entries(1, heartbeat(3, 1));
@@ -190,16 +190,16 @@ pub(super) fn crash_after_ack(test: Graded) {
             script.try_ask(1, append(3, 1, NO_ENTRY, &[3, 3], 0)).is_some_and(|reply| reply.success);
         script.expect(
             rule::CONSISTENCY_CHECK,
-            "S0 accepts the first entries of the log, which follow none",
+            "S0 accepts the first entries of the log, which have no predecessor",
             accepted,
-            "S0 did not accept them",
+            "S0 did not accept the first entries of the log",
         );
         script.restart();
         check_log(script, &[3, 3]);
     });
 }
 
-/// A server crashes between the save and the answer. The leader resends the entries, and the server must not
+/// A server crashes between the save and the reply. The leader resends the entries, and the server must not
 /// append them twice.
 pub(super) fn save_without_answer(test: Graded) {
     test.with_script(3, |script| {
@@ -213,7 +213,7 @@ pub(super) fn save_without_answer(test: Graded) {
             rule::STORED_IS_KEPT.with_class(Class::Liveness),
             "S0 accepts entries that it has already saved",
             reply.success,
-            "S0 refused them",
+            "S0 rejected entries that the leader resent",
         );
         check_log(script, &[3, 3]);
         script.wait_applied(2);
@@ -239,13 +239,13 @@ pub(super) fn crash_before_save(test: Graded) {
             rule::STORED_IS_KEPT,
             "S0 accepts entry 3 when the leader resends it",
             script.append_entries(1, append(term, 1, entry_id(2, 3), &[3], 0)).success,
-            "S0 refused entry 3",
+            "S0 rejected entry 3",
         );
     });
 }
 
-/// After a crash the service starts with an empty state, so it must receive every entry again, from the first
-/// one on.
+/// After a crash, the service starts with an empty state, so it must receive every entry again, starting from the
+/// first.
 pub(super) fn applies_again(test: Graded) {
     test.with_script(3, |script| {
         script.append_entries(1, append(3, 1, NO_ENTRY, &[3, 3, 3], 2));
@@ -264,8 +264,8 @@ pub(super) fn applies_again(test: Graded) {
     });
 }
 
-/// A leader that crashed comes back as a follower. With its log it can become leader again, and then commits
-/// the entries that it had.
+/// A crashed leader restarts as a follower. It can win another election with its persisted log, and then commits the
+/// entries in that log.
 pub(super) fn leader_comes_back(test: Graded) {
     test.with_script(3, |script| {
         let logs = script.answer_appends_truthfully(&[FollowerLog::default(), FollowerLog::default()]);
@@ -277,12 +277,12 @@ pub(super) fn leader_comes_back(test: Graded) {
         let terms = terms_of(&script.disk());
         script.restart();
         script.end_rules();
-        // S0 may already have won another election, but only in a later term.
+        // S0 may already have won another election, but only in a higher term.
         script.expect(
             rule::BEGINS_AS_FOLLOWER,
-            format_args!("after a crash, S0 no longer leads term {first}"),
+            format_args!("after a crash, S0 is no longer the leader of term {first}"),
             script.get_state() != (first, true),
-            format_args!("S0 says that it still leads term {first}"),
+            format_args!("S0 still claims to be leader in term {first}"),
         );
         let second = script.elect_after(first);
         script.start_as_leader(&command("b"));
@@ -293,32 +293,32 @@ pub(super) fn leader_comes_back(test: Graded) {
         script.expect(
             rule::STORED_IS_KEPT,
             format_args!(
-                "S0 sends S1 entries of terms {expected:?}: it had saved all but the last before the crash"
+                "S0 sends S1 entries with terms {expected:?}: it had saved all but the last before the crash"
             ),
             log == expected,
-            format_args!("S1's log has entries of terms {log:?}"),
+            format_args!("S1's log has entries with terms {log:?}"),
         );
     });
 }
 
-/// Checks that S0 has voted for S2, the first candidate of term 10.
+/// Checks that S0 voted for S2, the first candidate in term 10.
 fn check_granted(script: &Script, granted: bool) {
     script.expect(
         rule::VOTES_FOR_FIRST.with_class(Class::Safety),
-        "S0 votes for S2, the first candidate of term 10",
+        "S0 votes for S2, the first candidate in term 10",
         granted,
-        "S0 did not vote for S2, the first candidate of term 10",
+        "S0 did not vote for S2, the first candidate in term 10",
     );
 }
 
-/// A leader sends S0 entries that it must accept.
+/// Sends S0 entries from a leader, and checks that it accepts them.
 fn store(script: &Script, args: AppendEntriesArgs) {
     let text = format!("{args:?}");
     script.expect(
         rule::CONSISTENCY_CHECK,
-        "S0 accepts entries that follow one it has, or none",
+        "S0 accepts entries that start the log or follow an entry that it has",
         script.append_entries(args.leader_id, args).success,
-        format_args!("S0 refused {text}"),
+        format_args!("S0 rejected {text}"),
     );
 }
 
@@ -335,8 +335,8 @@ fn check_saved(script: &Script, terms: &[Term], disk: &PersistentState) {
     let saved = terms_of(disk);
     script.expect(
         rule::SAVED_BEFORE_ANSWER,
-        format_args!("S0's disk has entries of terms {terms:?}"),
+        format_args!("S0's disk has entries with terms {terms:?}"),
         saved == terms,
-        format_args!("S0 has entries of terms {terms:?}, but its disk has {saved:?}"),
+        format_args!("S0 has entries with terms {terms:?}, but its disk has {saved:?}"),
     );
 }

@@ -1,14 +1,14 @@
-//! Stage 2C: saves on servers whose threads stall now and then.
+//! Stage 2C: persistence on servers whose threads stall at random.
 
 use std::time::Duration;
 
 use harness::Cluster;
 use labrpc::Stalls;
 
-/// Longer than the round trip that it takes a majority to answer.
+/// Longer than a round trip to a majority.
 const STALLS: Stalls = Stalls { one_in: 40, span: Duration::from_millis(1)..Duration::from_millis(200) };
 
-/// Two of three servers agree, so that the leader's own copy counts, while threads stall and servers crash.
+/// Threads stall and servers crash while only two of three servers are connected, so the leader's own replica counts.
 pub(crate) fn saves(cluster: &mut Cluster) {
     cluster.one(3);
     for _ in 0..5 {

@@ -1,14 +1,13 @@
 //! Stage 2D: snapshots.
 //!
-//! Each test drives a cluster with the methods of `Cluster`. The services make a snapshot after every
-//! tenth command, so servers discard the beginning of their logs, and a server that is far behind receives a
-//! snapshot instead. From this stage on, the Raft checks also cover snapshots: log and
-//! snapshot leave no gap on disk, and servers deliver only snapshots that a service has made, with the right
-//! term.
+//! Each test drives a cluster through the methods of `Cluster`. The services take a snapshot after every tenth
+//! command, so servers compact their logs, and a server that is far behind receives a snapshot instead of entries.
+//! From this stage on, the Raft checks also cover snapshots: there is no gap between the snapshot and the log on
+//! disk, and servers deliver only snapshots that a service has taken, with the correct term.
 //!
-//! The checkpoints, with one rule each, are in `rules.rs`.
+//! The checkpoints, which test one rule each, are in `rules.rs`.
 //!
-//! Tests that share a name with one in MIT's 6.824 do the same, with random choices that come from the seed.
+//! Tests named after one in MIT's 6.824 run the same scenario, with random choices derived from the seed.
 
 #![cfg(in_catalog = "raft_2d")]
 
@@ -26,20 +25,20 @@ include!(concat!(env!("OUT_DIR"), "/raft_2d.rs"));
 /// The number of commands from one snapshot to the next.
 const SNAPSHOT_EVERY: usize = 10;
 
-/// The size in bytes that only a log without snapshots exceeds; the classic tests have the same limit.
+/// A log exceeds this size in bytes only if it is not compacted. The classic tests use the same limit.
 const LOG_BYTES_MAX: usize = 2_000;
 
-/// The services make snapshots, and logs stay short.
+/// The services take snapshots, and logs stay short.
 fn snapshot_basic(test: Graded) {
     test.with_cluster(3, |cluster| snapshots(cluster, Trouble::None));
 }
 
-/// A follower that was cut off receives a snapshot.
+/// A follower that was isolated receives a snapshot.
 fn snapshot_install(test: Graded) {
     test.with_cluster(3, |cluster| snapshots(cluster, Trouble::CutOff));
 }
 
-/// The same over a network that loses a tenth of the messages each way.
+/// A follower that was isolated receives a snapshot over a network that loses 10 % of messages in each direction.
 fn snapshot_install_unreliable(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.make_unreliable();
@@ -52,7 +51,7 @@ fn snapshot_install_crash(test: Graded) {
     test.with_cluster(3, |cluster| snapshots(cluster, Trouble::Crash));
 }
 
-/// The same over a network that loses a tenth of the messages each way.
+/// A follower that was down receives a snapshot over a network that loses 10 % of messages in each direction.
 fn snapshot_install_un_crash(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.make_unreliable();
@@ -60,7 +59,7 @@ fn snapshot_install_un_crash(test: Graded) {
     });
 }
 
-/// All servers crash and come back with snapshots and logs.
+/// All servers crash and restart from their snapshots and logs.
 fn snapshot_all_crash(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.snapshot_every(SNAPSHOT_EVERY);
@@ -74,7 +73,7 @@ fn snapshot_all_crash(test: Graded) {
             let after = cluster.one(3);
             cluster.expect(
                 rule::STORED_IS_KEPT,
-                format_args!("after the crash, a new command gets an index after {before}"),
+                format_args!("after the crash, a new command gets an index above {before}"),
                 after > before,
                 format_args!("the new command got index {after}"),
             );
@@ -82,7 +81,7 @@ fn snapshot_all_crash(test: Graded) {
     });
 }
 
-/// A server that comes back with only a snapshot applies the entries after it, and none before.
+/// A server that restarts with only a snapshot applies the entries after it, and none before it.
 fn snapshot_init(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.snapshot_every(SNAPSHOT_EVERY);
@@ -99,7 +98,7 @@ fn snapshot_init(test: Graded) {
     });
 }
 
-/// InstallSnapshot messages are held, duplicated and overtaken. An old one must not undo newer messages.
+/// InstallSnapshot messages are held, duplicated and reordered. An old one must not undo newer messages.
 fn late_snapshots(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.snapshot_every(SNAPSHOT_EVERY);
@@ -132,7 +131,7 @@ fn late_snapshots(test: Graded) {
             cluster.start_with_leaders(SNAPSHOT_EVERY / 2);
             cluster.sleep(Duration::from_millis(100));
             if cluster.faults().chance(0.5) {
-                // The leader's memory is gone, so the entries must be on the disks of a majority.
+                // The leader loses its in-memory state, so the entries must be durable on a majority.
                 cluster.crash1(leader);
                 cluster.sleep(Duration::from_secs(1));
                 cluster.start1(leader);
@@ -144,8 +143,8 @@ fn late_snapshots(test: Graded) {
     });
 }
 
-/// Only one server makes snapshots, and its answers are lost for a while. Then its leader, which has no
-/// snapshot, backs up to an index below the follower's snapshot.
+/// Only one server takes snapshots, and its replies are lost for a while. Its leader, which has no snapshot, then
+/// backtracks to an index below the follower's snapshot.
 fn probe_under_snapshot(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -164,14 +163,15 @@ fn probe_under_snapshot(test: Graded) {
                 Violation::new(
                     rule::COVERED_MATCHES,
                     format!(
-                        "S{follower}, whose snapshot covers entries up to {covered}, gets the entries after \
-                         it from a leader without a snapshot, which backed up below entry {covered} because \
-                         it heard no answers"
+                        "S{follower}, whose snapshot covers entries up to {covered}, receives the subsequent \
+                         entries from a leader that has no snapshot and that backtracked below entry \
+                         {covered} because it got no replies"
                     ),
                     format!(
-                        "S{follower}'s answers arrive again, but its log still ends at entry {has}; all \
-                         others have applied entry {others}. Does S{follower} refuse AppendEntries with a \
-                         prev_log_index below its snapshot, or does its leader get stuck on the refusal?"
+                        "S{follower}'s replies are being delivered again, but its log still ends at entry \
+                         {has}; all other servers have applied entry {others}. Does S{follower} reject \
+                         AppendEntries with a prev_log_index below its snapshot, or does its leader get \
+                         stuck on the rejection?"
                     ),
                 )
             });
@@ -180,7 +180,7 @@ fn probe_under_snapshot(test: Graded) {
     });
 }
 
-/// Servers crash at the most delicate instants of making, sending and installing snapshots.
+/// Servers crash at critical moments while taking, sending and installing snapshots.
 fn snapshot_crash_points(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.snapshot_every(SNAPSHOT_EVERY);
@@ -210,12 +210,12 @@ fn snapshot_crash_points(test: Graded) {
     });
 }
 
-/// Threads stall now and then while the servers make and send snapshots.
+/// Threads stall at random while the servers take and send snapshots.
 fn stalled_snapshots(test: Graded) {
     test.with_cluster(3, stalls::snapshots);
 }
 
-/// As in 2C, while services make snapshots: after each command, or after up to 64.
+/// Like the storm in 2C, with services taking a snapshot every 1 to 64 commands.
 fn fault_storm(test: Graded) {
     test.with_any_cluster(2, |cluster| {
         let commands = 1 << cluster.faults().below(7);
@@ -225,7 +225,7 @@ fn fault_storm(test: Graded) {
     });
 }
 
-/// The fault that hits one server while the others carry on.
+/// The fault injected into one server while the others keep running.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Trouble {
     None,
@@ -272,7 +272,7 @@ fn snapshots(cluster: &mut Cluster, trouble: Trouble) {
 }
 
 /// Checks that a server discards the entries that its snapshots cover. A snapshot may be in progress, and
-/// entries that are not applied yet stay, so the limit allows the commands of several snapshots.
+/// unapplied entries must be kept, so the limit allows for several snapshot intervals.
 fn check_log_bytes(cluster: &mut Cluster, server: usize) {
     let bytes = cluster.log_bytes(server);
     cluster.expect(

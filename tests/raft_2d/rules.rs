@@ -1,6 +1,6 @@
 //! The rules of stage 2D, one checkpoint each, in the order in which students encounter them.
 //!
-//! S0 is the student's server; the harness plays all others: see `Script`. The comments write a log as
+//! S0 is the student's server, and the harness simulates the others: see `Script`. Comments write a log as
 //! the terms of its entries: in [1, 1, 2], entry 3 has term 2.
 
 mod late;
@@ -15,10 +15,10 @@ use labgrading::Class;
 use labraft::{ApplyMsg, EntryId, InstallSnapshotArgs, Term};
 use labrpc::{Leg, Moment};
 
-/// The reason, the preceding entry, the terms of the entries, and true if the server must accept them.
+/// The expectation, the preceding entry, the terms of the entries, and whether the server must accept them.
 type Row = (&'static str, EntryId, &'static [Term], bool);
 
-/// The service's snapshot replaces the entries that it covers, on disk too.
+/// The service's snapshot replaces the entries that it covers, including on disk.
 pub(super) fn snapshot_cuts_log(test: Graded) {
     test.with_script(3, |script| {
         take_snapshot(script);
@@ -32,25 +32,25 @@ pub(super) fn snapshot_cuts_log(test: Graded) {
     });
 }
 
-/// The log works as before when its beginning has been discarded: indexes do not change.
+/// The log works as before after compaction: indexes do not change.
 pub(super) fn indexes_after_cut(test: Graded) {
     test.with_script(3, |script| {
         take_snapshot(script);
         let rows: [Row; 5] = [
-            ("S0 accepts, because its last entry is 5 of term 2", entry_id(5, 2), &[3], true),
+            ("S0 accepts the request, because its last entry is 5 of term 2", entry_id(5, 2), &[3], true),
             (
-                "S0 accepts, because its snapshot ends with entry 3 of term 2",
+                "S0 accepts the request, because its snapshot ends with entry 3 of term 2",
                 entry_id(3, 2),
                 &[2, 2, 3],
                 true,
             ),
-            ("S0 refuses, because its entry 4 has term 2", entry_id(4, 1), &[], false),
-            ("S0 refuses, because it has no entry 9", entry_id(9, 3), &[], false),
-            ("S0 accepts, because its last entry is now 6 of term 3", entry_id(6, 3), &[3], true),
+            ("S0 rejects the request, because its entry 4 has term 2", entry_id(4, 1), &[], false),
+            ("S0 rejects the request, because it has no entry 9", entry_id(9, 3), &[], false),
+            ("S0 accepts the request, because its last entry is now 6 of term 3", entry_id(6, 3), &[3], true),
         ];
         for (why, previous, terms, accepted) in rows {
             let reply = script.append_entries(1, append(5, 1, previous, terms, 0));
-            let did = if reply.success { "accepted" } else { "refused" };
+            let did = if reply.success { "accepted" } else { "rejected" };
             script.expect(
                 rule::CONSISTENCY_CHECK,
                 why,
@@ -66,7 +66,7 @@ pub(super) fn indexes_after_cut(test: Graded) {
     });
 }
 
-/// Entries that the snapshot covers arrive again, late: they match, and the log does not change.
+/// Delayed duplicates of entries that the snapshot covers count as matching, and leave the log unchanged.
 pub(super) fn entries_under_snapshot(test: Graded) {
     test.with_script(3, |script| {
         take_snapshot(script);
@@ -77,7 +77,7 @@ pub(super) fn entries_under_snapshot(test: Graded) {
                 rule::OWN_INDEXES,
                 "after its snapshot up to entry 3, S0 has entries 4 and 5 of term 2 and entry 6 of term 4",
                 terms == [2, 2, 4],
-                format_args!("after its snapshot up to entry 3, S0 has entries of terms {terms:?}"),
+                format_args!("after its snapshot up to entry 3, S0 has entries with terms {terms:?}"),
             );
         }
         script.append_entries(1, append(5, 1, NO_ENTRY, &[1], 0));
@@ -86,12 +86,12 @@ pub(super) fn entries_under_snapshot(test: Graded) {
             rule::STORED_IS_KEPT,
             "S0 keeps entries 4 and 5 of term 2",
             terms.starts_with(&[2, 2]),
-            format_args!("after its snapshot, S0 has entries of terms {terms:?}"),
+            format_args!("after its snapshot, S0 has entries with terms {terms:?}"),
         );
     });
 }
 
-/// A snapshot that is ahead of the server reaches its service and its disk.
+/// A snapshot that is ahead of the server's state is delivered to its service and persisted.
 pub(super) fn snapshot_is_installed(test: Graded) {
     test.with_script(3, |script| {
         script.append_entries(1, append(2, 1, NO_ENTRY, &[1, 1], 1));
@@ -113,12 +113,12 @@ pub(super) fn snapshot_is_installed(test: Graded) {
             disk.last_included == entry_id(10, 3) && disk.log.is_empty(),
             format_args!("S0's disk has {disk:?}"),
         );
-        // The log continues after it.
+        // The log continues after the snapshot.
         script.expect(
             rule::SNAPSHOT_INSTALLED,
             "S0 accepts entry 11, which follows the snapshot's last entry, 10 of term 3",
             script.append_entries(1, append(3, 1, entry_id(10, 3), &[3], 11)).success,
-            "S0 refused entry 11",
+            "S0 rejected entry 11",
         );
         script.wait_applied(3);
     });
@@ -132,7 +132,7 @@ pub(super) fn old_snapshot_ignored(test: Graded) {
         script.wait_applied(5);
         script.install_snapshot(1, snapshot(3, 1, entry_id(2, 3)));
         script.sleep(Duration::from_millis(200));
-        // A server with short timeouts has stood for election in the meantime.
+        // A server with short timeouts has started an election in the meantime.
         let term = script.lead(1);
         script.append_entries(1, append(term, 1, entry_id(6, 3), &[term], 7));
         let applied = script.wait_applied(7);
@@ -149,7 +149,7 @@ pub(super) fn old_snapshot_ignored(test: Graded) {
     });
 }
 
-/// S0 has come back with a snapshot up to entry 7. It knows of no later commit, but these entries are
+/// S0 has restarted with a snapshot up to entry 7. It knows of no later commit, but the entries in the snapshot are
 /// certainly committed.
 fn check_old_snapshot_after_restart(script: &Script) {
     let before = script.disk_snapshot();
@@ -163,14 +163,14 @@ fn check_old_snapshot_after_restart(script: &Script) {
         "S0, restarted with a snapshot up to entry 7, ignores one up to entry 5",
         covered == 7 && script.disk_snapshot() == before && older.is_empty(),
         format_args!(
-            "S0, which had a snapshot up to entry 7, now has one up to entry {covered}, and gave its service {}",
+            "S0, which had a snapshot up to entry 7, now has one up to entry {covered}, and its service \
+             received {}",
             if older.is_empty() { "nothing older".into() } else { format!("entries {older:?} again") }
         ),
     );
 }
 
-/// Snapshots from the current leader restart the election timer as AppendEntries does, even if they bring
-/// nothing new.
+/// Like AppendEntries, snapshots from the current leader reset the election timer, even if they contain nothing new.
 pub(super) fn snapshots_hold_off(test: Graded) {
     test.with_script(3, |script| {
         script.check_holds_off(
@@ -186,8 +186,8 @@ pub(super) fn snapshots_hold_off(test: Graded) {
     });
 }
 
-/// A late snapshot covers only the beginning of the log. The server has acknowledged the entries after it, so
-/// they stay.
+/// A delayed snapshot covers only a prefix of the log. The server has acknowledged the entries after it, so it must
+/// keep them.
 pub(super) fn snapshot_keeps_suffix(test: Graded) {
     test.with_script(3, |script| {
         // S0 has acknowledged entries 1 to 6, and knows only that the first one is committed.
@@ -207,10 +207,10 @@ pub(super) fn snapshot_keeps_suffix(test: Graded) {
     });
 }
 
-/// A snapshot conflicts with the log, so it replaces the log, including the entries after it.
+/// A snapshot that conflicts with the log replaces the whole log, including the entries after the snapshot.
 pub(super) fn snapshot_replaces_log(test: Graded) {
     test.with_script(3, |script| {
-        // S0's entries come from a leader that won an earlier term than that of the snapshot's last entry, or a later one.
+        // S0's entries come from a term that is either lower or higher than the term of the snapshot's last entry.
         let old = *script.random().pick(&[1, 3]).expect("there are two");
         script.append_entries(1, append(old, 1, NO_ENTRY, &[old; 6], 0));
         script.install_snapshot(2, snapshot(4, 2, entry_id(4, 2)));
@@ -223,26 +223,26 @@ pub(super) fn snapshot_replaces_log(test: Graded) {
             ),
             kept.is_empty(),
             format_args!(
-                "after the snapshot, S0's disk still has its old entries of terms {kept:?}, which the leader \
-                 may not have"
+                "after the snapshot, S0's disk still has its old entries with terms {kept:?}, which the \
+                 leader may not have"
             ),
         );
         check_last(script, rule::CONFLICTING_LOG_REPLACED, entry_id(4, 2));
     });
 }
 
-/// A late AppendEntries carries an older commit index. The server keeps its own, so an old snapshot still
-/// changes nothing.
+/// A delayed AppendEntries carries a lower commit index. The server keeps its own commit index, so an old snapshot
+/// still has no effect.
 pub(super) fn commit_index_stays(test: Graded) {
     test.with_script(3, late::commit_index_stays);
 }
 
-/// The server installs a snapshot while its service makes an older one, which arrives later.
+/// The server installs a snapshot while its service is taking an older one, which is passed to `snapshot` later.
 pub(super) fn newer_snapshot_stays(test: Graded) {
     test.with_script(3, late::newer_snapshot_stays);
 }
 
-/// The server installs a snapshot while entries are on their way to a slow service.
+/// The server installs a snapshot while entries are queued for a slow service.
 pub(super) fn snapshot_overtakes_entries(test: Graded) {
     test.with_script(3, late::snapshot_overtakes_entries);
 }
@@ -265,7 +265,7 @@ pub(super) fn leader_sends_snapshot(test: Graded) {
             .next_request(Duration::from_secs(2), |arrived| arrived.peer == 1 && goes_on(&arrived.request));
         script.expect(
             rule::SENT_AFTER_SNAPSHOT,
-            "S0 sends S1 AppendEntries that continues after entry 4",
+            "S0 sends S1 an AppendEntries that continues after entry 4",
             sent.is_some(),
             "S0 sent S1 the snapshot, but no AppendEntries after it",
         );
@@ -278,7 +278,7 @@ pub(super) fn snapshot_survives(test: Graded) {
     test.with_script(3, |script| {
         let term = lead_with_snapshot(script);
         script.restart();
-        // The harness plays the others, and their services make no snapshots, so S1 needs S0's.
+        // The scripted peers take no snapshots, so S1 needs S0's.
         script
             .answer_appends_truthfully(&[FollowerLog::with_hints(&[]), FollowerLog::with_hints(&[term; 6])]);
         script.forget();
@@ -297,7 +297,7 @@ pub(super) fn snapshot_survives(test: Graded) {
 }
 
 /// A server crashes while it installs a snapshot, after any of its saves. The log and the snapshot on its
-/// disk fit together, and the server continues from them.
+/// disk are consistent, and the server recovers from them.
 pub(super) fn crash_in_install(test: Graded) {
     test.with_script(3, |script| {
         script.append_entries(1, append(3, 1, NO_ENTRY, &[3; 4], 2));
@@ -312,10 +312,10 @@ pub(super) fn crash_in_install(test: Graded) {
         let cut = disk.last_included.index;
         script.expect(
             rule::NO_HOLE,
-            "S0's disk has a log and a snapshot that fit together, both new or both old",
+            "the log and the snapshot on S0's disk are consistent: both new or both old",
             cut <= covered,
             format_args!(
-                "S0's disk has a log that begins at entry {}, beside a snapshot up to entry {covered}",
+                "S0's disk has a log that begins at entry {}, but a snapshot up to entry {covered}",
                 cut + 1
             ),
         );
@@ -334,7 +334,7 @@ pub(super) fn crash_in_install(test: Graded) {
     });
 }
 
-/// A server ignores a snapshot from a leader of an earlier term.
+/// A server ignores a snapshot from a stale leader.
 pub(super) fn old_leaders_snapshot(test: Graded) {
     test.with_script(3, |script| {
         script.append_entries(1, append(5, 1, NO_ENTRY, &[5], 0));
@@ -342,12 +342,12 @@ pub(super) fn old_leaders_snapshot(test: Graded) {
         script.sleep(Duration::from_millis(100));
         script.expect(
             rule::OLD_TERMS_SNAPSHOT_REJECTED,
-            "S0, in term 5, ignores a snapshot of term 4",
+            "S0, in term 5, ignores a snapshot sent in term 4",
             reply.term >= 5 && script.applied().is_empty(),
             format_args!("S0 replied with term {} and applied {:?}", reply.term, script.applied()),
         );
         script.append_entries(1, heartbeat(5, 1));
-        // A snapshot of term 5 comes too late: S0 now leads a later term, or wins one while it handles the snapshot.
+        // A snapshot sent in term 5 arrives too late: S0 is leader in a higher term, or becomes so while handling it.
         script.stall_over(Leg::Request, "InstallSnapshot", Duration::from_millis(1_500), || {
             for _ in 0..4 {
                 script.send(1, snapshot(5, 1, entry_id(1, 5)));
@@ -360,18 +360,18 @@ pub(super) fn old_leaders_snapshot(test: Graded) {
         let state = script.get_state();
         script.expect(
             rule::OLD_TERMS_SNAPSHOT_REJECTED,
-            format_args!("S0, which leads term {term}, goes on leading after a snapshot of term 5"),
+            format_args!("S0 remains leader in term {term} after receiving a snapshot sent in term 5"),
             state == (term, true),
             format_args!(
-                "S0 is in term {}, and {}",
+                "S0 is in term {} and {}",
                 state.0,
-                if state.1 { "leads" } else { "does not lead" }
+                if state.1 { "is leader" } else { "is not leader" }
             ),
         );
     });
 }
 
-/// S0 receives entries [1, 1, 2, 2, 2], all committed, and its service makes a snapshot up to entry 3.
+/// S0 receives entries [1, 1, 2, 2, 2], all committed, and its service takes a snapshot up to entry 3.
 fn take_snapshot(script: &Script) {
     script.snapshot_at(3);
     script.append_entries(1, append(2, 1, NO_ENTRY, &[1, 1, 2, 2, 2], 5));
@@ -379,8 +379,8 @@ fn take_snapshot(script: &Script) {
     script.wait_for_cut(3);
 }
 
-/// S0 leads, with six entries and a snapshot up to entry 4; S1, which was silent, has none of them.
-/// Returns its term.
+/// Makes S0 leader, with six entries and a snapshot up to entry 4; S1, which was unreachable, has none of them.
+/// Returns S0's term.
 fn lead_with_snapshot(script: &mut Script) -> Term {
     script.snapshot_at(4);
     script.answer_appends_truthfully(&[FollowerLog::with_hints(&[]), FollowerLog::with_hints(&[])]);
@@ -406,7 +406,7 @@ fn check_snapshot_sent(script: &mut Script, bytes: &str, term: Term) {
         script.fail(
             rule::SNAPSHOT_SENT,
             "S0 sends InstallSnapshot to S1, whose log is empty",
-            "S0 has a snapshot up to entry 4, but does not send it to S1",
+            "S0 has a snapshot up to entry 4, but did not send it to S1",
         );
     };
     let is_whole = &*args.snapshot == bytes.as_bytes();
@@ -414,13 +414,12 @@ fn check_snapshot_sent(script: &mut Script, bytes: &str, term: Term) {
         rule::SNAPSHOT_SENT_WHOLE,
         format_args!("S0 sends the service's snapshot up to entry 4, in term {term}"),
         is_whole && args.last_included_index == 4 && args.last_included_term != 0 && args.term == term,
-        format_args!("S0 sent {args:?}; with the service's bytes: {is_whole}"),
+        format_args!("S0 sent {args:?}; data matches the service's snapshot: {is_whole}"),
     );
 }
 
-/// Checks that S0's last entry is `last`, as `rule` demands. The check asks S0 for votes, first with a log
-/// that is just too short and then with one that is long enough: the answers reveal S0's last entry (Raft
-/// 5.4.1).
+/// Checks that S0's last entry is `last`, as `rule` requires. It requests S0's vote twice, first with a log that is
+/// one entry too short and then with one that is long enough. The replies reveal S0's last entry (Raft 5.4.1).
 fn check_last(script: &Script, rule: Rule, last: EntryId) {
     let EntryId { index, term } = last;
     let ask = |asked_in, last| script.request_vote(2, vote_request_with(asked_in, 2, last)).vote_granted;
@@ -434,8 +433,8 @@ fn check_last(script: &Script, rule: Rule, last: EntryId) {
             index - 1
         ),
         (false, false) => format!(
-            "S0 refused its vote to a candidate whose log ends with entry {index} of term {term}, as if its \
-             own log were longer or ended in a later term"
+            "S0 denied its vote to a candidate whose log ends with entry {index} of term {term}, as if its \
+             own log were longer or ended in a higher term"
         ),
     };
     script.fail(rule, format_args!("S0's last entry is {index} of term {term}"), shown);

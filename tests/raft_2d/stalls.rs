@@ -1,4 +1,4 @@
-//! Stage 2D: snapshots on servers whose threads stall now and then.
+//! Stage 2D: snapshots on servers whose threads stall at random.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use labrpc::Stalls;
 /// Longer than it takes to commit two commands, after which there is a newer snapshot.
 const STALLS: Stalls = Stalls { one_in: 30, span: Duration::from_millis(5)..Duration::from_millis(100) };
 
-/// A follower that is far behind receives a snapshot while threads stall and the services make newer ones.
+/// A follower that is far behind receives a snapshot while threads stall and the services take newer ones.
 pub(crate) fn snapshots(cluster: &mut Cluster) {
     cluster.snapshot_every(2);
     cluster.one(3);

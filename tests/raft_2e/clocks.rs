@@ -1,6 +1,6 @@
-//! Stage 2E: reads at a leader that relies on clocks, while these run at different speeds.
+//! Stage 2E: reads on a leader that relies on clocks, under clock drift.
 //!
-//! A design without clocks passes, whatever they do.
+//! A design that does not rely on clocks passes regardless of drift.
 
 use std::time::Duration;
 
@@ -8,18 +8,18 @@ use harness::{Cluster, node_of};
 use labraft::ServerId;
 use labrpc::{Effect, Leg, LinkRule, Links};
 
-/// The contract of `read_index` allows for clocks that run 20 % too fast or too slow, in parts per million.
+/// The drift that the contract of `read_index` allows for, in parts per million: 20 % fast or slow.
 const DRIFT: i64 = 200_000;
 
-/// A server that hears from no leader stands for election before this. With PreVote, it never does while another one hears
-/// from the leader.
+/// A server that does not hear from a leader starts an election within this time. With PreVote, it never does while
+/// another server still hears from the leader.
 const STANDS_WITHIN: Duration = Duration::from_secs(2);
 
-/// The longest lease of any design ends well before this.
+/// The longest lease in any design expires well within this time.
 const READS_FOR: Duration = Duration::from_millis(700);
 
-/// A leader reaches only one of two followers. The other one stands for election, and the leader is cut off at that
-/// moment: a lease that the first follower has confirmed is still running when the new leader commits.
+/// A leader can reach only one of its two followers. The other starts an election, and the leader is isolated at that
+/// moment, so a lease confirmed by the first follower is still running when the new leader commits.
 pub(crate) fn drifting(cluster: &mut Cluster) {
     for _ in 0..4 {
         let leader = cluster.check_reads();
@@ -39,7 +39,7 @@ pub(crate) fn drifting(cluster: &mut Cluster) {
     cluster.check_reads();
 }
 
-/// Has a follower's answers take so long that a lease counted from their arrival would be too long.
+/// Delays a follower's replies so much that a lease measured from their arrival would last too long.
 fn answer_late(cluster: &mut Cluster, follower: ServerId, leader: ServerId) {
     let effect =
         Effect::ExtraDelay { chance: 1.0, delay: Duration::from_millis(100)..Duration::from_millis(300) };
@@ -51,15 +51,15 @@ fn answer_late(cluster: &mut Cluster, follower: ServerId, leader: ServerId) {
     });
 }
 
-/// Cuts `leader` off from `near` as soon as that one has heard of another term, or when it is clear that it will not. Gives
-/// the new leader a command, and reads at the old one all the time.
+/// Partitions `leader` from `near` as soon as `near` sees another term, or once it is clear that it will not. Submits
+/// a command to the new leader while reading continuously from the old one.
 fn replace(cluster: &mut Cluster, leader: ServerId, near: ServerId, far: ServerId) {
     let old = cluster.get_state(near).map(|(term, _)| term);
     let end = cluster.now() + STANDS_WITHIN;
     while cluster.get_state(near).map(|(term, _)| term) == old && cluster.now() < end {
         cluster.sleep(Duration::from_millis(1));
     }
-    // Answers that are on their way still arrive.
+    // Replies that are in flight still arrive.
     cluster.cut(leader, near);
     let (end, mut reads, mut led) = (cluster.now() + READS_FOR, Vec::new(), None);
     while cluster.now() < end {

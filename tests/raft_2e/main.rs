@@ -1,11 +1,11 @@
-//! Stage 2E: reads without the log.
+//! Stage 2E: linearizable reads.
 //!
-//! Each test drives a cluster with the methods of `Cluster`, and asks its servers for read indexes at the worst
-//! moments. A Raft check judges every index that a server returns: it covers whatever any service had received
-//! before the question. An error is always allowed, as the read then goes into the log, but a leader that nobody disturbs
-//! has to return indexes.
+//! Each test drives a cluster through the methods of `Cluster`, and requests read indexes at the worst possible
+//! moments. A Raft check verifies that every returned index covers everything that any service had received before
+//! the call. An error is always allowed, since the read then goes through the log, but a stable leader must return
+//! indexes.
 //!
-//! The checkpoints, with one rule each, are in `rules.rs`.
+//! The checkpoints, which test one rule each, are in `rules.rs`.
 
 #![cfg(in_catalog = "raft_2e")]
 
@@ -21,10 +21,10 @@ use labrpc::{Effect, Leg, LinkRule, Links, Stalls};
 // The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/raft_2e.rs"));
 
-/// Long enough for a lease to run out, and for others to elect a new leader.
+/// Long enough for a lease to expire and for the other servers to elect a new leader.
 const LEASES_ARE_OVER: Duration = Duration::from_secs(1);
 
-/// A leader that nobody disturbs answers reads while commands arrive, and each read sees all of them.
+/// A stable leader serves reads while commands arrive, and each read sees all preceding commands.
 fn read_after_write(test: Graded) {
     test.with_cluster(3, |cluster| {
         for _ in 0..5 {
@@ -38,8 +38,8 @@ fn read_after_write(test: Graded) {
     });
 }
 
-/// A leader crashes as soon as its service has received a command. The next leader has that command, but does not know
-/// that it is committed, and is asked at once.
+/// A leader crashes as soon as its service has received a command. The next leader has that command but does not know
+/// that it is committed, and receives a read immediately.
 fn new_leader_reads(test: Graded) {
     test.with_cluster(3, |cluster| {
         for _ in 0..5 {
@@ -57,7 +57,7 @@ fn new_leader_reads(test: Graded) {
     });
 }
 
-/// A leader is cut off, and the others commit without it. It still believes that it leads.
+/// A leader is isolated, and the others commit without it. It still considers itself leader.
 fn deposed_leader_reads(test: Graded) {
     test.with_cluster(3, |cluster| {
         for _ in 0..3 {
@@ -71,8 +71,8 @@ fn deposed_leader_reads(test: Graded) {
     });
 }
 
-/// A leader's messages still reach a server that follows a new one, but no answer comes back. With PreVote, that server may
-/// go on following the old one, so nobody has to commit anything.
+/// A leader's requests still reach a server that follows a new leader, but the replies are lost. With PreVote, that
+/// server may keep following the old leader, so the test does not require any commit.
 fn one_way_leader(test: Graded) {
     test.with_cluster(3, |cluster| {
         for _ in 0..3 {
@@ -91,8 +91,8 @@ fn one_way_leader(test: Graded) {
     });
 }
 
-/// Answers to a leader are held until the others have committed without it, and arrive during a read. They left before it
-/// began, so they prove nothing.
+/// Replies to a leader are held until the others have committed without it, and then arrive during a read. They were
+/// sent before the read began, so they prove nothing.
 fn held_answers(test: Graded) {
     test.with_cluster(3, |cluster| {
         for _ in 0..3 {
@@ -104,7 +104,8 @@ fn held_answers(test: Graded) {
                 leg: cluster.leg(Leg::Reply),
                 effect: Effect::Hold,
             });
-            // This read finds no majority. If the next one has the same number, its answers would count again.
+            // This read does not reach a majority. If the next read reused its number, replies to this one would
+            // count for it.
             cluster.begin_read(leader);
             cluster.sleep_some(100..500);
             cluster.disconnect(leader);
@@ -123,8 +124,8 @@ fn held_answers(test: Graded) {
     });
 }
 
-/// A read begins at a leader that has been replaced. That server follows the new leader, and leads again later: a majority
-/// answers it, but in another term.
+/// A read begins on a deposed leader. That server follows the new leader and is later re-elected, so a majority
+/// replies to it, but in a different term.
 fn leads_again(test: Graded) {
     test.with_cluster(3, |cluster| {
         for _ in 0..3 {
@@ -147,8 +148,8 @@ fn leads_again(test: Graded) {
     });
 }
 
-/// A leader is paused while the others elect another one and commit. It is asked as soon as it continues, and for it no time
-/// has passed.
+/// A leader is paused while the others elect a new leader and commit. It receives a read as soon as it resumes, and
+/// from its point of view no time has passed.
 fn paused_leader(test: Graded) {
     test.with_cluster(3, |cluster| {
         for _ in 0..3 {
@@ -164,7 +165,7 @@ fn paused_leader(test: Graded) {
     });
 }
 
-/// A leader reaches one of four others. Together they are no majority.
+/// A leader can reach only one of the other four servers. The two are not a majority.
 fn two_of_five(test: Graded) {
     test.with_cluster(5, |cluster| {
         for _ in 0..3 {
@@ -187,7 +188,7 @@ fn drifting_clocks(test: Graded) {
     test.with_cluster(3, clocks::drifting);
 }
 
-/// Threads stall now and then while everybody reads and leaders come and go.
+/// Threads stall at random while all servers handle reads and leadership changes.
 fn stalled_reads(test: Graded) {
     const STALLS: Stalls = Stalls { one_in: 60, span: Duration::from_millis(1)..Duration::from_millis(150) };
     test.with_cluster(3, |cluster| {
@@ -210,7 +211,7 @@ fn stalled_reads(test: Graded) {
     });
 }
 
-/// As in 2D, while threads on every server read all the time.
+/// Like the storm in 2D, with reader threads running continuously on every server.
 fn fault_storm(test: Graded) {
     test.with_any_cluster(2, |cluster| {
         let commands = 1 << cluster.faults().below(7);
@@ -221,7 +222,7 @@ fn fault_storm(test: Graded) {
     });
 }
 
-/// Calls `read_index` of these servers every few milliseconds for `span`, whether or not earlier calls have returned.
+/// Calls `read_index` on these servers every few milliseconds for `span`, whether or not earlier calls have returned.
 fn read_for(cluster: &mut Cluster, servers: &[ServerId], span: Duration) {
     let end = cluster.now() + span;
     let mut reads = Vec::new();

@@ -1,6 +1,6 @@
 //! The rules of stage 2E, one checkpoint each, in the order in which students encounter them.
 //!
-//! S0 is the student's server; the harness plays all others: see `Script`.
+//! S0 is the student's server, and the harness simulates the others: see `Script`.
 
 use std::time::Duration;
 
@@ -9,13 +9,13 @@ use harness::{
     command, rule, vote_request,
 };
 
-/// No lease lasts so long.
+/// Longer than any lease.
 const LEASES_ARE_OVER: Duration = Duration::from_secs(1);
 
-/// The number of reads that wait at the same time.
+/// The number of concurrent reads.
 const MANY: usize = 100;
 
-/// A leader answers with its commit index, and no other server answers.
+/// A leader returns its commit index, and any other server returns an error.
 pub(super) fn tells_commit_index(test: Graded) {
     test.with_script(3, |script| {
         let early = script.read_index();
@@ -37,7 +37,7 @@ pub(super) fn tells_commit_index(test: Graded) {
 /// A new leader has all committed entries, but does not know that they are committed.
 pub(super) fn own_term_first(test: Graded) {
     test.with_script(3, |script| {
-        // S1 led term 1. It has committed both entries, and crashed before it told anybody.
+        // S1 was leader in term 1. It committed both entries, and crashed before sending its commit index.
         script.append_entries(1, append(1, 1, NO_ENTRY, &[1, 1], 0));
         script.answer_appends_truthfully(&[FollowerLog::new(&[1, 1]), FollowerLog::new(&[1, 1])]);
         script.elect_after(1);
@@ -45,10 +45,10 @@ pub(super) fn own_term_first(test: Graded) {
             let index = script.read_index();
             script.expect(
                 rule::READ_NEEDS_OWN_TERM,
-                "S0's `read_index` returns an error, or at least 2: an earlier leader has committed two entries",
+                "S0's `read_index` returns an error, or at least 2: a previous leader committed two entries",
                 index.is_none_or(|index| index >= 2),
                 format_args!(
-                    "S0's `read_index` returned {}, though S0 has committed nothing in its own term",
+                    "S0's `read_index` returned {}, although S0 has committed nothing in its own term",
                     index.unwrap_or(0)
                 ),
             );
@@ -60,7 +60,7 @@ pub(super) fn own_term_first(test: Graded) {
     });
 }
 
-/// Nobody answers a leader any more, so it cannot know whether it still leads.
+/// A leader that no longer receives replies cannot know whether it is still leader.
 pub(super) fn asks_after_the_call(test: Graded) {
     test.with_script(3, |script| {
         lead(script);
@@ -69,12 +69,12 @@ pub(super) fn asks_after_the_call(test: Graded) {
     });
 }
 
-/// Answers to earlier messages arrive during the read. They left before it began.
+/// Replies to earlier requests arrive during a read. They were sent before the read began.
 pub(super) fn old_answers(test: Graded) {
     test.with_script(3, |script| {
         lead(script);
         (1..3).for_each(|peer| script.hold_replies(peer));
-        // The answers to this read are held, too, so it fails. They must not count for the next one.
+        // The replies for this read are also held, so it fails. They must not count for the next read.
         let first = script.begin_read();
         script.sleep(LEASES_ARE_OVER);
         script.wait_read(&first);
@@ -83,11 +83,12 @@ pub(super) fn old_answers(test: Graded) {
         script.sleep(Duration::from_millis(5));
         script.release_held();
         let index = script.wait_read(&read);
-        check_unconfirmed(script, index, "all answers that came left before the read began");
+        check_unconfirmed(script, index, "every reply it received was sent before the read began");
     });
 }
 
-/// A read ends when its term is over, or when no majority answers. Meanwhile, the server does everything else.
+/// A read returns when its term ends or no majority replies. While it is pending, the server keeps handling other
+/// calls.
 pub(super) fn lets_go(test: Graded) {
     test.with_script(3, |script| {
         let term = lead(script);
@@ -97,16 +98,16 @@ pub(super) fn lets_go(test: Graded) {
         script.sleep(Duration::from_millis(2));
         script.get_state();
         let index = script.wait_read(&alone);
-        check_unconfirmed(script, index, "no other server answers S0");
+        check_unconfirmed(script, index, "no other server is replying to S0");
         let replaced = script.begin_read();
         script.sleep(Duration::from_millis(2));
         script.request_vote(1, vote_request(term + 100, 1));
         let index = script.wait_read(&replaced);
-        check_unconfirmed(script, index, "another server has begun a later term");
+        check_unconfirmed(script, index, "another server has started an election in a higher term");
     });
 }
 
-/// A read asks the others at once. Waiting for the next heartbeat takes fifty milliseconds on average.
+/// A read contacts the followers immediately. Waiting for the next heartbeat takes 50 ms on average.
 pub(super) fn asks_at_once(test: Graded) {
     test.with_script(3, |script| {
         lead(script);
@@ -120,7 +121,7 @@ pub(super) fn asks_at_once(test: Graded) {
     });
 }
 
-/// Many reads wait at the same time. They do not ask everybody one by one.
+/// Many concurrent reads share their messages instead of each contacting every follower.
 pub(super) fn reads_share(test: Graded) {
     test.with_script(3, |script| {
         lead(script);
@@ -138,7 +139,7 @@ pub(super) fn reads_share(test: Graded) {
     });
 }
 
-/// Has S0 lead a term in which it has committed an entry, and returns that term. Everybody answers it.
+/// Elects S0, commits an entry in its term, and returns that term. All peers reply to it.
 fn lead(script: &mut Script) -> u64 {
     script.answer_appends_truthfully(&[FollowerLog::default(), FollowerLog::default()]);
     let term = script.elect();
@@ -147,15 +148,16 @@ fn lead(script: &mut Script) -> u64 {
     term
 }
 
-/// Checks that S0 returns an error once nobody answers it any more. Without that, being quick is easy.
+/// Checks that S0 returns an error once its peers stop replying. Otherwise it could be fast by skipping the
+/// confirmation.
 fn check_asks(script: &Script) {
     (1..3).for_each(|peer| script.silence(peer));
     script.sleep(LEASES_ARE_OVER);
     let index = script.read_index();
-    check_unconfirmed(script, index, "no other server has answered S0 for more than a second");
+    check_unconfirmed(script, index, "no other server has replied to S0 for more than a second");
 }
 
-/// Checks that S0, which leads and has committed everything, returns the index of its last entry.
+/// Checks that S0, which is leader and has committed everything, returns the index of its last entry.
 fn check_index(script: &Script, last: usize) {
     let mut index = None;
     script.wait_until(AGREED_WITHIN, Duration::from_millis(10), || {
@@ -165,7 +167,8 @@ fn check_index(script: &Script, last: usize) {
     script.expect(
         rule::READ_IS_CONFIRMED,
         format_args!(
-            "S0's `read_index` returns {last}, because S0 leads, and has committed entry {last} in its term"
+            "S0's `read_index` returns {last}, because S0 is leader and has committed entry {last} in its \
+             term"
         ),
         index == Some(last),
         match index {
@@ -175,14 +178,15 @@ fn check_index(script: &Script, last: usize) {
     );
 }
 
-/// Checks that a read has ended with an error. `why` says what keeps a majority from confirming it.
+/// Checks that a read returned an error. `why` explains why a majority cannot have confirmed it.
 fn check_unconfirmed(script: &Script, index: Option<usize>, why: &str) {
     script.expect(
         rule::READ_NEEDS_MAJORITY,
         format_args!("S0's `read_index` returns an error: {why}"),
         index.is_none(),
         format_args!(
-            "S0's `read_index` returned {}, though {why}.\nBy now another leader may have committed more",
+            "S0's `read_index` returned {}, although {why}.\nAnother leader may have committed more entries \
+             by now",
             index.unwrap_or(0)
         ),
     );

@@ -1,8 +1,7 @@
 //! Checkpoints of stage 2A about roles: when a candidate becomes a follower, when a leader stays leader, and
 //! whether its work ends with its term.
 //!
-//! S0 may have stood for election on its own, so the scripts use terms far above any that it can have
-//! reached.
+//! S0 may already have started elections, so the scripts use terms far above any that it can have reached.
 
 use std::time::Duration;
 
@@ -14,14 +13,14 @@ use labrpc::Leg;
 /// A term far above any that S0 can have reached on its own.
 const TERM: Term = 1_000;
 
-/// A server that stands for election this soon after a heartbeat has not restarted its timer: the shortest
+/// A server that starts an election this soon after a heartbeat has not reset its timer: the shortest
 /// timeouts in use are twice as long.
 const SOON: Duration = Duration::from_millis(75);
 
-/// S0 stands for election, and hears from the leader of its own term just before it would stand again. A
-/// server that does not restart its timer then stands too soon: in every fourth try with timeouts of 300 to
-/// 600 ms, in every thirteenth with 1,000 to 2,000 ms. A correct thread may have found the election due just
-/// before the heartbeat came, so only a second such try counts as a failure.
+/// S0 is a candidate, and hears from the leader of its own term just before its next election is due. A server that
+/// does not reset its timer then starts that election too soon: in one attempt out of four with timeouts of 300 to
+/// 600 ms, and one out of thirteen with 1,000 to 2,000 ms. A correct server may have timed out just before the
+/// heartbeat arrived, so only a second occurrence counts as a failure.
 pub(super) fn candidate_follows(script: &mut Script) {
     script.append_entries(1, heartbeat(TERM, 1));
     let (mut stood, mut term) = stands_after(script, TERM);
@@ -36,14 +35,14 @@ pub(super) fn candidate_follows(script: &mut Script) {
     let mut was_soon = false;
     for _ in 0..20 {
         script.sleep((stood + usual).saturating_sub(script.now() + SOON / 2));
-        // Measured before the heartbeat leaves, so its delay can only lengthen the wait of a correct server.
+        // Measured before the heartbeat is sent, so network delay can only lengthen a correct server's wait.
         let sent = script.now();
         let reply = script.append_entries(2, heartbeat(term, 2));
         script.expect(
             rule::CANDIDATE_FOLLOWS.with_class(Class::Safety),
             format_args!("S0, a candidate in term {term}, accepts a heartbeat from S2, which won that term"),
             reply.term != term || reply.success,
-            format_args!("S0 refused a heartbeat of term {term}, in which it is a candidate itself"),
+            format_args!("S0 rejected a heartbeat in term {term}, in which it is a candidate"),
         );
         let (next, next_term) = stands_after(script, term);
         let waited = next.saturating_sub(sent);
@@ -51,13 +50,13 @@ pub(super) fn candidate_follows(script: &mut Script) {
             script.expect(
                 rule::CANDIDATE_FOLLOWS,
                 format_args!(
-                    "S0, a candidate in term {term}, restarts its election timer when S2's heartbeat of that \
-                     term arrives"
+                    "S0, a candidate in term {term}, resets its election timer when it receives S2's \
+                     heartbeat for that term"
                 ),
                 !was_soon,
                 format_args!(
-                    "S0 stood for election in term {next_term} only {} ms after the heartbeat, for the \
-                     second time: the heartbeat did not restart its timer",
+                    "S0 started an election in term {next_term} only {} ms after the heartbeat, for the \
+                     second time: the heartbeat did not reset its timer",
                     waited.as_millis()
                 ),
             );
@@ -72,7 +71,7 @@ pub(super) fn refused_candidate_adopts(script: &mut Script) {
     let (_, term) = stands_after(script, TERM);
     let later = term + 1_000;
     script.answer_votes(move |_, args| RequestVoteReply { term: later.max(args.term), vote_granted: false });
-    // Its next request is answered so.
+    // Its next vote request is rejected with that term.
     script.wait_for_candidate(term);
     let mut now = term;
     let adopts = script.wait_until(DEPOSED_WITHIN, POLL_INTERVAL, || {
@@ -82,14 +81,14 @@ pub(super) fn refused_candidate_adopts(script: &mut Script) {
     script.expect(
         rule::LATER_TERM_IN_REPLY_ADOPTED,
         format_args!(
-            "S0 moves to term {later} or later, because S1 and S2 refuse their votes with that term"
+            "S0 moves to term {later} or higher, because S1 and S2 reject its vote requests with that term"
         ),
         adopts,
-        format_args!("S0 is still in term {now}: it ignores the later term in replies to RequestVote"),
+        format_args!("S0 is still in term {now}: it ignores the higher term in replies to RequestVote"),
     );
 }
 
-/// The votes for S0 arrive in time, but the threads that count them stall, and meanwhile S2 wins a later term. A
+/// The votes for S0 arrive in time, but the threads that count them stall while S2 wins a higher term. A
 /// stall falls between two given steps in about one round of eight.
 pub(super) fn stalled_votes(script: &mut Script) {
     const STALL: Duration = Duration::from_millis(50);
@@ -113,23 +112,23 @@ pub(super) fn stalled_votes(script: &mut Script) {
         let leads = script.arrived().iter().any(claims);
         script.expect(
             rule::VOTE_COUNTS_IN_ITS_TERM,
-            format_args!("S0 does not lead term {term}, which S2 has won"),
+            format_args!("S0 does not become leader in term {term}, which S2 has won"),
             !leads,
             format_args!(
-                "S0 sent AppendEntries of term {term}, but its votes were for term {granted}. Does a thread give \
-                 up the lock, and go on without checking the term again?"
+                "S0 sent AppendEntries in term {term}, but its votes were for term {granted}. Does a thread \
+                 release the lock and then continue without rechecking the term?"
             ),
         );
     }
 }
 
-/// S1 and S2 have elected S0, one of five servers. S4 stood in the same term, and its request arrives late.
+/// S1 and S2 have elected S0, one of five servers. S4 was a candidate in the same term, and its request arrives late.
 pub(super) fn leader_stays(script: &mut Script) {
     script.append_entries(1, heartbeat(TERM, 1));
     let term = elect_by(script, 2, TERM);
     script.expect(
         rule::ONE_VOTE,
-        format_args!("S0, which voted for itself and leads term {term}, refuses its vote to S4"),
+        format_args!("S0, which voted for itself and is leader in term {term}, denies its vote to S4"),
         !script.request_vote(4, vote_request(term, 4)).vote_granted,
         format_args!("S0 granted its vote in term {term} to S4"),
     );
@@ -138,30 +137,32 @@ pub(super) fn leader_stays(script: &mut Script) {
         let (now, is_leader) = script.get_state();
         script.expect(
             rule::LEADER_STAYS,
-            format_args!("S0 still leads term {term} after S4 has asked for its vote in the same term"),
+            format_args!("S0 remains leader in term {term} after S4 requests its vote in the same term"),
             (now, is_leader) == (term, true),
-            format_args!("S0 says that it is in term {now}, leader: {is_leader}"),
+            format_args!("S0 reports term {now}, leader: {is_leader}"),
         );
         script.sleep(Duration::from_millis(10));
     }
-    // Then nobody answers S0 any more. It may resign, but it has no vote left in this term.
+    // Now all peers stop responding. S0 may step down, but it has already used its vote in this term.
     (1..5).for_each(|peer| script.silence(peer));
     while script.now() < deadline + Duration::from_secs(2) {
         let reply = script.request_vote(4, vote_request(term, 4));
         script.expect(
             rule::ONE_VOTE,
-            format_args!("S0, which led term {term} and hears from nobody, still refuses its vote to S4"),
+            format_args!(
+                "S0, which was leader in term {term} and now receives no replies, still denies its vote to S4"
+            ),
             !reply.vote_granted,
-            format_args!("S0 granted its vote in term {term} to S4, though it had voted for itself"),
+            format_args!("S0 granted its vote in term {term} to S4, although it had voted for itself"),
         );
         script.sleep(POLL_INTERVAL);
     }
 }
 
 /// S0 sends as many requests when all nine servers vote for it as when only five do. The test compares two
-/// counts of the same server, so its heartbeat interval does not matter. A server that becomes leader again
-/// with each of the four surplus votes sends five times as many. The round with all votes comes first,
-/// because what a leadership leaves behind is the subject of another rule.
+/// counts from the same server, so its heartbeat interval does not matter. A server that becomes leader again on each
+/// of the four surplus votes sends five times as many. The round with all votes comes first, because threads left
+/// over from an earlier leadership are covered by another rule.
 pub(super) fn wins_once(script: &mut Script) {
     script.append_entries(1, heartbeat(TERM, 1));
     let term = elect_by(script, 8, TERM);
@@ -183,8 +184,8 @@ pub(super) fn wins_once(script: &mut Script) {
     );
 }
 
-/// S0 leads nine terms, and sends no more requests in the last than in the first. Twice as many would do no
-/// harm, but threads left over from all nine terms send nine times as many.
+/// S0 is leader in nine terms, and sends no more requests in the last than in the first. Twice as many would be
+/// harmless, but threads left over from all nine terms send nine times as many.
 pub(super) fn leadership_ends(script: &mut Script) {
     script.append_entries(1, heartbeat(TERM, 1));
     let mut term = elect_by(script, 2, TERM);
@@ -202,7 +203,8 @@ pub(super) fn leadership_ends(script: &mut Script) {
         ),
         last <= 2 * first,
         format_args!(
-            "S0 sent {last} requests in its ninth term: do threads from the terms it led before still send?"
+            "S0 sent {last} requests in its ninth term as leader: are threads from its previous terms still \
+             sending?"
         ),
     );
 }
@@ -210,7 +212,7 @@ pub(super) fn leadership_ends(script: &mut Script) {
 /// Requests are counted for this many seconds.
 const IDLE_S: u64 = 2;
 
-/// The number of requests that S0, as leader, sends while nothing happens.
+/// The number of requests that S0 sends as an idle leader.
 fn idle_requests(script: &mut Script) -> usize {
     script.sleep(Duration::from_secs(1));
     script.forget();
@@ -218,13 +220,13 @@ fn idle_requests(script: &mut Script) -> usize {
     script.arrived().len()
 }
 
-/// Waits until S0 stands in a term after `term`, and returns the time and the new term.
+/// Waits until S0 starts an election in a term above `term`, and returns the time and the new term.
 fn stands_after(script: &mut Script, term: Term) -> (Duration, Term) {
     let (at, args) = script.wait_for_candidate(term);
     (at, args.term)
 }
 
-/// Has S0 elected in a term after `after`, with its own vote and those of S1 up to server `last`.
+/// Elects S0 in a term above `after`, with its own vote and the votes of S1 through server `last`.
 fn elect_by(script: &mut Script, last: ServerId, after: Term) -> Term {
     script.answer_votes(move |peer, args| RequestVoteReply { term: args.term, vote_granted: peer <= last });
     script.forget();
@@ -234,7 +236,8 @@ fn elect_by(script: &mut Script, last: ServerId, after: Term) -> Term {
         None => script.fail(
             rule::WINNER_SPEAKS,
             format_args!(
-                "S0 leads a term after {after} and sends AppendEntries, because S1 to S{last} vote for it"
+                "S0 becomes leader in a term above {after} and sends AppendEntries, because S1 to S{last} \
+                 vote for it"
             ),
             "S0 sent no AppendEntries",
         ),

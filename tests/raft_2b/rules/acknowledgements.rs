@@ -1,8 +1,7 @@
-//! Checkpoints of stage 2B about acknowledgements: how long they count, and how much a leader sends to a
-//! follower that has acknowledged its entries or that does not answer.
+//! Checkpoints of stage 2B about acknowledgements: how long they remain valid, and how much a leader sends to a
+//! follower that is up to date or unresponsive.
 //!
-//! S0 may have stood for election on its own, so the scripts use terms far above any that it can have
-//! reached.
+//! S0 may already have started elections, so the scripts use terms far above any that it can have reached.
 
 use std::time::Duration;
 
@@ -13,7 +12,7 @@ use labrpc::sync::{Arc, Mutex};
 
 use super::commits::check_applied_up_to;
 
-/// The logs of the played servers.
+/// The logs of the scripted peers.
 type Logs = Arc<Mutex<Vec<FollowerLog>>>;
 
 /// A term far above any that S0 can have reached on its own.
@@ -34,14 +33,14 @@ pub(super) fn ack_for_what_was_sent(script: &mut Script) {
     script.wait_applied(stored);
     script.sleep(Duration::from_millis(200));
     let rule = rule::ANSWER_COUNTS_FOR_WHAT_WAS_SENT;
-    check_applied_up_to(script, stored, rule, "S1 has acknowledged no more");
+    check_applied_up_to(script, stored, rule, "S1 has not acknowledged any later entry");
 }
 
 pub(super) fn ack_of_earlier_term(script: &mut Script) {
     let empty = FollowerLog::default();
     let logs = script.answer_appends_truthfully(&[empty.clone(), empty.clone(), empty.clone(), empty]);
     let first = script.elect();
-    // S0 has at least four entries; only S1 receives them, and its answer is held.
+    // S0 has at least four entries; only S1 receives them, and its reply is held.
     [2, 3, 4].iter().for_each(|&peer| script.silence(peer));
     for index in 1..=3 {
         script.start_as_leader(&command(&format!("old{index}")));
@@ -58,16 +57,16 @@ pub(super) fn ack_of_earlier_term(script: &mut Script) {
     script.sleep(Duration::from_millis(200));
     let why = "only two of five servers, S0 and S3, have stored the entries after entry 1";
     check_applied_up_to(script, 1, rule::COMMITTED_BY_MAJORITY, why);
-    // Now the old answer arrives.
+    // Now the stale reply arrives.
     script.release_held();
     script.sleep(Duration::from_millis(300));
     let applied = script.applied().len();
     script.expect(
         rule::ANSWER_COUNTS_IN_ITS_TERM,
-        format_args!("S0, leading term {third}, ignores S1's reply from term {first}: {why}"),
+        format_args!("S0, leader of term {third}, ignores S1's reply from term {first}: {why}"),
         applied <= 1,
         format_args!(
-            "S0, leading term {third}, applied entries 2 to {applied} when S1's reply from term {first} \
+            "S0, leader of term {third}, applied entries 2 to {applied} when S1's reply from term {first} \
              arrived"
         ),
     );
@@ -76,8 +75,8 @@ pub(super) fn ack_of_earlier_term(script: &mut Script) {
     script.wait_applied(old);
 }
 
-/// S1 acknowledges entries to S0, another leader replaces them, and S0 leads again: now S0 cannot know which
-/// entries S1 has stored.
+/// S1 acknowledges S0's entries, another leader replaces them, and S0 becomes leader again. S0 can no longer know
+/// which entries S1 has stored.
 pub(super) fn match_of_earlier_term(script: &mut Script) {
     let empty = FollowerLog::default();
     let logs = script.answer_appends_truthfully(&[empty.clone(), empty.clone(), empty.clone(), empty]);
@@ -90,7 +89,7 @@ pub(super) fn match_of_earlier_term(script: &mut Script) {
     }
     // A leader may send these in several messages, one after the other.
     script.wait_until(AGREED_WITHIN, Duration::from_millis(1), || logs.lock()[0].terms.len() == 3);
-    // S0 may still be handling the last acknowledgement when it leads again.
+    // S0 may still be handling the last acknowledgement when it becomes leader again.
     script.stall_over(Leg::Reply, "AppendEntries", Duration::from_secs(2), || {
         script.start_as_leader(&command("old4"));
         script.sleep(Duration::from_millis(300));
@@ -105,28 +104,28 @@ pub(super) fn match_of_earlier_term(script: &mut Script) {
     script.expect(
         rule::MATCH_INDEX_BEGINS_AT_0,
         format_args!(
-            "S0, leading term {third}, does not count S1, which stored {old} entries when S0 led term \
-             {first}, but whose log the leader of term {second} has replaced since"
+            "S0, leader of term {third}, does not count S1: S1 stored {old} entries when S0 was leader in \
+             term {first}, but the leader of term {second} has since replaced its log"
         ),
         applied <= 1,
         format_args!(
-            "S0 applied {applied} entries, but only two of five servers, S0 and S3, have those after the \
-             first"
+            "S0 applied {applied} entries, but only two of five servers, S0 and S3, have the entries after \
+             entry 1"
         ),
     );
     script.end_rules();
     script.wait_applied(old);
 }
 
-/// Requests to a silent server are counted for this long.
+/// Requests to an unresponsive server are counted for this long.
 const WINDOW: Duration = Duration::from_secs(5);
 
-/// S2 receives S0's requests, but its answers are lost. S0 must not send more and more.
+/// S2 receives S0's requests, but its replies are lost. S0's message rate must not keep growing.
 ///
-/// A leader that sends each message once, or one message at a time, sends as much after a minute as after 20
-/// s. So does a leader that repeats each message up to five times, because five unanswered calls take 18 s;
-/// with ten repetitions it sends half as much again. A leader that repeats each message until it is answered
-/// has a new thread for each heartbeat, and sends two and a half times as much.
+/// A leader that sends each message once, or one message at a time, sends as much after a minute as after 20 s. The
+/// same holds for a leader that tries each message up to five times, because five failed calls take 18 s; with ten
+/// tries, it sends 50 % more. A leader that retries each message until it gets a reply adds a thread per heartbeat,
+/// and sends two and a half times as much.
 pub(super) fn silent_follower(script: &mut Script) {
     script.append_entries(1, heartbeat(TERM, 1));
     script.elect_after(TERM);
@@ -138,21 +137,20 @@ pub(super) fn silent_follower(script: &mut Script) {
     script.expect(
         rule::SILENT_FOLLOWER,
         format_args!(
-            "S0 sends the silent S2 about as many requests in 5 s after a minute as after 20 s, when it sent \
-             {early}"
+            "S0 sends the unresponsive S2 about as many requests per 5 s after a minute as after 20 s, when \
+             it sent {early}"
         ),
         late <= 2 * early + 10,
         format_args!(
-            "S0 sent S2 {late} requests in 5 s after a minute: does each heartbeat start a thread that sends \
-             until S2 answers?"
+            "after a minute, S0 sent S2 {late} requests in 5 s: does each heartbeat start a thread that \
+             retries until S2 replies?"
         ),
     );
 }
 
-/// S2 has acknowledged everything; then its answers are lost for two seconds, six times. There is nothing
-/// new, so S0 has only heartbeats to send; a message sent twice, or the end of the log repeated, would do no
-/// harm. A leader that resets its `next_index` for S2 after an unanswered call sends the whole log at least
-/// six times.
+/// S2 has acknowledged everything; then its replies are lost for two seconds, six times over. There are no new
+/// entries, so S0 only needs to send heartbeats, although a duplicate message or a resent log tail would be harmless.
+/// A leader that resets its `next_index` for S2 after a failed call sends the whole log at least six times.
 pub(super) fn acknowledged_once(script: &mut Script) {
     const ENTRIES: usize = 10;
     script.answer_appends_truthfully(&[FollowerLog::default(), FollowerLog::default()]);
@@ -183,21 +181,21 @@ pub(super) fn acknowledged_once(script: &mut Script) {
     script.expect(
         rule::ACKNOWLEDGED_ONCE,
         format_args!(
-            "S0 sends S2 only heartbeats, because S2 has acknowledged all {ENTRIES} entries; later, its \
-             replies are lost six times for 2 s"
+            "S0 sends S2 only heartbeats, because S2 acknowledged all {ENTRIES} entries before its replies \
+             were lost six times for 2 s"
         ),
         again <= 2 * ENTRIES,
         format_args!(
             "S0 sent S2 {again} entries, each of the {ENTRIES} about {} times: does it reset next_index when \
-             a call gets no answer?",
+             a call gets no reply?",
             again / ENTRIES
         ),
     );
 }
 
-/// Another leader replaces the logs of S0 and S1 with one entry of its own term. Then S0 leads again, with as
-/// many entries as it `had`; apart from the first, only S3 stores them too. Returns the other leader's term
-/// and S0's.
+/// Another leader replaces the logs of S0 and S1 with one entry from its own term. Then S0 becomes leader again and
+/// appends until it has `had` entries; apart from the first, they are replicated only to S3. Returns the other
+/// leader's term and S0's.
 fn replace_and_lead_again(script: &mut Script, logs: &Logs, after: Term, had: Index) -> (Term, Term) {
     let second = after + 5;
     script.append_entries(4, append(second, 4, NO_ENTRY, &[second], 0));
@@ -213,8 +211,8 @@ fn replace_and_lead_again(script: &mut Script, logs: &Logs, after: Term, had: In
     (second, third)
 }
 
-/// Has S1 store an entry while its answer is held. This may take a few tries: a leader that sends one message
-/// at a time may be waiting for the answer to a heartbeat.
+/// Makes S1 store an entry while its reply is held. This may take a few attempts, because a leader that sends one
+/// message at a time may be waiting for a heartbeat reply.
 fn hold_an_answer(script: &Script, logs: &Logs) {
     const TRIES: usize = 20;
     for _ in 0..TRIES {

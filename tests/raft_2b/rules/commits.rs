@@ -1,5 +1,5 @@
-//! Checkpoints of stage 2B about commits: the entries that a leader may commit, and those that a follower
-//! commits with it.
+//! Checkpoints of stage 2B about commits: which entries a leader may commit, and which entries its followers then
+//! commit.
 
 use std::time::Duration;
 
@@ -50,7 +50,7 @@ pub(super) fn commits_with_leader(script: &mut Script) {
     // The leader of term 2 has different entries 3 and 4. Both are committed, but it does not send them yet.
     script.append_entries(2, append(2, 2, entry_id(2, 1), &[], 4));
     script.wait_applied(2);
-    // The leader keeps sending heartbeats, or S0 would stand for election.
+    // The leader keeps sending heartbeats; otherwise S0 would start an election.
     for _ in 0..3 {
         script.sleep(Duration::from_millis(100));
         script.append_entries(2, append(2, 2, entry_id(2, 1), &[], 4));
@@ -72,7 +72,7 @@ pub(super) fn commits_with_leader(script: &mut Script) {
             format_args!("S0 applied {message:?}"),
         );
     }
-    // An older message, which knows of fewer commits, arrives late.
+    // An older message with a lower commit index arrives late.
     script.append_entries(2, append(2, 2, entry_id(1, 1), &[], 1));
     script.sleep(Duration::from_millis(20));
     script.append_entries(2, append(2, 2, entry_id(4, 2), &[2], 5));
@@ -92,7 +92,7 @@ pub(super) fn commit_travels(script: &mut Script) {
         rule::COMMIT_INDEX_TRAVELS,
         "S0 sends AppendEntries with leader_commit 1 within a second",
         told.is_some(),
-        "S0 has applied entry 1, but its AppendEntries still say that nothing is committed",
+        "S0 has applied entry 1, but its AppendEntries requests still show nothing as committed",
     );
 }
 
@@ -100,12 +100,12 @@ pub(super) fn figure_8_rule(script: &mut Script) {
     // (a) S0 has [1, 2, 2]: entries 2 and 3 came from S1, the leader of term 2.
     script.append_entries(1, append(2, 1, NO_ENTRY, &[1, 2, 2], 1));
     script.wait_applied(1);
-    // (b) S4 has led term 3. (c) S0 wins a later term and sends its entries to the others.
+    // (b) S4 was leader in term 3. (c) S0 wins a higher term and sends its entries to the others.
     script.append_entries(4, heartbeat(3, 4));
     let short = FollowerLog::with_hints(&[1]);
     let old = FollowerLog::with_hints(&[1, 2, 2]);
     let logs = script.answer_appends_truthfully(&[old, short.clone(), short.clone(), short]);
-    // Except to S4: a leader may treat an entry that all servers have stored as committed (5.4.2).
+    // S4 is excluded, because a leader may treat an entry that all servers have stored as committed (5.4.2).
     script.lose_requests_to(4);
     let term = script.elect();
     script.sleep(Duration::from_secs(2));
@@ -114,13 +114,13 @@ pub(super) fn figure_8_rule(script: &mut Script) {
     script.expect(
         rule::FIGURE_8,
         format_args!(
-            "S0, leading term {term}, does not commit entry 2 of term 2 by counting copies: a server with an \
-             entry of term 3 could still win and overwrite it"
+            "S0, leader of term {term}, does not commit entry 2 of term 2 by counting replicas: a server \
+             with an entry of term 3 could still win and overwrite it"
         ),
         !is_committed,
         format_args!(
-            "S0, leading term {term}, committed entry 2 of the earlier term 2 by counting: {stored} of the \
-             other four servers had stored it"
+            "S0, leader of term {term}, committed entry 2 from previous term 2 by counting replicas: \
+             {stored} of the other four servers had stored it"
         ),
     );
     if script.random().chance(0.5) {
@@ -132,8 +132,8 @@ pub(super) fn figure_8_rule(script: &mut Script) {
     }
 }
 
-/// (d) S4, which has entry 2 of term 3, wins and replaces what S0 has after entry 1. S0 may still be counting copies,
-/// or adding a command that nobody else receives.
+/// (d) S4, which has entry 2 of term 3, wins and replaces S0's entries after entry 1. S0 may still be counting
+/// replicas, or appending a command that no other server receives.
 fn old_entries_are_replaced(script: &mut Script) {
     let stall = Duration::from_secs(1);
     script.stall_over(Leg::Reply, "AppendEntries", stall, || script.sleep(Duration::from_millis(300)));
@@ -150,7 +150,7 @@ fn old_entries_are_replaced(script: &mut Script) {
         script,
         1,
         rule::COMMITTED_BY_MAJORITY,
-        &format!("S4, which leads term {term}, says that entry 1 is the last to be committed"),
+        &format!("S4, the leader of term {term}, reports that only entry 1 is committed"),
     );
     heartbeat(3);
     script.wait_applied(3);
@@ -159,7 +159,7 @@ fn old_entries_are_replaced(script: &mut Script) {
 /// Checks that S0 has applied at most `most` entries; `why` gives the reason.
 pub(super) fn check_applied_up_to(script: &Script, most: usize, rule: Rule, why: &str) {
     if let Some(message) = script.applied().get(most) {
-        let what = if most == 0 { "no entry".into() } else { format!("no entry after {most}") };
+        let what = if most == 0 { "no entry".into() } else { format!("no entry after index {most}") };
         script.fail(
             rule,
             format_args!("S0 applies {what}, because {why}"),
@@ -168,7 +168,7 @@ pub(super) fn check_applied_up_to(script: &Script, most: usize, rule: Rule, why:
     }
 }
 
-/// True if S0 has said in a message that `index` is committed.
+/// True if one of S0's messages shows `index` as committed.
 fn claims_commit(script: &mut Script, index: Index) -> bool {
     let claims = |arrived: &Arrived| matches!(&arrived.request, RaftRequest::Append(args) if args.leader_commit >= index);
     script.arrived().iter().any(claims)

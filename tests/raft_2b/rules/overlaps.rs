@@ -1,4 +1,4 @@
-//! Checkpoints of stage 2B in which S0 handles two messages at once, because the thread with the first one stalls.
+//! Checkpoints of stage 2B in which S0 handles two messages concurrently, because the first handler stalls.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -11,10 +11,10 @@ use labrpc::{Leg, Request};
 /// A term far above any that S0 can have reached on its own.
 const TERM: Term = 1_000;
 
-/// How often each is tried. The thread stalls somewhere else each time.
+/// The number of attempts per scenario. The thread stalls at a different point each time.
 const TRIES: usize = 10;
 
-/// Sends a message to S0, and lets a moment pass in which S0 may stall while it handles it.
+/// Sends a message to S0 and waits briefly, so that S0 may stall while handling it.
 fn send_and_stall<R: Request>(script: &Script, peer: usize, args: R) -> Rc<RefCell<Option<R::Reply>>> {
     let mut reply = None;
     script.stall_over(Leg::Request, R::KIND, Duration::from_millis(20), || {
@@ -30,8 +30,7 @@ fn begin(script: &Script) -> (Term, EntryId) {
     (TERM, entry_id(1, TERM))
 }
 
-/// S0 accepts an entry while it handles the vote request of a candidate that lacks it. The vote must not go to that
-/// candidate then.
+/// S0 accepts an entry while handling a vote request from a candidate that lacks it. S0 must then deny the vote.
 pub(super) fn entries_overtake_votes(script: &Script) {
     let (mut term, mut last) = begin(script);
     for _ in 0..TRIES {
@@ -41,10 +40,13 @@ pub(super) fn entries_overtake_votes(script: &Script) {
         let is_granted = vote.borrow().as_ref().is_some_and(|reply| reply.vote_granted);
         script.expect(
             rule::UP_TO_DATE_VOTE,
-            format_args!("S0 refuses its vote to S2, whose log ends with {last}, or refuses the entry after that"),
+            format_args!(
+                "S0 either denies its vote to S2, whose log ends with {last}, or rejects the next entry"
+            ),
             !(is_stored && is_granted),
             format_args!(
-                "S0 accepted entry {} from S1 while it handled S2's vote request, and still voted for S2, which lacks it",
+                "S0 accepted entry {} from S1 while handling S2's vote request, and still voted for S2, \
+                 which lacks that entry",
                 last.index + 1
             ),
         );
@@ -54,8 +56,8 @@ pub(super) fn entries_overtake_votes(script: &Script) {
     }
 }
 
-/// S0 accepts an entry of a later leader while it handles a message of an earlier one, with other entries. Those of the
-/// later leader stay.
+/// S0 accepts an entry from a new leader while handling a message with different entries from the old leader. The new
+/// leader's entries must be kept.
 pub(super) fn later_leaders_overtake(script: &Script) {
     let (mut term, mut last) = begin(script);
     for _ in 0..TRIES {
@@ -65,15 +67,15 @@ pub(super) fn later_leaders_overtake(script: &Script) {
         script.wait_for_stalls(|| ());
         let next = entry_id(last.index + 1, new);
         let reply = script.append_entries(2, append(new, 2, next, &[], 0));
-        // S0 may have stood for election since.
+        // S0 may have started an election since.
         let is_there = reply.success || reply.term > new;
         script.expect(
             rule::ONLY_CONFLICTS_GO,
             format_args!("S0 keeps entry {next}, which it has accepted from S2"),
             !is_stored || is_there,
             format_args!(
-                "S0 accepted entry {next} from S2 while it handled a message of S1, which led term {old}. Then it put \
-                 S1's entries back"
+                "S0 accepted entry {next} from S2 while handling a message from S1, the leader of term \
+                 {old}. It then overwrote that entry with S1's entries"
             ),
         );
         (term, last) = (term + 10, next);

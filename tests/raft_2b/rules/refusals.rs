@@ -1,8 +1,7 @@
-//! Checkpoints of stage 2B about refusals: a server that refuses a request leaves its log unchanged, may give
-//! a valid hint, and still adopts a later term.
+//! Checkpoints of stage 2B about rejections: a server that rejects a request leaves its log unchanged, may return a
+//! valid conflict hint, and still adopts a higher term.
 //!
-//! S0 may have stood for election on its own, so the scripts use terms far above any that it can have
-//! reached.
+//! S0 may already have started elections, so the scripts use terms far above any that it can have reached.
 
 use std::time::Duration;
 
@@ -18,15 +17,15 @@ use super::claimed_last;
 /// A term far above any that S0 can have reached on its own.
 const TERM: Term = 1_000;
 
-/// S0 has [1000, 1000, 1010], of which entry 1 is committed. It must refuse three messages. It may delete
-/// entry 3 when the second one shows that the leader has a different one.
+/// S0 has [1000, 1000, 1010], of which entry 1 is committed. It must reject three messages. It may delete entry 3
+/// when the second message shows that the leader has a different entry there.
 pub(super) fn refusal_changes_nothing(script: &mut Script) {
     let (stale, current) = (TERM + 5, TERM + 20);
     script.append_entries(1, append(TERM + 10, 1, NO_ENTRY, &[TERM, TERM, TERM + 10], 1));
     script.wait_applied(1);
     let rows = [
-        (append(stale, 2, entry_id(2, TERM), &[stale], 2), "it comes from a leader of an earlier term"),
-        (append(current, 1, entry_id(3, current), &[current], 3), "entry 3 is of another term"),
+        (append(stale, 2, entry_id(2, TERM), &[stale], 2), "it comes from a stale leader"),
+        (append(current, 1, entry_id(3, current), &[current], 3), "entry 3 has a different term"),
         (append(current, 1, entry_id(6, current), &[current], 6), "there is no entry 6"),
     ];
     for (args, why) in &rows {
@@ -35,15 +34,17 @@ pub(super) fn refusal_changes_nothing(script: &mut Script) {
         if let Some(message) = script.applied().get(1) {
             script.fail(
                 rule::REFUSAL_CHANGES_NOTHING,
-                format_args!("S0 keeps its commit index at 1 when it refuses {args:?}: {why}"),
-                format_args!("S0 refused it, and then applied {message:?}"),
+                format_args!("S0 keeps its commit index at 1 when it rejects {args:?}: {why}"),
+                format_args!("S0 rejected the request, but then applied {message:?}"),
             );
         }
     }
     let last = claimed_last(script, current, entry_id(1, TERM));
     let cause = match last.term {
-        term if term == stale => ", which came in a message that it refused because of its earlier term",
-        term if term == current => ", which came in a message that it refused because the logs did not match",
+        term if term == stale => ", which came in a request that it rejected for its stale term",
+        term if term == current => {
+            ", which came in a request that it rejected because the logs did not match"
+        }
         _ => "",
     };
     script.expect(
@@ -57,8 +58,8 @@ pub(super) fn refusal_changes_nothing(script: &mut Script) {
     );
 }
 
-/// S0 has [1000, 1000, 1000, 1010, 1010]. A leader with other entries backs up from the end to the beginning,
-/// to find where the logs match. S0 may cut its log at each of these indexes.
+/// S0 has [1000, 1000, 1000, 1010, 1010]. A leader with different entries backtracks from the end to the beginning to
+/// find where the logs match. S0 may truncate its log at each of these indexes.
 pub(super) fn hints_are_in_range(script: &mut Script) {
     let current = TERM + 20;
     let theirs = [TERM, TERM, TERM, TERM + 10, TERM + 10];
@@ -71,8 +72,8 @@ pub(super) fn hints_are_in_range(script: &mut Script) {
     }
 }
 
-/// S0 leads and has an entry. So it refuses its vote to a candidate without entries, and refuses entries from
-/// a leader that continues after entry 5. Both requests carry later terms.
+/// S0 is leader and has one entry, so it denies its vote to a candidate with an empty log, and rejects an
+/// AppendEntries that follows entry 5. Both requests carry higher terms.
 pub(super) fn refusing_leader_steps_down(script: &mut Script) {
     script.answer_appends_truthfully(&[FollowerLog::default(), FollowerLog::default()]);
     script.append_entries(1, heartbeat(TERM, 1));
@@ -81,11 +82,11 @@ pub(super) fn refusing_leader_steps_down(script: &mut Script) {
     let later = term + 10;
     script.expect(
         rule::UP_TO_DATE_VOTE,
-        "S0, which has an entry, refuses its vote to a candidate without one",
+        "S0, which has an entry, denies its vote to a candidate with an empty log",
         !script.request_vote(2, vote_request(later, 2)).vote_granted,
         "S0 voted for a candidate with an empty log",
     );
-    check_steps_down(script, term, later, "its vote to S2");
+    check_steps_down(script, term, later, "a vote request from S2");
 
     let term = lead(script, later);
     let later = term + 10;
@@ -93,7 +94,7 @@ pub(super) fn refusing_leader_steps_down(script: &mut Script) {
     check_steps_down(script, term, later, "AppendEntries from S2");
 }
 
-/// Has S0 lead a term after `after` and commit an entry of that term; after that, no server votes for it.
+/// Elects S0 in a term above `after` and commits an entry in that term. Afterwards, no peer votes for S0.
 fn lead(script: &mut Script, after: Term) -> Term {
     let term = script.elect_after(after);
     let before = script.applied().len();
@@ -109,28 +110,29 @@ fn check_steps_down(script: &Script, term: Term, later: Term, what: &str) {
         (now, is_leader) = script.get_state();
         now >= later
     });
-    let expected =
-        format!("S0, which led term {term} and refused {what}, becomes a follower in term {later}");
+    let expected = format!(
+        "S0, which was leader in term {term} and rejected {what}, becomes a follower in term {later}"
+    );
     script.expect(
         rule::REFUSING_LEADER_STEPS_DOWN,
         &expected,
         adopts,
-        format_args!("S0 says that it is in term {now}, leader: {is_leader}"),
+        format_args!("S0 reports term {now}, leader: {is_leader}"),
     );
     script.expect(
         rule::REFUSING_LEADER_STEPS_DOWN.with_class(Class::Safety),
         &expected,
         !is_leader,
-        format_args!("S0 says that it leads term {now}, in which no other server has voted for it"),
+        format_args!("S0 claims to be leader in term {now}, in which no other server voted for it"),
     );
 }
 
-/// Sends S0 an AppendEntries that it must refuse, and returns its hint if it gives one in the request's term.
+/// Sends S0 an AppendEntries that it must reject. Returns its conflict hint, if it gives one in the request's term.
 fn refuse(script: &Script, args: &AppendEntriesArgs, why: &str) -> Option<ConflictHint> {
     let reply = script.append_entries(args.leader_id, args.clone());
     script.expect(
         rule::CONSISTENCY_CHECK,
-        format_args!("S0 refuses {args:?}: {why}"),
+        format_args!("S0 rejects {args:?}: {why}"),
         !reply.success,
         format_args!("S0 accepted {args:?}"),
     );
@@ -142,10 +144,10 @@ fn check_hint(script: &Script, theirs: &[Term], previous: EntryId, hint: Conflic
     script.expect(
         rule::HINT_IN_RANGE,
         format_args!(
-            "S0, whose entries have terms {theirs:?}, refuses entries after entry {index} of term {term} \
-             with a hint from 1 to {index}, or with none"
+            "S0, whose entries have terms {theirs:?}, rejects entries after entry {index} of term {term} \
+             with a conflict hint between 1 and {index}, or with no hint"
         ),
         (1..=index).contains(&hint.index),
-        format_args!("S0's hint names index {}", hint.index),
+        format_args!("S0's conflict hint has index {}", hint.index),
     );
 }

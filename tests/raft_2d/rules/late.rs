@@ -1,7 +1,7 @@
 //! Checkpoints of stage 2D in which something arrives late: an older commit index, an older snapshot, or
 //! entries for a slow service.
 //!
-//! S0 may stand for election on its own, so the scripts use terms far above any that it can have reached.
+//! S0 may start elections of its own, so the scripts use terms far above any that it can have reached.
 
 use std::time::Duration;
 
@@ -14,13 +14,13 @@ const TERM: Term = 100;
 /// The next leader's term.
 const NEXT: Term = 200;
 
-/// The time that a slow service takes: long enough for a message or two, and too short for an election.
+/// The delay of a slow service: long enough for a message or two, but too short for an election.
 const SLOW: Duration = Duration::from_millis(60);
 
 pub(super) fn commit_index_stays(script: &mut Script) {
     script.append_entries(1, append(TERM, 1, NO_ENTRY, &[TERM; 6], 6));
     script.wait_applied(6);
-    // Any server that goes back to an old snapshot fails here.
+    // Any server that rolls back to an old snapshot fails here.
     script.install_snapshot(1, snapshot(TERM, 1, entry_id(2, TERM)));
     script.sleep(Duration::from_millis(20));
     check_not_back(
@@ -66,10 +66,10 @@ pub(super) fn newer_snapshot_stays(script: &mut Script) {
             ),
         );
     };
-    check("a late call of `snapshot` with index 4 by its slow service");
+    check("its slow service calls `snapshot` late with index 4");
     script.install_snapshot(1, snapshot(NEXT, 1, entry_id(8, TERM)));
     script.sleep(SLOW * 2);
-    check("a late InstallSnapshot up to entry 8");
+    check("a delayed InstallSnapshot up to entry 8");
 }
 
 pub(super) fn snapshot_overtakes_entries(script: &mut Script) {
@@ -84,7 +84,7 @@ pub(super) fn snapshot_overtakes_entries(script: &mut Script) {
     check_not_back(
         script,
         rule::SNAPSHOT_IN_ORDER,
-        "S0's slow service receives the waiting entries before the snapshot up to entry 12, or not at all",
+        "S0's slow service receives the queued entries before the snapshot up to entry 12, or not at all",
     );
 }
 
@@ -101,7 +101,7 @@ fn wait_for(script: &Script, index: usize, what: &str) {
     );
 }
 
-/// Checks that each message continues where the one before it ended.
+/// Checks that each message continues where the previous one ended.
 fn check_not_back(script: &Script, rule: Rule, expected: &str) {
     let applied = script.applied();
     let mut last = 0;
@@ -116,7 +116,7 @@ fn check_not_back(script: &Script, rule: Rule, expected: &str) {
                 rule,
                 expected,
                 format_args!(
-                    "S0's service received {} after entry {last}; in all, it received: {}",
+                    "S0's service received {} after entry {last}; the full sequence was: {}",
                     told(std::slice::from_ref(message)),
                     told(&applied)
                 ),

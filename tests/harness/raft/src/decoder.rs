@@ -10,15 +10,15 @@ use labtrace::{Entries, EntryId, EventKind, Outline, Saved};
 use crate::entry_id::{last_log_entry, previous_entry};
 use crate::message::{RaftReply, RaftRequest};
 
-/// The decoder for runs of Raft.
+/// The decoder for Raft runs.
 pub const DECODER: Decoder = Decoder { request, reply, saved, fact, ..Decoder::NONE };
 
-/// What the harness learns about a server from the calls of the contract.
+/// What the harness learns about a server from calls to its public interface.
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) enum RaftFact {
     /// `start` has accepted this command.
     Took { entry: labraft::EntryId, command: Command },
-    /// `get_state` has returned something new.
+    /// `get_state` has returned a different result than before.
     State { term: Term, is_leader: bool },
     /// `read_index` has returned: the index, or `None` for an error.
     ReadIndex(Option<Index>),
@@ -29,13 +29,15 @@ pub(crate) enum RaftFact {
 impl Debug for RaftFact {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
-            RaftFact::Took { entry, command } => write!(f, "takes {command:?} as entry {entry}"),
-            RaftFact::State { term, is_leader: true } => write!(f, "says that it leads term {term}"),
-            RaftFact::State { term, is_leader: false } => {
-                write!(f, "says that it does not lead, in term {term}")
+            RaftFact::Took { entry, command } => write!(f, "accepts {command:?} as entry {entry}"),
+            RaftFact::State { term, is_leader: true } => {
+                write!(f, "reports that it is leader in term {term}")
             }
-            RaftFact::ReadIndex(Some(index)) => write!(f, "says that a read needs entries up to {index}"),
-            RaftFact::ReadIndex(None) => f.write_str("says that a read must go into the log"),
+            RaftFact::State { term, is_leader: false } => {
+                write!(f, "reports term {term}, and that it is not leader")
+            }
+            RaftFact::ReadIndex(Some(index)) => write!(f, "returns read index {index}"),
+            RaftFact::ReadIndex(None) => f.write_str("returns an error from read_index"),
             RaftFact::Applied(message) => write!(f, "applies {message:?}"),
         }
     }
@@ -59,7 +61,7 @@ fn entry(labraft::EntryId { index, term }: labraft::EntryId) -> EntryId {
     EntryId { index, term }
 }
 
-/// The outline of the request with this body; `None` if it is not one from the paper.
+/// The outline of the request with this body; `None` if it is not one of the paper's RPCs.
 fn request(body: &dyn Body) -> Option<Outline> {
     Some(match RaftRequest::of(body)? {
         RaftRequest::Append(args) => {
@@ -79,7 +81,7 @@ fn request(body: &dyn Body) -> Option<Outline> {
     })
 }
 
-/// The outline of the reply with this body; `None` if it is not one from the paper.
+/// The outline of the reply with this body; `None` if it is not one of the paper's RPCs.
 fn reply(body: &dyn Body) -> Option<ReplyOutline> {
     let reply = RaftReply::of(body)?;
     let log_end = match &reply {
@@ -93,7 +95,7 @@ fn reply(body: &dyn Body) -> Option<ReplyOutline> {
     Some(ReplyOutline { term: reply.term(), is_positive: reply.is_positive(), log_end })
 }
 
-/// What a server has saved. The first `kept` entries of its log were on the disk before.
+/// Decodes a saved state. The first `kept` entries of its log were already on disk.
 fn saved(body: &dyn Body, kept: usize) -> Option<Saved> {
     let PersistentState { current_term: term, voted_for: vote, last_included, log } =
         body.as_any().downcast_ref()?;

@@ -1,8 +1,8 @@
-//! The entries that messages and saved states name.
+//! Helpers for the entry IDs that appear in messages and saved states.
 
 use labraft::{AppendEntriesArgs, EntryId, Index, RequestVoteArgs, Term};
 
-/// The entry before the first one of every log.
+/// The placeholder that precedes the first entry of every log.
 pub const NO_ENTRY: EntryId = entry_id(0, 0);
 
 /// The entry with this index and term.
@@ -23,16 +23,16 @@ pub(crate) fn previous_entry(args: &AppendEntriesArgs) -> EntryId {
     entry_id(args.prev_log_index, args.prev_log_term)
 }
 
-/// The last entry that the message carries; if it carries none, the entry before. An incorrect message may
-/// name any index there.
+/// The last entry in the message, or the preceding entry if the message has none. A faulty message may specify any
+/// index there.
 #[inline]
 pub(crate) fn last_sent_entry(args: &AppendEntriesArgs) -> EntryId {
     let term = args.entries.last().map_or(args.prev_log_term, |entry| entry.term);
     entry_id(args.prev_log_index.saturating_add(args.entries.len()), term)
 }
 
-/// A key to compare the last entries of two logs: the more up-to-date log has the greater one, by term and
-/// then by index (Raft 5.4.1).
+/// A sort key for the last entry of a log. The more up-to-date log has the greater key: terms are compared first,
+/// then indexes (Raft 5.4.1).
 #[inline]
 pub(crate) fn up_to_date(last: EntryId) -> (Term, Index) {
     (last.term, last.index)

@@ -1,18 +1,18 @@
-//! The harness of lab 2: clusters of Raft servers, the checks on every run, and scripted peers.
+//! Test harness for lab 2: clusters of Raft servers, the checks applied to every run, and scripted peers.
 //!
-//! Read `cluster/mod.rs` first: it has the methods that tests call. The groups of modules below are layers: each uses only
-//! those before it.
+//! Start with `cluster/mod.rs`, which has the methods that tests call. The module groups below are layers: each
+//! depends only on the groups before it.
 
-// Raft's messages, and how a trace shows them.
+// Raft's messages and their representation in traces.
 mod decoder;
 mod entry_id;
 mod message;
 
-// The monitor translates the world's events into Raft's terms, and passes them to the checks.
+// The monitor translates simulator events into Raft events and passes them to the checks.
 mod checks;
 mod monitor;
 
-// A student's Raft on its node, a cluster of them, and a single one among scripted peers.
+// A student's Raft on its node, run either in a cluster or among scripted peers.
 mod cluster;
 mod script;
 mod server;

@@ -1,4 +1,4 @@
-//! The messages of the paper, as servers send them to each other.
+//! The paper's RPCs, as exchanged between servers.
 
 use labraft::{
     AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, InstallSnapshotReply, RequestVoteArgs,
@@ -20,16 +20,16 @@ pub enum RaftRequest {
 /// The reply to a request.
 #[derive(Clone, Debug)]
 pub enum RaftReply {
-    /// To RequestVote.
+    /// A reply to RequestVote.
     Vote(RequestVoteReply),
-    /// To AppendEntries.
+    /// A reply to AppendEntries.
     Append(AppendEntriesReply),
-    /// To InstallSnapshot.
+    /// A reply to InstallSnapshot.
     Snapshot(InstallSnapshotReply),
 }
 
 impl RaftRequest {
-    /// The request with this body; `None` if it is not between servers, or not one of the kit's messages.
+    /// The request with this body; `None` if it is not one of the standard messages between servers.
     pub(crate) fn of(body: &dyn Body) -> Option<RaftRequest> {
         let body = body.as_any();
         if let Some(args) = body.downcast_ref::<AppendEntriesArgs>() {
@@ -71,7 +71,7 @@ impl RaftReply {
         body.downcast_ref::<InstallSnapshotReply>().map(|reply| RaftReply::Snapshot(reply.clone()))
     }
 
-    /// The answering server's term.
+    /// The replying server's term.
     pub fn term(&self) -> Term {
         match self {
             RaftReply::Vote(reply) => reply.term,

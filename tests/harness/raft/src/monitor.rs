@@ -1,4 +1,4 @@
-//! Monitors a cluster: translates the world's events into Raft's terms, and passes them to every check.
+//! Monitors a cluster: translates simulator events into Raft events and passes them to every check.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -19,24 +19,24 @@ pub struct Monitor {
     costs: RefCell<Costs>,
     is_readable: Cell<bool>,
     is_on: Cell<bool>,
-    /// The number of commands that servers have taken.
+    /// The number of commands that servers have accepted.
     started: Cell<usize>,
-    /// These receive each event before the checks.
+    /// Observers that receive each event before the checks.
     pub(crate) before: Rc<Observers>,
-    /// These receive each event after the checks.
+    /// Observers that receive each event after the checks.
     after: Observers,
 }
 
 struct Inner {
     checkers: Checkers,
-    /// The requests of all calls so far. That of call n is at n - 1.
+    /// The requests of all calls so far. The request of call n is at index n - 1.
     requests: Vec<Option<RaftRequest>>,
 }
 
 struct Checkers {
     world: World,
     checks: Checks,
-    /// Reads no messages, so it judges servers that use their own messages too.
+    /// Does not decode messages, so it also checks servers with custom messages.
     information_flow: InformationFlow,
     elections: ElectionHistory,
 }
@@ -44,7 +44,7 @@ struct Checkers {
 impl Checkers {
     fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         self.elections.on_event(self.world.now(), seen);
-        // `checks` come first, because their violations say more.
+        // `checks` run first, because their violations are more informative.
         self.checks.on_event(seen)?;
         self.information_flow.on_event(seen)
     }
@@ -73,7 +73,7 @@ impl Monitor {
         })
     }
 
-    /// A monitor for the only cluster of a world, which receives all of its events.
+    /// A monitor for a simulation with a single cluster. It receives all of the simulation's events.
     pub fn install(context: &Context) -> Rc<Monitor> {
         let monitor = Monitor::new(context);
         context.observe(monitor.clone());
@@ -106,7 +106,7 @@ impl Monitor {
         self.is_on.set(false);
     }
 
-    /// Adapts the checks to servers that use their own messages. Called before any message is sent.
+    /// Adapts the checks to servers with custom messages. Called before any message is sent.
     pub(crate) fn cannot_read_messages(&self) {
         if self.is_readable.replace(false) {
             self.inner.borrow_mut().checkers.checks =
@@ -114,17 +114,17 @@ impl Monitor {
         }
     }
 
-    /// True when the servers use the kit's messages.
+    /// True if the servers use the standard messages.
     pub(crate) fn is_readable(&self) -> bool {
         self.is_readable.get()
     }
 
-    /// Notes that the harness is about to call `get_state` of a server. The result goes to [`Monitor::state`].
+    /// Records that the harness is about to call `get_state` on a server. The result goes to [`Monitor::state`].
     pub(crate) fn asked(&self, server: ServerId) -> Option<Stamp> {
         self.moment_of(self.nodes().of(server))
     }
 
-    /// Judges a server's claim to lead, made by `get_state` while other calls of the harness were under way.
+    /// Checks a leadership claim from a `get_state` call that ran concurrently with other harness calls.
     pub(crate) fn claimed(&self, of: Incarnation, term: Term) {
         self.check(&RaftEvent::Claimed { of, term });
     }
@@ -134,31 +134,31 @@ impl Monitor {
         self.inner.borrow().checkers.checks.last_committed_in(term)
     }
 
-    /// Judges the result of `get_state`, which was called at `asked`.
+    /// Checks the result of `get_state`, which was called at `asked`.
     pub(crate) fn state(&self, of: Incarnation, asked: Option<Stamp>, term: Term, is_leader: bool) {
         self.check(&RaftEvent::State { of, term, is_leader });
         self.inner.borrow_mut().checkers.information_flow.answered(of.server, asked, term);
     }
 
-    /// Notes that the harness is about to call `start` of a server. The result goes to [`Monitor::started`].
+    /// Records that the harness is about to call `start` on a server. The result goes to [`Monitor::started`].
     pub(crate) fn offered(&self, to: ServerId, command: &Command) -> Option<Stamp> {
         self.costs.borrow_mut().offered(to);
         self.inner.borrow_mut().checkers.information_flow.offered(to, command)
     }
 
-    /// Judges the result of `start`, which was called at `asked` and took the command.
+    /// Checks the result of `start`, which was called at `asked` and accepted the command.
     pub(crate) fn started(&self, of: Incarnation, asked: Option<Stamp>, started: EntryId, command: &Command) {
         self.started.set(self.started.get() + 1);
         self.check(&RaftEvent::Started { of, started, command });
         self.inner.borrow_mut().checkers.information_flow.answered(of.server, asked, started.term);
     }
 
-    /// Notes that the harness is about to call `read_index` of a server, which may ask all others.
+    /// Records that the harness is about to call `read_index` on a server, which may then contact all its peers.
     pub(crate) fn reads(&self, at: ServerId) {
         self.costs.borrow_mut().offered(at);
     }
 
-    /// Judges an index that `read_index` has returned. Before the call, services had received entries up to
+    /// Checks an index returned by `read_index`. Before the call, services had received entries up to
     /// `received`.
     pub(crate) fn read_index(&self, of: Incarnation, received: Index, index: Index) {
         self.check(&RaftEvent::ReadIndex { of, received, index });
@@ -174,7 +174,7 @@ impl Monitor {
         self.costs.borrow().stable_leader()
     }
 
-    /// Judges a client's write that began at `begun` and has returned.
+    /// Checks a completed client write that began at `begun`.
     pub fn written(&self, client: NodeId, begun: Stamp, what: &impl std::fmt::Display) {
         let verdict = self.inner.borrow().checkers.information_flow.written(client, begun, what);
         if let Err(violation) = verdict {
@@ -182,18 +182,18 @@ impl Monitor {
         }
     }
 
-    /// The number of commands that servers have taken.
+    /// The number of commands that servers have accepted.
     pub(crate) fn n_started(&self) -> usize {
         self.started.get()
     }
 
-    /// Judges a message that a service has received.
+    /// Checks a message that a service has received.
     pub fn applied(&self, by: Incarnation, message: &ApplyMsg) {
         self.context.world().note_fact(self.nodes().of(by.server), || RaftFact::Applied(message.clone()));
         self.check(&RaftEvent::Applied { by, message });
     }
 
-    /// Judges a snapshot that a service is about to pass to its server.
+    /// Checks a snapshot that a service is about to pass to its server.
     pub(crate) fn snapshotted(&self, by: Option<Incarnation>, index: Index, snapshot: &Bytes) {
         self.check(&RaftEvent::Snapshotted { by, index, snapshot });
     }
@@ -203,9 +203,9 @@ impl Monitor {
         f(&self.inner.borrow().checkers.elections)
     }
 
-    /// Notes the snapshot of a service under test. Its calls of `snapshot` are not seen, but a server that
-    /// saves or sends a new snapshot got it from its own service or from another server's. It may send one
-    /// before it is saved, because a snapshot covers only committed entries.
+    /// Records a snapshot from a service under test. Its calls to `snapshot` are not observed, but a server that
+    /// saves or sends a new snapshot must have got it from its own service or another server's. It may send a
+    /// snapshot before saving it, because a snapshot covers only committed entries.
     fn note_snapshot(&self, index: Index, snapshot: &Bytes) {
         if self.context.scope() == Scope::Service && !snapshot.is_empty() {
             self.snapshotted(None, index, snapshot);
@@ -216,7 +216,7 @@ impl Monitor {
         self.check_by(|inner| inner.checkers.on_event(seen));
     }
 
-    /// Has `check` judge an event of a call by its request, if that is one of the paper's.
+    /// Calls `check` with the request of `call`, if it is one of the paper's RPCs.
     fn check_call(
         &self,
         call: u64,
@@ -228,12 +228,12 @@ impl Monitor {
         });
     }
 
-    /// Notes that a fault has begun or ended, and whether any goes on that the world does not show.
+    /// Records that a fault has begun or ended, and whether a fault that the simulator does not report is active.
     pub(crate) fn note_change(&self, is_degraded: bool) {
         self.costs.borrow_mut().note_fault(Some(is_degraded));
     }
 
-    /// Notes that the network has changed, which another cluster of the world may have done.
+    /// Records a network change, which may have been made by another cluster in the simulation.
     pub fn note_network(&self) {
         self.costs.borrow_mut().note_fault(None);
     }
@@ -268,7 +268,7 @@ impl Monitor {
             }
             Leg::Reply => {
                 let Some(reply) = message.body.and_then(RaftReply::of) else { return };
-                // The network knows who asked. The request's own fields may be wrong.
+                // Take the caller from the network, because the request's own fields may be wrong.
                 let Some(asker) = self.nodes().server_on(message.to) else { return };
                 let delivery = message.delivery;
                 self.check_call(message.call, |checkers, request| {

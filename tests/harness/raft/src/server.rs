@@ -1,4 +1,4 @@
-//! One real server of a test: a student's Raft on its node, and the harness's calls to it.
+//! A real server in a test: a student's Raft on its node, and the harness's calls to it.
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};
@@ -19,21 +19,21 @@ use labrpc::{Disk, Handlers, NoResult, NodeId, Request, Stuck, World, thread};
 
 use crate::decoder::RaftFact;
 
-/// The interval at which the harness checks whether a function has returned, and queries a server again.
+/// The interval at which the harness polls a server, or checks whether a function has returned.
 const ASKED_POLL: Duration = Duration::from_millis(1);
 
-/// How long a storm waits for a server's answer.
+/// How long a storm waits for a server to respond.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(50);
 
-/// A pending call of a server's `read_index`. It returns `None` if the read must go into the log.
+/// A pending call to a server's `read_index`. It returns `None` if the read must go through the log.
 pub type Read = Task<Option<Index>, ServerId>;
 
 /// The messages that a server uses to talk to the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Messages {
-    /// The paper's, which the kit can read.
+    /// The paper's messages, which the harness can decode.
     Standard,
-    /// Its own.
+    /// Messages that the server defines itself.
     Custom,
 }
 
@@ -68,7 +68,7 @@ impl Function {
 
 /// Holds the Raft of the current incarnation, or nothing while the server is down.
 ///
-/// Its type is erased so that no other type of the harness depends on the layout of the student's. Otherwise each new
+/// The type is erased so that no other harness type depends on the layout of the student's `Raft`. Otherwise each new
 /// field in `Raft` would recompile most of this crate.
 #[derive(Clone, Default)]
 struct Slot(Arc<Mutex<Option<Arc<dyn Any + Send + Sync>>>>);
@@ -76,11 +76,11 @@ struct Slot(Arc<Mutex<Option<Arc<dyn Any + Send + Sync>>>>);
 impl Slot {
     fn get(&self) -> Option<Arc<Raft>> {
         let raft = self.0.lock().clone();
-        raft.map(|raft| raft.downcast().expect("only a Raft is put there"))
+        raft.map(|raft| raft.downcast().expect("the slot only ever contains a Raft"))
     }
 }
 
-/// A server in all its incarnations.
+/// A server, across all its incarnations.
 pub(crate) struct Server {
     /// The nodes of its cluster.
     nodes: Nodes,
@@ -100,7 +100,7 @@ impl Server {
     }
 
     /// Starts the server from the state on its disk. Then calls `serve` on its node, which
-    /// starts the service above it and returns the service's handlers.
+    /// starts the service on top of it and returns the service's handlers.
     ///
     /// # Errors
     ///
@@ -135,13 +135,13 @@ impl Server {
         }
     }
 
-    /// Drops the Raft of an incarnation that has ended with a crash.
+    /// Drops the Raft of a crashed incarnation.
     pub(crate) fn forget(&self) {
         *self.raft.0.lock() = None;
         self.shown.set(None);
     }
 
-    /// Has the server start agreement on `command`. Returns `None` if it is down or not the leader.
+    /// Submits `command` to the server. Returns `None` if it is down or not the leader.
     ///
     /// # Errors
     ///
@@ -159,8 +159,7 @@ impl Server {
         Ok(started)
     }
 
-    /// Has the server start agreement on all of `commands` at the same time. Returns the results in the same
-    /// order.
+    /// Submits all of `commands` to the server concurrently. Returns the results in the same order.
     ///
     /// # Errors
     ///
@@ -197,7 +196,7 @@ impl Server {
         Ok(results)
     }
 
-    /// The server's term, and whether it claims to lead; `None` when it is down.
+    /// The server's term, and whether it claims to be leader; `None` if it is down.
     ///
     /// # Errors
     ///
@@ -212,7 +211,7 @@ impl Server {
         Ok(state)
     }
 
-    /// The server's term, and whether it claims to lead; `None` if it is down or does not answer soon.
+    /// The server's term, and whether it claims to be leader; `None` if it is down or does not respond promptly.
     pub(crate) fn probe(&self, world: &World) -> Option<(Term, bool)> {
         self.call(world, Function::GetState, PROBE_TIMEOUT, |raft| raft.get_state()).ok().flatten()
     }
@@ -245,12 +244,12 @@ impl Server {
         })
     }
 
-    /// Calls `get_state` again and again on a thread of the server's node, and `tell` with the term whenever
-    /// the server claims to lead. Ends once `is_over` is true, or with the server's incarnation.
+    /// Calls `get_state` repeatedly on a thread of the server's node, and passes the term to `tell` whenever the
+    /// server claims to be leader. Stops when `is_over` is true or the incarnation ends.
     pub(crate) fn keep_asking(&self, world: &World, is_over: Rc<Cell<bool>>, tell: impl Fn(Term) + 'static) {
         let slot = self.raft.clone();
         world.spawn_on(self.node(), Function::GetState.name(), move || {
-            let raft = slot.get().expect("a server is asked while it is up");
+            let raft = slot.get().expect("a server is polled only while it is up");
             while !is_over.get() {
                 if let (term, true) = raft.get_state() {
                     tell(term);
@@ -260,8 +259,8 @@ impl Server {
         });
     }
 
-    /// Has the server start agreement on `command` on a thread of its node, and does not wait. The thread calls
-    /// `before` first, and `tell` with the result if the server takes the command.
+    /// Submits `command` on a thread of the server's node, without waiting. The thread first calls `before`, and
+    /// passes the result to `tell` if the server accepts the command.
     pub(crate) fn begin_start(
         &self,
         world: &World,
@@ -280,7 +279,8 @@ impl Server {
         });
     }
 
-    /// Calls `read_index` on a thread of the server's node, and does not wait. The thread calls `on_index` if it gets one.
+    /// Calls `read_index` on a thread of the server's node, without waiting. The thread passes any index to
+    /// `on_index`.
     pub(crate) fn begin_read(&self, world: &World, on_index: impl FnOnce(Index) + 'static) -> Read {
         let (slot, node, told) = (self.raft.clone(), self.node(), world.clone());
         Task::spawn_polled(world, node, Function::ReadIndex.name(), self.id, move || {
@@ -294,9 +294,9 @@ impl Server {
         })
     }
 
-    /// Calls `read_index` again and again on a thread of the server's node, after pauses that `pause` returns. The
-    /// thread calls `begin` before each, and `tell` with the result of that and with the index, if there is one. Ends
-    /// with the server's incarnation.
+    /// Calls `read_index` repeatedly on a thread of the server's node, sleeping for `pause()` between calls. The
+    /// thread calls `begin` before each read and, if the read succeeds, passes `begin`'s result and the index to
+    /// `tell`. Stops when the incarnation ends.
     pub(crate) fn keep_reading<T>(
         &self,
         world: &World,
@@ -323,12 +323,12 @@ impl Server {
         self.never_returned(world, Function::ReadIndex)
     }
 
-    /// The time that the server may take to answer.
+    /// The time that the server may take to respond.
     pub(crate) fn time_limit(&self, world: &World) -> Duration {
         if world.has_stalls(self.node()) { STALLED_ANSWER_WITHIN } else { ANSWER_WITHIN }
     }
 
-    /// The violation for a function that does not return. It shows the thread of that call, and those that have
+    /// The violation for a function that does not return. It lists the calling thread and the threads that have
     /// waited longest.
     fn never_returned(&self, world: &World, function: Function) -> Violation {
         const SHOWN: usize = 6;
@@ -344,7 +344,7 @@ impl Server {
         let elsewhere = if waits_for_message { blocked_event_loop(&waiting) } else { None };
         let reason = match elsewhere {
             Some(stuck) => format!(
-                ": it waits for a message, while {} waits for {} at {}",
+                ": it is waiting for a message, while {} is waiting for {} at {}",
                 short_name(&stuck.place),
                 stuck.waiting_for,
                 stuck.place.line
@@ -354,7 +354,7 @@ impl Server {
         let mut threads: Vec<String> = Vec::new();
         for Stuck { place, waiting_for, since, .. } in &waiting {
             let (thread, line, since) = (short_name(place), &place.line, since.as_secs_f64());
-            let says = format!("\n  {thread} has waited for {waiting_for} at {line}");
+            let says = format!("\n  {thread} has been waiting for {waiting_for} at {line}");
             if !threads.iter().any(|told| told.starts_with(&says)) {
                 threads.push(format!("{says} since t={since:.3}s"));
             }
@@ -365,19 +365,19 @@ impl Server {
         Violation::new(
             function.returns_at_once(),
             format!("S{id}'s `{name}` returns"),
-            format!("S{id}'s `{name}` has not returned for {limit} s{reason}\nThreads of S{id}:{lines}"),
+            format!("S{id}'s `{name}` has not returned after {limit} s{reason}\nThreads of S{id}:{lines}"),
         )
         .at_line(line)
     }
 }
 
-/// The end of a sentence: which lock the thread waits for, and what the holder of that lock waits for.
+/// The end of a report sentence: which lock the thread is waiting for, and what that lock's holder is waiting for.
 fn held_lock(asked: &Stuck, waiting: &[Stuck]) -> Option<String> {
     let holder = asked.holder.as_ref()?;
-    let mut reason = format!(": the lock taken at {} is not released", holder.line);
+    let mut reason = format!(": the lock acquired at {} has not been released", holder.line);
     if let Some(stuck) = waiting.iter().find(|stuck| stuck.place.thread == holder.thread) {
         let (thread, what, line) = (short_name(&stuck.place), &stuck.waiting_for, &stuck.place.line);
-        reason.push_str(&format!(".\nIt is held by {thread}, which waits for {what} at {line}."));
+        reason.push_str(&format!(".\nIt is held by {thread}, which is waiting for {what} at {line}."));
     }
     Some(reason)
 }

@@ -1,7 +1,7 @@
-//! A service receives every command once, in order, and the same ones on all servers (Raft 5.3, 5.4.3, 7).
+//! Every service receives the same commands, exactly once and in order (Raft 5.3, 5.4.3, 7).
 //!
-//! The check judges a message when the service receives it. No earlier moment counts, because several threads
-//! may be waiting to send. After a restart the stream continues after the saved snapshot.
+//! A message is checked when the service receives it and no earlier, because several threads may be waiting to send.
+//! After a restart, the stream resumes after the saved snapshot.
 
 use harness_core::{Incarnation, Violation, rule};
 use labraft::{ApplyMsg, Bytes, Command, Index};
@@ -14,12 +14,12 @@ use super::raft_event::RaftEvent;
 pub(super) struct ApplyOrder {
     /// The last index that the service of each incarnation has received.
     last: PerIncarnation<Index>,
-    /// The command at each index, as the first service received it.
+    /// The command at each index, as received by the first service to apply it.
     first_seen: Recent<Index, Command>,
 }
 
 impl ApplyOrder {
-    /// Judges one event by the facts as they were before it.
+    /// Checks an event against the preceding state.
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
         match *seen {
@@ -51,8 +51,8 @@ impl ApplyOrder {
         if first != command {
             return Err(Violation::new(
                 rule::STATE_MACHINE_SAFETY,
-                format!("every server applies {first:?} as entry {index}"),
-                format!("S{} applied {command:?} as entry {index}", by.server),
+                format!("every server applies {first:?} at index {index}"),
+                format!("S{} applied {command:?} at index {index}", by.server),
             ));
         }
         Ok(())
@@ -69,7 +69,10 @@ impl ApplyOrder {
         if index < *last {
             return Err(Violation::new(
                 rule::SERVICE_NEVER_GOES_BACK,
-                format!("S{}'s service, which already has entry {last}, gets no older snapshot", by.server),
+                format!(
+                    "S{}'s service, which already has entry {last}, receives no older snapshot",
+                    by.server
+                ),
                 format!("S{} delivered a snapshot up to entry {index} after entry {last}", by.server),
             ));
         }
@@ -79,9 +82,9 @@ impl ApplyOrder {
         }
         Err(Violation::new(
             rule::SNAPSHOT_OF_SERVICE,
-            format!("the snapshot has the bytes that a service passed to `snapshot` for index {index}"),
+            format!("the snapshot contains the bytes that a service passed to `snapshot` for index {index}"),
             format!(
-                "S{} delivered {} other bytes as the snapshot up to entry {index}",
+                "S{} delivered the wrong data ({} bytes) as the snapshot up to entry {index}",
                 by.server,
                 snapshot.len()
             ),

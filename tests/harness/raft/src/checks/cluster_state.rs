@@ -1,4 +1,4 @@
-//! The state of the cluster that several checks share.
+//! Cluster state shared by several checks.
 //!
 //! The checks see the state that preceded an event; then the event is applied to it.
 
@@ -12,23 +12,23 @@ use super::raft_event::RaftEvent;
 use crate::entry_id::{NO_ENTRY, entry_id, last_sent_entry, previous_entry};
 use crate::message::{RaftReply, RaftRequest};
 
-/// The facts of a run.
+/// The observed state of the cluster.
 pub(crate) struct ClusterState {
     pub(crate) servers: usize,
     pub(crate) scope: Scope,
-    /// False when the servers define their own messages, so that commits cannot be seen.
+    /// False if the servers use custom messages, in which case commits cannot be observed.
     is_readable: bool,
     pub(crate) observed: ObservedEntries,
     pub(crate) commits: CommitHistory,
     /// The contents of each server's disk.
     pub(crate) disks: Vec<DiskImage>,
-    /// For each server, the latest term of a leader's message that has reached it, in any of its incarnations.
+    /// For each server, the highest term of any leader's message delivered to it, across all incarnations.
     heard: Vec<Term>,
-    /// For each term, the last entry up to which each server has said that its log matches the leader's.
+    /// For each term, the last entry up to which each server has confirmed that its log matches the leader's.
     matched: Recent<Term, Vec<EntryId>>,
-    /// The latest term whose leader has spoken, and that leader.
+    /// The highest term whose leader has sent a message, and that leader.
     pub(crate) latest_leader: Option<(Term, ServerId)>,
-    /// The snapshots that services have made, by the last index that they cover.
+    /// The snapshots that services have taken, keyed by the last index they cover.
     snapshots: Recent<Index, Vec<Bytes>>,
 }
 
@@ -40,7 +40,7 @@ pub(crate) struct DiskImage {
 }
 
 impl DiskImage {
-    /// True when the disk holds this entry, in its log or under its snapshot.
+    /// True if the log on disk contains this entry or the snapshot covers it.
     pub(crate) fn holds(&self, entry: EntryId) -> bool {
         holds(&self.state, entry)
     }
@@ -52,7 +52,7 @@ impl DiskImage {
         entry_id(covered.index + self.state.log.len(), term)
     }
 
-    /// Applies a save. The first `kept` entries of its log were on disk before.
+    /// Applies a save. The first `kept` entries of its log were already on disk.
     fn update(&mut self, state: &PersistentState, kept: usize, snapshot: Option<&Bytes>) {
         let known = &mut self.state;
         known.current_term = state.current_term;
@@ -71,19 +71,19 @@ impl DiskImage {
     }
 }
 
-/// True when a state holds this entry, in its log or under its snapshot.
+/// True if the state's log contains this entry or its snapshot covers it.
 pub(crate) fn holds(state: &PersistentState, entry: EntryId) -> bool {
     entry.index <= state.last_included.index || term_at(state, entry.index) == Some(entry.term)
 }
 
-/// The term of an entry in a state's log; `None` past its end and under its snapshot.
+/// The term of an entry in a state's log; `None` if the index is past the end or compacted.
 fn term_at(state: &PersistentState, index: Index) -> Option<Term> {
     let place = index.checked_sub(state.last_included.index + 1)?;
     state.log.get(place).map(|entry| entry.term)
 }
 
 impl ClusterState {
-    /// For servers that use the kit's messages.
+    /// For servers that use the standard messages.
     pub(crate) fn new(servers: usize, scope: Scope) -> ClusterState {
         ClusterState {
             servers,
@@ -99,48 +99,48 @@ impl ClusterState {
         }
     }
 
-    /// For servers that define their own messages.
+    /// For servers that use custom messages.
     pub(crate) fn opaque(servers: usize, scope: Scope) -> ClusterState {
         ClusterState { is_readable: false, ..ClusterState::new(servers, scope) }
     }
 
-    /// True when every commit is seen before a server can know of it.
+    /// True if every commit is observed before any server can learn of it.
     pub(crate) fn knows_commits(&self) -> bool {
         self.is_readable
     }
 
-    /// True when every snapshot is seen before it can reach another server. A service under test passes its
-    /// snapshots to its server unseen, and a server that defines its own messages may forward one before
+    /// True if every snapshot is observed before it can reach another server. The harness does not see a service
+    /// under test pass snapshots to its server, and a server with custom messages may forward a snapshot before
     /// saving it.
     pub(crate) fn knows_snapshots(&self) -> bool {
         self.is_readable || self.scope < Scope::Service
     }
 
-    /// The snapshots that services have made at `index`. They differ only where services do.
+    /// The snapshots that services have taken at `index`. They differ only if the services differ.
     pub(crate) fn snapshots_at(&self, index: Index) -> &[Bytes] {
         self.snapshots.get(index).map_or(&[], Vec::as_slice)
     }
 
-    /// The last index that `snapshot` covers; 0 if no service has made it. A service under test may make the same bytes
-    /// for two indexes.
+    /// The last index that `snapshot` covers; 0 if no service took it. A service under test may produce identical
+    /// bytes for two indexes.
     pub(crate) fn covered_by(&self, snapshot: &Bytes) -> Index {
         let made = self.snapshots.iter().rev().find(|(_, snapshots)| snapshots.contains(snapshot));
         made.map_or(0, |(index, _)| *index)
     }
 
-    /// The latest term whose leader has spoken to the server.
+    /// The highest term whose leader has contacted the server.
     pub(crate) fn heard_by(&self, server: ServerId) -> Term {
         self.heard[server]
     }
 
-    /// True once a leader of a later term has spoken to the server: only then may a correct server drop
-    /// entries that it accepted in `term`.
+    /// True once the leader of a higher term has contacted the server. Only then may a correct server drop entries
+    /// that it accepted in `term`.
     pub(crate) fn has_lapsed(&self, server: ServerId, term: Term) -> bool {
         self.heard[server] > term
     }
 
-    /// True when a positive answer to `args` binds the server: it acknowledges entries of the leader's own
-    /// term, which the leader is about to commit.
+    /// True if a successful reply to `args` is binding: it acknowledges entries from the leader's own term, which the
+    /// leader is about to commit.
     pub(crate) fn binds(&self, server: ServerId, args: &AppendEntriesArgs) -> bool {
         let last = last_sent_entry(args);
         !args.entries.is_empty()
@@ -149,7 +149,7 @@ impl ClusterState {
             && !self.commits.holds(last)
     }
 
-    /// Adds an event to the facts.
+    /// Applies an event to the state.
     #[inline(always)]
     pub(crate) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         if let RaftEvent::Snapshotted { index, snapshot, .. } = *seen {
@@ -188,12 +188,12 @@ impl ClusterState {
                 let entry = entry_id(started.index, started.term);
                 self.observed.learn_started(of.server, entry, command)?;
                 if self.scope < Scope::Disk {
-                    // Servers save nothing yet, so a leader accepts an entry when it appends it.
+                    // Servers do not persist anything yet, so a leader accepts an entry by appending it.
                     return self.accept(of.server, entry);
                 }
                 Ok(())
             }
-            // A single server is a majority by itself, and may apply a command before `start` has returned.
+            // A single server is a majority on its own, and may apply a command before `start` returns.
             RaftEvent::Applied { .. } if self.servers == 1 && self.scope < Scope::Disk => Ok(()),
             RaftEvent::Applied { by, message: ApplyMsg::Command { index, command } } => {
                 self.check_applied(by.server, *index, command)
@@ -205,8 +205,8 @@ impl ClusterState {
         }
     }
 
-    /// For servers that define their own messages, only two facts count: the results of `start`, and the
-    /// index at which an incarnation begins.
+    /// For servers with custom messages, tracks only the results of `start` and the index at which each incarnation
+    /// begins.
     fn on_opaque_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         match *seen {
             RaftEvent::Started { of, started, command } => {
@@ -226,7 +226,7 @@ impl ClusterState {
         self.observed.learn(from.server, previous_entry(args), &args.entries)?;
         let last = last_sent_entry(args);
         if self.scope < Scope::Disk && last.term == args.term {
-            // The message may leave before `start` returns.
+            // The message may be sent before `start` returns.
             self.accept(from.server, last)?;
         }
         Ok(())
@@ -274,7 +274,7 @@ impl ClusterState {
     }
 
     /// Tries to justify a commit up to `index` by showing that *all* servers have stored those entries, which
-    /// is safe in any term (Raft 5.4.2). If so, enters them into the commit history.
+    /// is safe in any term (Raft 5.4.2). On success, adds them to the commit history.
     pub(crate) fn commit_what_all_have(&mut self, index: Index) -> Result<bool, Violation> {
         if self.scope >= Scope::Disk {
             for index in self.commits.last() + 1..=index {
@@ -291,7 +291,7 @@ impl ClusterState {
         }
         let by_all = |(_, ends): &(Term, Vec<EntryId>)| {
             let mut others = ends.clone();
-            // The leader is one of them, and it sends itself no answer.
+            // The leader is one of these servers, and does not reply to itself.
             others.sort_unstable();
             others.get(1).copied().filter(|last| last.index >= index)
         };
@@ -302,14 +302,14 @@ impl ClusterState {
         }
     }
 
-    /// The term of an entry in the log on a server's disk, in stages that judge disks.
+    /// The term of an entry in a server's persisted log, in stages that check disks.
     pub(crate) fn term_on_disk(&self, server: ServerId, index: Index) -> Option<Term> {
         let disk = self.disks.get(server).filter(|_| self.scope >= Scope::Disk)?;
         term_at(&disk.state, index)
     }
 
-    /// The servers known to store an entry: by their disks or, in stages that do not judge disks, by their
-    /// answers.
+    /// The servers known to store an entry, based on their disks or, in stages that do not check disks, on their
+    /// replies.
     pub(crate) fn holders(&self, entry: EntryId) -> Vec<ServerId> {
         let stores = |server: &ServerId| {
             if self.scope >= Scope::Disk {

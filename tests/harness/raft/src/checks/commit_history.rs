@@ -1,9 +1,8 @@
 //! The committed entries, and the terms in which they were committed (Raft 5.3, 5.4.2).
 //!
-//! A leader commits an entry, and all entries before it, when a majority of servers has accepted that entry
-//! or a later one *in the leader's own term*. Copies of an entry from an earlier term are not enough: Figure
-//! 8 of the paper shows why. A committed entry stays committed, whatever happens to
-//! the servers.
+//! A leader commits an entry, and all entries before it, when a majority of servers has accepted that entry or a
+//! later one *in the leader's own term*. Replicas of an entry from a previous term are not enough, as Figure 8 of the
+//! paper shows. A committed entry stays committed, whatever happens to the servers.
 
 use harness_core::{Violation, majority, rule};
 use labraft::{EntryId, Index, ServerId, Term};
@@ -12,7 +11,7 @@ use super::dense_maps::Recent;
 use super::log_matching::ObservedEntries;
 use crate::entry_id::entry_id;
 
-/// An entry that is committed.
+/// A committed entry.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Committed {
     /// The term of the entry.
@@ -22,7 +21,7 @@ pub(crate) struct Committed {
     pub(crate) in_term: Option<Term>,
 }
 
-/// All entries that are committed, from index 1 on without a gap.
+/// All committed entries, contiguous from index 1.
 #[derive(Debug)]
 pub(crate) struct CommitHistory {
     entries: Vec<Committed>,
@@ -31,7 +30,7 @@ pub(crate) struct CommitHistory {
     kept: Vec<Index>,
 }
 
-/// What the servers have accepted in one term.
+/// The entries that the servers have accepted in one term.
 #[derive(Debug)]
 struct Accepted {
     /// The last entry that each server has accepted.
@@ -55,7 +54,7 @@ impl CommitHistory {
         self.entries.get(index.checked_sub(1)?).copied()
     }
 
-    /// True when exactly this entry is committed.
+    /// True if this exact entry is committed.
     pub(crate) fn holds(&self, entry: EntryId) -> bool {
         self.at(entry.index).is_some_and(|committed| committed.term == entry.term)
     }
@@ -72,7 +71,7 @@ impl CommitHistory {
         (0..lasts.len()).filter(|server| lasts[*server] >= entry.index).collect()
     }
 
-    /// Notes that `server` has accepted `entry` in the entry's term, and commits what a majority has
+    /// Records that `server` accepted `entry` in the entry's term, and commits the entries that a majority has
     /// accepted.
     pub(crate) fn accept(
         &mut self,
@@ -104,7 +103,7 @@ impl CommitHistory {
         Ok(())
     }
 
-    /// Enters `entry` and all entries before it. Returns false while some of them are unknown.
+    /// Marks `entry` and all entries before it as committed. Returns false if some of them are still unknown.
     pub(crate) fn enter(
         &mut self,
         observed: &ObservedEntries,
@@ -126,7 +125,7 @@ impl CommitHistory {
     }
 }
 
-/// The violation for a majority that accepts another entry at the index of a committed one.
+/// The violation reported when a majority accepts a different entry at a committed index.
 fn committed_twice(committed: Committed, other: EntryId) -> Violation {
     let EntryId { index, term } = other;
     let how = match committed.in_term {
@@ -136,6 +135,6 @@ fn committed_twice(committed: Committed, other: EntryId) -> Violation {
     Violation::new(
         rule::COMMITTED_STAYS,
         format!("entry {index} of term {} stays committed: {how}", committed.term),
-        format!("a majority has now accepted a log whose entry {index} is of term {term}"),
+        format!("a majority has now accepted a log in which entry {index} has term {term}"),
     )
 }

@@ -1,7 +1,7 @@
 //! Commits are justified (Raft 5.3, 5.4.2), and only committed entries are applied (State Machine Safety).
 //!
-//! The check judges a commit at the first sign of it that others can see: a leader's `leader_commit`, or a
-//! command that reaches the service.
+//! A commit is checked as soon as it becomes externally visible: in a leader's `leader_commit`, or when the command
+//! reaches the service.
 
 use harness_core::{Scope, Violation, majority, names, rule};
 use labraft::{AppendEntriesArgs, Command, Index, ServerId, Term};
@@ -10,7 +10,7 @@ use super::cluster_state::ClusterState;
 use crate::entry_id::{entry_id, last_sent_entry};
 
 impl ClusterState {
-    /// Judges the `leader_commit` of a leader's message.
+    /// Checks the `leader_commit` of a leader's message.
     pub(super) fn check_leaders_commit(
         &mut self,
         leader: ServerId,
@@ -20,12 +20,12 @@ impl ClusterState {
         if index <= self.commits.last() || self.commit_what_all_have(index)? {
             return Ok(());
         }
-        let who = format!("S{leader}, leading term {}, counts", args.term);
+        let who = format!("S{leader}, leader of term {}, treated", args.term);
         let term = self.term_in_log_of(leader, args, index);
         Err(self.unjustified(&who, index, term))
     }
 
-    /// Judges a command that a service has received.
+    /// Checks a command that a service has received.
     pub(super) fn check_applied(
         &mut self,
         server: ServerId,
@@ -36,28 +36,33 @@ impl ClusterState {
             let term = self.observed.terms_of(index, command).last().copied();
             let who = match self.latest_leader {
                 Some((now, leader)) if leader == server => {
-                    format!("S{server}, leading term {now}, applied")
+                    format!("S{server}, leader of term {now}, applied")
                 }
-                Some((now, leader)) => format!("S{server}, with S{leader} leading term {now}, applied"),
+                Some((now, leader)) => {
+                    format!("S{server}, while S{leader} was leader of term {now}, applied")
+                }
                 None => format!("S{server} applied"),
             };
             return Err(self.unjustified(&who, index, term));
         }
         let term = self.commits.at(index).expect("it is committed").term;
-        let right = self.observed.command(entry_id(index, term)).expect("what is committed was shown");
+        let right =
+            self.observed.command(entry_id(index, term)).expect("committed entries have been observed");
         if right == command {
             return Ok(());
         }
         Err(Violation::new(
             rule::STATE_MACHINE_SAFETY,
-            format!("S{server} applies {right:?} as entry {index}, which is committed with term {term}"),
-            format!("S{server} applied {command:?} as entry {index}"),
+            format!(
+                "S{server} applies {right:?} at index {index}, where the committed entry has term {term}"
+            ),
+            format!("S{server} applied {command:?} at index {index}"),
         ))
     }
 
-    /// The term of entry `index` in the log of the leader that sent `args`, if that is known: from `args` and
-    /// the entries known to precede them, from an entry of the leader's own term, which only it can have
-    /// made, or from its disk.
+    /// The term of entry `index` in the log of the leader that sent `args`, if known. It is derived from `args` and
+    /// the entries known to precede them, from an entry of the leader's own term (which no other server can have
+    /// created), or from the leader's disk.
     fn term_in_log_of(&self, leader: ServerId, args: &AppendEntriesArgs, index: Index) -> Option<Term> {
         let last = last_sent_entry(args);
         if last.index < index {
@@ -76,8 +81,10 @@ impl ClusterState {
         let Some(term) = term else {
             return Violation::new(
                 rule::COMMITTED_ONCE_STORED,
-                format!("first, {needed} of {} servers store entry {index}", self.servers),
-                format!("{who} entry {index} as committed, but no server has shown such an entry"),
+                format!("{needed} of {} servers store entry {index} before it is committed", self.servers),
+                format!(
+                    "{who} entry {index} as committed, but no such entry has been observed on any server"
+                ),
             );
         };
         let entry = entry_id(index, term);
@@ -85,12 +92,11 @@ impl ClusterState {
         let copies: Vec<ServerId> =
             self.holders(entry).into_iter().filter(|server| !accepted.contains(server)).collect();
         let by = if accepted.is_empty() { "" } else { "only " };
-        // In 2C and later, a leader's own copy counts once it is on disk.
+        // From 2C on, the leader's own replica counts once it is durable.
         let unsaved = self.latest_leader.filter(|(now, leader)| {
             *now == term && self.scope >= Scope::Disk && !self.holders(entry).contains(leader)
         });
-        let unsaved =
-            unsaved.map(|(_, leader)| format!("; the copy of S{leader}, the leader, is not on disk"));
+        let unsaved = unsaved.map(|(_, leader)| format!("; the leader, S{leader}, has not persisted it"));
         let seen = format!(
             "{who} entry {index} of term {term} as committed, but {by}{} had stored it in term {term}{}",
             names(&accepted),
@@ -99,17 +105,21 @@ impl ClusterState {
         if copies.is_empty() {
             return Violation::new(
                 rule::COMMITTED_ONCE_STORED,
-                format!("first, {needed} of {} servers store entry {index} or a later one", self.servers),
+                format!(
+                    "{needed} of {} servers store entry {index} or a later one before it is committed",
+                    self.servers
+                ),
                 seen,
             );
         }
         Violation::new(
             rule::COMMITTED_IN_LEADERS_TERM,
             format!(
-                "{needed} of {} servers store entry {index}, or a later one, in the term that made it",
+                "{needed} of {} servers store entry {index} or a later one during the term in which it was \
+                 created",
                 self.servers
             ),
-            format!("{seen}; {} stored copies after term {term}, and these do not count", names(&copies)),
+            format!("{seen}; {} stored replicas after term {term}, which do not count", names(&copies)),
         )
     }
 }

@@ -1,9 +1,9 @@
-//! The hint in a refusal names an index from which the leader can continue (end of Raft 5.3).
+//! A conflict hint gives an index from which the leader can continue (end of Raft 5.3).
 //!
-//! If the follower's log is shorter than `prev_log_index`, the index after its last entry is at most that. If
-//! it has another term there, the first index of that term is at most that too. Below the follower's snapshot
-//! the rule does not hold: the follower may answer that it has all those entries, and where its log begins. A
-//! refusal because of an earlier term says nothing about logs.
+//! If the follower's log is too short, the index after its last entry is at most `prev_log_index`. If it has a
+//! different term at `prev_log_index`, the same bound holds for the first index of that term. The rule does not apply
+//! below the follower's snapshot, where the follower may reply with the index at which its log begins. A rejection
+//! for a stale term implies nothing about the logs.
 
 use harness_core::{Violation, rule};
 use labraft::{ApplyMsg, Index, ServerId};
@@ -11,10 +11,10 @@ use labraft::{ApplyMsg, Index, ServerId};
 use super::raft_event::RaftEvent;
 use crate::message::{RaftReply, RaftRequest};
 
-/// A hint names an index from 1 to `prev_log_index`.
+/// The index in a conflict hint is between 1 and `prev_log_index`.
 pub(super) struct HintInRange {
-    /// For each server, the last index that its snapshot can cover: its service received entries up to there,
-    /// a leader sent it a snapshot up to there, or it saved one.
+    /// For each server, the highest index that its snapshot can cover, based on the entries its service received, the
+    /// snapshots sent to it, and the snapshots it saved.
     covered: Vec<Index>,
 }
 
@@ -23,7 +23,7 @@ impl HintInRange {
         HintInRange { covered: vec![0; servers] }
     }
 
-    /// Judges one event by the facts as they were before it.
+    /// Checks an event against the preceding state.
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         match *seen {
@@ -48,11 +48,11 @@ impl HintInRange {
                     return Err(Violation::new(
                         rule::HINT_IN_RANGE,
                         format!(
-                            "S{server}, which has no entry {previous} of term {}, gives a hint from 1 to \
-                             {previous}",
+                            "S{server}, which has no entry {previous} of term {}, returns a conflict hint \
+                             between 1 and {previous}",
                             args.prev_log_term
                         ),
-                        format!("S{server}'s hint names index {}", hint.index),
+                        format!("S{server}'s conflict hint has index {}", hint.index),
                     ));
                 }
             }

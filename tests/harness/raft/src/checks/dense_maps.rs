@@ -1,12 +1,12 @@
-//! Vectors in place of maps, for dense keys: call numbers, servers, incarnations and terms.
+//! Vector-backed maps for dense keys: call numbers, servers, incarnations and terms.
 //!
-//! The checks look something up at nearly every event. Here that takes a few instructions.
+//! The checks do a lookup on nearly every event, and these maps make that cost only a few instructions.
 
 use std::cmp::Ordering;
 
 use harness_core::Incarnation;
 
-/// The item at `place`. The list grows to it with defaults.
+/// The item at `place`. Extends the list with default values if needed.
 #[inline]
 pub(crate) fn place_of<T: Default>(list: &mut Vec<T>, place: usize) -> &mut T {
     while list.len() <= place {
@@ -19,14 +19,14 @@ pub(crate) fn place_of<T: Default>(list: &mut Vec<T>, place: usize) -> &mut T {
 #[derive(Debug)]
 pub(super) struct PerIncarnation<V>(Vec<Vec<V>>);
 
-/// A map whose keys grow with time: nearly all lookups are for the last ones.
+/// A map whose keys increase over time, so that nearly all lookups are for the most recent ones.
 #[derive(Debug)]
 pub(super) struct Recent<K, V = ()> {
     /// Sorted by key.
     items: Vec<(K, V)>,
 }
 
-/// A set of values, nearly always one, which then needs no memory of its own.
+/// A set that nearly always contains a single value, in which case it does not allocate.
 #[derive(Debug)]
 pub(super) struct Few<T> {
     first: Option<T>,
@@ -40,7 +40,7 @@ impl<V: Default> PerIncarnation<V> {
         self.0.get(incarnation.server)?.get(incarnation.number as usize)
     }
 
-    /// The value of `incarnation`, which begins as the default.
+    /// The value of `incarnation`, initialised to the default.
     #[inline]
     pub(super) fn of(&mut self, incarnation: Incarnation) -> &mut V {
         place_of(place_of(&mut self.0, incarnation.server), incarnation.number as usize)
@@ -54,7 +54,7 @@ impl<V> Default for PerIncarnation<V> {
 }
 
 impl<K: Ord, V> Recent<K, V> {
-    /// The number of keys, from the last one back, that are compared one by one.
+    /// The number of most recent keys that are searched linearly.
     const NEAR: usize = 8;
 
     #[inline]
@@ -62,7 +62,7 @@ impl<K: Ord, V> Recent<K, V> {
         self.find(&key).ok().map(|place| &self.items[place].1)
     }
 
-    /// The value of `key`, which is `make()` if it had none.
+    /// The value of `key`, inserting `make()` if there is none.
     #[inline]
     pub(super) fn get_or_insert_with(&mut self, key: K, make: impl FnOnce() -> V) -> &mut V {
         let place = self.find(&key).unwrap_or_else(|place| {
@@ -72,7 +72,7 @@ impl<K: Ord, V> Recent<K, V> {
         &mut self.items[place].1
     }
 
-    /// Sets the value of `key`, and returns the one it had.
+    /// Sets the value of `key` and returns the previous value.
     pub(super) fn insert(&mut self, key: K, value: V) -> Option<V> {
         match self.find(&key) {
             Ok(place) => Some(std::mem::replace(&mut self.items[place].1, value)),
@@ -88,7 +88,7 @@ impl<K: Ord, V> Recent<K, V> {
         self.items.iter()
     }
 
-    /// The place of `key`, or the one at which it would be.
+    /// The position of `key`, or the position at which it would be inserted.
     #[inline]
     fn find(&self, key: &K) -> Result<usize, usize> {
         let far = self.items.len().saturating_sub(Self::NEAR);
@@ -128,7 +128,7 @@ impl<K, V> Default for Recent<K, V> {
 }
 
 impl<T: PartialEq> Few<T> {
-    /// Adds a value, unless it is there already.
+    /// Adds a value unless it is already present.
     #[inline]
     pub(super) fn add(&mut self, value: T) {
         if self.first.is_none() {
@@ -165,7 +165,7 @@ mod tests {
     fn a_recent_map_answers_as_any_map_does() {
         let (mut recent, mut map) = (Recent::default(), BTreeMap::new());
         for n in 0..2_000_u64 {
-            // Keys grow, but some come late.
+            // Keys mostly increase, but some arrive out of order.
             let key = n / 10 + (n * 7919) % 23;
             assert_eq!(recent.get(key), map.get(&key));
             assert_eq!(recent.insert(key, n), map.insert(key, n));

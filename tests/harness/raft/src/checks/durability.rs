@@ -1,9 +1,9 @@
-//! A server's promises are on its disk when the answer leaves, and stay there (Raft 5, Figure 2: "updated on
+//! A server persists its promises before it replies, and keeps them on disk (Raft 5, Figure 2: "updated on
 //! stable storage before responding to RPCs").
 //!
-//! Only answers count, never the state between them: one save may cover several handlers, and an answer may
-//! rest on a much earlier save. A vote binds permanently. Stored entries bind until a leader of a later term
-//! has spoken, and permanently once they are committed.
+//! Only replies are checked, never the state between them: one save may cover several handlers, and a reply may rely
+//! on a much earlier save. A vote is binding forever. Acknowledged entries are binding until the leader of a higher
+//! term contacts the server, and forever once they are committed.
 
 use harness_core::{Incarnation, Scope, Violation, rule};
 use labraft::{AppendEntriesArgs, EntryId, Index, PersistentState, ServerId, Term};
@@ -14,17 +14,17 @@ use super::raft_event::RaftEvent;
 use crate::entry_id::{entry_id, last_sent_entry, previous_entry, up_to_date};
 use crate::message::{RaftReply, RaftRequest};
 
-/// Votes and stored entries are saved before the answer leaves, and by every later save.
+/// Votes and acknowledged entries are persisted before the reply is sent, and retained by every later save.
 #[derive(Default)]
 pub(super) struct Durability {
-    /// For each server, the latest term in which it voted for another server, and that vote.
+    /// For each server, the highest term in which it voted for another server, and that vote.
     votes: Vec<Option<(Term, ServerId)>>,
-    /// For each server, the last entry that it has said it stored, in the latest term in which that binds it.
+    /// For each server, the last entry that it acknowledged, in the highest term with a binding acknowledgement.
     stored: Vec<Option<EntryId>>,
 }
 
 impl Durability {
-    /// Judges one event by the facts as they were before it.
+    /// Checks an event against the preceding state.
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
         match *seen {
@@ -34,7 +34,7 @@ impl Durability {
                     server,
                     &cluster.disks[server].state,
                     vote,
-                    "when the vote left, its disk had",
+                    "when it replied, its disk had",
                 )?;
                 let latest = place_of(&mut self.votes, server).get_or_insert(vote);
                 if vote.0 > latest.0 {
@@ -96,10 +96,9 @@ impl Durability {
         let missing = |what: String| {
             Err(Violation::new(
                 rule::SAVED_BEFORE_ANSWER,
-                format!("S{server} saves {what} before it answers success"),
+                format!("S{server} persists {what} before it replies with success"),
                 format!(
-                    "S{server} answered success to AppendEntries of term {} up to entry {}, but its disk has \
-                     {:?}",
+                    "S{server} accepted AppendEntries of term {} up to entry {}, but its disk has {:?}",
                     args.term,
                     args.prev_log_index + args.entries.len(),
                     disk.state
@@ -138,7 +137,7 @@ impl Durability {
         let kept = cluster.commits.at(index).map(|committed| entry_id(index, committed.term));
         match kept {
             Some(kept) if !holds(state, kept) => {
-                Err(lost(server, kept, state, "it was committed with this copy"))
+                Err(lost(server, kept, state, "this replica counted towards committing it"))
             }
             _ => Ok(()),
         }
@@ -155,28 +154,28 @@ fn lost(server: ServerId, entry: EntryId, state: &PersistentState, why: &str) ->
 }
 
 /// A server that reports a match at `prev_log_index` has that entry (Raft 5.3): it was on disk at some point
-/// since the request arrived, a leader's message brought it, or the server sent or started it itself.
+/// after the request arrived, it came in a leader's message, or the server itself sent or created it.
 #[derive(Default)]
 pub(super) struct TrueMatch {
-    /// Deliveries of AppendEntries that have no answer yet.
+    /// Delivered AppendEntries requests that have no reply yet.
     asked: Vec<Asked>,
     /// The entries that each incarnation has received or sent: the terms at each index.
     carried: PerIncarnation<Vec<Few<Term>>>,
-    /// The last index that a snapshot sent to each incarnation covers.
+    /// The highest snapshot index sent to each incarnation.
     covered: PerIncarnation<Index>,
 }
 
 struct Asked {
     delivery: u64,
     to: Incarnation,
-    /// The entry before those of the message.
+    /// The entry that precedes those in the message.
     previous: EntryId,
-    /// True if the disk has held that entry since the delivery.
+    /// True if that entry has been on disk at some point since the delivery.
     on_disk: bool,
 }
 
 impl TrueMatch {
-    /// Judges one event by the facts as they were before it.
+    /// Checks an event against the preceding state.
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
         match *seen {
@@ -216,9 +215,11 @@ impl TrueMatch {
                     let (server, EntryId { index, term }) = (from.server, previous);
                     return Err(Violation::new(
                         rule::CONSISTENCY_CHECK,
-                        format!("S{server} refuses, because it has no entry {index} of term {term}"),
                         format!(
-                            "S{server} answered success to AppendEntries of term {} after entry {index} of \
+                            "S{server} rejects the request, because it has no entry {index} of term {term}"
+                        ),
+                        format!(
+                            "S{server} accepted AppendEntries of term {} with preceding entry {index} of \
                              term {term}",
                             args.term
                         ),
@@ -230,7 +231,7 @@ impl TrueMatch {
         Ok(())
     }
 
-    /// The incarnation has received or sent entries of these terms, the first of them at `index`.
+    /// Records that the incarnation received or sent entries with these terms, starting at `index`.
     fn carry(&mut self, incarnation: Incarnation, index: Index, terms: impl ExactSizeIterator<Item = Term>) {
         if terms.len() == 0 {
             return;

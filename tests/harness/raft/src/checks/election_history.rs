@@ -1,7 +1,7 @@
-//! The elections of a run, as its messages show them.
+//! The elections of a run, inferred from its messages.
 //!
-//! The harness does not know a student's timeouts. So it judges the progress of a cluster by whether servers
-//! start an election, and whether one wins.
+//! The harness does not know a student's timeouts, so it measures a cluster's progress by whether servers start
+//! elections and whether any of them wins.
 
 use std::time::Duration;
 
@@ -14,11 +14,11 @@ use crate::message::RaftRequest;
 /// The candidates and leaders of a run.
 #[derive(Debug, Default)]
 pub(crate) struct ElectionHistory {
-    /// For each term and server, when it first asked for votes.
+    /// When each server first requested votes in each term.
     stood: Recent<(Term, ServerId), Duration>,
-    /// When each server last asked for votes or acted as a leader.
+    /// When each server last requested votes or acted as leader.
     last_sign: Vec<Duration>,
-    /// The last term in which a leader spoke.
+    /// The highest term in which a leader sent a message.
     last_led: Term,
 }
 
@@ -34,7 +34,7 @@ impl ElectionHistory {
         }
     }
 
-    /// The terms since the last leader in which one of `servers` has stood after `start`.
+    /// The terms since the last leader in which one of `servers` started an election after `start`.
     pub(crate) fn failed_since(&self, start: Duration, servers: &[ServerId]) -> Vec<Term> {
         let in_vain = |&((term, server), at): &((Term, ServerId), Duration)| {
             (term > self.last_led && at >= start && servers.contains(&server)).then_some(term)
@@ -44,7 +44,7 @@ impl ElectionHistory {
         terms
     }
 
-    /// When one of `servers` last asked for votes or acted as a leader.
+    /// When one of `servers` last requested votes or acted as leader.
     pub(crate) fn last_sign_of(&self, servers: &[ServerId]) -> Duration {
         servers.iter().filter_map(|server| self.last_sign.get(*server)).max().copied().unwrap_or_default()
     }

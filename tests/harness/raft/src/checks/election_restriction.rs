@@ -1,12 +1,12 @@
 //! Votes go only to candidates whose log is at least as up to date as the voter's (Raft 5.4.1).
 //!
-//! The voter's log is the one on its disk. In stages that do not judge disks, it consists of the entries that
-//! the voter has shown in messages and acknowledgements. A result of `start` shows nothing: a leader may
-//! append later, or never if it is deposed first.
+//! The voter's log is the log on its disk. In stages that do not check disks, it consists of the entries seen in the
+//! voter's messages and acknowledgements. A result of `start` proves nothing: a leader may append the entry later, or
+//! never if it is deposed first.
 //!
-//! The check looks at the log both when the request arrives and when the vote leaves, because in between the
-//! log may have grown, or a leader may have cut it. It does not judge a voter that heard from a leader in
-//! between, or that still had a leader's message to answer.
+//! The check reads the log both when the request arrives and when the vote is sent, because the log may have grown or
+//! been truncated in between. It skips a voter that heard from a leader in between, or that had yet to reply to a
+//! leader's message.
 
 use harness_core::{Incarnation, Scope, Violation, rule};
 use labraft::{EntryId, ServerId, Term};
@@ -19,31 +19,31 @@ use crate::message::{RaftReply, RaftRequest};
 
 #[derive(Default)]
 pub(super) struct ElectionRestriction {
-    /// Requests for votes that were delivered and have no answer yet.
+    /// Delivered vote requests that have no reply yet.
     asked: Vec<Asked>,
-    /// Leaders' messages that were delivered and have no answer yet, by the number of the delivery.
+    /// Delivered leader messages that have no reply yet, by delivery number.
     unanswered: Vec<(Incarnation, u64)>,
     shown: Vec<Shown>,
 }
 
-/// A request for a vote.
+/// A vote request.
 struct Asked {
     delivery: u64,
     voter: Incarnation,
-    /// The voter's last entry at the delivery.
+    /// The voter's last entry at the time of delivery.
     last: EntryId,
 }
 
-/// The last entry that a server has shown.
+/// The last entry observed on a server.
 #[derive(Clone, Copy, Default)]
 struct Shown {
-    /// The term in which it did: once a leader of a later term speaks, the entry may be cut.
+    /// The term in which it was observed. The leader of a higher term may truncate the entry.
     term: Term,
     last: EntryId,
 }
 
 impl ElectionRestriction {
-    /// Judges one event by the facts as they were before it.
+    /// Checks an event against the preceding state.
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
         match *seen {
@@ -120,7 +120,7 @@ impl ElectionRestriction {
         Err(Violation::new(
             rule::UP_TO_DATE_VOTE,
             format!(
-                "S{} refuses S{candidate}, because its own last entry is {} of term {}",
+                "S{} denies its vote to S{candidate}, because its own last entry is {} of term {}",
                 voter.server, ours.index, ours.term
             ),
             format!(

@@ -8,16 +8,16 @@ use super::dense_maps::Recent;
 use super::raft_event::RaftEvent;
 use crate::message::RaftRequest;
 
-/// The leader of each term: the server that sends AppendEntries or InstallSnapshot in it, or that claims to
-/// lead it through `get_state`. A late message from a deposed leader has the same sender and term, so it does
-/// no harm.
+/// The leader of each term: the server that sends AppendEntries or InstallSnapshot in that term, or that claims
+/// leadership through `get_state`. A delayed message from a deposed leader has the same sender and term, so it is
+/// harmless.
 #[derive(Default)]
 pub(super) struct OneLeader {
     leaders: Recent<Term, ServerId>,
 }
 
 impl OneLeader {
-    /// Judges one event by the facts as they were before it.
+    /// Checks an event against the preceding state.
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         let (server, term) = match *seen {
@@ -33,22 +33,22 @@ impl OneLeader {
         }
         Err(Violation::new(
             rule::ONE_LEADER,
-            format!("only S{first} leads term {term}"),
+            format!("only S{first} is leader in term {term}"),
             format!("term {term} has 2 (>1) leaders: S{first} and S{server}"),
         )
         .with(Details { rival: Some((first, term)), ..Details::default() }))
     }
 }
 
-/// A leader has the votes of a majority of *all* servers, requested in that term: the votes delivered to its
-/// present incarnation, and its own once that is saved. It has also saved the term that it leads: a leader that
-/// forgot its term in a crash could win the same term again, with other entries.
+/// A leader has votes from a majority of *all* servers, requested in its term: the votes delivered to its current
+/// incarnation, plus its own once that is persisted. It has also persisted its term, because a leader that forgot its
+/// term in a crash could win the same term again with different entries.
 pub(super) struct JustifiedWin {
     servers: usize,
     /// The servers whose votes have reached each candidate.
     votes: Recent<(Term, Incarnation), Vec<ServerId>>,
     judged: Recent<(Term, Incarnation)>,
-    /// The terms that each server has saved; true for those saved with a vote for itself.
+    /// The terms that each server has persisted; true if it also persisted a vote for itself.
     saved: Recent<(Term, ServerId), bool>,
 }
 
@@ -62,7 +62,7 @@ impl JustifiedWin {
         }
     }
 
-    /// Judges one event by the facts as they were before it.
+    /// Checks an event against the preceding state.
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
         match *seen {
@@ -90,8 +90,11 @@ impl JustifiedWin {
                 if saved.is_none() && cluster.scope >= Scope::Disk {
                     return Err(Violation::new(
                         rule::SAVED_BEFORE_LEADING,
-                        format!("S{} saves term {term} before it leads that term", from.server),
-                        format!("S{} leads term {term}, which was never on its disk", from.server),
+                        format!(
+                            "S{} persists term {term} before it acts as leader in that term",
+                            from.server
+                        ),
+                        format!("S{} is leader in term {term}, but never persisted that term", from.server),
                     ));
                 }
                 if voters.len() >= majority(self.servers) {
@@ -104,7 +107,11 @@ impl JustifiedWin {
                         majority(self.servers),
                         self.servers
                     ),
-                    format!("S{} leads term {term} with the votes of {} only", from.server, names(&voters)),
+                    format!(
+                        "S{} is leader in term {term} with votes from {} only",
+                        from.server,
+                        names(&voters)
+                    ),
                 ))
             }
             _ => Ok(()),
@@ -112,7 +119,7 @@ impl JustifiedWin {
     }
 }
 
-/// Adds a voter to a sorted list, once.
+/// Inserts a voter into a sorted list, unless it is already present.
 fn add_voter(voters: &mut Vec<ServerId>, voter: ServerId) {
     if let Err(place) = voters.binary_search(&voter) {
         voters.insert(place, voter);

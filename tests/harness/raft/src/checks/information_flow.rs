@@ -1,8 +1,8 @@
-//! Servers act only on information that a message or a disk can have brought them (Raft 5.1 to 5.3).
+//! Servers act only on information that could have reached them through messages or disks (Raft 5.1 to 5.3).
 //!
-//! This also holds for servers that define their own messages; `vector_clocks.rs` works out what a server can
-//! know. A commit index, a vote or a command that came any other way came through memory that servers share
-//! or that survives a crash.
+//! This also applies to servers with custom messages; `vector_clocks.rs` computes what each server can know. A commit
+//! index, vote or command that arrived any other way must have come through memory that is shared between servers or
+//! survives a crash.
 
 use std::collections::{BTreeMap, HashMap};
 use std::hash::{BuildHasherDefault, DefaultHasher};
@@ -15,15 +15,14 @@ use super::dense_maps::{Few, Recent};
 use super::raft_event::RaftEvent;
 use super::vector_clocks::{Stamp, VectorClocks};
 
-/// The knowledge that servers can have, and the knowledge that they have shown.
+/// Compares the information that servers can have with the information that they act on.
 pub(crate) struct InformationFlow {
     nodes: Nodes,
     scope: Scope,
     clocks: VectorClocks,
-    /// The moments at which servers were asked to start each command. The order of the commands does not
-    /// matter.
+    /// The moments at which each command was submitted to a server. The order of the commands does not matter.
     offered: HashMap<Bytes, Few<Stamp>, BuildHasherDefault<DefaultHasher>>,
-    /// The moments at which services made each snapshot.
+    /// The moments at which services took each snapshot.
     made: BTreeMap<(Index, Bytes), Vec<Stamp>>,
     /// For each server and term, the last known moment after which the server was still in that term.
     was_in: BTreeMap<(ServerId, Term), Stamp>,
@@ -43,7 +42,7 @@ impl InformationFlow {
         }
     }
 
-    /// Follows the knowledge that an event spreads.
+    /// Propagates the information that an event carries.
     pub(crate) fn follow(&mut self, event: &What<'_>) {
         match event {
             What::Sent(message) => self.clocks.sent(message),
@@ -54,28 +53,26 @@ impl InformationFlow {
         }
     }
 
-    /// A moment in the execution of a node that no other node knows of yet: for example, just before it is asked
-    /// something.
+    /// A moment in a node's execution that no other node knows of yet, such as just before the harness calls it.
     pub(crate) fn moment_of(&mut self, node: NodeId) -> Option<Stamp> {
         self.clocks.moment_of(node)
     }
 
-    /// Notes that a server is about to be offered a command, and returns the moment.
+    /// Records that a command is about to be submitted to a server, and returns that moment.
     pub(crate) fn offered(&mut self, to: ServerId, command: &Command) -> Option<Stamp> {
         let moment = self.clocks.moment_of(self.nodes.of(to))?;
         self.offered.entry(command.0.clone()).or_default().add(moment);
         Some(moment)
     }
 
-    /// A server that was asked at `asked` has said that it is in `term`, so at that moment it was in no later
-    /// term.
+    /// Records that a server called at `asked` reported `term`, so its term at that moment was no higher.
     pub(crate) fn answered(&mut self, server: ServerId, asked: Option<Stamp>, term: Term) {
         if let Some(asked) = asked {
             self.was_in.insert((server, term), asked);
         }
     }
 
-    /// Judges the knowledge that an event shows.
+    /// Checks that a server could have had the information that an event reveals.
     pub(crate) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         match *seen {
             RaftEvent::State { of, term, is_leader: true } => self.check_leader(of, term),
@@ -95,13 +92,13 @@ impl InformationFlow {
         }
     }
 
-    /// True when the harness sees all commands and snapshots; those of a service under test it does not see.
+    /// True if the harness observes all commands and snapshots. It does not observe those of a service under test.
     fn is_told_of_commands(&self) -> bool {
         (Scope::Logs..=Scope::Snapshots).contains(&self.scope)
     }
 
-    /// Since it was in an earlier term, a leader has asked the others for their votes and has heard back from
-    /// a majority.
+    /// Checks that, since it was last seen in a lower term, a leader has requested votes and heard back from a
+    /// majority.
     fn check_leader(&mut self, leader: Incarnation, term: Term) -> Result<(), Violation> {
         if !self.judged.add((term, leader)) {
             return Ok(());
@@ -120,19 +117,20 @@ impl InformationFlow {
         Err(Violation::new(
             rule::VOTES_COME_BY_MESSAGES,
             format!(
-                "S{server}, last seen in term {earlier}, leads term {term} only after {} of {} servers know \
-                 of it",
+                "S{server}, last seen in term {earlier}, becomes leader in term {term} only after {} of {} \
+                 servers have heard of that term",
                 majority(self.nodes.servers),
                 self.nodes.servers
             ),
             format!(
-                "S{server} leads term {term}, but messages can have brought it only the votes of {}",
+                "S{server} is leader in term {term}, but the messages it received can account only for votes \
+                 from {}",
                 names(&for_it)
             ),
         ))
     }
 
-    /// A server that applies a command has received it, and has heard that a majority has it.
+    /// Checks that a server that applies a command has received it, and has learned that a majority has it.
     fn check_command(&self, server: ServerId, index: Index, command: &Command) -> Result<(), Violation> {
         let origins = || self.offered.get(&command.0).into_iter().flat_map(Few::iter);
         let node = self.nodes.of(server);
@@ -140,12 +138,12 @@ impl InformationFlow {
             return Err(Violation::new(
                 rule::COMMAND_COMES_BY_MESSAGE,
                 format!(
-                    "S{server} applies {command:?} as entry {index} only after a message or its disk has \
-                     brought it"
+                    "S{server} applies {command:?} at index {index} only after obtaining it from a message \
+                     or its disk"
                 ),
                 format!(
-                    "S{server} applied {command:?} as entry {index}, but no message and no disk can have \
-                     brought it"
+                    "S{server} applied {command:?} at index {index}, but cannot have obtained it from any \
+                     message or from its disk"
                 ),
             ));
         }
@@ -162,11 +160,15 @@ impl InformationFlow {
         Err(Violation::new(
             rule::COMMITTED_ONCE_MAJORITY_HAS_IT,
             format!(
-                "S{server} applies entry {index} only after it can know that {} of {} servers have it",
+                "S{server} applies entry {index} only after it could have learned that {} of {} servers have \
+                 it",
                 majority(self.nodes.servers),
                 self.nodes.servers
             ),
-            format!("S{server} applied entry {index}, but can only know that {} had it", names(&told)),
+            format!(
+                "S{server} applied entry {index}, but could only have known that {} had it",
+                names(&told)
+            ),
         ))
     }
 
@@ -177,16 +179,15 @@ impl InformationFlow {
         }
         Err(Violation::new(
             rule::SNAPSHOT_COMES_BY_MESSAGE,
-            format!("S{server} delivers only a snapshot that a message or its disk has brought"),
+            format!("S{server} delivers only a snapshot that it obtained from a message or its disk"),
             format!(
-                "S{server} delivered the snapshot up to entry {index}, but no message and no disk can have \
-                 brought it"
+                "S{server} delivered the snapshot up to entry {index}, but cannot have obtained it from any \
+                 message or from its disk"
             ),
         ))
     }
 
-    /// A client's write has returned: a majority of the servers has heard of the write, and the client knows
-    /// that.
+    /// Checks a completed write: it has reached a majority of the servers, and the client can know that.
     pub(crate) fn written(
         &self,
         client: NodeId,
@@ -201,14 +202,15 @@ impl InformationFlow {
         Err(Violation::new(
             rule::WRITE_NEEDS_MAJORITY,
             format!(
-                "{what} returns only once its client knows, by an answer, that {} of {} servers have it",
+                "{what} returns only after a reply shows its client that {} of {} servers have it",
                 majority(self.nodes.servers),
                 self.nodes.servers
             ),
             match told.len() {
-                0 => format!("{what} has returned, but no server has answered the request"),
+                0 => format!("{what} returned, but no server has replied to the request"),
                 some => format!(
-                    "{what} has returned, but its client can know of only {some} of {} servers that received it: {}",
+                    "{what} returned, but its client can know of only {some} of {} servers that received it: \
+                     {}",
                     self.nodes.servers,
                     names(&told)
                 ),

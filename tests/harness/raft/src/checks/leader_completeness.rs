@@ -1,7 +1,7 @@
-//! Every leader's log holds all entries that were committed in earlier terms (Raft 5.4, Leader Completeness).
+//! Every leader's log contains all entries committed in previous terms (Raft 5.4, Leader Completeness).
 //!
-//! The check judges a leader when it first speaks, before it can overwrite anything, and again when an entry
-//! turns out to have been committed in an earlier term.
+//! A leader is checked when it sends its first message, before it can overwrite anything, and again whenever an entry
+//! turns out to have been committed in a previous term.
 
 use harness_core::{Scope, Violation, rule};
 use labraft::{EntryId, Index, PersistentState, ServerId, Term};
@@ -15,11 +15,11 @@ use crate::message::RaftRequest;
 
 #[derive(Default)]
 pub(super) struct LeaderCompleteness {
-    /// Each term's leader, with its log when it first spoke.
+    /// Each term's leader, with its log at the time of its first message.
     leaders: Recent<Term, Leader>,
     /// The last entry that a candidate has claimed to have.
     claims: Recent<(Term, ServerId), EntryId>,
-    /// The last index of the commit history up to which the leaders have been judged.
+    /// The commit index up to which the leaders have been checked.
     judged: Index,
 }
 
@@ -58,7 +58,7 @@ impl Leader {
                 let by = match self.log {
                     Log::Saved(_) => String::new(),
                     Log::Last(last) => format!(
-                        ": it asked for votes with entry {} of term {} as its last",
+                        ": its vote request gave entry {} of term {} as its last entry",
                         last.index, last.term
                     ),
                 };
@@ -70,7 +70,7 @@ impl Leader {
 }
 
 impl LeaderCompleteness {
-    /// Judges one event by the facts as they were before it.
+    /// Checks an event against the preceding state.
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
         let RaftEvent::RequestLeft { from, request } = *seen else { return Ok(()) };
@@ -90,14 +90,14 @@ impl LeaderCompleteness {
                 && committed.term != term
                 && committed.in_term.is_some_and(|in_term| in_term < args.term)
             {
-                let by = format!(": its AppendEntries shows one of term {term} there");
+                let by = format!(": its AppendEntries has an entry of term {term} at that index");
                 return Err(incomplete(from.server, args.term, index, &committed, &by));
             }
         }
         Ok(())
     }
 
-    /// Judges the facts after an event by which something was committed.
+    /// Checks all leaders again after an event that committed entries.
     pub(super) fn after_commit(&mut self, cluster: &ClusterState) -> Result<(), Violation> {
         let new = self.judged + 1..=cluster.commits.last();
         self.judged = cluster.commits.last();
@@ -116,7 +116,7 @@ impl LeaderCompleteness {
         let log = if cluster.scope >= Scope::Disk {
             Log::Saved(cluster.disks[leader].state.clone())
         } else {
-            // A leader that has not asked for votes has shown nothing of its log, which may be the most up to
+            // Nothing is known about the log of a leader that has not requested votes, so it may be the most up to
             // date.
             Log::Last(self.claims.get((term, leader)).copied().unwrap_or(entry_id(0, Term::MAX)))
         };
@@ -127,16 +127,16 @@ impl LeaderCompleteness {
     }
 }
 
-/// `leader` lacks the entry `committed`; `by` says how that shows.
+/// The violation for a `leader` that lacks the entry `committed`; `by` describes the evidence.
 fn incomplete(leader: ServerId, leads: Term, index: Index, committed: &Committed, by: &str) -> Violation {
     let term = committed.term;
     let in_term = committed.in_term.unwrap_or(term);
     Violation::new(
         rule::LEADER_COMPLETENESS,
         format!(
-            "S{leader}, leading term {leads}, has entry {index} of term {term}, which was committed in term \
-             {in_term}"
+            "S{leader}, leader of term {leads}, has entry {index} of term {term}, which was committed in \
+             term {in_term}"
         ),
-        format!("S{leader} leads term {leads} without committed entry {index} of term {term}{by}"),
+        format!("S{leader} is leader in term {leads} but lacks committed entry {index} of term {term}{by}"),
     )
 }

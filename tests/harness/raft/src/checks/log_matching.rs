@@ -1,8 +1,8 @@
-//! Every entry that a server has shown, and the entry before it (Raft 5.3, Log Matching).
+//! Records every entry observed on any server, along with its predecessor (Raft 5.3, Log Matching).
 //!
-//! Servers show entries in AppendEntries, in saved logs, and through the results of `start`. An index and
-//! term without a command, such as `prev_log_index` and `prev_log_term`, show nothing about the entries
-//! before them, and a stale leader may well name an entry that is gone.
+//! Entries are observed in AppendEntries, in saved logs, and in the results of `start`. An index and term without a
+//! command, such as `prev_log_index` and `prev_log_term`, imply nothing about earlier entries, and a stale leader may
+//! refer to an entry that no longer exists.
 
 use std::collections::BTreeSet;
 
@@ -13,35 +13,35 @@ use labrpc::sync::Arc;
 use super::dense_maps::Recent;
 use crate::entry_id::{NO_ENTRY, entry_id};
 
-/// The known facts about an entry.
+/// What is known about an entry.
 #[derive(Debug)]
 struct Known {
     term: Term,
     command: Command,
-    /// The term of the entry before it; `None` while only `start` has shown the entry.
+    /// The term of the preceding entry; `None` while the entry has been observed only through `start`.
     predecessor: Option<Term>,
-    /// The server that showed it first.
+    /// The server on which it was first observed.
     by: ServerId,
 }
 
-/// All entries shown so far.
+/// All entries observed so far.
 #[derive(Debug, Default)]
 pub(crate) struct ObservedEntries {
     /// Entries with index i are at i - 1.
     known: Vec<Vec<Known>>,
     /// The entries that `start` has returned.
     started: BTreeSet<EntryId>,
-    /// The leader of each term whose leader has spoken.
+    /// The leader of each term, once it has sent a message.
     leaders: Recent<Term, ServerId>,
 }
 
 impl ObservedEntries {
-    /// The command of an entry that was shown.
+    /// The command of an observed entry.
     pub(crate) fn command(&self, entry: EntryId) -> Option<&Command> {
         self.find(entry).map(|known| &known.command)
     }
 
-    /// The term of the entry before one that was shown in a log.
+    /// The term of the entry that precedes an entry observed in a log.
     pub(crate) fn predecessor(&self, entry: EntryId) -> Option<Term> {
         self.find(entry).and_then(|known| known.predecessor)
     }
@@ -57,7 +57,7 @@ impl ObservedEntries {
             .collect()
     }
 
-    /// `leader` has spoken as the leader of `term`: no other server creates entries of that term.
+    /// Records that `leader` acted as the leader of `term`. No other server may create entries in that term.
     pub(crate) fn note_leader(&mut self, term: Term, leader: ServerId) -> Result<(), Violation> {
         if self.leaders.get(term).is_some() {
             return Ok(());
@@ -75,12 +75,12 @@ impl ObservedEntries {
         }
     }
 
-    /// The leader of `term`, if that is known and not `server`.
+    /// The leader of `term`, if it is known and is not `server`.
     fn other_leader(&self, term: Term, server: ServerId) -> Option<ServerId> {
         self.leaders.get(term).copied().filter(|leader| *leader != server)
     }
 
-    /// Adds entries that `by` has shown after the entry `previous`, in a message or a saved log.
+    /// Adds entries that follow `previous` in a message or saved log of server `by`.
     pub(crate) fn learn(
         &mut self,
         by: ServerId,
@@ -93,7 +93,7 @@ impl ObservedEntries {
             if next.term < last.term {
                 return Err(Violation::new(
                     rule::TERMS_RISE_ALONG_LOG,
-                    format!("entry {} has term {} or a later one", next.index, last.term),
+                    format!("entry {} has term {} or higher", next.index, last.term),
                     format!(
                         "S{by} has entry {} of term {} and entry {} of term {}",
                         last.index, last.term, next.index, next.term
@@ -106,7 +106,7 @@ impl ObservedEntries {
         Ok(())
     }
 
-    /// `by`'s `start` has returned `entry` for `command`.
+    /// Records that `start` on server `by` returned `entry` for `command`.
     pub(crate) fn learn_started(
         &mut self,
         by: ServerId,
@@ -117,9 +117,11 @@ impl ObservedEntries {
         if let Some(leader) = self.other_leader(term, by) {
             return Err(Violation::new(
                 rule::ENTRIES_COME_FROM_LEADER,
-                format!("S{by}'s `start` refuses the command, because S{by} does not lead term {term}"),
                 format!(
-                    "S{by}'s `start` took {command:?} as entry {index} of term {term}, but the leader of \
+                    "S{by}'s `start` rejects the command, because S{by} is not the leader of term {term}"
+                ),
+                format!(
+                    "S{by}'s `start` accepted {command:?} as entry {index} of term {term}, but the leader of \
                      term {term} is S{leader}"
                 ),
             ));
@@ -188,7 +190,7 @@ impl ObservedEntries {
         Ok(())
     }
 
-    /// `by` shows `command` as this entry, where `shown_by` showed the command `first`.
+    /// The violation reported when `by` has `command` at an entry for which `shown_by` had `first`.
     fn conflict(
         &self,
         by: ServerId,
@@ -209,7 +211,8 @@ impl ObservedEntries {
         Violation::new(rule::LOG_MATCHING, expected, seen)
     }
 
-    /// The violation that `by` shows an entry at the wrong index, if a log has shown its command at another one.
+    /// The violation for an entry at the wrong index on `by`, if its command was observed at another index in some
+    /// log.
     fn misplaced(&self, by: ServerId, entry: EntryId, command: &Command) -> Option<Violation> {
         let EntryId { index, term } = entry;
         let is_it = |known: &Known| {
@@ -219,10 +222,10 @@ impl ObservedEntries {
         let (_, place) = places.find(|(_, place)| *place != index)?;
         Some(Violation::new(
             rule::OWN_INDEXES,
-            format!("S{by} shows {command:?} only as entry {place}, as it was shown before"),
+            format!("S{by} has {command:?} only at index {place}, where it was observed earlier"),
             format!(
-                "S{by} has {command:?} as entry {index} of term {term}, but that is entry {place}.\nIn AppendEntries, \
-                 the first entry has the index prev_log_index + 1."
+                "S{by} has {command:?} as entry {index} of term {term}, but that command is entry \
+                 {place}.\nIn AppendEntries, the first entry has index prev_log_index + 1."
             ),
         ))
     }
@@ -241,9 +244,9 @@ fn not_of_leader(by: ServerId, entry: EntryId, leader: ServerId) -> Violation {
     let EntryId { index, term } = entry;
     Violation::new(
         rule::ENTRIES_COME_FROM_LEADER,
-        format!("S{by} gets entries of term {term} only from S{leader}, the leader of that term"),
+        format!("S{by} receives entries of term {term} only from S{leader}, the leader of that term"),
         format!(
-            "S{by} has an entry {index} of term {term}, but S{leader}, the leader of that term, never sent it"
+            "S{by} has entry {index} of term {term}, but S{leader}, the leader of that term, never sent it"
         ),
     )
 }

@@ -1,8 +1,8 @@
-//! The checks that judge every run of a cluster.
+//! The checks applied to every cluster run.
 //!
-//! Each check sees every message, save, crash and call of the contract, in order, and returns a [`Violation`]
-//! the moment a rule is broken. No correct Raft breaks these rules: they judge promises that have left a
-//! server, never its internal state. A message *leaves* when the call is made or the handler returns; it is
+//! Each check sees every message, save, crash and contract call in order, and returns a [`Violation`] as soon as a
+//! rule is broken. No correct Raft breaks these rules, because they cover only a server's externally visible
+//! promises, never its internal state. A message *leaves* when the call is made or the handler returns; it is
 //! *delivered* when the handler begins or the call returns.
 
 mod apply_order;
@@ -48,13 +48,13 @@ use self::terms::MonotonicTerms;
 pub use self::vector_clocks::Stamp;
 use self::votes::OneVote;
 
-/// All checks of a run, and the facts that they share.
+/// All checks of a run, and their shared state.
 pub(crate) struct Checks {
     cluster: ClusterState,
     one_leader: OneLeader,
     terms: MonotonicTerms,
     stream: ApplyOrder,
-    /// The checks that read messages; `None` for servers that define their own.
+    /// The checks that inspect messages; `None` for servers with custom messages.
     of_votes: Option<ElectionChecks>,
     of_logs: Option<LogChecks>,
     of_disks: Option<Durability>,
@@ -75,7 +75,7 @@ struct LogChecks {
 }
 
 impl Checks {
-    /// The checks for a cluster of `servers` servers that use the kit's messages.
+    /// The checks for a cluster of `servers` servers that use the standard messages.
     pub(crate) fn new(servers: usize, scope: Scope) -> Checks {
         Checks {
             cluster: ClusterState::new(servers, scope),
@@ -96,8 +96,7 @@ impl Checks {
         }
     }
 
-    /// The checks for servers that define their own messages: these judge only what is visible without
-    /// reading them.
+    /// The checks for servers with custom messages. They cover only what can be observed without decoding messages.
     pub(crate) fn opaque(servers: usize, scope: Scope) -> Checks {
         Checks {
             cluster: ClusterState::opaque(servers, scope),
@@ -111,8 +110,8 @@ impl Checks {
         }
     }
 
-    /// The last committed entry, if the leader of `term` committed it. An entry that counts as committed
-    /// because all servers have it was committed by no leader.
+    /// The last committed entry, if the leader of `term` committed it. An entry that counts as committed only because
+    /// all servers have it is not attributed to any leader.
     pub(crate) fn last_committed_in(&self, term: Term) -> Option<Index> {
         let last = self.cluster.commits.last();
         self.cluster.commits.at(last).filter(|committed| committed.in_term == Some(term)).map(|_| last)
@@ -120,7 +119,7 @@ impl Checks {
 
     pub(crate) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         let committed = self.cluster.commits.last();
-        // Each arm is compiled separately, and keeps only the checks that look at such events.
+        // Each arm is compiled separately, and retains only the checks that handle that kind of event.
         match seen {
             RaftEvent::RequestLeft { .. } => self.dispatch(seen),
             RaftEvent::RequestDelivered { .. } => self.dispatch(seen),

@@ -1,11 +1,11 @@
-//! The events that checks receive, in Raft's terms.
+//! The Raft-level events that checks receive.
 
 use harness_core::Incarnation;
 use labraft::{ApplyMsg, Bytes, Command, EntryId, Index, PersistentState, ServerId, Term};
 
 use crate::message::{RaftReply, RaftRequest};
 
-/// An event, as checks receive it.
+/// An event passed to the checks.
 #[derive(Debug)]
 pub(crate) enum RaftEvent<'a> {
     RequestLeft {
@@ -36,7 +36,7 @@ pub(crate) enum RaftEvent<'a> {
         term: Term,
         is_leader: bool,
     },
-    /// `get_state`, called while other calls were under way, has said that the server leads.
+    /// A `get_state` call that ran concurrently with other calls reported that the server is leader.
     Claimed {
         of: Incarnation,
         term: Term,
@@ -53,7 +53,7 @@ pub(crate) enum RaftEvent<'a> {
         received: Index,
         index: Index,
     },
-    /// A server begins an incarnation with the state that is on its disk.
+    /// A server starts a new incarnation from the state on its disk.
     Booted {
         incarnation: Incarnation,
     },
@@ -61,8 +61,8 @@ pub(crate) enum RaftEvent<'a> {
     Crashed {
         incarnation: Incarnation,
     },
-    /// A save is on disk, with the new snapshot if it had one. The first `kept` entries of its log were there
-    /// before.
+    /// A save is durable, along with its new snapshot, if any. The first `kept` entries of its log were already on
+    /// disk.
     Saved {
         by: Incarnation,
         state: &'a PersistentState,
@@ -74,7 +74,7 @@ pub(crate) enum RaftEvent<'a> {
         by: Incarnation,
         message: &'a ApplyMsg,
     },
-    /// A service passes this to `snapshot`. `by` is `None` below a tested service, whose calls are not seen.
+    /// A service passes this to `snapshot`. `by` is `None` for a service under test, whose calls are not observed.
     Snapshotted {
         by: Option<Incarnation>,
         index: Index,

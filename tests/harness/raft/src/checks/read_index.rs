@@ -1,14 +1,14 @@
-//! A read that does without a log entry sees every write before it (Raft 8).
+//! A read that bypasses the log sees every preceding write (Raft 8).
 //!
-//! The harness knows what services had received when it called `read_index`. It does not ask for everything that a
-//! majority had stored by then: a correct leader may not know of that yet.
+//! The harness records which entries services had received when it called `read_index`. It does not require the index
+//! to cover everything that a majority had stored by then, because a correct leader may not know about that yet.
 
 use harness_core::{Violation, rule};
 
 use super::cluster_state::ClusterState;
 use super::raft_event::RaftEvent;
 
-/// Judges the result of `read_index`.
+/// Checks the result of `read_index`.
 pub(super) fn on_event(seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
     let &RaftEvent::ReadIndex { of, received, index } = seen else { return Ok(()) };
     let server = of.server;
@@ -17,8 +17,8 @@ pub(super) fn on_event(seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(
             rule::READ_COVERS_WRITES,
             format!("S{server}'s `read_index` returns at least {received}, or an error"),
             format!(
-                "S{server}'s `read_index` returned {index}, but before it was called, a service had received entry \
-                 {received}: the read would miss that command"
+                "S{server}'s `read_index` returned {index}, but a service had received entry {received} \
+                 before the call: the read would miss that command"
             ),
         ));
     }

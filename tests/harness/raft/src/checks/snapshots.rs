@@ -1,4 +1,4 @@
-//! Saved states and snapshots fit together (Raft 7). The checks apply from stage 2D on.
+//! Saved states are consistent with their snapshots (Raft 7). These checks apply from stage 2D on.
 
 use harness_core::{Scope, Violation, rule};
 use labraft::{ApplyMsg, Bytes, EntryId, Index, PersistentState, ServerId};
@@ -24,20 +24,20 @@ fn check_save(
     let covered = if covers_it { index } else { cluster.covered_by(snapshot) };
     if covered < index {
         let has = match covered {
-            0 => "no snapshot that a service has made".to_owned(),
+            0 => "no snapshot taken by a service".to_owned(),
             covered => format!("a snapshot that covers entries up to {covered}"),
         };
         return Err(Violation::new(
             rule::NO_HOLE,
             format!("S{server}'s snapshot covers entries up to {index}, because its log begins after that"),
-            format!("S{server} saved a log that begins at entry {}, beside {has}", index + 1),
+            format!("S{server} saved a log that begins at entry {}, but has {has}", index + 1),
         ));
     }
     check_term(server, "saved", last, cluster)
 }
 
-/// A leader sends a snapshot with the right index. The kit's service puts the index into its snapshots; a service
-/// under test may make the same bytes for two indexes.
+/// Checks that a leader sends a snapshot with the correct index. The stub service embeds the index in its snapshots;
+/// a service under test may produce identical bytes for two indexes.
 fn check_sent(
     server: ServerId,
     index: Index,
@@ -57,7 +57,7 @@ fn check_sent(
     }
 }
 
-/// Judges a snapshot that covers the log up to `last`, and was saved, sent or delivered.
+/// Checks the term of a saved, sent or delivered snapshot that covers the log up to `last`.
 fn check_term(server: ServerId, how: &str, last: EntryId, cluster: &ClusterState) -> Result<(), Violation> {
     let EntryId { index, term } = last;
     match cluster.commits.at(index) {
@@ -71,7 +71,7 @@ fn check_term(server: ServerId, how: &str, last: EntryId, cluster: &ClusterState
 }
 
 impl SnapshotConsistency {
-    /// Judges one event by the facts as they were before it.
+    /// Checks an event against the preceding state.
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
         match *seen {

@@ -1,8 +1,8 @@
-//! A server that has voted in a later term takes no more entries from an earlier leader (Raft 5.1, 5.4.1).
+//! A server that has voted in a higher term accepts no more entries from a stale leader (Raft 5.1, 5.4.1).
 //!
-//! Its vote says that the candidate has all entries that may be committed. If it then acknowledges another one, the
-//! earlier leader may commit that, and the candidate may lead without it. A server does so if it compares terms, lets
-//! its lock go, and then stores the entries.
+//! Its vote asserts that the candidate has every entry that may be committed. If it then acknowledges another entry,
+//! the stale leader may commit that entry, and the candidate may become leader without it. This happens when a server
+//! compares terms, releases its lock, and then stores the entries.
 
 use harness_core::{Violation, rule};
 use labraft::{EntryId, ServerId, Term};
@@ -13,10 +13,10 @@ use super::raft_event::RaftEvent;
 use crate::entry_id::{last_log_entry, last_sent_entry, up_to_date};
 use crate::message::{RaftReply, RaftRequest};
 
-/// Entries are not acknowledged after a vote for a server that lacks them.
+/// A server does not acknowledge entries after voting for a candidate that lacks them.
 #[derive(Default)]
 pub(super) struct NoStaleAppends {
-    /// For each server, its vote in the latest term.
+    /// For each server, its vote in the highest term.
     votes: Vec<Option<Vote>>,
 }
 
@@ -26,12 +26,12 @@ struct Vote {
     candidate: ServerId,
     /// The last entry of the candidate's log.
     last: EntryId,
-    /// The latest term whose leader had spoken to the voter by then. It may have cut entries that the voter had.
+    /// The highest term whose leader had contacted the voter by then. That leader may have truncated the voter's log.
     heard: Term,
 }
 
 impl NoStaleAppends {
-    /// Judges one event by the facts as they were before it.
+    /// Checks an event against the preceding state.
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
         let RaftEvent::ReplyLeft { from, asker, request, reply, .. } = *seen else { return Ok(()) };
@@ -53,7 +53,7 @@ impl NoStaleAppends {
                         && up_to_date(vote.last) < up_to_date(entry)
                 };
                 match vote.filter(is_late) {
-                    // An older entry may have been there before.
+                    // An older entry may have been in the log before the vote.
                     Some(vote) if entry.term == args.term => Err(late(from.server, entry, args.term, vote)),
                     _ => Ok(()),
                 }

@@ -1,8 +1,7 @@
-//! Terms never decrease, and a request from an earlier term gets no positive answer (Raft 5.1).
+//! Terms never decrease, and a request with a stale term is never accepted (Raft 5.1).
 //!
-//! The check does not compare requests with each other: a preempted thread may send one from an old term
-//! late, which is harmless. It compares each answer with the term that the server had shown before the
-//! request arrived.
+//! The check does not compare requests with each other, because a preempted thread may harmlessly send a request with
+//! an old term. It compares each reply with the term that the server had revealed before the request arrived.
 
 use harness_core::{Incarnation, Violation, rule};
 use labraft::{ServerId, Term};
@@ -12,21 +11,21 @@ use super::dense_maps::{PerIncarnation, place_of};
 use super::raft_event::RaftEvent;
 use crate::message::{RaftReply, RaftRequest};
 
-/// The highest term that each server has shown to others.
+/// The highest term that each server has revealed.
 #[derive(Default)]
 pub(super) struct MonotonicTerms {
-    /// By promises that survive a crash: votes, acknowledged entries, and a leader's messages.
+    /// From promises that survive a crash: votes, acknowledged entries, and a leader's messages.
     promised: Vec<Term>,
-    /// By statements that bind only the current incarnation: requests for votes, and `get_state`.
+    /// From statements that bind only the current incarnation: vote requests and `get_state`.
     spoken: PerIncarnation<Term>,
     /// The term that `get_state` returned last.
     stated: PerIncarnation<Term>,
-    /// For each delivery of a request, by its number, the highest term that its receiver had shown.
+    /// For each request delivery, indexed by number, the highest term that the receiver had revealed.
     floors: Vec<Term>,
 }
 
 impl MonotonicTerms {
-    /// Judges one event by the facts as they were before it.
+    /// Checks an event against the preceding state.
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
         match *seen {
@@ -38,7 +37,7 @@ impl MonotonicTerms {
             RaftEvent::ReplyLeft { from, request, reply, delivery, .. } => {
                 let floor = self.floors.get(delivery as usize).copied().unwrap_or(0);
                 if reply.term() < floor {
-                    return Err(fallen(from.server, floor, reply.term(), "answered with"));
+                    return Err(fallen(from.server, floor, reply.term(), "replied with"));
                 }
                 if reply.is_positive() && request.term() < floor {
                     return Err(Violation::new(
@@ -64,7 +63,12 @@ impl MonotonicTerms {
             RaftEvent::State { of, term, .. } => {
                 let before = std::mem::replace(self.stated.of(of), term);
                 if term < before {
-                    return Err(fallen(of.server, before, term, "says through `get_state` that it is in"));
+                    return Err(fallen(
+                        of.server,
+                        before,
+                        term,
+                        "reported through `get_state` that it is in",
+                    ));
                 }
                 self.speak(of, term);
             }
@@ -93,7 +97,7 @@ impl MonotonicTerms {
 fn fallen(server: ServerId, before: Term, after: Term, how: &str) -> Violation {
     Violation::new(
         rule::TERM_NEVER_FALLS,
-        format!("S{server} stays in term {before} or moves to a later one"),
+        format!("S{server} stays in term {before} or moves to a higher term"),
         format!("S{server} {how} term {after}"),
     )
 }

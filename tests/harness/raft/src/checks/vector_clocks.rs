@@ -1,10 +1,10 @@
-//! Vector clocks: tracks which events each node can know of, through messages and disks.
+//! Vector clocks, which track the events that each node can know of through messages and disks.
 //!
-//! It never looks at a message's meaning, so it also holds for servers that define their own messages. A
-//! message is assumed to carry everything that its sender knew when it left, and a save everything that the
-//! node knew when it became durable; a crash leaves the last save. So this module never underestimates a
-//! node's knowledge. Nodes share nothing else: a server that acts on more got it from another server's
-//! memory, or from memory that outlived a crash.
+//! This module never interprets messages, so it also works for servers with custom messages. A message is assumed to
+//! carry everything that its sender knew when it was sent, and a save everything that the node knew when it became
+//! durable; a crash reverts the node to its last save. A node's knowledge is therefore never underestimated. Nodes
+//! share nothing else, so a server that acts on more information got it from another server's memory, or from memory
+//! that survived a crash.
 
 use std::ops::Range;
 
@@ -22,24 +22,24 @@ pub struct Stamp {
     tick: u32,
 }
 
-/// For each incarnation of the run, the last of its moments that is known; 0, or no element at all, if none is.
+/// For each incarnation of the run, its last known moment; 0 or absent if none is known.
 type Reach = Vec<u32>;
 
 /// The knowledge of all nodes of a run.
 ///
-/// Most messages carry nothing new. So a node's knowledge is written down only when it has changed, and a
-/// message or a disk refers to that row.
+/// Most messages carry nothing new, so a node's knowledge is recorded in a new row only when it changes, and messages
+/// and disks refer to that row.
 #[derive(Debug, Default)]
 pub(crate) struct VectorClocks {
-    /// The positions of the servers among the nodes. What a node knows about a client's knowledge is never needed.
+    /// The positions of the servers among the nodes. What a node knows about a client's knowledge is not tracked.
     servers: Range<usize>,
     nodes: Vec<Node>,
     rows: Rows,
     /// The number of incarnations that have begun.
     incarnations: usize,
-    /// The knowledge in each request, by the number of its call.
+    /// The knowledge in each request, indexed by call number.
     requests: Vec<Option<Carried>>,
-    /// The knowledge in each reply, by the number of the delivery that it answers.
+    /// The knowledge in each reply, indexed by the delivery number of its request.
     replies: Vec<Option<Carried>>,
 }
 
@@ -47,20 +47,20 @@ pub(crate) struct VectorClocks {
 struct Node {
     /// The moments that it can know of.
     moments: Reach,
-    /// For each incarnation of a server, the latest row of moments that the node knows this incarnation to have known.
+    /// For each server incarnation, the latest row of moments that this node can attribute to it.
     others: Reach,
-    /// The rows in which the two were last written down.
+    /// The rows in which `moments` and `others` were last recorded.
     written: Written,
     has_changed: bool,
     on_disk: Written,
     /// Its incarnations, in order.
     incarnations: Vec<usize>,
     tick: u32,
-    /// True if no message has left since the last moment: then the next message starts a new one.
+    /// True if no message has been sent since the last moment, in which case the next message starts a new moment.
     is_silent: bool,
 }
 
-/// The numbers of the rows that hold a node's knowledge at some time.
+/// The row numbers of a node's knowledge at some point in time.
 #[derive(Clone, Copy, Debug, Default)]
 struct Written {
     moments: u32,
@@ -75,8 +75,7 @@ struct Carried {
     known: Written,
 }
 
-/// The nodes' knowledge, row by row. Rows count from 1, the latest has the highest number, and row 0 is
-/// empty.
+/// The nodes' knowledge, stored as rows. Rows are numbered from 1 in order of creation; row 0 is empty.
 #[derive(Debug, Default)]
 struct Rows {
     cells: Vec<u32>,
@@ -105,14 +104,14 @@ impl VectorClocks {
         node.is_silent = true;
     }
 
-    /// A node's save has reached its disk.
+    /// Records that a node's save has become durable.
     pub(crate) fn saved(&mut self, node: NodeId) {
         let place = self.place(node);
         let node = &mut self.nodes[place];
         node.on_disk = node.record(&mut self.rows);
     }
 
-    /// Notes that a message has left its sender.
+    /// Records that a message was sent.
     pub(crate) fn sent(&mut self, message: &Message<'_>) {
         if message.from.node == NodeId::TESTER {
             return;
@@ -132,8 +131,8 @@ impl VectorClocks {
         *place_of(messages, number) = Some(carried);
     }
 
-    /// A message has reached its receiver. An empty one can acknowledge, but it can carry no command and no
-    /// term.
+    /// Records that a message was delivered. An empty message can serve as an acknowledgement, but cannot carry a
+    /// command or a term.
     pub(crate) fn delivered(&mut self, message: &Message<'_>) {
         let carried = match message.leg {
             Leg::Request => self.requests.get(message.call as usize),
@@ -168,7 +167,7 @@ impl VectorClocks {
         node.is_some_and(|node| at(&node.moments, stamp.incarnation) >= stamp.tick)
     }
 
-    /// True if `node` can know that `other` has been told of that moment.
+    /// True if `node` can know that `other` has learned of that moment.
     pub(crate) fn knows_told(&self, node: NodeId, other: NodeId, stamp: Stamp) -> bool {
         if node == other {
             return self.has_message_from(node, stamp);
@@ -188,7 +187,7 @@ impl VectorClocks {
         self.known_of(node, other).any(is_since)
     }
 
-    /// For each incarnation of `other`, the last one first, the moments that `node` knows this incarnation to have known.
+    /// For each incarnation of `other`, latest first, the moments that `node` can attribute to it.
     fn known_of(&self, node: NodeId, other: NodeId) -> impl Iterator<Item = &[u32]> {
         let others = self.nodes.get(index(node)).map_or(&[][..], |node| &node.others);
         let incarnations = self.nodes.get(index(other)).map_or(&[][..], |other| &other.incarnations);
@@ -228,7 +227,7 @@ impl Rows {
         &self.cells[start..self.ends[place]]
     }
 
-    /// Returns the number of `row`: `last` if that row is the same, or else a new one.
+    /// Returns the number of `row`: `last` if the row is unchanged, otherwise a new number.
     fn put(&mut self, row: &[u32], last: u32) -> u32 {
         if self.get(last) == row {
             return last;
@@ -243,13 +242,13 @@ fn at(reach: &[u32], incarnation: usize) -> u32 {
     reach.get(incarnation).copied().unwrap_or(0)
 }
 
-/// Extends `reach` where `other` reaches further, and returns true if it did anywhere.
+/// Sets `reach` to the element-wise maximum of `reach` and `other`. Returns true if it changed.
 fn join(reach: &mut Reach, other: &[u32]) -> bool {
     if reach.len() < other.len() {
         reach.resize(other.len(), 0);
     }
     let mut has_news = false;
-    // This runs for every message, and builds that grade do not inline `zip`.
+    // This runs for every message, and grading builds do not inline `zip`.
     let mut incarnation = 0;
     while incarnation < other.len() {
         if other[incarnation] > reach[incarnation] {
@@ -261,7 +260,7 @@ fn join(reach: &mut Reach, other: &[u32]) -> bool {
     has_news
 }
 
-/// Extends `reach` to `tick` in one incarnation, and returns true if it did not reach that far before.
+/// Advances `reach` to `tick` for one incarnation. Returns true if it changed.
 fn reach_to(reach: &mut Reach, incarnation: usize, tick: u32) -> bool {
     let known = place_of(reach, incarnation);
     let has_news = tick > *known;
@@ -269,7 +268,7 @@ fn reach_to(reach: &mut Reach, incarnation: usize, tick: u32) -> bool {
     has_news
 }
 
-/// The position of a node among all nodes but the tester, whose knowledge does not count.
+/// The position of a node among all nodes except the tester, whose knowledge is not tracked.
 fn index(node: NodeId) -> usize {
     node.0 as usize - 1
 }
@@ -309,7 +308,7 @@ mod tests {
         assert!(!clocks.knows_told(A, B, moment) && !clocks.knows_told(B, C, moment));
         carry(&mut clocks, 1, Leg::Reply, B, A, b"");
         assert!(clocks.knows_told(A, B, moment) && clocks.knows_heard_since(A, B, moment));
-        // B's message to C left earlier, so A cannot know of C.
+        // B's message to C was sent earlier, so A cannot know about C.
         assert!(!clocks.knows_told(A, C, moment));
     }
 

@@ -7,12 +7,13 @@ use super::dense_maps::Recent;
 use super::raft_event::RaftEvent;
 use crate::message::RaftRequest;
 
-/// The promises of each server about its vote in each term.
+/// Each server's vote in each term.
 ///
-/// A granted reply is a vote for the candidate that asked, in the *request's* term. Leading a term is a vote
-/// for oneself. So is standing for election, with two limits. It binds only the current incarnation: a server may
-/// ask for votes while its own is still being saved, crash, and vote for another. And it binds only until the
-/// server hears from the term's leader: then it can no longer win that term, so another vote does no harm.
+/// A reply that grants a vote counts for the requesting candidate, in the *request's* term. Acting as leader counts
+/// as a vote for oneself. Starting an election also does, with two limits. First, it binds only the current
+/// incarnation: a server may request votes while its own vote is still being saved, crash, and then vote for another
+/// server. Second, it binds only until the server hears from the term's leader: it can then no longer win that term,
+/// so another vote is harmless.
 #[derive(Default)]
 pub(super) struct OneVote {
     granted: Recent<(Term, ServerId), ServerId>,
@@ -22,7 +23,7 @@ pub(super) struct OneVote {
 }
 
 impl OneVote {
-    /// Judges one event by the facts as they were before it.
+    /// Checks an event against the preceding state.
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         match *seen {
@@ -60,7 +61,7 @@ impl OneVote {
         candidate || self.led.contains((term, voter.server))
     }
 
-    /// Judges a voter that has just voted for itself.
+    /// Checks a server that has just voted for itself.
     fn check_own(&self, voter: Incarnation, term: Term) -> Result<(), Violation> {
         match self.granted.get((term, voter.server)) {
             Some(&other) if other != voter.server => Err(two_votes(voter.server, term, other, voter.server)),

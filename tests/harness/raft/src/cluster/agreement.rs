@@ -1,4 +1,4 @@
-//! Agreement: starting commands, and waiting until services have received them.
+//! Agreement: submitting commands and waiting until services have received them.
 
 use std::time::Duration;
 
@@ -15,17 +15,16 @@ use super::Cluster;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Waited {
     Applied,
-    /// Another command was applied at its index, or its leader no longer leads.
+    /// A different command was applied at its index, or its leader was deposed.
     Lost,
 }
 
-/// A moment at which every log ends with the same entry, and every server has applied it: its command was the
-/// last to be started.
+/// A point at which every log ends with the most recently submitted command, and every server has applied it.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Everywhere {
     /// The index of that entry; 0 before the first command.
     pub index: Index,
-    /// The number of commands that servers had taken.
+    /// The number of commands that servers had accepted.
     taken: usize,
 }
 
@@ -46,8 +45,7 @@ impl Cluster {
         Command(text.into())
     }
 
-    /// Has a server start agreement on `command`. Returns `None` if it is down or says that it is not the
-    /// leader.
+    /// Submits `command` to a server. Returns `None` if the server is down or reports that it is not the leader.
     pub fn start(&mut self, server: ServerId, command: &Command) -> Option<EntryId> {
         let of = self.incarnation(server);
         let asked = self.monitor.offered(server, command);
@@ -59,11 +57,11 @@ impl Cluster {
         started
     }
 
-    /// Has a server start agreement on several commands at the same time, each on another thread. Returns
-    /// once all calls have, with those that the server took.
+    /// Submits several commands to a server concurrently, each on its own thread. Waits for all calls to return, and
+    /// returns the entries that the server accepted.
     pub fn start_together(&mut self, server: ServerId, commands: &[Command]) -> Vec<EntryId> {
         let of = self.incarnation(server);
-        // At the first of these moments, none of the calls has begun.
+        // None of the calls has begun at the first of these moments.
         let asked: Vec<_> = commands.iter().map(|command| self.monitor.offered(server, command)).collect();
         let asked = asked.first().copied().flatten();
         let started = self.members[server].server.start_together(self.world(), commands);
@@ -75,8 +73,7 @@ impl Cluster {
         taken.collect()
     }
 
-    /// Has a server start agreement on several fresh commands, one after the other. Returns the last that it
-    /// took.
+    /// Submits several fresh commands to a server in sequence. Returns the last accepted entry.
     pub fn start_many(&mut self, server: ServerId, commands: usize) -> Option<EntryId> {
         let mut last = None;
         for _ in 0..commands {
@@ -86,8 +83,8 @@ impl Cluster {
         last
     }
 
-    /// Has each connected server that claims to lead start agreement on several fresh commands. Returns the
-    /// last that was taken.
+    /// Submits several fresh commands to each connected server that claims to be leader. Returns the last accepted
+    /// entry.
     pub fn start_with_leaders(&mut self, commands: usize) -> Option<EntryId> {
         let mut last = None;
         for server in self.connected() {
@@ -98,8 +95,7 @@ impl Cluster {
         last
     }
 
-    /// Offers a fresh command to every server that is up and not paused. Returns the last server that took
-    /// one.
+    /// Submits a fresh command to every server that is up and not paused. Returns the last server that accepted one.
     pub fn start_everywhere(&mut self) -> Option<ServerId> {
         let mut taker = None;
         for server in 0..self.len() {
@@ -113,8 +109,7 @@ impl Cluster {
         taker
     }
 
-    /// The number of commands that servers have taken so far. It includes those that were lost with their
-    /// leaders.
+    /// The number of commands that servers have accepted so far, including those lost in a leader change.
     pub fn n_taken(&self) -> usize {
         self.monitor.n_started()
     }
@@ -134,31 +129,30 @@ impl Cluster {
         self.services.applied(server)
     }
 
-    /// The size of the state on a server's disk without the snapshot, in bytes.
+    /// The size in bytes of a server's persisted state, excluding the snapshot.
     pub fn log_bytes(&self, server: ServerId) -> usize {
         Disk::simulated(self.node(server)).bytes_without_blob()
     }
 
-    /// Has every service make a snapshot after this number of commands; 0 for never.
+    /// Makes every service take a snapshot each time it has received this many commands; 0 means never.
     pub fn snapshot_every(&self, commands: usize) {
         self.services.snapshot_every(commands, None);
     }
 
-    /// Has the service of one server make a snapshot after each command, and no other service make any.
+    /// Makes one server's service take a snapshot after each command, and disables snapshots on the others.
     pub fn snapshots_on(&self, server: ServerId) {
         self.services.snapshot_every(1, Some(server));
     }
 
-    /// Has every service call `get_state` of its server after each message that it receives.
+    /// Makes every service call `get_state` on its server after each message that it receives.
     pub fn services_call_back(&self) {
         self.services.call_back();
     }
 
-    /// Has the cluster agree on a fresh command, and returns its index once at least `servers` services have
-    /// received it.
+    /// Commits a fresh command, and returns its index once at least `servers` services have received it.
     ///
-    /// Any server that claims to lead may start it. If the command is lost with its leader, another one is
-    /// started.
+    /// The command may go to any server that claims to be leader. If it is lost in a leader change, a new command is
+    /// submitted.
     pub fn one(&mut self, servers: usize) -> Index {
         self.one_of_size(servers, 0)
     }
@@ -184,7 +178,7 @@ impl Cluster {
                     rule::AGREEMENT,
                     format_args!("{servers} servers apply a fresh command"),
                     format_args!(
-                        "failed to reach agreement: {} s have passed, and leaders come and go",
+                        "failed to reach agreement after {} s: the leader keeps changing",
                         AGREED_AT_LAST.as_secs()
                     ),
                 );
@@ -192,30 +186,30 @@ impl Cluster {
         }
     }
 
-    /// Checks that no service has received entry `index`. `why` says what keeps it from being committed.
+    /// Checks that no service has received entry `index`. `why` explains why it cannot be committed.
     pub fn check_nothing_at(&self, index: Index, why: &str) {
         let servers = self.n_committed(index);
         let who = if servers == 1 { "1 server has".into() } else { format!("{servers} servers have") };
         self.expect(
             rule::ONLY_STARTED_IS_COMMITTED,
-            format_args!("nobody applies entry {index}: {why}"),
+            format_args!("no server applies entry {index}: {why}"),
             servers == 0,
             format_args!("{who} applied entry {index}"),
         );
     }
 
-    /// Checks that no service has received a command that no majority can have stored. `why` says what
-    /// prevented that.
+    /// Checks that no service has received a command that cannot have reached a majority. `why` explains what
+    /// prevented it.
     pub fn check_not_committed(&self, started: EntryId, why: &str) {
         let EntryId { index, term } = started;
         let (servers, all) = (self.n_committed(index), self.len());
         self.expect(
             rule::COMMITTED_ONLY_BY_MAJORITY,
-            format_args!("entry {index} is not committed, as {why}"),
+            format_args!("entry {index} is not committed, because {why}"),
             servers == 0,
             format_args!(
-                "{servers} of {all} services have entry {index} of term {term}, which no majority can have \
-                 stored"
+                "{servers} of {all} services received entry {index} of term {term}, which cannot have \
+                 reached a majority"
             ),
         );
     }
@@ -224,13 +218,13 @@ impl Cluster {
     pub fn wait(&mut self, index: Index, servers: usize) {
         let begun = self.now();
         while self.n_committed(index) < servers {
-            self.check_in_time(begun, index, servers, || "it was started".into());
+            self.check_in_time(begun, index, servers, || "the command was submitted".into());
             self.sleep(AGREED_POLL);
         }
     }
 
-    /// Like [`Cluster::wait`], but returns early if a server is in another term than `term`: then the entry
-    /// may be lost.
+    /// Like [`Cluster::wait`], but returns early if any server's term differs from `term`, since the entry may then
+    /// be lost.
     pub fn wait_in_term(&mut self, index: Index, term: Term, servers: usize) {
         let begun = self.now();
         while self.n_committed(index) < servers {
@@ -239,13 +233,13 @@ impl Cluster {
                 return;
             }
             self.check_in_time(begun, index, servers, || {
-                format!("it was started in term {term}, which goes on")
+                format!("the command was submitted in term {term}, which is still current")
             });
             self.sleep(AGREED_POLL);
         }
     }
 
-    /// Has the server that leads the latest term start agreement on `command`.
+    /// Submits `command` to the leader with the highest term.
     fn start_with_a_leader(&mut self, command: &Command) -> Option<(ServerId, EntryId)> {
         let leader = self.latest_leader_of(&self.connected())?;
         Some((leader, self.start(leader, command)?))
@@ -275,7 +269,8 @@ impl Cluster {
                     return Waited::Lost;
                 }
             }
-            let what = || format!("S{leader}, leading term {} all the time, took the command", started.term);
+            let what =
+                || format!("S{leader} accepted the command and has remained leader in term {}", started.term);
             self.check_in_time(begun, started.index, servers, what);
             self.sleep(AGREED_POLL);
         }
@@ -295,7 +290,7 @@ impl Cluster {
     }
 
     /// The time within which a correct cluster applies an entry everywhere: two seconds, plus four round
-    /// trips for each entry in which logs may differ. There are at most `index` of those.
+    /// trips for each entry in which the logs may differ. There are at most `index` such entries.
     pub(super) fn bound_for(&self, index: Index) -> Duration {
         AGREED_WITHIN + PER_ENTRY_OF_CONFLICT * index as u32
     }
@@ -308,7 +303,7 @@ impl Cluster {
             format!("{servers} servers apply entry {index} within {:?}", self.bound_for(index)),
             format!(
                 "failed to reach agreement on entry {index}: {what}, but only {} of {servers} servers have \
-                 applied it; each has applied up to: {}{}",
+                 applied it; last applied indexes: {}{}",
                 self.n_committed(index),
                 have.join(", "),
                 self.needs_snapshot(index).unwrap_or_default()
@@ -316,7 +311,7 @@ impl Cluster {
         )
     }
 
-    /// Names a server whose log ends before those of the servers with entry `index` begin.
+    /// Describes a server whose log ends before the logs of the servers that applied `index` begin.
     fn needs_snapshot(&self, index: Index) -> Option<String> {
         if self.context().scope() < Scope::Snapshots {
             return None;
@@ -330,30 +325,30 @@ impl Cluster {
             behind.into_iter().map(|server| (server, end(saved(server)))).min_by_key(|&(_, last)| last)?;
         (last < covered).then(|| {
             format!(
-                ". S{server} has entries up to {last}, and the other logs begin after {covered}: it needs a snapshot, \
-                 again and again until one arrives"
+                ". S{server} has entries up to {last}, and the other logs begin after {covered}: it needs a \
+                 snapshot, which must be resent until it arrives"
             )
         })
     }
 }
 
 impl Everywhere {
-    /// The present moment, right after [`Cluster::one`] has returned `index` for all servers.
+    /// The current point, immediately after [`Cluster::one`] returned `index` for all servers.
     pub fn now(cluster: &Cluster, index: Index) -> Everywhere {
         Everywhere { index, taken: cluster.n_taken() }
     }
 
-    /// Checks the index of a command that a server has taken since that moment. After the last entry at that
-    /// moment, a log can hold one entry for each command taken since, and no others.
+    /// Checks the index of a command accepted since this point. A log can have grown by at most one entry for each
+    /// command accepted since then.
     pub fn check_next(self, cluster: &Cluster, index: Index) {
         let Everywhere { index: last, taken } = self;
         let since = cluster.n_taken() - taken;
         cluster.expect(
             rule::INDEX_AFTER_LAST,
-            format_args!("an index after {last}, as every server has applied entries up to {last}"),
+            format_args!("an index above {last}, because every server has applied entries up to {last}"),
             index > last,
             format_args!(
-                "a new command got index {index}, though entry {index} had been applied long before"
+                "a new command got index {index}, although entry {index} had been applied long before"
             ),
         );
         let range = match since {
@@ -364,13 +359,13 @@ impl Everywhere {
         cluster.expect(
             rule::INDEXES_COUNT_COMMANDS,
             format_args!(
-                "{range}: every server had entries up to {last}, and {since} {commands} {have} been started \
-                 since"
+                "{range}: every server had entries up to {last}, and {since} {commands} {have} been \
+                 submitted since"
             ),
             index <= last + since,
             format_args!(
-                "a command got index {index}, though only {since} {commands} {have} been started after entry \
-                 {last}"
+                "a command got index {index}, although only {since} {commands} {have} been submitted since \
+                 entry {last}"
             ),
         );
     }

@@ -1,4 +1,4 @@
-//! Catching up: one follower gets the entries that all others have.
+//! Catching up: a lagging follower receives the entries that all other servers have.
 
 use harness_core::Violation;
 use harness_core::limits::{AGREED_AT_LAST, AGREED_POLL, POLL_INTERVAL};
@@ -9,18 +9,17 @@ use super::Cluster;
 /// The outcome of waiting for a follower.
 enum Waited {
     Reached,
-    /// The leader no longer leads, and may not have sent the entry.
+    /// The leader was deposed, and may not have sent the entry.
     LeaderChanged,
-    /// All others have the entry, and the follower should have it too.
+    /// All other servers have the entry, so the follower should also have it.
     Behind,
-    /// The others lack the entry too, so the follower is not to blame.
+    /// Other servers also lack the entry, so the follower is not at fault.
     NotCommitted,
 }
 
 impl Cluster {
-    /// Has the cluster agree on fresh commands until `follower` has applied one. Fails the run if only the
-    /// follower stays behind. `explain` then makes the violation from the last index that its service has and
-    /// the one that all others have.
+    /// Commits fresh commands until `follower` has applied one. Fails the run if only the follower stays behind;
+    /// `explain` then builds the violation from the follower's last applied index and that of the other servers.
     pub fn check_catches_up(&mut self, follower: ServerId, explain: impl Fn(Index, Index) -> Violation) {
         let begun = self.now();
         while self.now() - begun < AGREED_AT_LAST {
@@ -32,7 +31,7 @@ impl Cluster {
                 self.sleep(POLL_INTERVAL);
                 continue;
             };
-            let leader = leader.expect("it took a command");
+            let leader = leader.expect("it accepted a command");
             match self.wait_for_follower(follower, leader, started) {
                 Waited::Reached => return,
                 Waited::LeaderChanged => {}
@@ -40,7 +39,7 @@ impl Cluster {
                 Waited::NotCommitted => break,
             }
         }
-        // Fails, and says why the cluster does not agree.
+        // This fails the run and reports why the cluster cannot reach agreement.
         self.one(self.len());
     }
 

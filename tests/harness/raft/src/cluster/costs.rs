@@ -9,7 +9,7 @@ use super::Cluster;
 
 impl Cluster {
     /// The number of messages that the servers have sent so far. Requests and replies both count, because a
-    /// server may answer with a request. Empty messages do not.
+    /// server may respond with a request. Empty messages are not counted.
     pub fn messages_sent(&self) -> u64 {
         (0..self.len()).map(|server| self.world().traffic(self.node(server)).messages_sent).sum()
     }
@@ -24,13 +24,13 @@ impl Cluster {
         let sent = self.messages_sent() - before;
         self.expect(
             rule::FEW_MESSAGES,
-            format_args!("at most {limit} messages for {what}, requests and replies"),
+            format_args!("at most {limit} messages (requests and replies) for {what}"),
             sent <= limit,
             format_args!("too many messages: {sent} for {what}"),
         );
     }
 
-    /// Starts a command, and returns the virtual time until `servers` services have received it. Fails the
+    /// Submits a command, and returns the virtual time until `servers` services have received it. Fails the
     /// run if a correct cluster would have been faster.
     pub fn time_commit(&mut self, servers: usize) -> Duration {
         let (begun, started) = loop {
@@ -40,8 +40,7 @@ impl Cluster {
             if let Some(started) = self.start(leader, &command) {
                 break (begun, started);
             }
-            // The leader has just been deposed. This waits for the next one, and fails the run if that refuses
-            // commands too.
+            // The leader was just deposed. Wait for the next one, and fail the run if it also rejects commands.
             self.one(servers);
         };
         while self.n_committed(started.index) < servers {

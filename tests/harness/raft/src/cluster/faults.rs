@@ -11,22 +11,22 @@ use super::Cluster;
 
 /// Network faults.
 impl Cluster {
-    /// Cuts a server off from all others, in both directions.
+    /// Isolates a server from all others, in both directions.
     pub fn disconnect(&mut self, server: ServerId) {
         self.control.disconnect(server);
     }
 
-    /// Reconnects a server with all others that are not cut off.
+    /// Reconnects a server to all others that are not isolated.
     pub fn connect(&mut self, server: ServerId) {
         self.control.connect(server);
     }
 
-    /// The servers that are up and not cut off.
+    /// The servers that are up and not isolated.
     pub fn connected(&self) -> Vec<ServerId> {
         self.control.connected()
     }
 
-    /// Partitions the cluster into groups. A server in no group is alone.
+    /// Partitions the cluster into groups. A server that is not in any group is isolated.
     pub fn partition(&mut self, groups: &[&[ServerId]]) {
         self.control.partition(groups);
     }
@@ -36,12 +36,12 @@ impl Cluster {
         self.control.heal();
     }
 
-    /// Cuts the link on which `from` sends to `to`.
+    /// Cuts the one-way link from `from` to `to`.
     pub fn cut(&mut self, from: ServerId, to: ServerId) {
         self.control.cut(from, to);
     }
 
-    /// Restores the link on which `from` sends to `to`.
+    /// Restores the one-way link from `from` to `to`.
     pub fn mend(&mut self, from: ServerId, to: ServerId) {
         self.control.mend(from, to);
     }
@@ -56,33 +56,33 @@ impl Cluster {
         self.control.remove_rule(rule);
     }
 
-    /// Makes every link unreliable: requests take up to 26 ms, and a tenth is lost each way.
+    /// Makes every link unreliable: requests take up to 26 ms, and 10 % of messages are lost in each direction.
     pub fn make_unreliable(&mut self) {
         self.control.make_unreliable();
     }
 
-    /// Drops the requests of all other servers, so that only these can win elections.
+    /// Drops the requests of all other servers, so that only `servers` can win elections.
     pub fn favour(&mut self, servers: &[ServerId]) -> Vec<LinkRuleId> {
         self.control.favour(servers)
     }
 
-    /// Releases the held messages that `select` picks, and returns their number.
+    /// Releases the held messages that match `select`, and returns how many there were.
     pub fn release(&mut self, select: impl Fn(&HeldMessage) -> bool) -> usize {
         self.control.release(select)
     }
 
-    /// Matches messages of this kind, or of any kind if the servers use their own messages.
+    /// Matches messages of this kind, or of any kind if the servers use custom messages.
     pub fn kinds(&self, kind: &'static str) -> Kinds {
         if self.is_readable() { Kinds::Only(kind) } else { Kinds::All }
     }
 
-    /// Matches this leg, or both if the servers use their own messages: there an answer may be a request.
+    /// Matches this leg, or both legs if the servers use custom messages, where a response may itself be a request.
     pub fn leg(&self, leg: Leg) -> Option<Leg> {
         self.is_readable().then_some(leg)
     }
 
-    /// The moment after a server has sent such a message. If the servers use their own messages, it is selected by
-    /// behaviour: the first after a save for a reply, any for a request.
+    /// The moment after a server sends such a message. With custom messages, the message is identified by behaviour:
+    /// a reply is the first message after a save, and a request is any message.
     pub fn sent(&self, leg: Leg, kind: &'static str) -> Moment {
         if self.is_readable() { Moment::Sent { leg, kind } } else { sent_opaque(leg) }
     }
@@ -95,17 +95,17 @@ impl Cluster {
         self.crash_server(server, InFlight::Lost);
     }
 
-    /// Crashes a server. `in_flight` says whether its messages in transit still arrive.
+    /// Crashes a server. `in_flight` determines whether its messages in transit still arrive.
     pub fn crash_with(&mut self, server: ServerId, in_flight: InFlight) {
         self.crash_server(server, in_flight);
     }
 
-    /// Starts a server from what it has saved, if it is down.
+    /// Starts a server from its persisted state, if it is down.
     pub fn start1(&mut self, server: ServerId) {
         self.start_server(server);
     }
 
-    /// Crashes a server and starts it again at once.
+    /// Crashes a server and restarts it immediately.
     pub fn restart(&mut self, server: ServerId) {
         self.crash1(server);
         self.start1(server);
@@ -131,12 +131,12 @@ impl Cluster {
         self.control.resume(server);
     }
 
-    /// Makes a server's threads wake up late, each time by a random span from `lateness`. An empty range turns this off.
+    /// Delays each wake-up of a server's threads by a random duration from `lateness`. An empty range disables this.
     pub fn slow(&mut self, server: ServerId, lateness: Range<Duration>) {
         self.control.slow(server, lateness);
     }
 
-    /// Makes each save of a server take a random span from `delay`. An empty range turns this off.
+    /// Delays each of a server's saves by a random duration from `delay`. An empty range disables this.
     pub fn slow_disk(&mut self, server: ServerId, delay: Range<Duration>) {
         self.control.slow_disk(server, delay);
     }
@@ -146,17 +146,17 @@ impl Cluster {
         self.control.drift(server, parts_per_million);
     }
 
-    /// Stalls a server's threads now and then, until [`Cluster::end_stalls`] or a crash.
+    /// Stalls a server's threads at random, until [`Cluster::end_stalls`] or a crash.
     pub fn stall(&mut self, server: ServerId, stalls: Stalls) {
         self.control.stall(server, stalls);
     }
 
-    /// Stalls the threads of all servers now and then, as [`Cluster::stall`] does.
+    /// Applies [`Cluster::stall`] to every server.
     pub fn stall_all(&mut self, stalls: &Stalls) {
         (0..self.len()).for_each(|server| self.stall(server, stalls.clone()));
     }
 
-    /// Stops stalling threads. Those that are stalled continue when their time is up.
+    /// Stops stalling threads. Threads that are already stalled resume when their stall expires.
     pub fn end_stalls(&mut self) {
         (0..self.len()).for_each(|server| self.control.end_stalls(server));
     }

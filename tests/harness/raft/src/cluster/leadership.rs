@@ -1,4 +1,4 @@
-//! Elections: waiting for a leader, and checks that a cluster elects one.
+//! Elections: waiting for a leader and checking that the cluster elects one.
 
 use std::time::Duration;
 
@@ -10,17 +10,17 @@ use labraft::{ServerId, Term};
 
 use super::Cluster;
 
-/// The answers of all connected servers to `get_state`.
+/// The results of `get_state` on all connected servers.
 struct Poll {
     highest_term: Term,
     leaders: Vec<(Term, ServerId)>,
 }
 
 impl Cluster {
-    /// Waits until one connected server leads the highest term among them, and returns it.
+    /// Waits until a connected server is leader in the highest term of any connected server, and returns it.
     pub fn check_one_leader(&mut self) -> ServerId {
         let leader = self.wait_for_leader();
-        self.context().note_checked(format_args!("S{leader} leads"));
+        self.context().note_checked(format_args!("S{leader} is leader"));
         leader
     }
 
@@ -47,7 +47,7 @@ impl Cluster {
             match common {
                 Some((other, earlier)) if other != term => self.fail(
                     rule::LEADERS_TERM_SHARED,
-                    "all connected servers in the same term",
+                    "all connected servers are in the same term",
                     format_args!(
                         "servers disagree on term: S{earlier} is in term {other}, S{server} in term {term}"
                     ),
@@ -55,32 +55,32 @@ impl Cluster {
                 _ => common = Some((term, server)),
             }
         }
-        let (term, _) = common.expect("somebody is connected");
+        let (term, _) = common.expect("at least one server is connected");
         self.context().note_checked(format_args!("all connected servers are in term {term}"));
         term
     }
 
-    /// Checks that no connected server claims to lead.
+    /// Checks that no connected server claims to be leader.
     pub fn check_no_leader(&mut self) {
         for server in self.connected() {
             if let Some((term, true)) = self.get_state(server) {
                 self.fail(
                     rule::NO_LEADER_IN_MINORITY,
                     "no leader among the connected servers",
-                    format_args!("S{server} says that it leads term {term}"),
+                    format_args!("S{server} claims to be leader in term {term}"),
                 );
             }
         }
-        self.context().note_checked("no connected server leads");
+        self.context().note_checked("no connected server is leader");
     }
 
-    /// Waits until all connected servers follow one leader and late messages have arrived. Then checks that
+    /// Waits until all connected servers follow one leader and delayed messages have arrived. Then checks that
     /// no server starts an election within `span`.
     pub fn check_quiet(&mut self, span: Duration) {
         self.check_quiet_while(span, |_, _| ());
     }
 
-    /// Does what [`Cluster::check_quiet`] does, and calls `work` with the leader when it begins.
+    /// Like [`Cluster::check_quiet`], but calls `work` with the leader at the start of `span`.
     pub(crate) fn check_quiet_while(&mut self, span: Duration, work: impl FnOnce(&mut Cluster, ServerId)) {
         let leader = self.check_settled();
         self.sleep(QUIET_AFTER);
@@ -93,18 +93,18 @@ impl Cluster {
         if let Some((at, server, new_term)) = stand {
             self.fail(
                 rule::NO_NEEDLESS_ELECTION,
-                format_args!("term {term} lasts, as there were no failures"),
+                format_args!("the cluster stays in term {term}, because there were no failures"),
                 format_args!(
-                    "S{server} stood for election in term {new_term} at t={:.3}s, although there were no \
+                    "S{server} started an election in term {new_term} at t={:.3}s, although there were no \
                      failures",
                     at.as_secs_f64()
                 ),
             );
         }
-        self.context().note_checked(format_args!("term {term} lasts"));
+        self.context().note_checked(format_args!("term {term} is stable"));
     }
 
-    /// Waits until one connected server leads and all others are in its term, and returns it.
+    /// Waits until one connected server is leader and all others are in its term, and returns the leader.
     pub fn check_settled(&mut self) -> ServerId {
         let asked = self.now();
         loop {
@@ -113,26 +113,29 @@ impl Cluster {
                 self.connected().iter().filter_map(|&server| self.get_state(server)).collect();
             let one_term = states.iter().all(|state| state.0 == states[0].0);
             if one_term && states.iter().filter(|state| state.1).count() == 1 {
-                self.context().note_checked(format_args!("S{leader} leads, and the others are in its term"));
+                self.context()
+                    .note_checked(format_args!("S{leader} is leader, and the others are in its term"));
                 return leader;
             }
             if self.now() - asked > LEADER_AT_LAST {
                 self.fail(
                     rule::LEADER_FOLLOWED,
-                    "all connected servers in the leader's term",
-                    format_args!("S{leader} leads, but the connected servers do not settle in one term"),
+                    "all connected servers are in the leader's term",
+                    format_args!(
+                        "S{leader} is leader, but the connected servers do not converge on one term"
+                    ),
                 );
             }
             self.sleep(POLL_INTERVAL);
         }
     }
 
-    /// Among those of `servers` that claim to lead, the one with the latest term.
+    /// The leader with the highest term among `servers`.
     pub(crate) fn latest_leader_of(&self, servers: &[ServerId]) -> Option<ServerId> {
         latest_leader(servers, |server| self.get_state(server))
     }
 
-    /// The same among all servers that are not paused and answer soon.
+    /// The leader with the highest term among all servers that are not paused and respond promptly.
     pub(crate) fn probe_leader(&self) -> Option<ServerId> {
         let is_asked = |server: &ServerId| !self.control.is_paused(*server);
         let asked: Vec<ServerId> = (0..self.len()).filter(is_asked).collect();
@@ -152,8 +155,8 @@ impl Cluster {
         poll
     }
 
-    /// Fails the run if correct servers would have elected a leader. `servers` are a majority, and can reach
-    /// each other. To be called repeatedly while a test waits for a leader.
+    /// Fails the run if correct servers would have elected a leader by now. `servers` must be a majority whose
+    /// members can reach each other. Call this repeatedly while waiting for a leader.
     pub fn check_progress_of(&mut self, servers: &[ServerId]) {
         let Some(start) = self.fault_free_since() else { return };
         let (failed, last_sign) = self
@@ -162,23 +165,23 @@ impl Cluster {
         let now = self.now();
         let is_heard = self.monitor.is_readable();
         let reason = if is_heard && failed.len() >= FAILED_ELECTIONS_MAX {
-            format!("servers stood in {} terms in a row and nobody won", failed.len())
+            format!("elections in {} consecutive terms had no winner", failed.len())
         } else if is_heard && now - last_sign.max(start) >= SILENCE_MAX {
-            format!("nobody has stood for election for {} s", SILENCE_MAX.as_secs())
+            format!("no server has started an election for {} s", SILENCE_MAX.as_secs())
         } else if now - start >= LEADER_AT_LAST {
             format!("{} s have passed", LEADER_AT_LAST.as_secs())
         } else {
             return;
         };
         let expected = match self.len() {
-            1 => "S0 leads: it is the only server, so its own vote is a majority",
+            1 => "S0 becomes leader: it is the only server, so its own vote is a majority",
             _ => "one leader among the connected servers",
         };
         self.fail(rule::LEADER_ELECTED, expected, format_args!("expected one leader, got none: {reason}"));
     }
 }
 
-/// Among those of `servers` that claim to lead, the one with the latest term.
+/// The server with the highest term among those of `servers` that claim to be leader.
 fn latest_leader(servers: &[ServerId], state: impl Fn(ServerId) -> Option<(Term, bool)>) -> Option<ServerId> {
     let leads =
         |&server: &ServerId| state(server).filter(|(_, leads)| *leads).map(|(term, _)| (term, server));

@@ -1,7 +1,7 @@
 //! A cluster of Raft servers, with the methods that tests call.
 //!
-//! `faults.rs` has the faults, `leadership.rs` the elections, and `agreement.rs` the commands. A method that waits for
-//! something fails the run, with an explanation, once a correct Raft would have done it.
+//! `faults.rs` covers faults, `leadership.rs` elections, and `agreement.rs` commands. A method that waits for a
+//! condition fails the run, with an explanation, once a correct Raft would have met it.
 
 mod agreement;
 mod catch_up;
@@ -51,27 +51,28 @@ pub struct Cluster {
     tested: Option<Rc<Serve>>,
     members: Vec<Member>,
     faults: Stream,
-    /// Tracks recoveries from the start of a storm on.
+    /// Tracks recoveries once a storm has started.
     recoveries: Option<Rc<Recoveries>>,
-    /// True if threads on every server read all the time.
+    /// True if reader threads run continuously on every server.
     has_readers: bool,
-    /// Counts commands, to tell them apart.
+    /// Counts commands to make each one unique.
     commands: u64,
 }
 
-/// Starts the service above a server, on the server's node and in each of its incarnations. The last argument is the
-/// log size at which it takes a snapshot. Returns the handlers that it offers to other nodes.
+/// Starts the service on top of a server. Runs on the server's node, once per incarnation. The last argument is the
+/// log size at which the service takes a snapshot. Returns the handlers that it exposes to other nodes.
 pub type Serve = dyn Fn(Incarnation, &Arc<Raft>, Receiver<ApplyMsg>, Persister, Option<usize>) -> Handlers;
 
 struct Member {
     server: Server,
-    /// From its next start on, the service under test takes a snapshot at this many bytes of log; `None` for never.
+    /// The log size in bytes at which the service under test takes a snapshot; `None` for never. Takes effect at its
+    /// next start.
     limit: Option<usize>,
 }
 
 impl Cluster {
-    /// Starts the monitor's servers, on a reliable network. Above each runs the service under test, or a stub if `tested`
-    /// is `None`. The service under test takes a snapshot when its log reaches `limit` bytes.
+    /// Starts the monitor's servers on a reliable network. Each runs the service under test, or a stub if `tested` is
+    /// `None`. The service under test takes a snapshot when its log reaches `limit` bytes.
     pub fn new(monitor: Rc<Monitor>, tested: Option<Rc<Serve>>, limit: Option<usize>) -> Cluster {
         let (context, nodes, notified) = (monitor.context(), monitor.nodes(), monitor.clone());
         let on_change = move |is_degraded| notified.note_change(is_degraded);
@@ -111,17 +112,17 @@ impl Cluster {
         self.members.is_empty()
     }
 
-    /// The world in which the cluster runs.
+    /// The simulation in which the cluster runs.
     pub fn world(&self) -> &World {
         self.context().world()
     }
 
-    /// True when the servers use the kit's messages; false when they use their own.
+    /// True if the servers use the standard messages, false if they use custom ones.
     pub fn is_readable(&self) -> bool {
         self.monitor.is_readable()
     }
 
-    /// The stream from which a test draws its faults.
+    /// The random stream from which a test draws its faults.
     pub fn faults(&mut self) -> &mut Stream {
         &mut self.faults
     }
@@ -131,24 +132,24 @@ impl Cluster {
         self.world().now()
     }
 
-    /// Lets virtual time pass.
+    /// Sleeps for `span` of virtual time.
     pub fn sleep(&self, span: Duration) {
         thread::sleep(span);
     }
 
-    /// Lets a random time pass: a number of milliseconds from this range.
+    /// Sleeps for a random number of milliseconds from this range.
     pub fn sleep_some(&mut self, milliseconds: Range<u64>) {
         let span = Duration::from_millis(self.faults.range(milliseconds));
         self.sleep(span);
     }
 
-    /// True in stages in which the tests themselves start commands.
+    /// True in stages where the tests submit commands directly.
     pub(crate) fn has_commands(&self) -> bool {
         (Scope::Logs..=Scope::Snapshots).contains(&self.context().scope())
     }
 
     /// Fails the run if `condition` is false: see [`Context::expect`]. A test that waits for something calls
-    /// [`Cluster::fail`] instead, when time is up.
+    /// [`Cluster::fail`] instead when it times out.
     pub fn expect(&self, rule: Rule, expected: impl Display, condition: bool, seen: impl Display) {
         self.context().expect(rule, expected, condition, seen);
     }
@@ -167,14 +168,15 @@ impl Cluster {
         self.context().measure(name, value);
     }
 
-    /// A server's term, and whether it claims to lead; `None` when it is down.
+    /// A server's term, and whether it claims to be leader; `None` if it is down.
     pub fn get_state(&self, server: ServerId) -> Option<(Term, bool)> {
         self.ask_state(server, |asked| {
             asked.get_state(self.world()).unwrap_or_else(|violation| self.end_run(violation))
         })
     }
 
-    /// The same, but `None` if the server does not answer soon. So a storm goes on whatever happens to its servers.
+    /// Like `get_state`, but returns `None` if the server does not respond promptly, so that a storm never blocks on
+    /// a server.
     pub(crate) fn probe(&self, server: ServerId) -> Option<(Term, bool)> {
         self.ask_state(server, |asked| asked.probe(self.world()))
     }
@@ -184,7 +186,7 @@ impl Cluster {
         server: ServerId,
         ask: impl FnOnce(&Server) -> Option<(Term, bool)>,
     ) -> Option<(Term, bool)> {
-        // The answer comes from this incarnation, even if the server restarts meanwhile.
+        // The result comes from this incarnation, even if the server restarts in the meantime.
         let of = self.incarnation(server);
         let asked = self.monitor.asked(server);
         let state = ask(&self.members[server].server);
@@ -194,7 +196,7 @@ impl Cluster {
         state
     }
 
-    /// The node of a server, or of a client: those are numbered after the servers.
+    /// The node of a server or client. Clients are numbered after the servers.
     pub(crate) fn node(&self, number: usize) -> NodeId {
         self.monitor.nodes().of(number)
     }
@@ -203,7 +205,8 @@ impl Cluster {
         Incarnation { server, number: self.world().incarnation(self.node(server)) }
     }
 
-    /// The start of the current fault-free period, in which a correct cluster makes progress; `None` outside of one.
+    /// The start of the current fault-free period, in which a correct cluster makes progress; `None` outside such a
+    /// period.
     pub fn fault_free_since(&mut self) -> Option<Duration> {
         self.control.fault_free_since()
     }
@@ -251,7 +254,7 @@ impl SystemUnderTest for Cluster {
         !self.is_readable()
     }
 
-    /// Offers a fresh command to every server that is not paused, and waits for none: one may be stalled.
+    /// Submits a fresh command to every server that is not paused. Does not wait, because a server may be stalled.
     fn submit(&mut self) {
         for server in 0..self.len() {
             if self.has_commands() && self.is_up(server) && !self.control.is_paused(server) {

@@ -1,6 +1,6 @@
-//! Reads without the log: asking servers how far a service must be to answer one.
+//! Linearizable reads: requesting the index that a service must reach before it serves a read.
 //!
-//! Whatever a server says is judged by `checks/read_index.rs`. A test has only to ask at the right moments.
+//! `checks/read_index.rs` checks every result, so a test only has to call `read_index` at the right moments.
 
 use std::time::Duration;
 
@@ -12,14 +12,14 @@ use labrpc::{Purpose, World};
 use super::Cluster;
 use crate::server::Read;
 
-/// The threads that read at each server at the same time.
+/// The number of concurrent reader threads per server.
 const READERS: u64 = 3;
 
-/// The longest pause between two reads of such a thread, in milliseconds.
+/// The longest pause between two reads by the same thread, in milliseconds.
 const PAUSE_MAX: u64 = 30;
 
 impl Cluster {
-    /// Calls `read_index` of a server that is up, and does not wait.
+    /// Calls `read_index` on a running server without waiting for the result.
     pub fn begin_read(&self, server: ServerId) -> Read {
         let (of, monitor, received) =
             (self.incarnation(server), self.monitor.clone(), self.services.received());
@@ -29,7 +29,7 @@ impl Cluster {
             .begin_read(self.world(), move |index| monitor.read_index(of, received, index))
     }
 
-    /// Waits until a read is over, and returns its index; `None` if the read must go into the log, or if the server
+    /// Waits for a read to complete, and returns its index; `None` if the read must go through the log or the server
     /// has crashed. Fails the run if `read_index` does not return.
     pub fn wait_read(&self, read: &Read) -> Option<Index> {
         let asked = &self.members[read.call];
@@ -44,12 +44,12 @@ impl Cluster {
         read.index()
     }
 
-    /// Calls `read_index` of a server that is up, and returns the index; `None` if the read must go into the log.
+    /// Calls `read_index` on a running server, and returns the index; `None` if the read must go through the log.
     pub fn read_index(&self, server: ServerId) -> Option<Index> {
         self.wait_read(&self.begin_read(server))
     }
 
-    /// Checks that a leader which has committed an entry of its term returns an index, and returns that leader.
+    /// Checks that a leader that has committed an entry in its term returns a read index. Returns that leader.
     pub fn check_reads(&mut self) -> ServerId {
         loop {
             let leader = self.check_settled();
@@ -69,7 +69,7 @@ impl Cluster {
         }
     }
 
-    /// Has threads on every server call `read_index` again and again, in each of the server's incarnations from now on.
+    /// Starts threads that call `read_index` repeatedly on every server, including future incarnations.
     pub fn keep_reading(&mut self) {
         self.has_readers = true;
         (0..self.len()).filter(|&server| self.is_up(server)).for_each(|server| self.start_readers(server));
@@ -95,22 +95,22 @@ impl Cluster {
     }
 }
 
-/// The violation for a leader whose reads all go into the log.
+/// The violation for a leader that never returns a read index.
 fn never_read(leader: ServerId, term: Term) -> Violation {
     Violation::new(
         rule::READ_IS_CONFIRMED,
         format!("S{leader}'s `read_index` returns an index"),
         format!(
-            "S{leader} leads term {term} and has committed an entry in it, but `read_index` has returned nothing but \
-             errors for {} s",
+            "S{leader} is leader in term {term} and has committed an entry in that term, but `read_index` \
+             returned only errors for {} s",
             AGREED_WITHIN.as_secs()
         ),
     )
 }
 
-/// The random stream of a thread that reads.
+/// The random stream of a reader thread.
 fn stream_of(world: &World, incarnation: u32, reader: u64) -> labrpc::Stream {
-    /// Other streams for the workload have lower numbers.
+    /// All other workload streams have lower numbers.
     const FIRST: u64 = 1 << 32;
     world.stream(Purpose::Workload, FIRST + (u64::from(incarnation) << 8) + reader)
 }

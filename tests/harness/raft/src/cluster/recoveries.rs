@@ -1,4 +1,4 @@
-//! Tracks which servers have restored their state. Mistakes in that code show only once such a server leads.
+//! Tracks which servers have restored their state. Bugs in that code surface only when such a server becomes leader.
 
 use std::cell::RefCell;
 
@@ -6,7 +6,7 @@ use harness_core::Nodes;
 use labraft::{Index, PersistentState, ServerId};
 use labrpc::{Event, Observer, What};
 
-/// Observes which servers restart, install a snapshot, or drop entries from their logs.
+/// Observes which servers restart, install a snapshot, or truncate their logs.
 #[derive(Debug)]
 pub(super) struct Recoveries(RefCell<State>);
 
@@ -15,7 +15,7 @@ struct State {
     nodes: Nodes,
     /// For each server, the last index in its saved log.
     ends: Vec<Index>,
-    /// The servers that have recovered, the latest last.
+    /// The servers that have recovered, most recent last.
     order: Vec<ServerId>,
 }
 
@@ -24,7 +24,7 @@ impl Recoveries {
         Recoveries(RefCell::new(State { nodes, ends: vec![0; nodes.servers], order: Vec::new() }))
     }
 
-    /// The servers that have recovered, the latest first.
+    /// The servers that have recovered, most recent first.
     pub(super) fn latest_first(&self) -> Vec<ServerId> {
         self.0.borrow().order.iter().rev().copied().collect()
     }

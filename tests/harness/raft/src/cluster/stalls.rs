@@ -1,7 +1,7 @@
-//! Stalls: threads of a server lose their core now and then, as under a busy operating system.
+//! Stalls: a server's threads are descheduled at random, as on a heavily loaded machine.
 //!
-//! Most locking mistakes show only when one thread acts between two steps of another. The tests named
-//! `stalled_...` look for them, and storms have stalls too.
+//! Most locking bugs surface only when one thread runs between two steps of another. The tests named `stalled_...`
+//! target these bugs, and storms also inject stalls.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -12,7 +12,7 @@ use labraft::{Command, ServerId};
 
 use super::Cluster;
 
-/// Keeps asking servers until dropped: see [`Cluster::keep_asking`].
+/// Keeps polling the servers until dropped: see [`Cluster::keep_asking`].
 pub struct Asking(Rc<Cell<bool>>);
 
 impl Drop for Asking {
@@ -22,8 +22,8 @@ impl Drop for Asking {
 }
 
 impl Cluster {
-    /// Calls `get_state` of every server again and again, until the returned value is dropped. No two servers
-    /// may ever claim to lead the same term.
+    /// Calls `get_state` on every server repeatedly, until the returned value is dropped. No two servers may ever
+    /// claim to be leader in the same term.
     pub fn keep_asking(&mut self) -> Asking {
         let is_over = Rc::new(Cell::new(false));
         for server in 0..self.len() {
@@ -34,7 +34,7 @@ impl Cluster {
         Asking(is_over)
     }
 
-    /// Calls `start` of a server with `command`, and does not wait until it returns.
+    /// Calls `start` on a server with `command`, without waiting for it to return.
     pub fn begin_start(&mut self, server: ServerId, command: &Command) {
         let (of, monitor, told) = (self.incarnation(server), self.monitor.clone(), command.clone());
         let asked = self.monitor.offered(server, command);
@@ -42,11 +42,11 @@ impl Cluster {
         self.members[server].server.begin_start(self.world(), command.clone(), || (), tell);
     }
 
-    /// Waits until every connected server has applied everything that is committed now. No command is started
-    /// meanwhile, which exposes a server that continues only when the next one arrives.
+    /// Waits until every connected server has applied everything committed so far. No command is submitted in the
+    /// meantime, which exposes a server that makes progress only when the next command arrives.
     ///
-    /// Only a leader that has committed an entry of its own term is certain to tell the others. If there is
-    /// no such leader, the cluster agrees on a fresh command instead.
+    /// Only a leader that has committed an entry in its own term is guaranteed to propagate its commit index. If
+    /// there is no such leader, this commits a fresh command instead.
     pub fn check_committed_is_applied(&mut self) {
         let begun = self.now();
         loop {
@@ -61,14 +61,14 @@ impl Cluster {
                 return;
             }
             if self.now() - begun > AGREED_AT_LAST {
-                // The leader keeps changing. `one` judges whether that is a failure.
+                // The leader keeps changing. `one` decides whether that is a failure.
                 self.one(self.connected().len());
                 return;
             }
         }
     }
 
-    /// Waits until every connected server has applied `index`. Returns false once `leader` no longer leads
+    /// Waits until every connected server has applied `index`. Returns false once `leader` is no longer leader in
     /// `term`.
     fn is_applied_in_term(&mut self, index: usize, leader: ServerId, term: u64) -> bool {
         let begun = self.now();
@@ -93,9 +93,9 @@ impl Cluster {
             rule::COMMITTED_IS_APPLIED_ALONE,
             format!("S{late}'s service receives entry {index}, which S{leader} committed in term {term}"),
             format!(
-                "S{late} has applied entries up to {applied} and nothing more for {} s,\nthough S{leader} \
-                 has committed entry {index} and still leads term {term}.\nDoes the thread that applies miss \
-                 a signal given before it waits for one?",
+                "S{late} has applied nothing after entry {applied} for {} s,\nalthough S{leader} has \
+                 committed entry {index} and is still leader in term {term}.\nDoes the apply thread miss a \
+                 notification sent before it starts waiting?",
                 APPLIED_WITHIN.as_secs()
             ),
         )

@@ -1,4 +1,4 @@
-//! Fault storms on a Raft cluster, and what the cluster must be able to do afterwards.
+//! Fault storms on a Raft cluster, and the recovery checks that follow them.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -10,18 +10,17 @@ use labraft::ServerId;
 use super::Cluster;
 use super::recoveries::Recoveries;
 
-/// After this time, a server that no other can prevent from winning an election leads, unless its log lacks
-/// something.
+/// An unopposed server becomes leader within this time, unless its log is out of date.
 const LEADS_WITHIN: Duration = Duration::from_secs(5);
 
-/// The commands that a leader gets one after the other when nothing is wrong any more, and the time between two of them.
-/// Together they take longer than the shortest election timeout.
+/// The number of commands streamed to the leader after the faults end, and the interval between them. The stream
+/// lasts longer than the shortest election timeout.
 const STREAM: (usize, Duration) = (400, Duration::from_millis(1));
 
-/// The commands that it gets at once then.
+/// The number of commands in the burst that follows the stream.
 const BURST: usize = 150;
 
-/// One seed in this many has such a load, because it costs more than the storm.
+/// Only one seed in this many runs that load, because it costs more than the storm itself.
 const LOADED: u64 = 4;
 
 /// Several election timeouts.
@@ -43,8 +42,8 @@ impl Cluster {
         nemesis::run(self, storm)
     }
 
-    /// Has each server that has recovered from something lead, one after the other, and the cluster agree on a
-    /// command. Then no server starts an election, though the leader is busy for a moment.
+    /// Makes each recovered server leader in turn, and commits a command each time. Then checks that no server starts
+    /// an election, even while the leader is briefly under load.
     fn check_recovery(&mut self, recovered: &[ServerId]) {
         for &server in recovered {
             self.have_lead(server);
@@ -61,7 +60,7 @@ impl Cluster {
         });
     }
 
-    /// Gives a leader many commands, and measures how long the last of them take.
+    /// Submits many commands to a leader, and measures how long the final burst takes.
     fn keep_busy(&mut self, leader: ServerId) {
         for _ in 0..STREAM.0 {
             let command = self.fresh_command();
@@ -75,15 +74,15 @@ impl Cluster {
         }
     }
 
-    /// Waits until all faults and their consequences are over.
+    /// Waits until all faults and their effects have ended.
     fn wait_until_fault_free(&mut self) {
         while self.fault_free_since().is_none() {
             self.sleep(POLL_INTERVAL);
         }
     }
 
-    /// Helps a server to lead: until it does, the requests of all others are lost. Gives up after some time,
-    /// as the others refuse their votes if they have more in their logs.
+    /// Helps a server become leader by dropping the requests of all others until it wins. Gives up after a while,
+    /// because servers with more up-to-date logs deny their votes.
     pub fn have_lead(&mut self, server: ServerId) {
         if !self.is_readable() {
             return;

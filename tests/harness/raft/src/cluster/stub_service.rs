@@ -1,7 +1,7 @@
-//! The stub service above each server in lab 2: it receives what the server applies, and takes snapshots.
+//! The stub service on top of each server in lab 2. It reads the apply channel and takes snapshots.
 //!
-//! Its state is the last index that it has received; the checks decide whether it receives the right messages.
-//! A snapshot holds that index, and padding that grows with it, so that snapshots cost bytes on the wire.
+//! Its state is the last index that it has received; the checks verify that it receives the right messages. A
+//! snapshot contains that index, plus padding proportional to it so that snapshots cost bandwidth.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -16,17 +16,17 @@ use labrpc::{Disk, World};
 
 use crate::monitor::Monitor;
 
-/// The services of a cluster: the messages that they have received, and when they make snapshots.
+/// The services of a cluster: the messages that they have received, and when they take snapshots.
 #[derive(Debug)]
 pub(crate) struct Services {
     /// For each server, the last index that its service has received.
     applied: RefCell<Vec<Index>>,
     commands: RefCell<BTreeMap<Index, Command>>,
-    /// The number of commands after which a service makes a snapshot; 0 for never.
+    /// The number of commands between snapshots; 0 for never.
     snapshot_every: Cell<usize>,
-    /// The only server whose service makes snapshots; `None` for all.
+    /// The only server whose service takes snapshots; `None` for all.
     snapshot_on: Cell<Option<ServerId>>,
-    /// True if a service calls `get_state` of its server after each message.
+    /// True if a service calls `get_state` on its server after each message.
     calls_back: Cell<bool>,
 }
 
@@ -117,7 +117,7 @@ fn snapshot_of(index: Index) -> Bytes {
     snapshot.into()
 }
 
-/// The index in a snapshot; `None` if no service has made these bytes.
+/// The index stored in a snapshot; `None` if no service produced these bytes.
 fn index_of(snapshot: &Bytes) -> Option<Index> {
     let index = Index::from_le_bytes(*snapshot.first_chunk()?);
     (snapshot.len() == size_of_snapshot(index)).then_some(index)
@@ -127,7 +127,7 @@ fn size_of_snapshot(index: Index) -> usize {
     size_of::<Index>().saturating_add(index.saturating_mul(BYTES_PER_COMMAND))
 }
 
-/// Starts the service of a server, on the server's node.
+/// Starts a server's service on that server's node.
 pub(crate) fn start(
     world: &World,
     services: &Rc<Services>,

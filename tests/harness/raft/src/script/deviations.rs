@@ -1,4 +1,4 @@
-//! Designs that differ from Figure 2: those that a script has to allow for, and one that the contract rules out.
+//! Deviations from Figure 2: those that scripts must tolerate, and one that the contract rules out.
 
 use std::time::Duration;
 
@@ -11,15 +11,14 @@ use labrpc::Stuck;
 
 use super::{S0, STANDS_WITHIN, Script, command};
 
-/// After this long without a leader, no server ignores vote requests. It is longer than the longest election timeout in
-/// use.
+/// No server ignores vote requests after this long without a leader. It exceeds the longest election timeout in use.
 const SILENCE: Duration = Duration::from_secs(3);
 
 impl Script {
-    /// True if S0 has resigned since it took the script's last command, and now leads again.
+    /// True if S0 has stepped down since it accepted the script's last command, and is now leader again.
     ///
-    /// A leader may resign while it hears from no majority. When it has won a later term, it commits the entries that
-    /// it has only along with a new one (5.4.2), so this starts one.
+    /// A leader may step down when it does not hear from a majority. After winning a higher term, it can commit its
+    /// existing entries only together with a new one (5.4.2), so this submits a command.
     pub(super) fn leads_again(&self) -> bool {
         let Some(term) = self.started_in.get() else { return false };
         let has_won = || self.message_log.has_led_again_after(term);
@@ -28,17 +27,18 @@ impl Script {
             && self.start(&command("of its new term")).is_some()
     }
 
-    /// The violation that a script ends with: `violation`, unless S0's design explains it.
+    /// The violation to report: `violation`, unless S0's design explains it.
     pub(super) fn explained(&self, violation: Violation) -> Violation {
         let own = self.message_log.own_request().filter(|_| violation.rule.class == Class::Liveness);
         match own {
-            // S0 may be waiting for the answer.
-            Some(kind) => self.not_judged(&format!("sends {kind} requests too")),
+            // S0 may be waiting for a reply to that request.
+            Some(kind) => self.not_judged(&format!("also sends {kind} requests")),
             None => self.ignores_candidates().unwrap_or_else(|| self.with_busy_thread(violation)),
         }
     }
 
-    /// Adds the thread of S0 that has waited for a second or more, and may be the reason why nothing happens.
+    /// Appends a note about any thread of S0 that has been blocked for a second or more and may explain the lack of
+    /// progress.
     fn with_busy_thread(&self, mut violation: Violation) -> Violation {
         let waiting = self.world().waiting_threads(node_of(S0));
         let since = |stuck: &Stuck| self.now().saturating_sub(stuck.since);
@@ -49,30 +49,31 @@ impl Script {
             let (thread, place) = (short_name(&stuck.place), &stuck.place.line);
             let (what, seconds) = (&stuck.waiting_for, since(stuck).as_secs_f64());
             violation.seen.push_str(&format!(
-                "\nMeanwhile, {thread} has waited for {what} at {place} for {seconds:.1} s."
+                "\nMeanwhile, {thread} has been waiting for {what} at {place} for {seconds:.1} s."
             ));
         }
         violation
     }
 
-    /// Says that this test cannot judge S0, whose messages are not the paper's.
+    /// Reports that this test cannot check S0, because S0 does not use the paper's RPCs.
     pub(super) fn not_judged(&self, why: &str) -> Violation {
         Violation::new(
             rule::PAPERS_MESSAGES,
-            "a server that uses them too",
-            format_args!("not judged: this server {why}, which scripted peers do not understand"),
+            "the server uses the paper's messages",
+            format_args!("not checked: this server {why}, which scripted peers do not understand"),
         )
     }
 
-    /// Notes whether S0 has ignored a vote request, as its answer shows.
+    /// Records whether S0's reply shows that it ignored a vote request.
     pub(super) fn note_answer(&self, args: &RequestVoteArgs, reply: &RequestVoteReply) {
         self.ignored.set((reply.term < args.term).then_some(args.term));
     }
 
-    /// What to report instead of a failure that comes from the rule at the end of section 6 of the paper: a server
-    /// that hears from its leader ignores vote requests.
+    /// The violation to report instead, if the failure is caused by the rule at the end of section 6 of the paper: a
+    /// server that hears from its leader ignores vote requests.
     ///
-    /// S0 has that rule if it ignored the last request, but not one that comes after a long silence.
+    /// S0 implements that rule if it ignored the last request, but handles one sent after a long period without a
+    /// leader.
     fn ignores_candidates(&self) -> Option<Violation> {
         let ignored = self.ignored.take()?;
         let at = self.now();
@@ -84,11 +85,11 @@ impl Script {
             at,
             ..Violation::new(
                 rule::CANDIDATES_HEARD,
-                format_args!("S0 adopts term {ignored} and votes by the rules of Figure 2"),
+                format_args!("S0 adopts term {ignored} and votes according to Figure 2"),
                 format_args!(
-                    "S0 ignores vote requests while it hears from a leader: it ignored one of term {ignored}, but \
-                     not one that came after {} s of silence.\nThe end of section 6 of the Raft paper has this rule, but \
-                     only for clusters whose members change. Leave it out here.",
+                    "S0 ignores vote requests while it hears from a leader: it ignored a request in term \
+                     {ignored}, but not one sent after {} s without a leader.\nSection 6 of the Raft paper \
+                     ends with this rule, but only for clusters with membership changes. Leave it out here.",
                     SILENCE.as_secs()
                 ),
             )

@@ -1,8 +1,7 @@
 //! The messages between S0 and its scripted peers, as evidence of what S0 should have committed.
 //!
-//! When nothing reaches S0's service, a report says why that is wrong: S0 itself has told others that more is
-//! committed, a majority has acknowledged its entries, its leader has told it so, or S0 has not sent its
-//! entries to the others.
+//! When an entry fails to reach S0's service, the report explains why it should have: S0 itself advertised a higher
+//! commit index, a majority acknowledged the entry, S0's leader reported it as committed, or S0 never replicated it.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -21,23 +20,23 @@ pub(crate) struct MessageLog {
     servers: usize,
     by: NodeId,
     facts: RefCell<State>,
-    /// The state on S0's disk: now, and when S0 last answered a request.
+    /// The state on S0's disk now, and when S0 last replied to a request.
     disk: RefCell<[PersistentState; 2]>,
 }
 
-/// Covers S0's present incarnation.
+/// The state of S0's current incarnation.
 #[derive(Default)]
 struct State {
-    /// Requests to and from S0, by the number of their call. Vote requests are left out.
+    /// Requests to and from S0, keyed by call number. Excludes vote requests.
     requests: BTreeMap<u64, RaftRequest>,
     led: Option<Led>,
-    /// The last AppendEntries that S0 has answered.
+    /// The last AppendEntries that S0 replied to.
     followed: Option<Followed>,
-    /// The kind of a request that S0 has sent and that is not in the paper.
+    /// The kind of a non-standard request that S0 has sent, if any.
     own_request: Option<&'static str>,
 }
 
-/// The latest term in which S0 has sent messages as a leader.
+/// The highest term in which S0 has sent messages as leader.
 struct Led {
     term: Term,
     /// The highest `leader_commit` that it has sent.
@@ -46,7 +45,7 @@ struct Led {
     sent: Index,
     /// The last entry that each peer has acknowledged.
     stored: BTreeMap<ServerId, EntryId>,
-    /// The last of its messages in this term that was refused.
+    /// Its last rejected request in this term.
     refused: Option<(ServerId, AppendEntriesArgs)>,
 }
 
@@ -54,7 +53,7 @@ struct Followed {
     leader: ServerId,
     args: AppendEntriesArgs,
     success: bool,
-    /// The last entry that is committed by the messages that S0 has accepted.
+    /// The commit index implied by the messages that S0 has accepted.
     commit: Index,
 }
 
@@ -72,19 +71,19 @@ impl MessageLog {
         Rc::new(MessageLog { servers, by: node_of(0), facts: RefCell::default(), disk: RefCell::default() })
     }
 
-    /// The state that was on S0's disk when S0 last answered a request. Later saves came too late for that answer.
+    /// The state on S0's disk when S0 last replied to a request. Subsequent saves are too late for that reply.
     pub(crate) fn disk_when_answered(&self) -> PersistentState {
         self.disk.borrow()[1].clone()
     }
 
-    /// True if S0 has led a term after `term`, without following anybody in between.
+    /// True if S0 has been leader in a term above `term`, without following another leader in between.
     pub(crate) fn has_led_again_after(&self, term: Term) -> bool {
         let State { led, followed, .. } = &*self.facts.borrow();
         led.as_ref().is_some_and(|led| led.term > term)
             && followed.as_ref().is_none_or(|followed| followed.args.term <= term)
     }
 
-    /// The kind of a request that S0 has sent and that is not in the paper.
+    /// The kind of a non-standard request that S0 has sent, if any.
     pub(crate) fn own_request(&self) -> Option<&'static str> {
         self.facts.borrow().own_request
     }
@@ -98,7 +97,7 @@ impl MessageLog {
             (_, Some(followed)) => reason_as_follower(followed, applied),
             _ => Reason {
                 rule: rule::COMMITTED_IS_APPLIED,
-                seen: "S0 has led no term, and answered no leader".into(),
+                seen: "S0 has neither been leader nor replied to a leader".into(),
             },
         }
     }
@@ -109,8 +108,8 @@ impl MessageLog {
             return Reason {
                 rule: rule::COMMITTED_IS_APPLIED,
                 seen: format!(
-                    "S0 passes nothing to `apply` after entry {applied}, though its own messages say that \
-                     entries up to {commit} are committed"
+                    "S0 has sent nothing to `apply` after entry {applied}, although its own messages show \
+                     that entries up to {commit} are committed"
                 ),
             };
         }
@@ -124,8 +123,8 @@ impl MessageLog {
             return Reason {
                 rule: rule::LEADER_COMMITS,
                 seen: format!(
-                    "S0 does not commit entry {index}, though {} of {} servers have stored it: S0, which \
-                     leads term {term}, and {}.\nIts messages say that {}",
+                    "S0 has not committed entry {index}, although {} of {} servers have stored it: S0, the \
+                     leader of term {term}, and {}.\nIts messages show that {}",
                     have(index).len() + 1,
                     self.servers,
                     names(&have(index)),
@@ -146,11 +145,11 @@ impl MessageLog {
             0 => "no entries".into(),
             last => format!("entries up to {last}"),
         };
-        let refused = refused.as_ref().map(|(peer, args)| format!(".\nS{peer} refused {args:?}"));
+        let refused = refused.as_ref().map(|(peer, args)| format!(".\nS{peer} rejected {args:?}"));
         Reason {
             rule: rule::SENT_UNTIL_STORED,
             seen: format!(
-                "S0, leading term {term}, has sent {has_sent}, and the others have stored: {}{}",
+                "S0, leader of term {term}, has sent {has_sent}, and the followers have stored: {}{}",
                 answered.join(", "),
                 refused.unwrap_or_default()
             ),
@@ -222,17 +221,17 @@ fn reason_as_follower(followed: &Followed, applied: Index) -> Reason {
         return Reason {
             rule: rule::FOLLOWER_COMMITS,
             seen: format!(
-                "S0 has accepted messages that say that entries up to {commit} are committed, but it passes \
-                 nothing to `apply` after entry {applied}.\nThe last of them came from S{leader}: {args:?}"
+                "S0 accepted messages showing that entries up to {commit} are committed, but has sent \
+                 nothing to `apply` after entry {applied}.\nThe last message came from S{leader}: {args:?}"
             ),
         };
     }
     let (rule, answer) = if *success {
         (rule::COMMITTED_IS_APPLIED, "accepted")
     } else {
-        (rule::FOLLOWER_ACCEPTS_AND_COMMITS, "refused")
+        (rule::FOLLOWER_ACCEPTS_AND_COMMITS, "rejected")
     };
-    Reason { rule, seen: format!("S0 {answer} the last message of its leader S{leader}: {args:?}") }
+    Reason { rule, seen: format!("S0 {answer} the last message from its leader S{leader}: {args:?}") }
 }
 
 impl State {

@@ -1,4 +1,4 @@
-//! The messages that scripts are made of, and a log that answers as a correct follower would.
+//! Message constructors for scripts, and a log that responds like a correct follower.
 
 use labraft::{
     AppendEntriesArgs, AppendEntriesReply, ApplyMsg, Command, ConflictHint, Entry, EntryId, Index,
@@ -12,8 +12,8 @@ pub fn command(text: &str) -> Command {
     Command(text.as_bytes().into())
 }
 
-/// Entries of these terms, from index `first` on. Their commands name index and term: `3@2` is entry 3, of
-/// term 2.
+/// Entries with these terms, starting at index `first`. Each command spells out its index and term: `3@2` is entry 3,
+/// of term 2.
 pub fn entries(first: Index, terms: &[Term]) -> Vec<Entry> {
     let entry = |(index, &term): (Index, &Term)| Entry { term, command: command(&format!("{index}@{term}")) };
     (first..).zip(terms).map(entry).collect()
@@ -46,7 +46,7 @@ pub fn heartbeat(term: Term, leader_id: ServerId) -> AppendEntriesArgs {
     append(term, leader_id, NO_ENTRY, &[], 0)
 }
 
-/// AppendEntries with entries of these terms, after the entry `previous`.
+/// An AppendEntries request with entries of these terms, following the entry `previous`.
 pub fn append(
     term: Term,
     leader_id: ServerId,
@@ -66,27 +66,27 @@ pub fn snapshot(term: Term, leader_id: ServerId, last: EntryId) -> InstallSnapsh
     InstallSnapshotArgs { term, leader_id, last_included_index, last_included_term, snapshot }
 }
 
-/// A scripted peer's log, which answers as a correct follower does.
+/// A scripted peer's log, which responds like a correct follower.
 #[derive(Clone, Debug, Default)]
 pub struct FollowerLog {
     /// The terms of its entries, from index 1 on.
     pub terms: Vec<Term>,
-    /// True if its refusals tell the leader where to continue.
+    /// True if its rejections include a conflict hint.
     pub hints: bool,
 }
 
 impl FollowerLog {
-    /// A follower with entries of these terms, which refuses without hints.
+    /// A follower with entries of these terms that returns no conflict hints.
     pub fn new(terms: &[Term]) -> FollowerLog {
         FollowerLog { terms: terms.to_vec(), hints: false }
     }
 
-    /// A follower with entries of these terms, which gives hints.
+    /// A follower with entries of these terms that returns conflict hints.
     pub fn with_hints(terms: &[Term]) -> FollowerLog {
         FollowerLog { hints: true, ..FollowerLog::new(terms) }
     }
 
-    /// Answers AppendEntries as Raft Figure 2 says for its receiver.
+    /// Handles AppendEntries as specified in Figure 2 of the Raft paper.
     pub fn append_entries(&mut self, args: &AppendEntriesArgs) -> AppendEntriesReply {
         let term = args.term;
         let of_previous = match args.prev_log_index {

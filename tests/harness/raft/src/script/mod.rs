@@ -1,11 +1,11 @@
-//! Scripted peers: the harness plays every server but S0, message by message.
+//! Scripted peers: the harness simulates every server except S0, message by message.
 //!
-//! A script tests a single rule, or stages a run that would hardly happen by chance. Its peers speak to the
-//! student's server over the wire, so a script depends on nothing inside that server, and code that is still
-//! missing matters only once the script reaches it.
+//! A script tests a single rule, or sets up an execution that would rarely occur by chance. Its peers talk to the
+//! student's server over the network, so a script does not depend on that server's internals, and unimplemented code
+//! matters only if the script reaches it.
 //!
-//! `messages.rs` has the messages that scripts are made of, `network.rs` and `stalls.rs` have the faults, and `timeouts.rs`
-//! copes with election timeouts that are unknown.
+//! `messages.rs` has the message constructors, `network.rs` and `stalls.rs` have the faults, and `timeouts.rs` deals
+//! with unknown election timeouts.
 
 mod deviations;
 mod message_log;
@@ -54,10 +54,10 @@ use crate::server::{Messages, Server};
 /// The student's server in every script.
 const S0: ServerId = 0;
 
-/// A server that hears from no leader starts an election within this time, whatever its timeouts are.
+/// A server that does not hear from a leader starts an election within this time, whatever its timeouts are.
 const STANDS_WITHIN: Duration = SILENCE_MAX;
 
-/// Starts a service above S0, and returns the handlers that it offers.
+/// Starts a service on top of S0, and returns the handlers that it exposes.
 pub type StartService = Rc<dyn Fn(&Arc<Raft>, Receiver<ApplyMsg>, Persister) -> Handlers>;
 
 /// The student's server S0 among scripted peers.
@@ -72,17 +72,17 @@ pub struct Script {
     random: Stream,
     /// For each peer whose replies are held, the rule that holds them.
     holding: RefCell<BTreeMap<ServerId, LinkRuleId>>,
-    /// The number of arrived requests that the script has read.
+    /// The number of received requests that the script has read.
     read: usize,
-    /// The term in which S0 last took a command from the script.
+    /// The term in which S0 last accepted a command from the script.
     started_in: Cell<Option<Term>>,
     /// The term of the last vote request that S0 has ignored.
     ignored: Cell<Option<Term>>,
 }
 
 impl Script {
-    /// Starts S0 and `servers - 1` scripted peers, which at first refuse votes and accept every leader. The
-    /// harness plays the service above S0, unless `above` starts another one.
+    /// Starts S0 and `servers - 1` scripted peers, which initially deny votes and accept every leader. S0 runs a stub
+    /// service, unless `above` starts a different one.
     pub fn new(context: &Context, above: Option<StartService>) -> Script {
         let (world, nodes) = (context.world(), context.nodes());
         let servers = nodes.servers;
@@ -148,13 +148,13 @@ impl Script {
         &mut self.random
     }
 
-    /// Lets virtual time pass.
+    /// Sleeps for `span` of virtual time.
     pub fn sleep(&self, span: Duration) {
         thread::sleep(span);
     }
 
     /// Fails the run if `condition` is false: see [`Context::expect`]. A test that waits for something calls
-    /// [`Script::fail`] instead, when time is up.
+    /// [`Script::fail`] instead when it times out.
     pub fn expect(&self, rule: Rule, expected: impl Display, condition: bool, seen: impl Display) {
         self.context
             .check(rule, expected, condition, seen)
@@ -171,7 +171,7 @@ impl Script {
         self.end_run(Violation::new(rule, expected, seen))
     }
 
-    /// The simulated world.
+    /// The simulator.
     pub fn world(&self) -> &World {
         self.context.world()
     }
@@ -185,10 +185,10 @@ impl Script {
         self.context.measure(name, value);
     }
 
-    /// S0's term, and whether it claims to lead.
+    /// S0's term, and whether it claims to be leader.
     pub fn get_state(&self) -> (Term, bool) {
         let state = self.server.get_state(self.world()).unwrap_or_else(|violation| self.end_run(violation));
-        state.expect("scripts ask S0 only while it is up")
+        state.expect("scripts query S0 only while it is up")
     }
 }
 
@@ -207,7 +207,7 @@ impl Script {
         news
     }
 
-    /// Waits up to `limit` for a request that `wanted` picks, and skips all before it.
+    /// Waits up to `limit` for a request that matches `wanted`, skipping all earlier requests.
     pub fn next_request(&mut self, limit: Duration, wanted: impl Fn(&Arrived) -> bool) -> Option<Arrived> {
         let deadline = self.now() + limit;
         loop {
@@ -228,9 +228,9 @@ impl Script {
         }
     }
 
-    /// Waits until S0 starts an election in a term after `after`. Returns its first vote request to arrive,
-    /// and when that was. Requests of earlier terms may arrive late, because a thread was slow to send them.
-    /// Fails the run if S0 does not stand within ten seconds.
+    /// Waits until S0 starts an election in a term above `after`. Returns the first vote request to arrive, with its
+    /// arrival time. Requests from lower terms may arrive late if a thread was slow to send them. Fails the run if S0
+    /// does not start an election within ten seconds.
     pub fn wait_for_candidate(&mut self, after: Term) -> (Duration, RequestVoteArgs) {
         let limit = STANDS_WITHIN;
         let stood = self.next_request(limit, |arrived| arrived.is_candidacy_after(after));
@@ -238,19 +238,18 @@ impl Script {
             Some(Arrived { at, request: RaftRequest::Vote(args), .. }) => (at, args),
             _ => self.fail(
                 rule::STANDS_WITHOUT_LEADER,
-                format_args!("S0 asks for votes within {:.1} s", limit.as_secs_f64()),
-                "S0 does not stand for election, though it hears of no leader".to_string(),
+                format_args!("S0 requests votes within {:.1} s", limit.as_secs_f64()),
+                "S0 did not start an election, although it heard from no leader".to_string(),
             ),
         }
     }
 
-    /// Has every peer vote for S0, and returns the term that it leads. Fails the run if it does not become
-    /// leader.
+    /// Elects S0 with the votes of all peers, and returns its term. Fails the run if it does not become leader.
     pub fn elect(&mut self) -> Term {
         self.elect_after(0)
     }
 
-    /// Like [`Script::elect`], in a term after `after`.
+    /// Like [`Script::elect`], but in a term above `after`.
     pub fn elect_after(&mut self, after: Term) -> Term {
         self.grant_votes();
         self.forget();
@@ -260,16 +259,16 @@ impl Script {
             Some(arrived) => arrived.request.term(),
             None => self.fail(
                 rule::WINNER_SPEAKS,
-                format_args!("S0 leads term {} and sends AppendEntries", args.term),
-                "S0 got every vote, but sends no AppendEntries".to_string(),
+                format_args!("S0 becomes leader in term {} and sends AppendEntries", args.term),
+                "S0 won every vote, but sent no AppendEntries".to_string(),
             ),
         }
     }
 }
 
-/// The peers' answers and requests.
+/// The peers' replies and requests.
 impl Script {
-    /// Has the peers answer vote requests with `answer` from now on.
+    /// Sets the peers' handler for vote requests.
     pub fn answer_votes(
         &self,
         answer: impl Fn(ServerId, &RequestVoteArgs) -> RequestVoteReply + Send + 'static,
@@ -277,7 +276,7 @@ impl Script {
         self.peers.lock().vote = Box::new(answer);
     }
 
-    /// Has the peers answer AppendEntries with `answer` from now on.
+    /// Sets the peers' handler for AppendEntries.
     pub fn answer_appends(
         &self,
         answer: impl FnMut(ServerId, &AppendEntriesArgs) -> AppendEntriesReply + Send + 'static,
@@ -285,8 +284,8 @@ impl Script {
         self.peers.lock().append = Box::new(answer);
     }
 
-    /// Has S1, S2, ... answer AppendEntries as correct followers with these logs from now on. The script may
-    /// read and change the logs that it gets back.
+    /// Makes S1, S2, ... handle AppendEntries like correct followers with these logs. The script may read and modify
+    /// the returned logs.
     pub fn answer_appends_truthfully(&self, logs: &[FollowerLog]) -> Arc<Mutex<Vec<FollowerLog>>> {
         let logs = Arc::new(Mutex::new(logs.to_vec()));
         let answering = logs.clone();
@@ -294,36 +293,36 @@ impl Script {
         logs
     }
 
-    /// Has the peers grant every vote from now on.
+    /// Makes the peers grant every vote from now on.
     pub fn grant_votes(&self) {
         self.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: true });
     }
 
-    /// Has `peer` ask S0 for its vote. Fails the run if S0 does not answer.
+    /// Sends RequestVote from `peer` to S0. Fails the run if S0 does not reply.
     pub fn request_vote(&self, peer: ServerId, args: RequestVoteArgs) -> RequestVoteReply {
         let reply = self.ask(peer, args.clone());
         self.note_answer(&args, &reply);
         reply
     }
 
-    /// Has `peer` send AppendEntries to S0, as a leader does. Fails the run if S0 does not answer.
+    /// Sends AppendEntries from `peer` to S0. Fails the run if S0 does not reply.
     pub fn append_entries(&self, peer: ServerId, args: AppendEntriesArgs) -> AppendEntriesReply {
         self.ask(peer, args)
     }
 
-    /// Has `peer` send its snapshot to S0, as a leader does. Fails the run if S0 does not answer.
+    /// Sends InstallSnapshot from `peer` to S0. Fails the run if S0 does not reply.
     pub fn install_snapshot(&self, peer: ServerId, args: InstallSnapshotArgs) -> InstallSnapshotReply {
         self.ask(peer, args)
     }
 
-    /// Has `peer` send `args` to S0. Returns `None` if no reply comes, as when S0 crashes while it handles
-    /// them.
+    /// Sends `args` from `peer` to S0. Returns `None` if there is no reply, for example because S0 crashes while
+    /// handling the request.
     pub fn try_ask<R: labrpc::Request>(&self, peer: ServerId, args: R) -> Option<R::Reply> {
         let call = move || Peer::simulated(node_of(S0)).call(&args);
         self.world().on(node_of(peer), CALLS_RETURN_WITHIN, call).ok().flatten()
     }
 
-    /// Has `peer` send `args` to S0, and does not wait. The reply will be in the returned cell.
+    /// Sends `args` from `peer` to S0 without waiting. The reply is stored in the returned cell.
     pub fn send<R: labrpc::Request>(&self, peer: ServerId, args: R) -> Rc<RefCell<Option<R::Reply>>> {
         let reply = Rc::new(RefCell::new(None));
         let slot = reply.clone();
@@ -340,8 +339,8 @@ impl Script {
             Ok(Some(reply)) => reply,
             _ => self.fail(
                 rule::REQUEST_ANSWERED,
-                format_args!("S0 answers S{peer}'s {}", R::KIND),
-                format_args!("S0 has not answered for {} s: {text}", ANSWER_WITHIN.as_secs()),
+                format_args!("S0 replies to S{peer}'s {}", R::KIND),
+                format_args!("S0 did not reply within {} s: {text}", ANSWER_WITHIN.as_secs()),
             ),
         }
     }
@@ -349,7 +348,7 @@ impl Script {
 
 /// S0's log, service and disk.
 impl Script {
-    /// Has S0 start agreement on `command`. Returns `None` if it says that it is not the leader.
+    /// Submits `command` to S0. Returns `None` if S0 reports that it is not the leader.
     pub fn start(&self, command: &Command) -> Option<EntryId> {
         let started = self.server.start_command(self.world(), command.clone());
         let started = started.unwrap_or_else(|violation| self.end_run(violation));
@@ -359,35 +358,35 @@ impl Script {
         started
     }
 
-    /// Has S0, which leads, start agreement on `command`. Fails the run if it says that it is not the leader.
+    /// Submits `command` to S0, which must be leader. Fails the run if S0 reports that it is not.
     pub fn start_as_leader(&self, command: &Command) -> EntryId {
         self.start(command).unwrap_or_else(|| {
             self.fail(
                 rule::LEADER_STARTS,
-                format_args!("S0, which leads, takes {command:?}"),
-                "S0's `start` says that it is not the leader",
+                format_args!("S0, the leader, accepts {command:?}"),
+                "S0's `start` reported that S0 is not the leader",
             )
         })
     }
 
-    /// The messages that S0's service has received in S0's present incarnation.
+    /// The messages that S0's service has received in S0's current incarnation.
     pub fn applied(&self) -> Vec<ApplyMsg> {
         self.service.applied.borrow().clone()
     }
 
-    /// Has the service make a snapshot once it has received entry `index`.
+    /// Makes the service take a snapshot once it has received entry `index`.
     pub fn snapshot_at(&self, index: Index) {
         self.service.snapshot_at.set(index);
     }
 
-    /// Has the service sleep for `span` once it has received entry `index`, before it makes a snapshot there
-    /// or receives more.
+    /// Makes the service sleep for `span` after receiving entry `index`, before it takes a snapshot there or receives
+    /// anything else.
     pub fn slow_at(&self, index: Index, span: Duration) {
         self.service.slow_at.set((index, span));
     }
 
-    /// Waits until S0's service has received this number of messages, and returns all that it has received.
-    /// Fails the run if they take longer than a fair network allows.
+    /// Waits until S0's service has received this many messages, and returns everything that it has received. Fails
+    /// the run if that takes longer than it should on a fault-free network.
     pub fn wait_applied(&self, messages: usize) -> Vec<ApplyMsg> {
         let all_come = || self.service.applied.borrow().len() >= messages;
         let come = || self.wait_until(AGREED_WITHIN, SCRIPT_POLL, all_come);
@@ -409,8 +408,8 @@ impl Script {
         self.fail(rule, format_args!("{expected} within {seconds} s"), format_args!("{seen}.\n{has}."));
     }
 
-    /// Waits until the log on S0's disk begins after entry `index`. Fails the run if that takes longer than a
-    /// fair network allows.
+    /// Waits until the log on S0's disk begins after entry `index`. Fails the run if that takes longer than it should
+    /// on a fault-free network.
     pub fn wait_for_cut(&self, index: Index) {
         let mut disk = PersistentState::default();
         let is_cut = self.wait_until(AGREED_WITHIN, Duration::from_millis(5), || {
@@ -422,7 +421,7 @@ impl Script {
             format_args!("S0 saves a state whose snapshot covers entries up to {index}"),
             is_cut,
             format_args!(
-                "S0's service has made a snapshot up to entry {index}, but {} s later S0's disk still has \
+                "S0's service took a snapshot up to entry {index}, but {} s later S0's disk still has \
                  {disk:?}",
                 AGREED_WITHIN.as_secs()
             ),
@@ -434,7 +433,7 @@ impl Script {
         Persister::new(Disk::simulated(node_of(S0))).load()
     }
 
-    /// The state that was on S0's disk when S0 last answered a request.
+    /// The state on S0's disk when S0 last replied to a request.
     pub fn disk_when_answered(&self) -> PersistentState {
         self.message_log.disk_when_answered()
     }
@@ -444,8 +443,8 @@ impl Script {
         Disk::simulated(node_of(S0)).read_blob()
     }
 
-    /// Has S0 crash when it reaches `moment` for the `nth` time from now, counted from 1. Messages that it
-    /// sent before still arrive.
+    /// Crashes S0 when it reaches `moment` for the `nth` time from now, counted from 1. Messages that it has already
+    /// sent still arrive.
     pub fn crash_at(&self, moment: Moment, nth: u32) {
         self.world().crash_at(node_of(S0), moment, nth, InFlight::Delivered);
     }
@@ -456,7 +455,7 @@ impl Script {
         self.world().crash(node_of(S0));
     }
 
-    /// Restarts S0 from what it has saved, after a crash if it is up.
+    /// Restarts S0 from its persisted state, crashing it first if it is up.
     pub fn restart(&self) {
         self.crash();
         self.server.forget();

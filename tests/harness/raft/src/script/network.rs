@@ -1,4 +1,4 @@
-//! Faults of the network between S0 and its scripted peers.
+//! Network faults between S0 and its scripted peers.
 
 use harness_core::node_of;
 use labraft::ServerId;
@@ -7,7 +7,7 @@ use labrpc::{Effect, Kinds, Leg, LinkRule, LinkRuleId, Links};
 use super::{S0, Script};
 
 impl Script {
-    /// Loses `peer`'s replies to S0 from now on. Requests still reach it.
+    /// Drops `peer`'s replies to S0 from now on. Requests still reach it.
     pub fn silence(&self, peer: ServerId) {
         self.reply_rule(peer, Effect::Lose(1.0));
     }
@@ -24,17 +24,17 @@ impl Script {
         self.holding.borrow_mut().insert(peer, rule);
     }
 
-    /// Loses all requests of S0 from now on.
+    /// Drops all of S0's requests from now on.
     pub fn lose_requests(&self) {
         self.request_rule(Links::From(node_of(S0)));
     }
 
-    /// Loses S0's requests to `peer` from now on.
+    /// Drops S0's requests to `peer` from now on.
     pub fn lose_requests_to(&self, peer: ServerId) {
         self.request_rule(Links::One(node_of(S0), node_of(peer)));
     }
 
-    /// Stops losing and holding messages. Those that are held stay held.
+    /// Stops dropping and holding messages. Messages that are already held stay held.
     pub fn end_rules(&self) {
         self.world().clear_rules();
     }
@@ -52,7 +52,7 @@ impl Script {
         self.release_held();
     }
 
-    /// Stops losing and holding messages, and releases those that are held.
+    /// Stops dropping and holding messages, and releases all held messages.
     pub fn release(&self) {
         self.end_rules();
         self.release_held();

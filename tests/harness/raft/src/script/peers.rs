@@ -1,4 +1,4 @@
-//! The servers that a script plays: what has arrived at them, and how they answer.
+//! Scripted peers: the requests that they have received, and how they reply.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use labrpc::{Handlers, World};
 
 use crate::message::RaftRequest;
 
-/// A request of S0's that has reached a scripted peer.
+/// A request from S0 that has reached a scripted peer.
 #[derive(Clone, Debug)]
 pub struct Arrived {
     /// When it arrived, in virtual time.
@@ -25,7 +25,7 @@ pub struct Arrived {
 }
 
 impl Arrived {
-    /// True for a vote request of a term after `term`.
+    /// True for a vote request in a term above `term`.
     pub fn is_candidacy_after(&self, term: Term) -> bool {
         matches!(&self.request, RaftRequest::Vote(args) if args.term > term)
     }
@@ -42,7 +42,7 @@ type AnswerVote = dyn Fn(ServerId, &RequestVoteArgs) -> RequestVoteReply + Send;
 type AnswerAppend = dyn FnMut(ServerId, &AppendEntriesArgs) -> AppendEntriesReply + Send;
 
 impl Default for Peers {
-    /// Peers that refuse votes and accept every leader.
+    /// Peers that deny votes and accept every leader.
     fn default() -> Peers {
         Peers {
             arrived: Vec::new(),
@@ -52,7 +52,7 @@ impl Default for Peers {
     }
 }
 
-/// Starts a peer, which records every request and answers it as `peers` says.
+/// Starts a peer that records every request and replies using the handlers in `peers`.
 pub(super) fn start_peer(world: &World, peer: ServerId, peers: &Arc<Mutex<Peers>>) {
     let (votes, appends, snapshots) = (peers.clone(), peers.clone(), peers.clone());
     let (clock, also, too) = (world.clone(), world.clone(), world.clone());
@@ -77,5 +77,5 @@ pub(super) fn start_peer(world: &World, peer: ServerId, peers: &Arc<Mutex<Peers>
                 InstallSnapshotReply { term: args.term }
             })
     });
-    assert_eq!(started, Ok(()), "a scripted peer starts at once");
+    assert_eq!(started, Ok(()), "a scripted peer starts immediately");
 }

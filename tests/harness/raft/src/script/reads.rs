@@ -1,4 +1,4 @@
-//! Reads at S0, which has to ask its scripted peers whether it still leads.
+//! Reads on S0, which must confirm its leadership with the scripted peers.
 
 use harness_core::limits::{ANSWER_WITHIN, SCRIPT_POLL};
 use harness_core::{Violation, rule};
@@ -8,12 +8,13 @@ use super::Script;
 use crate::server::Read;
 
 impl Script {
-    /// Calls S0's `read_index`, and does not wait.
+    /// Calls S0's `read_index` without waiting for the result.
     pub fn begin_read(&self) -> Read {
         self.server.begin_read(self.world(), |_| ())
     }
 
-    /// Waits until a read is over, and returns its index; `None` if the read must go into the log. Fails the run if
+    /// Waits for a read to complete, and returns its index; `None` if the read must go through the log. Fails the run
+    /// if
     /// `read_index` does not return.
     pub fn wait_read(&self, read: &Read) -> Option<Index> {
         let end = read.begun + ANSWER_WITHIN;
@@ -24,7 +25,7 @@ impl Script {
         read.index()
     }
 
-    /// Calls S0's `read_index`, and returns the index; `None` if the read must go into the log.
+    /// Calls S0's `read_index`, and returns the index; `None` if the read must go through the log.
     pub fn read_index(&self) -> Option<Index> {
         self.wait_read(&self.begin_read())
     }

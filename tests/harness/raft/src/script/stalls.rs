@@ -1,4 +1,4 @@
-//! Stalls of S0's threads, which make it act on what it knew a while ago.
+//! Stalls of S0's threads, which make it act on stale state.
 
 use std::time::Duration;
 
@@ -9,12 +9,13 @@ use labrpc::Leg;
 
 use super::{S0, Script};
 
-/// How often a script looks whether S0's threads have continued. Its peers' heartbeats can keep this pace.
+/// How often a script checks whether S0's threads have resumed. This is also a suitable heartbeat interval for its
+/// peers.
 const LOOK: Duration = Duration::from_millis(100);
 
 impl Script {
-    /// Has about half of S0's threads that receive such a message during `meanwhile` stall for `stall`, each at one of its
-    /// next steps.
+    /// Stalls about half of the threads of S0 that receive such a message while `meanwhile` runs. Each stalls for
+    /// `stall` at one of its next steps.
     pub fn stall_over(&self, leg: Leg, kind: &'static str, stall: Duration, meanwhile: impl FnOnce()) {
         let target = StallTarget { node: node_of(S0), kind, leg, span: stall };
         self.targeted_stalls.begin(target);
@@ -22,13 +23,13 @@ impl Script {
         self.targeted_stalls.end(target);
     }
 
-    /// Has S0 start agreement on `command`, on a thread that stalls for `stall` at one of its next steps.
+    /// Submits `command` to S0 on a thread that stalls for `stall` at one of its next steps.
     pub fn stall_over_start(&self, command: Command, stall: Duration) {
         let targeted_stalls = self.targeted_stalls.clone();
         self.server.begin_start(self.world(), command, move || targeted_stalls.stall_here(stall), |_| ());
     }
 
-    /// Waits until no thread of S0 is stalled any more, and a little longer. Calls `meanwhile` every 100 ms.
+    /// Waits until none of S0's threads is stalled, and then a little longer. Calls `meanwhile` every 100 ms.
     pub fn wait_for_stalls(&self, mut meanwhile: impl FnMut()) {
         let mut left = 3;
         while left > 0 {

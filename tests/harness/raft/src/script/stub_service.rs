@@ -1,5 +1,5 @@
-//! The service above S0: it receives what S0 applies, and makes a snapshot or is slow where the script asks
-//! for it.
+//! The stub service on top of S0. It reads the apply channel, and takes a snapshot or sleeps when the script requests
+//! it.
 
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
@@ -12,14 +12,14 @@ use super::messages::index_of;
 #[derive(Default)]
 pub(super) struct Service {
     pub(super) applied: RefCell<Vec<ApplyMsg>>,
-    /// The command after which it makes a snapshot; 0 for none.
+    /// The index after which it takes a snapshot; 0 for none.
     pub(super) snapshot_at: Cell<Index>,
-    /// The message at which it is slow, and for how long.
+    /// The index at which it sleeps, and for how long.
     pub(super) slow_at: Cell<(Index, Duration)>,
 }
 
 impl Service {
-    /// Takes a message from S0.
+    /// Handles a message from S0.
     pub(super) fn take(&self, raft: &Raft, message: ApplyMsg) {
         let index = index_of(&message);
         self.applied.borrow_mut().push(message);

@@ -1,10 +1,10 @@
 //! Scripts for a server whose election timeouts are unknown.
 //!
-//! Timeouts are the student's choice, and a dozen samples may not include a short one. Suppose they range
-//! from 150 to 1,500 ms, and the server sleeps until an old deadline before it checks the new one: then in
-//! one run out of four, the shortest of twelve is 600 ms or more. So a script never sends less often than the
-//! shortest timeouts in use require. Observed timeouts can only make it send more often, to a server that is
-//! quicker than usual.
+//! Students choose their own timeouts, and a dozen samples may not include a short one. Suppose that they range from
+//! 150 to 1,500 ms, and that the server sleeps until an old deadline before it checks the new one: in one run out of
+//! four, the shortest of twelve samples is then 600 ms or more. A script therefore always sends at least as often as
+//! the shortest timeouts in use require. Observed timeouts can only raise that rate, for a server with unusually
+//! short timeouts.
 
 use std::time::Duration;
 
@@ -14,18 +14,18 @@ use labraft::{ServerId, Term};
 use super::messages::heartbeat;
 use super::{STANDS_WITHIN, Script};
 
-/// The shortest timeout in use: that of the paper, which the chapter names.
+/// The shortest timeout in use: the paper's, which the chapter also mentions.
 const SHORTEST_IN_USE: Duration = Duration::from_millis(150);
 
-/// The number of candidacies that are timed.
+/// The number of election timeouts to sample.
 const TRIES: usize = 12;
 
-/// A server's election timeouts, as observed.
+/// A server's observed election timeouts.
 #[derive(Clone, Copy, Debug)]
 pub struct Timeouts {
     shortest: Duration,
     longest: Duration,
-    /// The last term that S0 showed. It may have stood again since.
+    /// The last term observed on S0. It may have started another election since.
     pub term: Term,
 }
 
@@ -33,22 +33,21 @@ impl Timeouts {
     /// A server that hears from its leader at this interval never starts an election. It is a quarter of the
     /// shortest timeout, in use or observed.
     ///
-    /// A correct server whose timeouts are 150 ms or more cannot stand: 38 ms, and 4 ms for a message and
-    /// its answer, are less than a third of that. Only a server that has timeouts below 42 ms, and showed
-    /// none below 150 ms, could.
+    /// A correct server with timeouts of 150 ms or more cannot time out: 38 ms plus a 4 ms round trip is less than a
+    /// third of that. Only a server that has timeouts below 42 ms, but showed none below 150 ms, could time out.
     pub fn interval(&self) -> Duration {
         self.shortest.min(SHORTEST_IN_USE) / 4
     }
 
-    /// The number of these intervals for which a script holds off an election. They take twice the longest
-    /// observed timeout, so a timer that nothing resets runs out meanwhile.
+    /// The number of intervals for which a script suppresses elections. Together they last twice the longest observed
+    /// timeout, so a timer that is never reset expires in that time.
     pub fn rounds(&self) -> u32 {
         let needed = 2 * self.longest.as_micros() / self.interval().as_micros().max(1);
         u32::try_from(needed).unwrap_or(u32::MAX).clamp(80, 4_000)
     }
 }
 
-/// The message that keeps a follower from standing, in the words of a report.
+/// Report text describing the message that should reset a follower's election timer.
 #[derive(Clone, Copy, Debug)]
 pub struct HeardOften {
     /// "a heartbeat arrives"
@@ -58,7 +57,7 @@ pub struct HeardOften {
 }
 
 impl Script {
-    /// Times S0 a dozen times, from a leader's heartbeat to its next candidacy.
+    /// Measures, a dozen times, how long S0 takes to start an election after a leader's heartbeat.
     pub fn watch_timeouts(&mut self) -> Timeouts {
         let mut seen = Timeouts { shortest: STANDS_WITHIN, longest: Duration::ZERO, term: 1_000 };
         for _ in 0..TRIES {
@@ -74,9 +73,9 @@ impl Script {
         seen
     }
 
-    /// Checks that S0 does not start an election while S1 leads and `speak` sends it messages. They arrive
-    /// often enough to hold off any election, and for longer than S0 has been seen to wait. `rule` and `what`
-    /// are for the report.
+    /// Checks that S0 does not start an election while S1 is leader and `speak` sends S0 messages. They arrive often
+    /// enough to suppress any election, and for longer than S0's longest observed timeout. `rule` and `what` are used
+    /// in the report.
     pub fn check_holds_off(&mut self, rule: Rule, what: &HeardOften, speak: impl Fn(&Script, Term)) {
         let timeouts = self.watch_timeouts();
         let (interval, term) = (timeouts.interval(), timeouts.term + 10);
@@ -94,9 +93,9 @@ impl Script {
             let waited = (stand.at - last).as_millis();
             self.fail(
                 rule,
-                format_args!("S0 stays in term {term}, as {} every {interval:.0?}", what.happens),
+                format_args!("S0 stays in term {term}, because {} every {interval:.0?}", what.happens),
                 format_args!(
-                    "S0 stood for election in term {}, {waited} ms after it had heard from its leader{}",
+                    "S0 started an election in term {}, {waited} ms after hearing from its leader{}",
                     stand.request.term(),
                     what.meanwhile
                 ),
@@ -104,9 +103,9 @@ impl Script {
         }
     }
 
-    /// Has `peer` lead a term above S0's, and returns that term. Scripts continue this way after a restart,
-    /// because S0 may have started an election at once, and then refuses messages of earlier terms. Afterwards
-    /// it is a follower with a whole timeout ahead.
+    /// Makes `peer` the leader of a term above S0's, and returns that term. Scripts call this after a restart,
+    /// because S0 may have started an election immediately and would then reject messages from lower terms.
+    /// Afterwards, S0 is a follower with a freshly reset election timer.
     pub fn lead(&self, peer: ServerId) -> Term {
         let term = self.get_state().0 + 10;
         self.append_entries(peer, heartbeat(term, peer));

@@ -8,11 +8,11 @@ use labrpc::{Leg, NodeId, World};
 
 use super::thread_count::calls_of;
 
-/// A save, as the disk shows it.
+/// A save, as observed on the disk.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Save<'a> {
     pub(super) state: &'a PersistentState,
-    /// The number of entries that were on the disk before.
+    /// The number of entries that were already on disk.
     pub(super) kept: usize,
     pub(super) bytes: usize,
     pub(super) snapshot: Option<&'a Bytes>,
@@ -21,56 +21,56 @@ pub(super) struct Save<'a> {
 /// The saves of one server.
 #[derive(Debug, Default)]
 pub(super) struct Saves {
-    /// What is on the disk.
+    /// The current contents of the disk.
     header: (Term, Option<ServerId>, EntryId),
     entries: usize,
     snapshot: Option<Bytes>,
-    /// The number of saves that changed something, and of those that did not.
+    /// The number of saves that changed the state, and the number that did not.
     changing: u64,
     idle: u64,
-    /// The number of saves since the server last sent or received a message, beside those for commands.
+    /// The number of saves since the server last sent or received a message, excluding saves for commands.
     in_a_row: u64,
-    /// Those of them that changed nothing.
+    /// How many of those changed nothing.
     idle_in_a_row: u64,
-    /// The commands that have come, and may each need a save, and the requests that the server is handling.
+    /// Submitted commands, each of which may need a save, and requests that the server is still handling.
     offered: u64,
     open: u64,
-    /// The number of changes and calls up to the last save without a change. Some servers save after each.
+    /// The number of changes and calls up to the last redundant save. Some servers save after every one.
     reasons: u64,
-    /// The number of different snapshots, and the bytes of everything that was written for the first time.
+    /// The number of distinct snapshots, and the total bytes written for the first time.
     snapshots: u64,
     new_bytes: u64,
-    /// The same for snapshots that were on the disk already.
+    /// The number and total bytes of snapshots that were rewritten although already on disk.
     snapshots_again: u64,
     bytes_again: u64,
 }
 
 impl Saves {
-    /// Notes a command, which may need a save of its own.
+    /// Records a command, which may need its own save.
     pub(super) fn offer(&mut self) {
         self.offered += 1;
     }
 
-    /// Notes a message that has reached the server.
+    /// Records a message delivered to the server.
     #[inline]
     pub(super) fn received(&mut self, leg: Leg) {
         (self.in_a_row, self.idle_in_a_row) = (0, 0);
         self.open += u64::from(leg == Leg::Request);
     }
 
-    /// Notes a message that the server sends.
+    /// Records a message sent by the server.
     #[inline]
     pub(super) fn sent(&mut self, leg: Leg) {
         (self.in_a_row, self.idle_in_a_row) = (0, 0);
         self.open = self.open.saturating_sub(u64::from(leg == Leg::Reply));
     }
 
-    /// Notes that the server's threads are gone.
+    /// Records a crash, which ends the server's threads.
     pub(super) fn crashed(&mut self) {
         (self.in_a_row, self.idle_in_a_row, self.offered, self.open) = (0, 0, 0, 0);
     }
 
-    /// Enters a save of `server`.
+    /// Records a save by `server`.
     pub(super) fn add(
         &mut self,
         server: ServerId,
@@ -80,7 +80,8 @@ impl Saves {
     ) -> Result<(), Violation> {
         let Save { state, kept, bytes, snapshot } = save;
         let header = (state.current_term, state.voted_for, state.last_included);
-        // If the commands since the last snapshot were repetitions, the next one has the same content, and a later index.
+        // If all commands since the last snapshot were duplicates, the next snapshot has the same data but a higher
+        // index.
         let is_again = state.last_included == self.header.2 && snapshot.is_some_and(|new| self.has(new));
         let is_same_log = kept == self.entries && kept == state.log.len();
         let changes = header != self.header || !is_same_log || (snapshot.is_some() && !is_again);
@@ -133,11 +134,12 @@ impl Saves {
         let Saves { changing, idle, snapshots, snapshots_again, bytes_again, new_bytes, .. } = self;
         Violation::new(
             rule::SNAPSHOT_WRITTEN_ONCE,
-            "each snapshot written to disk once, when it is new",
+            "each snapshot is written to disk once, when it is new",
             format!(
-                "S{server} has written a snapshot that was on its disk already {snapshots_again} times in {} saves:\n\
-                 {bytes_again} bytes, beside {new_bytes} bytes that were new. It had {snapshots} different \
-                 snapshots.\nWhere only term, vote or log have changed, `save` is enough: it keeps the snapshot.",
+                "S{server} rewrote a snapshot that was already on disk {snapshots_again} times in {} \
+                 saves:\n{bytes_again} redundant bytes against {new_bytes} new bytes, for {snapshots} \
+                 distinct snapshots.\nIf only the term, vote or log has changed, `save` is enough: it keeps \
+                 the snapshot.",
                 changing + idle
             ),
         )
@@ -148,23 +150,23 @@ impl Saves {
         let Saves { changing, idle, reasons, .. } = self;
         Violation::new(
             rule::SAVES_FOR_CHANGES,
-            "a save when term, vote, log or snapshot have changed",
+            "a save only when the term, vote, log or snapshot has changed",
             format!(
-                "S{server} has saved {idle} times without any change, and {changing} times with one.\nIt has made and \
-                 received {} calls in the same time, so even a save for each would be far fewer.\nDoes a thread save \
-                 whenever it wakes up?",
+                "S{server} saved {idle} times with no change, and {changing} times with a change.\nIt made \
+                 or received only {} calls in that time, so even one save per call would be far fewer.\nDoes \
+                 a thread save every time it wakes up?",
                 reasons - changing
             ),
         )
     }
 
-    /// The share of bytes that were on the disk already, compared with new ones.
+    /// The ratio of rewritten bytes to new bytes.
     pub(super) fn again(&self) -> f64 {
         let largest = self.snapshot.as_ref().map_or(0, |snapshot| snapshot.len() as u64);
         self.bytes_again as f64 / (self.new_bytes + largest).max(1) as f64
     }
 
-    /// The saves without a change for each reason to save.
+    /// The number of redundant saves per reason to save.
     pub(super) fn idle(&self) -> f64 {
         self.idle as f64 / self.reasons.max(1) as f64
     }
@@ -174,21 +176,19 @@ impl Saves {
 fn saved_in_a_row(server: ServerId, in_a_row: u64, idle: u64) -> Violation {
     let (expected, why) = match 2 * idle > in_a_row {
         true => (
-            "a save when term, vote, log or snapshot have changed",
+            "a save only when the term, vote, log or snapshot has changed",
             format!("{idle} of these saves changed nothing: does it save after every event?"),
         ),
         false => (
-            "one save for all entries of a message",
-            "On a real disk each save takes milliseconds: does it save every entry of a message on its own?"
+            "a single save for all entries in a message",
+            "On a real disk, each save takes milliseconds. Does it save each entry of a message separately?"
                 .into(),
         ),
     };
     Violation::new(
         rule::SAVES_FOR_CHANGES,
         expected,
-        format!(
-            "S{server} has saved {in_a_row} times in a row, and sent and received nothing meanwhile.\n{why}"
-        ),
+        format!("S{server} saved {in_a_row} times in a row without sending or receiving anything.\n{why}"),
     )
 }
 
@@ -198,7 +198,7 @@ mod tests {
 
     use super::*;
 
-    /// Saves the same snapshot a hundred times. Its index is higher each time if `moves`.
+    /// Saves the same snapshot a hundred times, with an increasing index if `moves` is true.
     fn save_again(moves: bool) -> bool {
         let report = labrpc::run(&Config::new(1), move |world| {
             let node = world.add_node("S0");
@@ -214,7 +214,7 @@ mod tests {
                 saves.add(0, node, save, &world).is_ok()
             })
         });
-        report.outcome.expect("nothing in this world fails")
+        report.outcome.expect("this simulation cannot fail")
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Tracks the leader that all servers follow, to detect needless elections.
+//! Tracks the leader that all servers follow, to detect unnecessary elections.
 
 use harness_core::thread_dump::short_name;
 use harness_core::{Violation, rule};
@@ -7,30 +7,30 @@ use labrpc::Stuck;
 
 use super::nanos::Nanos;
 
-/// A leader's time in office, as its messages and the replies to them show it.
+/// A leader's tenure, inferred from its requests and the replies to them.
 #[derive(Debug, Default)]
 pub(super) struct LeaderTenure {
     term: Term,
-    /// `None` once the leader has crashed, or while nobody has won the term.
+    /// `None` after the leader crashes, or while no server has won the term.
     leader: Option<ServerId>,
-    /// The servers that have answered in this term since the last disturbance.
+    /// The servers that have replied in this term since the last fault.
     followers: Vec<bool>,
-    /// Since when all other servers have.
+    /// The time by which all other servers had replied.
     settled: Option<Nanos>,
 }
 
-/// An election that was not needed.
+/// An unnecessary election.
 #[derive(Clone, Debug)]
 pub(super) struct NeedlessElection {
     pub(super) leader: ServerId,
     pub(super) candidate: ServerId,
     /// The candidate's term.
     pub(super) term: Term,
-    /// For how long nothing had been wrong.
+    /// The length of the preceding fault-free period.
     pub(super) fault_free: Nanos,
-    /// For how long the leader had sent nothing to the candidate.
+    /// The time since the leader last sent anything to the candidate.
     pub(super) silence: Nanos,
-    /// The leader's thread that waits for something else, and may send the heartbeats.
+    /// A blocked thread of the leader that may be responsible for sending heartbeats.
     pub(super) busy: Option<Stuck>,
 }
 
@@ -39,7 +39,7 @@ impl LeaderTenure {
         LeaderTenure { followers: vec![false; servers], ..LeaderTenure::default() }
     }
 
-    /// Since when all servers have followed one leader.
+    /// The time since which all servers have followed one leader.
     #[inline]
     pub(super) fn settled(&self) -> Option<Nanos> {
         self.settled
@@ -50,12 +50,12 @@ impl LeaderTenure {
         self.leader.zip(self.settled)
     }
 
-    /// The leader, if all servers followed it until one asked for votes in this later term.
+    /// The leader, if all servers followed it until an election started in this higher term.
     pub(super) fn deposed_by(&self, term: Term) -> Option<(ServerId, Nanos)> {
         self.settled_leader().filter(|_| term > self.term)
     }
 
-    /// Notes that something has gone wrong, or has ended: all servers have to answer their leader once more.
+    /// Records that a fault has begun or ended. All servers must then reply to their leader again.
     pub(super) fn note_fault(&mut self) {
         self.settled = None;
         self.followers.fill(false);
@@ -66,7 +66,7 @@ impl LeaderTenure {
         self.leader = self.leader.filter(|&leader| leader != server);
     }
 
-    /// Notes a request that only a leader sends.
+    /// Records a request that only a leader sends.
     #[inline]
     pub(super) fn leads(&mut self, leader: ServerId, term: Term) {
         if term > self.term || (term == self.term && self.leader.is_none()) {
@@ -75,7 +75,7 @@ impl LeaderTenure {
         }
     }
 
-    /// Notes a request for votes.
+    /// Records a vote request.
     pub(super) fn election_started(&mut self, term: Term) {
         if term > self.term {
             self.note_fault();
@@ -83,7 +83,7 @@ impl LeaderTenure {
         }
     }
 
-    /// Notes a server's reply to a leader.
+    /// Records a server's reply to a leader.
     pub(super) fn answers(&mut self, server: ServerId, term: Term, at: Nanos) {
         if term == self.term && self.leader.is_some() {
             self.followers[server] = true;
@@ -96,7 +96,7 @@ impl LeaderTenure {
 }
 
 impl NeedlessElection {
-    /// A leader that is silent for longer than this has left a heartbeat out.
+    /// A leader that sends nothing for longer than this has skipped a heartbeat.
     const LONG_SILENCE: Nanos = 130_000_000;
 
     #[cold]
@@ -104,27 +104,31 @@ impl NeedlessElection {
         let NeedlessElection { leader, candidate, term, fault_free, silence, busy } = self;
         let ms = silence / 1_000_000;
         let why = if candidate == leader {
-            "It was the leader itself: does its own election timer run on?".into()
+            "The candidate was the leader itself: is its own election timer still running?".into()
         } else if silence > NeedlessElection::LONG_SILENCE {
             let reason = busy.as_ref().map(|stuck| {
                 let (thread, since) = (short_name(&stuck.place), stuck.since.as_secs_f64());
                 let (what, line) = (&stuck.waiting_for, &stuck.place.line);
-                format!("its {thread} has waited for {what} at {line} since t={since:.3}s.")
+                format!("its {thread} has been waiting for {what} at {line} since t={since:.3}s.")
             });
-            let reason = reason.unwrap_or_else(|| "what has put off the next heartbeat?".into());
+            let reason = reason.unwrap_or_else(|| "what delayed the next heartbeat?".into());
             format!("S{leader} had sent it nothing for {ms} ms: {reason}")
         } else {
-            format!("S{leader} had sent it a message {ms} ms before: did that restart its election timer?")
+            format!("S{leader} had sent it a message {ms} ms earlier: did that reset its election timer?")
         };
         Violation::new(
             rule::NO_NEEDLESS_ELECTION,
-            format!("S{leader} goes on leading, as there were no failures"),
+            format!("S{leader} remains leader, because there were no failures"),
             format!(
-                "S{candidate} stood for election in term {term}, although there were no failures: all servers had followed \
-                 S{leader} for {:.1} s.\n{why}",
+                "S{candidate} started an election in term {term}, although there were no failures: all \
+                 servers had followed S{leader} for {:.1} s.\n{why}",
                 fault_free as f64 / 1e9
             ),
         )
-        .at_line(busy.filter(|_| silence > NeedlessElection::LONG_SILENCE).as_ref().map(|stuck| stuck.place.line.as_str()))
+        .at_line(
+            busy.filter(|_| silence > NeedlessElection::LONG_SILENCE)
+                .as_ref()
+                .map(|stuck| stuck.place.line.as_str()),
+        )
     }
 }

@@ -1,7 +1,7 @@
-//! Message rates: compares the requests on each link with the reasons to send one.
+//! Message rates: compares the number of requests on each link with the number of reasons to send one.
 //!
-//! Those that carry entries or a snapshot have a high limit of their own. Some correct leaders send a whole log again, in
-//! many messages, before the first of them is answered.
+//! Requests that carry entries or a snapshot have a separate, high limit, because some correct leaders resend a whole
+//! log in many messages before the first reply arrives.
 
 use std::time::Duration;
 
@@ -22,28 +22,28 @@ const RATE: Nanos = RATE_SPAN.as_nanos() as Nanos;
 pub(super) struct Link {
     burst: Window,
     rate: Window,
-    /// Requests that are no heartbeats.
+    /// Requests other than heartbeats.
     loads: Window,
-    /// The reasons to send a heartbeat before the next one is due, by `clock`.
+    /// Reasons to send a heartbeat early, timed by `clock`.
     reasons: SlidingWindow,
-    /// The time in which the server has sent something. It stands still while the server is paused, because the reasons
-    /// of that time count when it goes on.
+    /// The time during which the server has been sending. It stops while the server is paused, because reasons that
+    /// arise during a pause must still count when the server resumes.
     clock: Nanos,
     /// When the last request was sent.
     last: Nanos,
 }
 
-/// A span of time that begins with a heartbeat.
+/// A time window that begins with a heartbeat.
 #[derive(Clone, Debug, Default)]
 struct Window {
     end: Nanos,
     sent: u64,
-    /// The most heartbeats without a reason in any such span.
+    /// The highest number of heartbeats without a reason in any such window.
     most: u64,
 }
 
 impl Window {
-    /// Enters a heartbeat. Returns true if there are more than `limit`, and those with a reason.
+    /// Records a heartbeat. Returns true if the count exceeds `limit` plus `reasons`.
     #[inline]
     fn add(&mut self, at: Nanos, span: Nanos, limit: u64, reasons: u64) -> bool {
         if at >= self.end {
@@ -58,13 +58,14 @@ impl Window {
 }
 
 impl Link {
-    /// Notes a reason to send a heartbeat at once: a command, a refusal, or a call that has returned without an answer.
+    /// Records a reason to send a heartbeat immediately: a command, a rejection, or a call that returned without a
+    /// reply.
     #[inline]
     pub(super) fn add_reason(&mut self) {
         self.reasons.add(self.clock);
     }
 
-    /// Enters a request that is no heartbeat.
+    /// Records a request other than a heartbeat.
     #[inline]
     pub(super) fn load(&mut self, at: Nanos, from: ServerId, to: ServerId) -> Result<(), Violation> {
         self.send(at);
@@ -80,7 +81,7 @@ impl Link {
         self.last = at;
     }
 
-    /// Enters a heartbeat.
+    /// Records a heartbeat.
     #[inline]
     pub(super) fn heartbeat(&mut self, at: Nanos, from: ServerId, to: ServerId) -> Result<(), Violation> {
         const BURST: Nanos = BURST_SPAN.as_nanos() as Nanos;
@@ -100,7 +101,7 @@ impl Link {
         self.last
     }
 
-    /// The most heartbeats without a reason in a burst, and in a second.
+    /// The peak number of heartbeats without a reason, per burst and per second.
     pub(super) fn most(&self) -> (u64, u64) {
         (self.burst.most, self.rate.most)
     }
@@ -110,10 +111,11 @@ impl Link {
 fn too_many_loads(from: ServerId, to: ServerId, sent: u64, reasons: u64) -> Violation {
     Violation::new(
         rule::FEW_MESSAGES,
-        "one or two messages for each command, refusal or lost message",
+        "one or two messages for each command, rejection or lost message",
         format!(
-            "S{from} sent S{to} {sent} messages with entries or snapshots within a second, though there were only \
-             {reasons} commands, refusals and lost messages lately.\nDo several threads send the same entries?"
+            "S{from} sent S{to} {sent} messages with entries or snapshots within a second, although there \
+             were only {reasons} recent commands, rejections and lost messages.\nAre several threads sending \
+             the same entries?"
         ),
     )
 }
@@ -121,16 +123,16 @@ fn too_many_loads(from: ServerId, to: ServerId, sent: u64, reasons: u64) -> Viol
 #[cold]
 fn too_many(from: ServerId, to: ServerId, sent: u64, span: Duration, reasons: u64) -> Violation {
     let reasons = match reasons {
-        0 => "no command, refusal or lost message called for one".into(),
-        1 => "only one command, refusal or lost message called for one".into(),
-        _ => format!("only {reasons} commands, refusals and lost messages called for one"),
+        0 => "no command, rejection or lost message required an extra one".into(),
+        1 => "only one command, rejection or lost message required an extra one".into(),
+        _ => format!("only {reasons} commands, rejections and lost messages required an extra one"),
     };
     Violation::new(
         rule::FEW_MESSAGES,
-        "a heartbeat every 100 ms or so, and one for each command, refusal or lost message",
+        "a heartbeat about every 100 ms, plus one for each command, rejection or lost message",
         format!(
-            "S{from} sent S{to} {sent} heartbeats within {} ms, though {reasons}.\nDo several threads send them? Does one \
-             make up for those that it missed while the server was paused?",
+            "S{from} sent S{to} {sent} heartbeats within {} ms, although {reasons}.\nAre several threads \
+             sending them? Is a thread catching up on heartbeats that it missed while the server was paused?",
             span.as_millis()
         ),
     )
@@ -142,14 +144,14 @@ mod tests {
 
     const MILLISECOND: Nanos = 1_000_000;
 
-    /// Sends ten heartbeats a second from the 100th millisecond after `from` on.
+    /// Sends ten heartbeats per second, starting 100 ms after `from`.
     fn beat_regularly(link: &mut Link, from: Nanos) {
         (1..=50).for_each(|heartbeat| {
             link.heartbeat((from + heartbeat * 100) * MILLISECOND, 0, 1).expect("ten a second")
         });
     }
 
-    /// Sends sixty heartbeats at once. Returns how many pass.
+    /// Sends a burst of sixty heartbeats. Returns how many pass the check.
     fn beat_at_once(link: &mut Link, at: Nanos) -> u64 {
         (0..60).take_while(|heartbeat| link.heartbeat(at * MILLISECOND + heartbeat, 0, 1).is_ok()).count()
             as u64

@@ -1,8 +1,8 @@
-//! Cost checks: in every run, what servers spend is compared with the work that they have done.
+//! Cost checks: every run compares the resources that servers use with the work that they do.
 //!
-//! A server that works may still cost a thousand times what it should, and no rule of the paper forbids that. Each file
-//! here tracks one cost and the work that justifies it. Exceeding a limit ends the run; the core's `limits.rs` has the
-//! limits and their reasons.
+//! A correct server may still cost a thousand times what it should, and no rule in the paper forbids that. Each file
+//! here tracks one cost and the work that justifies it. Exceeding a limit fails the run; `limits.rs` in the core
+//! defines and explains the limits.
 
 mod disk_writes;
 mod first_timeout;
@@ -32,13 +32,13 @@ use self::message_rate::Link;
 use self::nanos::{Nanos, nanos};
 use self::thread_count::ThreadCount;
 
-/// The time between two looks at what no event shows, such as whether a thread is stalled.
+/// The polling interval for state that no event reports, such as whether a thread is stalled.
 const POLL_EVERY: Nanos = 100_000_000;
 
-/// The time between two counts of all threads.
+/// The interval between thread counts.
 const COUNT_EVERY: Nanos = 2_000_000_000;
 
-/// The costs of a run, and the work beside them.
+/// The costs of a run, and the work that justifies them.
 pub(crate) struct Costs {
     world: World,
     nodes: Nodes,
@@ -51,7 +51,7 @@ pub(crate) struct Costs {
     next_count: Nanos,
 }
 
-/// What one server spends.
+/// The costs of one server.
 #[derive(Debug, Default)]
 struct ServerCosts {
     saves: Saves,
@@ -78,15 +78,15 @@ impl Costs {
         }
     }
 
-    /// Notes that a fault has begun or ended. `is_degraded` says whether one is active that the world does not show; `None`
-    /// if that has not changed.
+    /// Records that a fault has begun or ended. `is_degraded` is true if a fault that the simulator does not report
+    /// is active, and `None` if that has not changed.
     pub(crate) fn note_fault(&mut self, is_degraded: Option<bool>) {
         is_degraded.into_iter().for_each(|is_degraded| self.fault_free.set_degraded(is_degraded));
         self.fault_free.interrupt();
         self.tenure.note_fault();
     }
 
-    /// Notes that a server is about to be offered a command.
+    /// Records that a command is about to be submitted to a server.
     pub(crate) fn offered(&mut self, to: ServerId) {
         self.servers[to].links.iter_mut().for_each(Link::add_reason);
         self.servers[to].saves.offer();
@@ -98,7 +98,7 @@ impl Costs {
         Some((leader, self.fault_free.since()?.max(Duration::from_nanos(settled))))
     }
 
-    /// The metrics of the run, which show how far the servers stay from their limits.
+    /// The run's metrics, which show how close the servers came to their limits.
     pub(crate) fn metrics(&self) -> Vec<(&'static str, f64)> {
         let greatest = |of: fn(&ServerCosts) -> f64| self.servers.iter().map(of).fold(0.0, f64::max);
         let links = || self.servers.iter().flat_map(|server| &server.links).map(Link::most);
@@ -115,7 +115,7 @@ impl Costs {
         metrics
     }
 
-    /// Enters an event, and judges the costs that it changes.
+    /// Records an event and checks the costs that it affects.
     pub(crate) fn on_event(&mut self, event: &Event<'_>) -> Result<(), Violation> {
         let at = nanos(event.at);
         if at >= self.next_poll {
@@ -132,7 +132,7 @@ impl Costs {
                 if let Some(to) = self.server(message.to) {
                     self.servers[to].saves.received(message.leg);
                     if message.leg == Leg::Request && self.server(message.from.node).is_none() {
-                        // A client's request, which may arrive more than once.
+                        // A client request, which may be delivered more than once.
                         self.offered(to);
                     }
                 }
@@ -163,7 +163,7 @@ impl Costs {
         }
     }
 
-    /// Looks at what no event shows.
+    /// Polls the state that no event reports.
     fn poll(&mut self, at: Nanos) -> Result<(), Violation> {
         self.next_poll = at + POLL_EVERY;
         self.fault_free.update();
@@ -176,7 +176,7 @@ impl Costs {
         Ok(())
     }
 
-    /// The server on a node; `None` for the tester's and for those of clients.
+    /// The server on a node; `None` for the tester's node and client nodes.
     #[inline]
     fn server(&self, node: NodeId) -> Option<ServerId> {
         self.nodes.server_on(node)
@@ -202,9 +202,9 @@ impl Costs {
         } else if let Some(args) = read::<RequestVoteArgs>(body) {
             return self.election_started(at, from, args);
         } else {
-            // Nobody knows whether it is a heartbeat.
+            // A custom message may or may not be a heartbeat.
             link.load(at, from, to)?;
-            // Servers with their own messages may answer with a request.
+            // Servers with custom messages may respond with a request.
             self.servers[to].links[from].add_reason();
             return Ok(());
         }
@@ -223,7 +223,7 @@ impl Costs {
         }
     }
 
-    /// Judges whether an election was needed.
+    /// Checks whether an election was necessary.
     fn election_started(
         &mut self,
         at: Nanos,
@@ -256,7 +256,7 @@ impl Costs {
     }
 }
 
-/// The message with this body, if it is of this kind.
+/// Downcasts a message body to `T`.
 #[inline]
 fn read<T: Any>(body: Option<&dyn Any>) -> Option<&T> {
     body.and_then(|body| body.downcast_ref())

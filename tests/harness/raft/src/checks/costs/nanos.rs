@@ -1,4 +1,4 @@
-//! Virtual time as a number. The cost checks look at nearly every event, and numbers are quicker than a [`Duration`].
+//! Virtual time as an integer. The cost checks run on nearly every event, and integers are faster than [`Duration`].
 
 use std::time::Duration;
 

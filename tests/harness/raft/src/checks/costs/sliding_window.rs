@@ -1,11 +1,11 @@
-//! Counts recent events, in a sliding window.
+//! Counts recent events in a sliding window.
 
 use super::nanos::Nanos;
 
-/// Something counts for this long at least, and for twice as long at most.
+/// An event is counted for at least this long, and at most twice as long.
 const SPAN: Nanos = 1_000_000_000;
 
-/// The number of times that something has happened lately.
+/// The number of recent events.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SlidingWindow {
     now: u64,

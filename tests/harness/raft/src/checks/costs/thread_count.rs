@@ -1,22 +1,23 @@
-//! Detects thread leaks: counts a server's threads, apart from those that its calls and requests explain.
+//! Detects thread leaks by counting a server's threads, excluding those that make calls or handle requests.
 
 use harness_core::limits::THREADS_MAX;
 use harness_core::{Details, Violation, rule};
 use labraft::ServerId;
 use labrpc::{NodeId, World};
 
-/// The threads of one server, counted now and then.
+/// The threads of one server, counted periodically.
 #[derive(Debug, Default)]
 pub(super) struct ThreadCount {
-    /// The number of calls that the server had made and received at the last count, and at the one before.
+    /// The number of calls that the server had made and received at each of the last two counts.
     calls: (u64, u64),
-    /// The most threads that neither wait for a reply, nor handle a request, nor can be the rest of either.
+    /// The peak number of threads that are not waiting for a reply, handling a request, or possibly left over from
+    /// either.
     pub(super) most: usize,
 }
 
 impl ThreadCount {
-    /// Counts the threads of a server at a moment at which nothing is wrong. Each of its last calls may have left a thread
-    /// that ends later.
+    /// Counts a server's threads during a fault-free period. Each recent call may have left a thread that has yet to
+    /// exit.
     pub(super) fn count(&mut self, server: ServerId, node: NodeId, world: &World) -> Result<(), Violation> {
         let calls = calls_of(node, world);
         let recent = calls - self.calls.1;
@@ -37,17 +38,19 @@ pub(super) fn calls_of(node: NodeId, world: &World) -> u64 {
 fn too_many(server: ServerId, node: NodeId, threads: usize, recent: u64, world: &World) -> Violation {
     let waiting = world.waiting_threads(node);
     let alike = |line: &str| waiting.iter().filter(|stuck| stuck.place.line == line).count();
-    // The oldest of those at the line where most threads wait.
+    // The oldest thread at the line where the most threads are waiting.
     let most = waiting.iter().rev().max_by_key(|stuck| alike(&stuck.place.line));
     let shown = most.map_or_else(String::new, |stuck| {
-        format!("\n{} of them wait at the same line:\n  {stuck}", alike(&stuck.place.line))
+        format!("\n{} of them are waiting at the same line:\n  {stuck}", alike(&stuck.place.line))
     });
     let violation = Violation::new(
         rule::THREADS_END,
-        format!("at most {THREADS_MAX} threads, beside those that call a server or handle a request"),
         format!(
-            "S{server} has {threads} threads that neither call a server nor handle a request, though there were \
-             only {recent} calls lately{shown}"
+            "at most {THREADS_MAX} threads, excluding those that are calling a server or handling a request"
+        ),
+        format!(
+            "S{server} has {threads} threads that are neither calling a server nor handling a request, \
+             although there were only {recent} recent calls{shown}"
         ),
     );
     violation.with(Details { line: most.map(|stuck| stuck.place.line.clone()), ..Details::default() })
