@@ -1,4 +1,4 @@
-//! Copies the catalogue of tests and the hints to where the crate's source includes them.
+//! Copies the test catalogue and the hints into `OUT_DIR`, from where the crate includes them.
 //!
 //! The two files are outside the package. If the source included them directly, the compiler would record their
 //! absolute paths. A kit that was copied together with its `target` folder would then keep watching the original kit's

@@ -21,11 +21,11 @@ pub type ScriptBody = fn(&mut Script);
 #[cfg(feature = "kv")]
 pub type KvBody = fn(&mut KvCluster);
 
-/// The body of a test that has one server of the service, above a Raft whose peers are scripted.
+/// The body of a test that has one service server on top of a Raft with scripted peers.
 #[cfg(feature = "kv")]
 pub type ServiceScriptBody = fn(&mut ServiceScript);
 
-/// The body of a test that has clients among scripted servers of the service.
+/// The body of a test that has real clients and scripted service servers.
 #[cfg(feature = "kv")]
 pub type ClientScriptBody = fn(&mut ClientScript);
 
@@ -53,13 +53,13 @@ const fn suffix() -> &'static str {
     ""
 }
 
-/// A graded test that is about to run. The test's function gives it servers and a body.
+/// A graded test that is about to run. The test's function supplies the servers and the body.
 ///
-/// Each `with_` method runs the body once for each seed, in a new world, and panics if the test fails.
+/// Each `with_` method runs the body once per seed, in a fresh simulation, and panics if the test fails.
 #[derive(Debug)]
 pub struct Graded {
     test: Test,
-    /// The hashes of the students' files that it judges, as they were when this program was built.
+    /// The hashes of the students' files under test, at the time this binary was built.
     source: String,
     /// `None` until it is looked up in the catalogue.
     scope: Option<Scope>,
@@ -72,7 +72,7 @@ impl Graded {
     ///
     /// # Panics
     ///
-    /// If the line is anything else.
+    /// If `line` is not an encoded test.
     pub fn new(line: &str) -> Graded {
         Graded {
             test: Test::from_line(line),
@@ -82,7 +82,7 @@ impl Graded {
         }
     }
 
-    /// Names the hashes of the crates that the test judges, the lowest first. The default is that of Raft.
+    /// Sets the source hashes of the crates under test, from the bottom up. Defaults to Raft's hash.
     pub fn built_from(self, hashes: &[&str]) -> Graded {
         Graded { source: hashes.join("-"), ..self }
     }
@@ -100,7 +100,7 @@ impl Graded {
         Graded { missing: self.missing.or((!is_written).then_some(missing)), ..self }
     }
 
-    /// Runs the test in an empty world with room for `servers` servers. For labs that start their own.
+    /// Runs the test in an empty simulation with room for `servers` servers, for labs that start their own.
     pub fn with_context(self, servers: usize, body: fn(&Context)) {
         self.run(Servers::Always(servers), Style::Cluster, body);
     }
@@ -110,7 +110,7 @@ impl Graded {
         self.run_cluster(Servers::Always(servers), body);
     }
 
-    /// Runs the test on clusters of `least` to 7 servers: each seed decides how many.
+    /// Runs the test on clusters of `least` to 7 servers, depending on the seed.
     pub fn with_any_cluster(self, least: usize, body: ClusterBody) {
         self.run_cluster(Servers::BySeed(least), body);
     }
@@ -147,12 +147,12 @@ impl Graded {
         });
     }
 
-    /// Like [`Graded::with_service`], on 2 to 7 servers: each seed decides how many.
+    /// Like [`Graded::with_service`], on 2 to 7 servers, depending on the seed.
     pub fn with_any_service(self, limit: Option<usize>, body: KvBody) {
         self.run(Servers::BySeed(2), Style::Cluster, move |context| KvCluster::run(context, limit, body));
     }
 
-    /// Runs the test on one real server of the service, above a Raft with `servers - 1` scripted peers. It takes a
+    /// Runs the test on one real service server, on top of a Raft with `servers - 1` scripted peers. It takes a
     /// snapshot when its log reaches `limit` bytes.
     pub fn with_service_script(self, servers: usize, limit: Option<usize>, body: ServiceScriptBody) {
         self.run(Servers::Always(servers), Style::ServiceScript, move |context| {
@@ -160,7 +160,7 @@ impl Graded {
         });
     }
 
-    /// Runs the test on real clients among `servers` scripted servers of the service.
+    /// Runs the test on real clients and `servers` scripted service servers.
     pub fn with_client_script(self, servers: usize, body: ClientScriptBody) {
         self.run(Servers::Always(servers), Style::Script, move |context| {
             body(&mut ClientScript::new(context))
@@ -187,10 +187,10 @@ impl Graded {
 
 /// Runs before any student code does.
 fn confine() {
-    // Only the grading of a class restricts the code.
+    // The code is confined only when a class is graded.
     // release: omit begin
     #[cfg(feature = "confined")]
-    labconfine::student_code().expect("the grader has tried this");
+    labconfine::student_code().expect("the grader has checked that confinement works");
     // release: omit end
 }
 

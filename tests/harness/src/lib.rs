@@ -32,7 +32,7 @@ pub use harness_raft::{
 };
 #[cfg(feature = "shard")]
 pub use harness_shard as shard;
-// The names that earlier releases had.
+// Aliases from earlier releases.
 #[doc(hidden)]
 pub use {
     Instrumentation as Onlookers, Violation as Finding, Workload as Busy, record_example as record_story,

@@ -1,4 +1,4 @@
-//! Runs without a verdict: benchmarks, and the examples that the book shows.
+//! Ungraded runs: benchmarks, and the book's examples.
 
 use std::time::Duration;
 
@@ -9,18 +9,18 @@ use labtrace::{Trace, TraceFile};
 
 use crate::graded::{ClusterBody, DECODER};
 
-/// What observes a cluster in a benchmark.
+/// The instrumentation of a cluster in a benchmark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Instrumentation {
-    /// Nothing.
+    /// No instrumentation.
     None,
     /// All checks, as in a graded test.
     Checks,
-    /// All checks, and the recorder, as in a run that is replayed.
+    /// All checks plus the recorder, as in a replay.
     Recorder,
 }
 
-/// Runs a cluster for a benchmark. Returns the virtual time that it took, and what was recorded.
+/// Runs a cluster for a benchmark. Returns the elapsed virtual time and the trace.
 ///
 /// # Panics
 ///
@@ -43,7 +43,7 @@ pub fn run_unjudged(
     })
 }
 
-/// Runs a program in a simulated world on this seed, and records it: see [`runner::record_example`].
+/// Runs a program in the simulator with this seed, and records it: see [`runner::record_example`].
 ///
 /// # Panics
 ///

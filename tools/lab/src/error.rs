@@ -1,6 +1,6 @@
 //! The errors of `cargo lab`: why a command could not be completed.
 //!
-//! A failed test is not an error but a result.
+//! A failed test is a result, not an error.
 
 use std::fmt::{self, Display};
 use std::io;
@@ -15,7 +15,7 @@ use crate::students::is_students_crate;
 /// The reason why a command could not be completed.
 #[derive(Debug)]
 pub enum Error {
-    /// Wrong usage, such as an unknown name.
+    /// Invalid usage, such as an unknown name.
     Usage(String),
     /// A crate does not compile; the compiler has printed the reason.
     DoesNotCompile {
@@ -28,20 +28,20 @@ pub enum Error {
     NotRepeatable(String),
     /// Students' code uses something that is off limits.
     Refused(Vec<Finding>),
-    /// The compiler exceeded its limits, crashed, or was ended.
+    /// The compiler exceeded its limits, crashed, or was killed.
     CompilerEnded {
         /// The crate that it was compiling.
         package: String,
         /// A description of what happened.
         text: String,
-        /// True if it would happen again. Otherwise the cause may be the machine.
+        /// True if it would happen again. Otherwise the machine may be the cause.
         is_certain: bool,
     },
-    /// A test program with students' code in it never reaches its tests.
+    /// A test binary containing students' code never reached its tests.
     NeverStarts(String),
     /// The kit, the toolchain or the machine is at fault.
     Kit(String),
-    /// The user interrupted it.
+    /// The user interrupted the command.
     Interrupted(String),
 }
 
@@ -64,10 +64,10 @@ impl Error {
 
     /// The test with this id failed because of a bug in the kit.
     pub(crate) fn kit_fault(test: &str) -> Error {
-        Error::Kit(format!("{test} failed because of a fault in the kit itself"))
+        Error::Kit(format!("{test} failed because of a bug in the kit itself"))
     }
 
-    /// An operation on a file or folder failed; `what` is its verb, such as "read".
+    /// An operation on a file or folder failed; `what` is the verb, such as "read".
     pub fn file(what: &str, path: &Path, error: &io::Error) -> Error {
         Error::Kit(format!("cannot {what} {}: {error}", path.display()))
     }

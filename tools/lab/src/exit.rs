@@ -1,6 +1,6 @@
 //! The exit codes of `cargo lab`.
 
-/// All passed.
+/// All tests passed.
 pub const PASSED: u8 = 0;
 
 /// A test failed, the student's code does not compile, or a history is not linearizable.

@@ -1,16 +1,16 @@
-//! The command `cargo lab`: shows a student's progress, grades, replays and traces.
+//! The `cargo lab` command: shows a student's progress, and grades, replays and traces tests.
 //!
-//! Nothing here depends on student code. It is built and run as a child process, so its compile errors and crashes
-//! are ordinary results. The staff's program builds on this library, and the public items are those that it needs.
+//! Nothing here depends on student code, which is built and run in child processes, so its compile errors and crashes
+//! are ordinary results. The staff's binary builds on this library; items are public only if it needs them.
 //!
 //! Start with `commands/`. No module imports one that is listed above it:
 //!
 //! ```text
 //! commands/        the command line, and one module per command
-//! picture/         interactive and still pictures of a run
+//! picture/         interactive and static diagrams of a run
 //! show/            formats results for the terminal
 //! build/           builds the tests with the code to be graded
-//! run/             runs the tests, and keeps their grades and traces
+//! run/             runs the tests, and stores their grades and traces
 //! kit/             the kit's folder, its checksums and its pristine copy
 //! os/              files, archives, process groups and the sandbox
 //! terminal/        output, the progress line, and Ctrl-C

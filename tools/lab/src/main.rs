@@ -1,4 +1,4 @@
-//! The program `cargo lab` of student kits.
+//! The `cargo lab` binary of student kits.
 
 use std::process::ExitCode;
 

@@ -8,7 +8,7 @@ use labgrading::{Catalog, CatalogError, Lab};
 ///
 /// # Errors
 ///
-/// The first mistake in it. A program asks for this first, because the functions below panic if there is one.
+/// The first error in the catalogue. Call this first, because the functions below panic if the catalogue is invalid.
 pub fn catalog() -> Result<&'static Catalog, CatalogError> {
     static CATALOG: LazyLock<Result<Catalog, CatalogError>> = LazyLock::new(Catalog::load);
     CATALOG.as_ref().map_err(CatalogError::clone)
@@ -23,7 +23,7 @@ pub fn labs() -> &'static [Lab] {
     &valid().labs
 }
 
-/// The lab with this id and those it builds on, the lowest first.
+/// The lab with this id and those it builds on, from the bottom up.
 pub fn up_to_lab(id: &str) -> Vec<&'static Lab> {
     valid().up_to_lab(id)
 }
@@ -44,7 +44,7 @@ pub(crate) fn is_optional_lab(lab: &Lab) -> bool {
     valid().stages.iter().filter(|stage| stage.lab() == lab.id).all(|stage| stage.is_further)
 }
 
-/// True for a module that only further stages ask for, by its path in the kit.
+/// True for a module that only optional stages need, by its path in the kit.
 pub fn is_further_module(module: &str) -> bool {
     let mut stages = valid().stages.iter().filter(|stage| is_of_module(&stage.file, module)).peekable();
     match stages.peek() {

@@ -1,4 +1,4 @@
-//! `cargo lab` as students see it: its messages and exit codes when something is wrong.
+//! Tests the error messages and exit codes of `cargo lab` as students see them.
 //!
 //! Commands that need a broken kit run in a copy of it, with its own target folder.
 
@@ -81,13 +81,11 @@ fn help_names_every_command() {
 fn what_only_the_staff_can_do_is_said_to_be_missing() {
     let refused = |command| refusal(&lab(&[command]));
     let without = |what: &str, command: &str| {
-        format!(
-            "exit 2\ncargo lab: this kit comes without {what}, so it has no command `cargo lab {command}`\n"
-        )
+        format!("exit 2\ncargo lab: `cargo lab {command}` is unavailable: this kit does not include {what}\n")
     };
-    assert_eq!(refused("bugs"), without("the collection of bugs", "bugs"));
-    assert_eq!(refused("grade"), without("the tool that grades a class", "grade"));
-    assert_eq!(refused("release"), without("the tool that makes student kits", "release"));
+    assert_eq!(refused("bugs"), without("the bug catalogue", "bugs"));
+    assert_eq!(refused("grade"), without("the class grading tool", "grade"));
+    assert_eq!(refused("release"), without("the release tool", "release"));
 }
 
 fn path(path: &Path) -> &str {
@@ -109,7 +107,7 @@ fn judged(text: &str) -> String {
     said.replace(path(&file), "FILE")
 }
 
-/// The lines of a history: each operation's process, its words up to the value, and how it ends.
+/// Formats a history. Each event is a process, a type, a function and a value.
 fn history(events: &[(u32, &str, &str, &str)]) -> String {
     let line = |(process, kind, function, value): &(u32, &str, &str, &str)| {
         format!("{{:process {process}, :type :{kind}, :f :{function}, :key \"0\", :value {value}}}\n")

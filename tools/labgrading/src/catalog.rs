@@ -1,6 +1,6 @@
 //! The list of labs, stages and graded tests, read from `tests/catalog.toml`.
 //!
-//! The file is compiled into the program, so the two never differ.
+//! The file is compiled into the binary, so the two are always in sync.
 
 mod file;
 mod lab;
@@ -19,10 +19,10 @@ use self::lab::lab_of;
 pub use self::policy::{Credit, Policy};
 pub use self::stage::{Requirement, Scope, Stage};
 
-/// All stages and their tests, in the order in which a student meets them.
+/// All stages and their tests, in course order.
 #[derive(Clone, Debug)]
 pub struct Catalog {
-    /// How points become a grade.
+    /// The grading policy.
     pub policy: Policy,
     /// The labs that the stages belong to.
     pub labs: Vec<Lab>,
@@ -37,7 +37,7 @@ pub struct Catalog {
 pub struct Test {
     /// For example, `2a::initial_election`: the stage, and the name of the test's function.
     pub id: String,
-    /// What it shows, as a short sentence.
+    /// A short description of what it checks.
     pub title: String,
     /// The points for passing it.
     pub points: u32,
@@ -45,12 +45,12 @@ pub struct Test {
     pub seeds: u64,
     /// Virtual seconds after which a run fails.
     pub time_limit_s: u64,
-    /// Operations, such as locks and sends, after which a run fails.
+    /// The number of operations, such as locks and sends, after which a run fails.
     pub step_limit: u64,
     /// Whether it is a checkpoint: a test of a single rule, whose function is in its stage's module `rules`.
     pub is_checkpoint: bool,
-    /// The number of the task, in its stage's chapter, after which it can first pass. Every checkpoint has
-    /// one; a test without one may need the whole stage.
+    /// The first task in its stage's chapter after which it can pass. Every checkpoint has one; a test without one
+    /// may need the whole stage.
     pub task: Option<u32>,
 }
 
@@ -59,7 +59,7 @@ pub struct Test {
 pub struct UnknownName {
     /// The name.
     pub name: String,
-    /// Names that exist and resemble it, the nearest first.
+    /// Similar existing names, the closest first.
     pub nearest: Vec<String>,
 }
 
@@ -89,23 +89,23 @@ impl Test {
         self.id.split_once("::").map_or(self.id.as_str(), |(_, function)| function)
     }
 
-    /// The path by which its stage's program runs it, such as `stage_2a::initial_election`.
+    /// The path of the test within its stage's binary, such as `stage_2a::initial_election`.
     pub fn path(&self) -> String {
         format!("stage_{}", self.id)
     }
 
-    /// The test as one line of text, which [`Test::from_line`] reads hundreds of times faster than the catalogue.
+    /// Encodes the test as one line, which [`Test::from_line`] parses hundreds of times faster than the catalogue.
     pub fn to_line(&self) -> String {
         serde_json::to_string(self).expect("its fields are numbers and strings")
     }
 
-    /// The test that [`Test::to_line`] wrote.
+    /// Decodes the output of [`Test::to_line`].
     ///
     /// # Panics
     ///
-    /// If the line is anything else.
+    /// If `line` is not an encoded test.
     pub fn from_line(line: &str) -> Test {
-        serde_json::from_str(line).expect("the line is that of a test")
+        serde_json::from_str(line).expect("the line is an encoded test")
     }
 
     /// Virtual time after which a run fails.
@@ -119,16 +119,16 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// The first mistake in the built-in file.
+    /// The first error in the built-in file.
     pub fn load() -> Result<Catalog, CatalogError> {
         Catalog::read(include_str!(concat!(env!("OUT_DIR"), "/catalog.toml")))
     }
 
-    /// The catalogue in a file with this text.
+    /// Parses the text of a catalogue file.
     ///
     /// # Errors
     ///
-    /// The first mistake.
+    /// The first error in it.
     pub fn read(text: &str) -> Result<Catalog, CatalogError> {
         file::parse(text)
     }
@@ -143,7 +143,7 @@ impl Catalog {
         self.labs.iter().find(|lab| lab.id == id)
     }
 
-    /// The lab with this id and those it builds on, the lowest first.
+    /// The lab with this id and those it builds on, from the bottom up.
     pub fn up_to_lab(&self, id: &str) -> Vec<&Lab> {
         let mut labs: Vec<&Lab> =
             std::iter::successors(self.lab(id), |lab| self.lab(lab.builds_on.as_deref()?)).collect();
@@ -161,12 +161,12 @@ impl Catalog {
         self.tests.iter().filter(move |test| test.stage() == stage)
     }
 
-    /// The tests that `names` select, each a stage or a test's id, in the catalogue's order and each
-    /// once. Without names, these are the tests of all stages but the further ones.
+    /// The tests selected by `names` (stages or test ids), in catalogue order and without duplicates. Without names,
+    /// selects the tests of all required stages.
     ///
     /// # Errors
     ///
-    /// If a name is neither.
+    /// If a name is neither a stage nor a test.
     pub fn select(&self, names: &[String]) -> Result<Vec<&Test>, UnknownName> {
         let names: Vec<String> = names.iter().map(|name| name.to_lowercase()).collect();
         for name in &names {

@@ -1,20 +1,20 @@
 //! Hints for students, read from `handouts/hints.toml`.
 //!
-//! The file is compiled into the program, so the two never differ.
+//! The file is compiled into the binary, so the two are always in sync.
 
 use std::collections::BTreeMap;
 
 use crate::Test;
 
-/// The hints of one task or checkpoint, the vaguest first: where to look, the rule, the shape of the code and, for a
-/// task, a recorded run in which it goes wrong.
+/// The hints for one task or checkpoint, from least to most specific: where to look, the rule, a code outline and,
+/// for a task, a failing run.
 pub type HintLevels = Vec<String>;
 
 /// The hints of all stages.
 #[derive(Clone, Debug)]
 pub struct Hints {
-    /// For each stage the hints of its checkpoints, by name, and of its tasks, by `task_1`, `task_2` and so
-    /// on.
+    /// For each stage, the hints for its checkpoints, keyed by name, and for its tasks, keyed by `task_1`, `task_2`
+    /// and so on.
     stages: BTreeMap<String, BTreeMap<String, HintLevels>>,
 }
 
@@ -23,17 +23,17 @@ impl Hints {
     ///
     /// # Errors
     ///
-    /// A description of the first mistake in the built-in file.
+    /// A description of the first error in the built-in file.
     pub fn load() -> Result<Hints, String> {
         Hints::read(include_str!(concat!(env!("OUT_DIR"), "/hints.toml")))
             .map_err(|error| format!("handouts/hints.toml: {error}"))
     }
 
-    /// Reads hints from the text of such a file, in any language.
+    /// Parses the text of a hints file, in any language.
     ///
     /// # Errors
     ///
-    /// A description of the first mistake in it.
+    /// A description of the first error in it.
     pub fn read(text: &str) -> Result<Hints, String> {
         toml::from_str(text).map(|stages| Hints { stages }).map_err(|error| error.to_string())
     }
@@ -43,7 +43,7 @@ impl Hints {
         self.stages.get(stage)?.get(&format!("task_{task}"))
     }
 
-    /// The hints for a test. Every checkpoint has them, and no other test.
+    /// The hints for a test. All checkpoints have hints; other tests do not.
     pub fn of_test(&self, test: &Test) -> Option<&HintLevels> {
         self.stages.get(test.stage())?.get(test.function())
     }

@@ -1,8 +1,8 @@
-//! Code that the command `cargo lab` and the graded tests share.
+//! Code shared by the `cargo lab` command and the graded tests.
 //!
-//! [`Catalog`] is the list of tests, and [`Hints`] help with them. [`RunRequest`] is the input of a test process,
-//! and [`Record`] is its output. This crate does not depend on student code, so `cargo lab` can list the
-//! tests and reject a wrong name even if that code does not compile.
+//! [`Catalog`] lists the tests, and [`Hints`] contains their hints. [`RunRequest`] is the input of a test process,
+//! and [`Record`] is its output. This crate does not depend on student code, so `cargo lab` can list the tests and
+//! reject an unknown name even if that code does not compile.
 
 mod catalog;
 mod generated;

@@ -1,15 +1,15 @@
-//! The protocol between `cargo lab` and a test process: one order in, a stream of records out.
+//! The protocol between `cargo lab` and a test process: one request in, a stream of records out.
 //!
-//! The process reads the order from standard input before any student code runs. The order contains a nonce.
-//! Records are lines of standard output that begin with this nonce, so nothing else that the program prints
-//! can be mistaken for one. Orders and records are JSON, and are the same on every platform.
+//! The process reads the request from standard input before any student code runs. The request contains a nonce.
+//! Records are lines of standard output that begin with this nonce, so no other output can be mistaken for one.
+//! Requests and records are JSON, and are the same on every platform.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
 use serde::{Deserialize, Serialize};
 
-/// A range of seeds that includes both ends.
+/// An inclusive range of seeds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeedRange {
     /// The first seed.
@@ -38,15 +38,15 @@ impl Display for SeedRange {
 /// The input of a test process.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunRequest {
-    /// The start of each line that carries a record.
+    /// The prefix of each line that carries a record.
     pub nonce: String,
     /// The seeds to run, in ascending order, up to the first one that fails.
     pub seeds: SeedRange,
-    /// Asks for the trace of each run.
+    /// Whether to send the trace of every run.
     pub trace: bool,
     /// For a fault storm, the numbers of the faults to keep; `None` keeps all of them.
     pub keep: Option<Vec<usize>>,
-    /// The end of the replay command in reports, which makes it run the same code again. Usually empty.
+    /// A suffix for the replay command in reports, which selects the same code again. Usually empty.
     pub replay_suffix: String,
 }
 
@@ -56,16 +56,16 @@ pub struct RunRequest {
 pub enum Class {
     /// Something happened that must never happen.
     Safety,
-    /// Something did not happen that must happen eventually.
+    /// Something that must eventually happen did not.
     Liveness,
     /// The code works, but at too high a cost.
     Performance,
-    /// The program neither made progress nor ended.
+    /// The program neither made progress nor terminated.
     Stuck,
-    /// The run reached a function that is still to be written.
+    /// The run reached an unimplemented function.
     NotStarted,
-    /// The test could not judge this implementation, because it uses messages that the implementation does
-    /// not have.
+    /// The test could not check this implementation, because it relies on messages that the implementation does not
+    /// use.
     NotJudged,
     /// The kit itself has a bug.
     KitFault,
@@ -79,37 +79,36 @@ impl Display for Class {
             Class::Performance => "performance",
             Class::Stuck => "stuck",
             Class::NotStarted => "not started",
-            Class::NotJudged => "not judged",
+            Class::NotJudged => "not checked",
             Class::KitFault => "kit fault",
         })
     }
 }
 
-/// What the report of a failure shows, the most telling first.
+/// The kind of evidence in a failure report, from most to least informative.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Evidence {
-    /// The line of source to look at, such as the one that takes a lock and keeps it.
+    /// A source line to look at, such as one that acquires a lock and never releases it.
     Line,
-    /// An act that breaks a rule.
+    /// An action that violates a rule.
     Act,
-    /// Only that something did not happen.
+    /// Only the absence of an expected event.
     Silence,
 }
 
 /// The failure of a test.
 ///
-/// To show each cause once, group failures by `cause`, and take from each group the report with the least
-/// `evidence`, the earliest test first. Then show the groups in the order of these reports.
+/// To show each cause once, group failures by `cause`, and take from each group the report whose `evidence` sorts
+/// first, breaking ties by test order. Then show the groups in the order of these reports.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FailureReport {
     /// The kind of failure.
     pub class: Class,
-    /// The cause, as far as the harness can tell it: the line of source that the evidence names, or else the
-    /// broken rule. It is equal for failures that probably have one cause, whatever the test, the seed and
-    /// the server.
+    /// The cause, as far as the harness can determine it: the source line in the evidence, or else the violated rule.
+    /// Failures that probably share a root cause have the same value, regardless of test, seed and server.
     pub cause: String,
-    /// What the report shows.
+    /// The kind of evidence in the report.
     pub evidence: Evidence,
     /// The failure in one short line.
     pub summary: String,
@@ -117,12 +116,12 @@ pub struct FailureReport {
     pub report: String,
 }
 
-/// The name of a measure that is present if the servers use messages that the student designed. The test then
-/// judged only what the servers' services saw.
+/// The name of a metric that is present if the servers use custom messages. In that case, the test checked only the
+/// behaviour visible to their services.
 pub const OWN_MESSAGES: &str = "own_messages";
 
-/// The name of the measure of how long a server that has just started waited before it stood for election, in seconds:
-/// the shortest time of a run.
+/// The name of the metric for the time from a server's startup to its first election, in seconds; the minimum over a
+/// run.
 pub const FIRST_WAIT: &str = "first_wait_s";
 
 /// The outcome of one seed, or of a whole test.
@@ -139,10 +138,9 @@ pub enum Outcome {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum Record {
-    /// The test begins. What the process prints from here to [`Record::Finished`] is from the code under
-    /// test.
+    /// The test has started. Any other output from here to [`Record::Finished`] comes from the code under test.
     Started,
-    /// One seed has run.
+    /// One seed has finished.
     Seed {
         /// The seed.
         seed: u64,
@@ -152,11 +150,11 @@ pub enum Record {
         trace_hash: String,
         /// The length of the run in virtual milliseconds.
         virtual_ms: u64,
-        /// Measurements from the run, by name.
+        /// The run's metrics, by name.
         measures: BTreeMap<String, f64>,
     },
-    /// The trace of the run that comes next, or of the run that the verdict is about: the text of a trace file
-    /// (crate `labtrace`).
+    /// The trace of the next seed, or of the run that decided the verdict, as the text of a trace file (see the
+    /// `labtrace` crate).
     Trace {
         /// The text.
         file: String,
@@ -165,13 +163,12 @@ pub enum Record {
     Finished {
         /// The outcome of the whole test.
         outcome: Outcome,
-        /// The hash of the student's files from which the program was built.
+        /// The hash of the student's files from which the binary was built.
         source: String,
     },
 }
 
-/// Formats a record as a line of output. A line end comes first, in case the program has printed an
-/// unfinished line.
+/// Formats a record as a line of output. It starts with a newline, in case the program has printed a partial line.
 pub fn format_record(nonce: &str, record: &Record) -> String {
     let json = serde_json::to_string(record).expect("records consist of plain data");
     format!("\n{nonce} {json}\n")

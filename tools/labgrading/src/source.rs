@@ -1,4 +1,4 @@
-//! Hashes source files, to prove from which ones a program was built.
+//! Hashes source files, to verify which ones a binary was built from.
 //!
 //! The build scripts of the first labs include this file, so it uses only std.
 
@@ -27,8 +27,8 @@ pub fn source_hash(root: &Path, folders: &[&str]) -> io::Result<String> {
     Ok(hash.to_hex())
 }
 
-/// Does what the build script of a lab's crate has to do for the files from which the crate is built: [`note`] and
-/// [`note_todo`]. For `labraft`, the variable is `LABRAFT_SOURCE`.
+/// Runs [`note`] and [`note_todo`] on the source files of a lab's crate; call it from the build script. For
+/// `labraft`, the variable is `LABRAFT_SOURCE`.
 ///
 /// # Panics
 ///
@@ -44,7 +44,7 @@ fn package() -> String {
     std::env::var("CARGO_PKG_NAME").expect("cargo sets this variable for build scripts")
 }
 
-/// The folders whose files make up a lab's crate, beginning with that of the servers.
+/// The source folders of a lab's crate, starting with the one that contains the servers.
 fn folders() -> Vec<String> {
     let package = package();
     let own = format!("{package}/src");
@@ -56,9 +56,8 @@ fn folders() -> Vec<String> {
     vec![own]
 }
 
-/// Records the hash of all files in `folders`, on behalf of a build script. The crate can read it from the
-/// environment variable `variable` at compile time. Cargo runs the script again when one of the files
-/// changes.
+/// Records the hash of all files in `folders`; call it from a build script. The crate can read the hash from the
+/// environment variable `variable` at compile time. Cargo reruns the script when one of the files changes.
 ///
 /// # Panics
 ///
@@ -72,8 +71,8 @@ pub fn note(variable: &str, folders: &[&str]) {
     }
 }
 
-/// Sets `cfg(has_todo)` for the crate of a build script while a `todo!` is left in the files of `folders`. Unused
-/// imports and parameters are to be expected until then.
+/// Sets `cfg(has_todo)` for the crate being built while any file in `folders` contains a `todo!`. Unused imports and
+/// parameters are expected until then.
 ///
 /// # Panics
 ///
@@ -82,8 +81,8 @@ pub fn note_todo(folders: &[&str]) {
     set_cfg("has_todo", code_in(folders).any(|code| code.contains("todo!(")));
 }
 
-/// Sets `cfg(name)` for a lab's crate, on behalf of its build script, if students' code defines or calls `function`. For a
-/// method with a default body, neither the compiler nor a test can tell that.
+/// Sets `cfg(name)` for the lab crate being built if students' code defines or calls `function`. For a method with a
+/// default body, neither the compiler nor a test can detect that.
 ///
 /// # Panics
 ///
@@ -92,7 +91,7 @@ pub fn note_used(name: &str, function: &str) {
     set_cfg(name, code_in(&[&folders()[0]]).any(|code| code.contains(&format!("{function}("))));
 }
 
-/// Sets `cfg(name)` for a lab's crate, on behalf of its build script, unless `function` is still a stub.
+/// Sets `cfg(name)` for the lab crate being built, unless `function` is still a stub.
 ///
 /// # Panics
 ///
@@ -108,7 +107,7 @@ fn set_cfg(name: &str, is_set: bool) {
     }
 }
 
-/// True if `code` defines `function` with a `todo!` as one of the body's own statements, whatever its message.
+/// True if `code` defines `function` with a `todo!` as a top-level statement of its body, whatever the message.
 fn is_stub(code: &str, function: &str) -> bool {
     let Some((_, rest)) = code.split_once(&format!("fn {function}(")) else { return false };
     let mut depth = 0;
@@ -127,7 +126,8 @@ fn is_stub(code: &str, function: &str) -> bool {
     false
 }
 
-/// Students' code in `folders`, file by file, without line comments. The contract, in `lib.rs`, is the kit's.
+/// Students' code in `folders`, file by file, without line comments. Skips `lib.rs`, which contains the kit's
+/// contract.
 fn code_in(folders: &[&str]) -> impl Iterator<Item = String> {
     let files = |folder: &&str| files_under(&root().join(folder)).expect("the crate's own files can be read");
     folders.iter().flat_map(files).filter(|file| !file.ends_with("lib.rs")).map(|file| {
@@ -137,12 +137,12 @@ fn code_in(folders: &[&str]) -> impl Iterator<Item = String> {
     })
 }
 
-/// The kit's folder, as a build script finds it.
+/// The kit's root folder, as seen from a build script.
 fn root() -> PathBuf {
     // Read the variable at run time, not at compile time: copies of the kit may share one compiled build
     // script.
     let folder = std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets this variable for build scripts");
-    Path::new(&folder).parent().expect("the crate lies in the kit's folder").to_owned()
+    Path::new(&folder).parent().expect("the crate is in the kit's folder").to_owned()
 }
 
 /// Returns the hash of a file's contents, in hexadecimal.
@@ -179,7 +179,7 @@ pub fn files_under(folder: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// The hash function FNV-1a, which is the same on every machine and in every version of Rust.
+/// The FNV-1a hash, which is stable across machines and Rust versions.
 struct Fnv(u64);
 
 impl Fnv {

@@ -1,23 +1,23 @@
-//! Texts as people save them: UTF-8 with or without a byte-order mark, or UTF-16.
+//! Decodes and encodes text files: UTF-8 with or without a byte-order mark, or UTF-16.
 
-/// How the letters of a file are encoded.
+/// The encoding of a text file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Encoding {
-    /// UTF-8; `mark` says whether the file begins with a byte-order mark.
+    /// UTF-8, with or without a byte-order mark.
     Utf8 {
-        /// True if there is one.
+        /// True if the file begins with a byte-order mark.
         mark: bool,
     },
-    /// UTF-16, with the lower byte first if `little` is set.
+    /// UTF-16, in either byte order.
     Utf16 {
-        /// True if the lower byte comes first.
+        /// True for little-endian.
         little: bool,
     },
 }
 
 const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// Reads a text. Returns `None` if the bytes are in no encoding that can be recognized for certain.
+/// Decodes a text. Returns `None` if the encoding cannot be identified with certainty.
 pub fn decode(bytes: &[u8]) -> Option<(String, Encoding)> {
     if let Some(little) = utf16_order(bytes) {
         let unit = |pair: &[u8]| {
@@ -35,7 +35,7 @@ pub fn decode(bytes: &[u8]) -> Option<(String, Encoding)> {
     Some((text.to_owned(), Encoding::Utf8 { mark: unmarked.is_some() }))
 }
 
-/// Writes a text as it was encoded. UTF-16 gets a byte-order mark.
+/// Encodes a text. UTF-16 always gets a byte-order mark.
 pub fn encode(text: &str, encoding: Encoding) -> Vec<u8> {
     match encoding {
         Encoding::Utf8 { mark } => [if mark { UTF8_MARK } else { b"" }, text.as_bytes()].concat(),
@@ -46,7 +46,8 @@ pub fn encode(text: &str, encoding: Encoding) -> Vec<u8> {
     }
 }
 
-/// For UTF-16, whether the lower byte comes first: the mark shows it, or else zeros beside the first two letters.
+/// Detects UTF-16 from a byte-order mark, or from zero bytes in the first two characters. Returns true for
+/// little-endian.
 fn utf16_order(bytes: &[u8]) -> Option<bool> {
     match bytes {
         [0xff, 0xfe, ..] => Some(true),

@@ -13,56 +13,56 @@ use crate::groups::Group;
 use crate::outline::Outline;
 use crate::trace::Trace;
 
-/// The number of lines that a report shows if there is enough to tell.
+/// The maximum number of lines in a report.
 const LINES: usize = 12;
 
-/// Routine events are shown only if there are fewer lines than this.
+/// Routine events are shown only to pad a report to this many lines.
 const LINES_MIN: usize = 6;
 
-/// The largest number of events of a chain that are shown. Each message counts twice: it is sent, and it
-/// arrives.
+/// The maximum number of events shown from a causal chain. Each message counts twice: once when sent and once when
+/// received.
 const CHAIN_MAX: usize = 12;
 
-/// A message that takes longer is shown where it arrives.
+/// A message with a longer delay is shown when it is received rather than when it is sent.
 const LATE: Duration = Duration::from_millis(40);
 
-/// The moment of a failure.
+/// The point of a failure.
 #[derive(Clone, Copy, Debug)]
 pub struct FailurePoint {
     /// Virtual time.
     pub at: Duration,
-    /// The node whose last event broke the rule; `None` for the last event of all.
+    /// The node whose last event violated the rule; `None` for the last event overall.
     pub node: Option<usize>,
-    /// True if the failure is not a single event, but something that did not happen or that cost too much.
+    /// True if the failure is not a single event, but a missing event or an excessive cost.
     pub is_silence: bool,
-    /// True if the failure is about what clients do or are told, so that the messages between servers are routine.
+    /// True if the failure concerns client operations, so that messages between servers count as routine.
     pub is_about_clients: bool,
-    /// Another node that came to lead the same term, and the term.
+    /// Another node that became leader in the same term, and that term.
     pub rival: Option<(usize, Term)>,
 }
 
-/// The events that led to a failure, by their places in the trace.
+/// The events that led to a failure, by index in the trace.
 #[derive(Clone, Debug, Default)]
 pub struct CausalHistory {
     /// The lines of a report.
     pub lines: Vec<String>,
-    /// The events that these lines show, and the lines without their times.
+    /// The events in these lines, each with its line without the timestamp.
     pub told: Vec<(usize, String)>,
-    /// The chain of reasons that ends with the failure, oldest first; empty for a silence.
+    /// The causal chain that ends with the failure, oldest first; empty if the failure is not a single event.
     pub chain: Vec<usize>,
 }
 
 impl CausalHistory {
-    /// True if some of the lines are marked as the chain of reasons.
+    /// True if some of the lines are marked as part of the causal chain.
     pub fn has_marks(&self) -> bool {
         self.lines.iter().any(|line| line.starts_with('>'))
     }
 }
 
-/// How much an event tells.
+/// How relevant an event is to a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Weight {
-    /// Nothing.
+    /// Irrelevant.
     None,
     /// It shows only that nothing has changed.
     Routine,
@@ -70,11 +70,11 @@ enum Weight {
     News,
     /// It explains the failure, though no message links the two.
     Telling,
-    /// It broke the rule, or is one of the reasons for that.
+    /// It violated the rule, or is one of the causes of the violation.
     Key,
 }
 
-/// A line, and the events that say the same.
+/// A line of the report, standing for one or more equivalent events.
 struct ReportedEvent {
     /// The first of them.
     first: usize,
@@ -91,8 +91,8 @@ impl Trace {
         self.events_in(None, moment)
     }
 
-    /// The same, but only those that concern `group`, if there is one. The terms and logs of other groups have nothing
-    /// to do with its own.
+    /// Like [`Trace::events_before`], but only the events that concern `group`, if given. The terms and logs of other
+    /// groups are unrelated to its own.
     pub fn events_in(&self, group: Option<Group>, moment: FailurePoint) -> CausalHistory {
         let is_foreign = |place: usize| group.is_some_and(|group| !self.concerns(group, place));
         let end = self.events.partition_point(|event| event.at <= moment.at);
@@ -131,7 +131,7 @@ impl Trace {
         }
     }
 
-    /// True if an event happens in a group, between it and a client, or to its part of the network.
+    /// True if an event occurs within a group, between it and a client, or in its part of the network.
     fn concerns(&self, group: Group, place: usize) -> bool {
         let event = &self.events[self.send_event(place)];
         match &event.deed {
@@ -159,8 +159,8 @@ impl Trace {
         })
     }
 
-    /// The events up to `end` after which a server may act differently, except for what the test does. Of
-    /// equal events, the first counts.
+    /// The events up to `end` after which a server may act differently, excluding the test's own actions. Only the
+    /// first of several equivalent events is included.
     pub(crate) fn notable_events(&self, end: Duration) -> Vec<usize> {
         let end = self.events.partition_point(|event| event.at <= end);
         let told = HistoryBuilder::new(self, end, None, Vec::new(), Vec::new(), &[], false).told();
@@ -174,17 +174,17 @@ impl Trace {
 
 struct HistoryBuilder<'a> {
     trace: &'a Trace,
-    /// Events from this place on came after the failure.
+    /// Events from this index on occurred after the failure.
     end: usize,
-    /// The place of the event that broke the rule.
+    /// The index of the event that violated the rule.
     culprit: Option<usize>,
     chain: Vec<usize>,
-    /// The events of the chain that are shown. A message is named by its sending.
+    /// The events of the chain that are shown. A message is identified by its send event.
     marked: BTreeSet<usize>,
-    /// Events that the culprit alone does not point to: how a rival became leader, and the messages after
-    /// which a log was shorter.
+    /// Relevant events outside the culprit's chain: how a rival became leader, and the messages that caused a log to
+    /// be truncated.
     relevant: BTreeSet<usize>,
-    /// The saves of a log that was shorter than before, and the last index that it had.
+    /// The saves that truncated a log, each with the log's previous last index.
     shorter: BTreeMap<usize, Index>,
     is_about_clients: bool,
 }
@@ -199,7 +199,7 @@ impl HistoryBuilder<'_> {
         causes: &[Option<usize>],
         is_about_clients: bool,
     ) -> HistoryBuilder<'a> {
-        // Stalls have their own part of the report.
+        // Stalls have their own section in the report.
         let is_told = |place: &&usize| !matches!(trace.events[**place].deed, EventKind::Stalled(_));
         let marked = chain.iter().filter(is_told).map(|&place| trace.send_event(place)).collect();
         let shorter = trace.shorter_logs(end);
@@ -228,7 +228,7 @@ impl HistoryBuilder<'_> {
         }
     }
 
-    /// A line for each different event that can have led to the failure.
+    /// One line for each distinct event that may have led to the failure.
     fn told(&self) -> Vec<ReportedEvent> {
         let past = self.past();
         let arrivals = self.shown_arrivals(&past);
@@ -260,7 +260,7 @@ impl HistoryBuilder<'_> {
             {
                 let first: &mut ReportedEvent = &mut told[first];
                 if acknowledges(event) {
-                    // A later acknowledgement says more.
+                    // A later acknowledgement is more informative.
                     first.place = place;
                 } else {
                     (first.times, first.last) = (first.times + 1, event.at);
@@ -273,7 +273,7 @@ impl HistoryBuilder<'_> {
         told
     }
 
-    /// The sending of the last message that had reached the node which broke the rule.
+    /// The send event of the last message received by the node that violated the rule.
     fn last_received(&self) -> Option<usize> {
         let culprit = self.culprit?;
         let node = self.trace.events[culprit].node;
@@ -284,10 +284,10 @@ impl HistoryBuilder<'_> {
         self.trace.events[..=culprit].iter().rev().find_map(received)
     }
 
-    /// For each event, whether the one that broke the rule can be a consequence of it.
+    /// For each event, whether it is in the causal past of the violation.
     fn past(&self) -> Vec<bool> {
         let Some(culprit) = self.culprit else { return vec![true; self.end] };
-        // The events of a node that come before this place.
+        // For each node, the events before this index are in the causal past.
         let mut known: BTreeMap<usize, usize> =
             BTreeMap::from([(self.trace.events[culprit].node, culprit + 1)]);
         let mut past = vec![false; self.end];
@@ -303,7 +303,7 @@ impl HistoryBuilder<'_> {
         past
     }
 
-    /// The arrivals that are shown instead of their messages' sendings, by the place of the sending.
+    /// The receive events that are shown instead of their send events, keyed by the index of the send event.
     fn shown_arrivals(&self, past: &[bool]) -> BTreeMap<usize, usize> {
         let events = self.events();
         let arrivals = events.iter().enumerate().filter_map(|(place, event)| match event.deed {
@@ -316,7 +316,7 @@ impl HistoryBuilder<'_> {
         arrivals.collect()
     }
 
-    /// `disks` has the term and vote on each node's disk.
+    /// `disks` tracks the persisted term and vote of each node.
     fn weight(&self, event: &Event, disks: &mut BTreeMap<usize, (u64, Option<usize>)>) -> Weight {
         match &event.deed {
             EventKind::Sent(message) if message.lost.is_some() => Weight::Routine,
@@ -330,14 +330,14 @@ impl HistoryBuilder<'_> {
                 Payload::Other if !self.trace.is_server(message.to) => Weight::Routine,
                 Payload::Other => Weight::News,
             },
-            // Only late messages are shown where they arrive, and being late is news.
+            // Only late messages are shown on receipt, and the delay is notable.
             EventKind::Received { .. } => Weight::News,
             EventKind::Saved(saved) => {
                 let promise = (saved.term, saved.vote);
                 let is_new = disks.insert(event.node, promise) != Some(promise);
                 if is_new && self.crashes(event.node) { Weight::News } else { Weight::None }
             }
-            // Tests release held messages again and again, and mostly there are none.
+            // Tests release held messages repeatedly, and usually there are none.
             EventKind::Network if event.text.starts_with("0 ") => Weight::None,
             EventKind::Took(_) | EventKind::Crashed | EventKind::Network => Weight::News,
             EventKind::Started(life) if *life > 1 => Weight::News,
@@ -348,12 +348,12 @@ impl HistoryBuilder<'_> {
         }
     }
 
-    /// True if a node has crashed, so that it matters what was on its disk.
+    /// True if a node has crashed, in which case its persisted state matters.
     fn crashes(&self, node: usize) -> bool {
         self.events().iter().any(|event| event.node == node && matches!(event.deed, EventKind::Crashed))
     }
 
-    /// Equal for events that say the same.
+    /// A key that is equal for equivalent events.
     fn signature(&self, place: usize) -> String {
         let event = &self.trace.events[self.trace.send_event(place)];
         if let Some(message) = event.message() {
@@ -378,7 +378,7 @@ impl HistoryBuilder<'_> {
 }
 
 impl Trace {
-    /// The saves up to `end` of a log that was shorter than before, and the last index that it had.
+    /// The saves up to `end` that truncated a log, each with the log's previous last index.
     fn shorter_logs(&self, end: usize) -> BTreeMap<usize, Index> {
         let mut lasts: BTreeMap<usize, Index> = BTreeMap::new();
         let mut shorter = BTreeMap::new();
@@ -393,13 +393,13 @@ impl Trace {
         shorter
     }
 
-    /// The place at which the message was sent that the event is about; for any other event, its own.
+    /// The index of the send event of the message that this event concerns; for any other event, its own index.
     pub(crate) fn send_event(&self, place: usize) -> usize {
         self.events[place].sending().unwrap_or(place)
     }
 }
 
-/// True if a server tells its leader that it has stored entries.
+/// True if the event is a successful reply to AppendEntries.
 fn acknowledges(event: &Event) -> bool {
     event.message().is_some_and(|message| {
         message.way != Direction::Request

@@ -1,8 +1,8 @@
-//! One reason for each event: an earlier event without which it would not have happened.
+//! Finds one cause for each event: an earlier event without which it would not have happened.
 //!
-//! The trace does not show a server's memory, so the reason for what a server does by itself is inferred from
-//! the rules of Raft: it answers a request because that arrived, leads because of the last vote, and sends an
-//! entry because a client asked for it. Timeouts, clients' commands and faults have no reason.
+//! The trace does not show a server's memory, so the causes of its actions are inferred from the rules of Raft: it
+//! replies because a request arrived, becomes leader because of the last vote, and sends an entry because a client
+//! submitted it. Timeouts, client commands and faults have no cause.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,25 +11,25 @@ use crate::event::{Direction, EntryId, Event, EventKind, Payload, Term};
 use crate::outline::Outline;
 use crate::trace::Trace;
 
-/// A thread that has stalled acts this soon after it can run again, if it acts on what it knew before.
+/// A thread that acts this soon after a stall is assumed to act on state that it read before the stall.
 const AFTER_STALL: Duration = Duration::from_micros(50);
 
-/// What is remembered about a node.
+/// The state tracked for each node.
 #[derive(Default)]
 struct Memory {
-    /// The last event that can have changed what the node does.
+    /// The last event that may have changed the node's behaviour.
     notable_events: Option<usize>,
-    /// The last request of a client that arrived.
+    /// The last client request received.
     asked: Option<usize>,
-    /// The last granted vote that arrived.
+    /// The last granted vote received.
     vote: Option<usize>,
-    /// The latest term that it has saved.
+    /// The term that it last persisted.
     saved: Term,
-    /// The term that the node leads, and the vote that made it leader.
+    /// The term in which the node is leader, and the vote that elected it.
     leads: Option<(Term, Option<usize>)>,
-    /// Where it took each entry from a client.
+    /// The event at which it accepted each entry from a client.
     took: BTreeMap<EntryId, usize>,
-    /// The commit index that it has sent last.
+    /// The commit index that it last sent.
     commit: usize,
     /// The last stall during which something changed on the node, and when it ended.
     stall: Option<(usize, Duration)>,
@@ -37,7 +37,7 @@ struct Memory {
 }
 
 impl Trace {
-    /// The reason for each event, by its place; `None` where the trace shows none.
+    /// The cause of each event, by index; `None` if the trace shows none.
     pub(crate) fn causes(&self) -> Vec<Option<usize>> {
         let mut nodes: BTreeMap<usize, Memory> = BTreeMap::new();
         let mut causes = Vec::with_capacity(self.events.len());
@@ -66,7 +66,7 @@ impl Trace {
         causes
     }
 
-    /// The chain of reasons that ends with the event at `place`, oldest first.
+    /// The causal chain that ends with the event at `place`, oldest first.
     pub(crate) fn chain(&self, causes: &[Option<usize>], place: usize) -> Vec<usize> {
         let mut chain: Vec<usize> = std::iter::successors(Some(place), |&event| causes[event]).collect();
         chain.reverse();
@@ -92,7 +92,7 @@ impl Memory {
                 (Direction::Request, Payload::Request(request)) => self.cause_of_request(request, trace),
                 _ => self.notable_events,
             },
-            // It begins a term with a vote for itself when its election timeout runs out.
+            // It starts a new term and votes for itself when its election timeout expires.
             EventKind::Saved(saved)
                 if saved.vote == trace.number_of(event.node) && saved.term > self.saved =>
             {
@@ -113,7 +113,7 @@ impl Memory {
             return None;
         }
         if self.leads.is_none_or(|(led, _)| led != term) {
-            // It may be a vote from an earlier term that a server counts by mistake.
+            // This may be a vote from a previous term that the server counted by mistake.
             self.leads = Some((term, self.vote));
             self.commit = 0;
         }
@@ -123,16 +123,16 @@ impl Memory {
                 let is_later = std::mem::replace(&mut self.commit, *commit) < *commit;
                 let taken = self.took.get(&entries.last()).copied();
                 if entries.is_empty() {
-                    // The commit index rose with an answer that has arrived.
+                    // The commit index advanced because of a reply.
                     let last = self.notable_events.filter(|&notable_events| {
                         is_later && trace.events[notable_events].sending().is_some()
                     });
                     return last.or(won);
                 }
-                // A service passes a client's request on to its server unseen.
+                // A service passes a client's request to its Raft server without a trace event.
                 taken.or(self.asked).or(won)
             }
-            // It answers a follower whose log ends before the leader's begins.
+            // A snapshot responds to a follower whose log ends before the leader's begins.
             _ => self.notable_events.or(won),
         }
     }

@@ -7,7 +7,7 @@ use crate::groups::PLAIN;
 use crate::outline::{Entries, Outline};
 use crate::trace::Trace;
 
-/// The length at which a line is cut. The trace has the full text.
+/// The length at which a line is truncated. The trace has the full text.
 const LINE_MAX: usize = 110;
 
 /// A line of a report: when, who, and what.
@@ -19,20 +19,20 @@ pub struct Line {
     pub who: String,
     /// What happened.
     pub what: String,
-    /// The end, which stays where the line is cut.
+    /// A suffix that is kept even if the line is truncated.
     pub end: String,
-    /// True if the next marked line happened because of this one.
+    /// True if this line is part of the causal chain.
     pub is_marked: bool,
 }
 
 impl Line {
-    /// The whole line except for its time.
+    /// The whole line except for the timestamp.
     pub fn without_time(&self) -> String {
         format!("{}  {}{}", self.who, self.what, self.end)
     }
 }
 
-/// Writes lines in columns. If some are marked, each of these begins with `>`.
+/// Aligns lines in columns. Marked lines are prefixed with `>`.
 pub fn in_columns(lines: &[Line]) -> Vec<String> {
     let width = lines.iter().map(|line| line.who.len()).max().unwrap_or(0);
     let digits = lines.iter().map(|line| seconds(line.at).len()).max().unwrap_or(0);
@@ -48,7 +48,7 @@ pub fn in_columns(lines: &[Line]) -> Vec<String> {
     lines.iter().map(one).collect()
 }
 
-/// Cuts a line that is too long together with its `end`.
+/// Appends `end` to a line, truncating the line if the result would be too long.
 pub fn cut(line: String, end: &str) -> String {
     let room = LINE_MAX - end.len();
     if line.chars().count() <= room {
@@ -58,7 +58,7 @@ pub fn cut(line: String, end: &str) -> String {
     format!("{kept}..{end}")
 }
 
-/// A time in seconds, as traces show it.
+/// Formats a time in seconds, as in traces.
 pub fn seconds(time: Duration) -> String {
     format!("{:.6}", time.as_secs_f64())
 }
@@ -69,7 +69,7 @@ impl Trace {
         self.line_with(place, &self.names)
     }
 
-    /// The line of an event, with other names for the nodes.
+    /// The line of an event, using `names` for the nodes.
     pub(crate) fn line_with(&self, place: usize, names: &[String]) -> Line {
         let event = &self.events[place];
         let name = |node: usize| names[node].as_str();
@@ -96,7 +96,7 @@ impl Trace {
                 (me.into(), format!("saves term {}, {vote}, {log}", saved.term))
             }
             EventKind::Started(1) => (me.into(), "starts".into()),
-            EventKind::Started(_) => (me.into(), "restarts from its disk".into()),
+            EventKind::Started(_) => (me.into(), "restarts from disk".into()),
             EventKind::Crashed => (me.into(), "CRASHES".into()),
             EventKind::Network => ("network".into(), event.text.to_string()),
             _ => (me.into(), event.text.to_string()),
@@ -127,7 +127,7 @@ fn requested(request: &Outline) -> String {
     }
 }
 
-/// A single entry has its command; of many, only the first and the last are named.
+/// Formats entries. A single entry is shown with its command; a long list only by its first and last entries.
 fn listed(entries: &Entries) -> String {
     const SHOWN: usize = 4;
     let ids: Vec<String> = entries.ids().take(SHOWN + 1).map(|id| id.to_string()).collect();

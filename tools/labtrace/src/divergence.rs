@@ -7,18 +7,18 @@ use crate::causal_history::CausalHistory;
 use crate::describe::{Line, in_columns};
 use crate::trace::Trace;
 
-/// The first event of a failure's past that another run does not have, and what the same node does there.
+/// The first event in a failure's causal history that another run lacks, and what the same node does there instead.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Divergence {
-    /// The place of this run's event.
+    /// The index of the event in this run.
     pub event: usize,
-    /// This run's event, and that of the other one.
+    /// The event in this run, and its counterpart in the other.
     pub lines: [String; 2],
 }
 
 impl Trace {
-    /// Compares what led to a failure with a run that passes and is identical up to `from`. Times do not
-    /// count. Returns `None` if the other run has the same events, or the node does nothing different there.
+    /// Compares the causal history of a failure with a passing run that is identical up to `from`. Timestamps are
+    /// ignored. Returns `None` if the other run has the same events, or the node does nothing different there.
     pub fn divergence(&self, other: &Trace, from: Duration, past: &CausalHistory) -> Option<Divergence> {
         let says = |trace: &Trace, place: usize| {
             let Line { who, what, .. } = trace.line(trace.send_event(place));

@@ -6,21 +6,21 @@ use std::time::Duration;
 
 use crate::outline::Outline;
 
-/// A term of Raft.
+/// A Raft term.
 pub type Term = u64;
 
-/// A position in a log, counted from 1; 0 stands for none.
+/// A log index, counted from 1; 0 means none.
 pub type Index = usize;
 
 /// Shared bytes, such as a command's.
 pub type Bytes = Arc<[u8]>;
 
-/// Names an entry of a log.
+/// Identifies a log entry.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct EntryId {
-    /// Its position.
+    /// Its index.
     pub index: Index,
-    /// The term in which a leader made it.
+    /// The term in which a leader created it.
     pub term: Term,
 }
 
@@ -30,16 +30,16 @@ impl Display for EntryId {
     }
 }
 
-/// An event. Other events are named by their places in [`Trace::events`](crate::Trace::events).
+/// An event. It refers to other events by their indices in [`Trace::events`](crate::Trace::events).
 #[derive(Clone, Debug)]
 pub struct Event {
     /// Virtual time.
     pub at: Duration,
-    /// The node to which it happened: 0 for the test, then the servers, then the clients.
+    /// The node on which it occurred: 0 for the tester, then the servers, then the clients.
     pub node: usize,
-    /// What happened, in full. Empty where another event has the text: the one at which a message was sent.
+    /// The full description. Empty if the message's send event has the text.
     pub text: Box<str>,
-    /// What kind of event it is.
+    /// The kind of event.
     pub deed: EventKind,
 }
 
@@ -48,58 +48,58 @@ pub struct Event {
 pub enum EventKind {
     /// The node sent a message.
     Sent(Message),
-    /// A message has reached the node. It was sent by the event at `sent`.
+    /// The node received a message.
     Received {
-        /// The place of that event.
+        /// The index of the send event.
         sent: usize,
     },
-    /// A message that the node sent will not arrive.
+    /// A message that the node sent was lost.
     Lost {
-        /// The place of its sending.
+        /// The index of the send event.
         sent: usize,
     },
     /// The network holds a message that the node sent, until the test releases or drops it.
     Held {
-        /// The place of its sending.
+        /// The index of the send event.
         sent: usize,
     },
-    /// A call of the node has returned without an answer.
+    /// One of the node's calls returned without a reply.
     Unanswered {
-        /// The place at which the request was sent.
+        /// The index of the request's send event.
         sent: usize,
     },
-    /// A save is on disk.
+    /// A save became durable.
     Saved(Box<Saved>),
-    /// `start` has returned: the server has taken a command as this entry.
+    /// `start` returned: the server accepted a command as this entry.
     Took(EntryId),
-    /// `get_state` has returned something new.
+    /// `get_state` returned a new value.
     State {
         /// The server's term.
         term: Term,
-        /// True if it claims to lead.
+        /// True if it claims to be leader.
         is_leader: bool,
     },
-    /// The service has received the command at this index.
+    /// The service received the command at this index.
     Applied {
         /// The index.
         index: Index,
         /// The command.
         command: Bytes,
     },
-    /// The service has received a snapshot that covers the log up to this entry.
+    /// The service received a snapshot that covers the log up to this entry.
     AppliedSnapshot(EntryId),
-    /// A client has called an operation of the service.
+    /// A client invoked an operation.
     Called(Box<Call>),
-    /// An operation has returned.
+    /// An operation returned.
     Returned {
         /// Its number.
         operation: usize,
     },
-    /// The test has checked something, and found what it expects.
+    /// One of the test's checks passed.
     Checked,
-    /// The test has measured something with this name.
+    /// The test recorded the metric with this name.
     Measured(String),
-    /// The node began a life, counted from 1.
+    /// The node started a new incarnation, counted from 1.
     Started(u32),
     /// The node crashed.
     Crashed,
@@ -107,26 +107,26 @@ pub enum EventKind {
     Fault,
     /// The test changed the network.
     Network,
-    /// The node can no longer exchange messages with these servers, by their numbers in its group, but with all others.
+    /// The node is now partitioned from exactly these servers, numbered within its group.
     CutOffFrom(Vec<usize>),
-    /// The code on the node, or the test, has written a line.
+    /// The node's code, or the test, logged a line.
     Note,
-    /// A thread of the node stalls.
+    /// One of the node's threads stalled.
     Stalled(Box<Stall>),
 }
 
 /// A message that was sent.
 #[derive(Clone, Debug)]
 pub struct Message {
-    /// The number of its call. The request and all its replies have the same.
+    /// The number of its call, shared by the request and all its replies.
     pub call: u64,
     /// The receiver.
     pub to: usize,
-    /// The kind of the request, such as `AppendEntries`; a reply has it too.
+    /// The kind of request, such as `AppendEntries`; also set on replies.
     pub kind: &'static str,
     /// Whether it is the request or a reply.
     pub way: Direction,
-    /// What it says.
+    /// Its contents.
     pub said: Payload,
     /// Why it did not arrive, if it was lost.
     pub lost: Option<Box<str>>,
@@ -137,60 +137,60 @@ pub struct Message {
 pub enum Direction {
     /// From the caller.
     Request,
-    /// Back to the caller. `to` is the place at which the request arrived that it answers.
+    /// Back to the caller.
     Reply {
-        /// That place; `None` if the trace no longer has it.
+        /// The index of the event at which the request arrived; `None` if the trace no longer has it.
         to: Option<usize>,
     },
 }
 
-/// What a message says, as far as it is one of the paper's.
+/// The contents of a message, if it is one of the paper's RPCs.
 #[derive(Clone, Debug)]
 pub enum Payload {
     /// A request between servers.
     Request(Arc<Outline>),
-    /// The reply to one.
+    /// The reply to such a request.
     Reply {
         /// The request.
         to: Arc<Outline>,
-        /// The answering server's term.
+        /// The replying server's term.
         term: Term,
-        /// True for a granted vote and for stored entries.
+        /// True if a vote was granted or entries were accepted.
         is_positive: bool,
-        /// The last index of the server's log, if it says that its log is too short.
+        /// The server's last log index, if it reports that its log is too short.
         log_end: Option<Index>,
     },
     /// Anything else.
     Other,
 }
 
-/// What a server has saved.
+/// A server's persisted state.
 #[derive(Clone, Debug)]
 pub struct Saved {
     /// The server's term.
     pub term: Term,
-    /// The server that has its vote in this term, by its number in their group.
+    /// The server it voted for in this term, numbered within the group.
     pub vote: Option<usize>,
     /// The last entry that the snapshot covers.
     pub covered: EntryId,
-    /// The number of entries after the snapshot that were on the disk before.
+    /// The number of entries after the snapshot that were already on disk.
     pub kept: usize,
-    /// The entries after those: their terms and their commands.
+    /// The terms and commands of the entries that follow those.
     pub log: Vec<(Term, Bytes)>,
 }
 
-/// An operation that a client has called.
+/// An operation invoked by a client.
 #[derive(Clone, Debug)]
 pub struct Call {
     /// Its number in the history, counted from 1.
     pub operation: usize,
-    /// The key that it is about.
+    /// The key that it accesses.
     pub key: String,
-    /// Bytes that its command contains, whatever the service's encoding. Empty while none are known.
+    /// Byte strings that its command contains, whatever the service's encoding. Empty if none are known yet.
     pub marks: Vec<Vec<u8>>,
 }
 
-/// A thread that stood still, as if the operating system had given its core to another program.
+/// A stall of a thread, as if the operating system had descheduled it.
 #[derive(Clone, Debug)]
 pub struct Stall {
     /// The thread's name, such as `'ticker'` or `spawned at labraft/src/raft.rs:41:9`.
@@ -205,14 +205,14 @@ pub struct Stall {
     pub then: Option<String>,
 }
 
-/// True if a command contains all of these bytes, as the marks of a [`Call`].
+/// True if a command contains all of `marks`; see [`Call::marks`].
 pub fn has_marks(command: &[u8], marks: &[Vec<u8>]) -> bool {
     let contains = |mark: &Vec<u8>| command.windows(mark.len()).any(|bytes| bytes == mark.as_slice());
     !marks.is_empty() && marks.iter().all(contains)
 }
 
 impl Event {
-    /// The message that the node sent with this event.
+    /// The message, if this is a send event.
     pub fn message(&self) -> Option<&Message> {
         match &self.deed {
             EventKind::Sent(message) => Some(message),
@@ -220,7 +220,7 @@ impl Event {
         }
     }
 
-    /// If this event is about a message, the place at which that was sent.
+    /// If this event concerns a message, the index of its send event.
     pub fn sending(&self) -> Option<usize> {
         match self.deed {
             EventKind::Received { sent }
@@ -231,7 +231,7 @@ impl Event {
         }
     }
 
-    /// True if the event can change what the node knows.
+    /// True if the event can change the node's state.
     pub(crate) fn is_change(&self) -> bool {
         matches!(
             self.deed,
@@ -240,7 +240,7 @@ impl Event {
     }
 }
 
-/// A time in microseconds, rounded as reports do: both show the same moment by the same number.
+/// A time in microseconds, rounded as in reports so that the two agree.
 pub fn micros(time: Duration) -> u64 {
     (time + Duration::from_nanos(500)).as_micros() as u64
 }

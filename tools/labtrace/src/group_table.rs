@@ -1,4 +1,4 @@
-//! The groups as they stood at one moment: their shards, their leaders, and who was down.
+//! The state of the groups at one point in time: their shards, their leaders, and the servers that are down.
 
 use std::time::Duration;
 
@@ -7,11 +7,11 @@ use crate::server_state::{Role, ServerStates};
 use crate::shards::{ShardChange, ShardOwnership};
 use crate::trace::Trace;
 
-const HEADINGS: [&str; 6] = ["group", "serves", "has frozen", "waits for", "leader", "down"];
+const HEADINGS: [&str; 6] = ["group", "serving", "frozen", "awaiting", "leader", "down"];
 
 impl Trace {
-    /// Draws a line for each group at `at`. A column with nothing in it is left out, such as the leaders of groups that
-    /// the test plays. Returns no line if nothing is known.
+    /// Formats one line per group at time `at`. Empty columns are omitted, such as the leaders of scripted groups.
+    /// Returns no lines if nothing is known.
     pub fn groups_at(&self, at: Duration) -> Vec<String> {
         let (stays, then) = (ShardOwnership::all(&self.shards), self.states_at(at).unwrap_or_default());
         let row = |group: Group| {
@@ -46,7 +46,7 @@ impl Trace {
         lines.iter().map(|line| line.trim_end().to_owned()).collect()
     }
 
-    /// The leader with the latest term: one that is cut off may not know of its successor.
+    /// The leader with the highest term, since an isolated leader may be unaware of its successor.
     fn leader(&self, group: Group, then: &ServerStates) -> Option<String> {
         let leaders = group.nodes().filter_map(|node| {
             let known = then.get(node)?.known;
@@ -56,7 +56,7 @@ impl Trace {
     }
 }
 
-/// Shards in few columns: `0-3 6 7`.
+/// Formats shard IDs compactly, as in `0-3 6 7`.
 fn in_ranges(mut shards: Vec<usize>) -> String {
     shards.sort_unstable();
     let ranges = shards.chunk_by(|one, next| one + 1 == *next).map(|range| match range {

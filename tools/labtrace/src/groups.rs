@@ -1,19 +1,19 @@
-//! The groups of a run. Each has a Raft of its own, and counts its servers from 0.
+//! The groups of a run. Each runs its own Raft, and numbers its servers from 0.
 //!
-//! The names of the servers tell the groups apart: `X0`, `X1`, `Y0`. Those of a single cluster begin with `S`, and
-//! such a run has no groups.
+//! Server names identify the group: `X0`, `X1`, `Y0`. In a run with a single cluster, names begin with `S` and there
+//! are no groups.
 
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-/// The letter of a single cluster. Messages and saves call the servers of any group by it, too.
+/// The letter of a single cluster. Messages and saves also use it for the servers of any group.
 pub(crate) const PLAIN: char = 'S';
 
 /// A group of servers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Group {
-    /// The letter with which the names of its servers begin.
+    /// The first letter of its servers' names.
     pub letter: char,
     /// The node of its first server.
     pub first: usize,
@@ -45,7 +45,7 @@ impl Group {
     }
 }
 
-/// Gives the servers in a text the names that they have in the group with this letter: `S1` becomes `Y1`.
+/// Rewrites the server names in a text for the group with this letter: `S1` becomes `Y1`.
 pub fn renamed(text: &str, letter: char) -> String {
     let mut renamed = String::with_capacity(text.len());
     for word in text.split_inclusive(|next: char| !next.is_alphanumeric()) {

@@ -1,13 +1,13 @@
-//! What happened in a run, and what led to what.
+//! Traces: the events of a run, and their causes.
 //!
-//! The harness of the tests writes a [`Trace`] while a run is in progress ([`Writer`]). Reports are made from
-//! it: [`events_before`](Trace::events_before) picks the events that led to a failure,
-//! [`state_table`](Trace::state_table) draws the servers' state at one moment,
-//! [`stalls_behind`](Trace::stalls_behind) shows the threads that had stalled. [`TraceFile`] is the same run
-//! as plain columns: `cargo lab trace` and every picture read nothing else.
+//! The test harness writes a [`Trace`] while a run is in progress ([`Writer`]). Reports are built from it:
+//! [`events_before`](Trace::events_before) selects the events that led to a failure,
+//! [`state_table`](Trace::state_table) formats the servers' state at one point in time, and
+//! [`stalls_behind`](Trace::stalls_behind) lists the threads that stalled. [`TraceFile`] is the same run in columnar
+//! form; it is the only input of `cargo lab trace` and of the diagrams.
 //!
-//! This crate knows Raft's terms but no student's code, so edits to that code never rebuild it. It depends on
-//! no other package of the kit.
+//! This crate uses Raft's concepts but no student code, so editing that code never rebuilds it. It depends on no
+//! other package of the kit.
 //!
 //! Read `event.rs` first, then `trace.rs`. No file imports one that is above it:
 //!

@@ -1,11 +1,11 @@
-//! Requests without their bulk.
+//! Summaries of requests, without their payload.
 //!
-//! A leader that gets no answers may send its whole log thousands of times. Reports need only the terms of
+//! A leader that gets no replies may send its whole log thousands of times. Reports need only the terms of
 //! the entries, and the command if there is a single entry.
 
 use crate::event::{EntryId, Index, Term};
 
-/// What reports say about a request between servers.
+/// The parts of a request between servers that reports show.
 #[derive(Clone, Debug)]
 pub enum Outline {
     /// RequestVote.
@@ -36,11 +36,11 @@ pub enum Outline {
 /// The entries of a message.
 #[derive(Clone, Debug)]
 pub struct Entries {
-    /// The entry before the first one.
+    /// The entry that precedes the first one.
     pub(crate) previous: EntryId,
     /// The command as text, if there is only one entry.
     pub(crate) command: Option<Box<str>>,
-    /// The terms, each with the number of entries in a row that have it.
+    /// The terms, run-length encoded.
     runs: Vec<(Term, usize)>,
 }
 
@@ -66,7 +66,7 @@ impl Outline {
 }
 
 impl Entries {
-    /// Entries with these terms, after `previous`. `command` is that of a single entry.
+    /// Entries with these terms, following `previous`. `command` is set if there is a single entry.
     pub fn new(
         previous: EntryId,
         terms: impl IntoIterator<Item = Term>,
@@ -86,7 +86,7 @@ impl Entries {
         self.runs.is_empty()
     }
 
-    /// The entries in order. An incorrect message may name any index as the one before them.
+    /// The entries in order. A buggy message may give any previous index, so the addition saturates.
     pub(crate) fn ids(&self) -> impl Iterator<Item = EntryId> {
         let terms = self.runs.iter().flat_map(|&(term, times)| std::iter::repeat_n(term, times));
         terms
@@ -94,7 +94,7 @@ impl Entries {
             .map(|(place, term)| EntryId { index: self.previous.index.saturating_add(place + 1), term })
     }
 
-    /// The last entry; if there is none, the one before.
+    /// The last entry, or `previous` if there are none.
     pub(crate) fn last(&self) -> EntryId {
         self.ids().last().unwrap_or(self.previous)
     }

@@ -7,7 +7,7 @@ use crate::event::{Direction, EntryId, Event, EventKind, Payload};
 use crate::outline::Outline;
 use crate::trace::Trace;
 
-/// What happened, in one word. A trace file has its number.
+/// The kind of an event. A trace file stores its number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Kind {
@@ -15,41 +15,41 @@ pub enum Kind {
     Request,
     /// A reply was sent.
     Reply,
-    /// A message has arrived.
+    /// A message was received.
     Received,
     /// A message was lost.
     Lost,
     /// The network holds a message.
     Held,
-    /// A call returned without an answer.
+    /// A call returned without a reply.
     Unanswered,
-    /// A save is on disk.
+    /// A save became durable.
     Saved,
-    /// A server has taken a command with `start`.
+    /// A server accepted a command in `start`.
     Took,
-    /// `get_state` has returned something new.
+    /// `get_state` returned a new value.
     State,
-    /// A service has received a command or a snapshot.
+    /// A service received a command or a snapshot.
     Applied,
-    /// A client has called an operation.
+    /// A client invoked an operation.
     Called,
-    /// An operation has returned.
+    /// An operation returned.
     Returned,
-    /// The test has checked something, and found what it expects.
+    /// One of the test's checks passed.
     Checked,
-    /// The test has measured something.
+    /// The test recorded a metric.
     Measured,
-    /// A node has started.
+    /// A node started.
     Started,
-    /// A node has crashed.
+    /// A node crashed.
     Crashed,
     /// A fault of a node, such as a pause, began or ended.
     Fault,
-    /// The test has changed the network.
+    /// The test changed the network.
     Network,
-    /// A line that the code on the node, or the test, has written.
+    /// A node's code, or the test, logged a line.
     Note,
-    /// A thread stalls.
+    /// A thread stalled.
     Stalled,
 }
 
@@ -103,7 +103,7 @@ impl Kind {
         }
     }
 
-    /// A word for an event that is not about a message.
+    /// A one-word name for an event that does not concern a message.
     fn word(self) -> &'static str {
         match self {
             Kind::Saved => "save",
@@ -119,20 +119,20 @@ impl Kind {
     }
 }
 
-/// An event. An event about a message has the name, the call and the text of its sending.
+/// An event. An event that concerns a message inherits the name, call and text of the send event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Row<'a> {
     /// Virtual time.
     pub at: Duration,
-    /// The node to which it happened.
+    /// The node on which it occurred.
     pub node: usize,
-    /// What happened.
+    /// The kind of event.
     pub kind: Kind,
     /// The other end of a message or call.
     pub other: usize,
-    /// For the fate of a message, the place at which it was sent.
+    /// For the fate of a message, the index of its send event.
     pub sent: Option<usize>,
-    /// The first and the last index of the log entries that it is about; 0 if it is about none.
+    /// The first and last index of the log entries that it concerns; 0 if there are none.
     pub entries: (usize, usize),
     /// The kind of the request.
     pub(crate) name: &'a str,
@@ -140,7 +140,7 @@ pub struct Row<'a> {
     pub(crate) call: u64,
     /// True if the message is a reply.
     pub(crate) is_reply: bool,
-    /// The message, or what happened.
+    /// The text of the message, or a description of the event.
     pub text: &'a str,
     /// Why the message was lost.
     pub(crate) why: &'a str,
@@ -152,7 +152,7 @@ impl Row<'_> {
         if self.name.is_empty() { self.kind.word() } else { self.name }
     }
 
-    /// A message in two or three words, as pictures show it.
+    /// A label of two or three words for a message in a diagram.
     pub fn label(&self) -> String {
         const LONG: usize = 24;
         match (self.is_reply, self.name, self.entries) {
@@ -182,7 +182,7 @@ impl Row<'_> {
             Kind::Received => format!("<- {other} #{call} {text}"),
             Kind::Lost => format!("-x {other} {} {}", message(), self.why),
             Kind::Held => format!("-| {other} {} held", message()),
-            Kind::Unanswered => format!("no answer from {other} to {name} #{call}"),
+            Kind::Unanswered => format!("no reply from {other} to {name} #{call}"),
             Kind::Network if self.node == 0 => format!("network: {text}"),
             _ => (*text).to_owned(),
         }
@@ -190,8 +190,8 @@ impl Row<'_> {
 }
 
 impl Event {
-    /// The first and the last index of the log entries that it is about, 0 if it is about none; for a stall, 0
-    /// and its length in microseconds.
+    /// The first and last index of the log entries that it concerns, or 0 if there are none; for a stall, 0 and its
+    /// duration in microseconds.
     pub(crate) fn entries(&self) -> (usize, usize) {
         let range = |outline: &Outline| match outline {
             Outline::Append { entries, .. } if !entries.is_empty() => {
@@ -219,7 +219,7 @@ impl Event {
 }
 
 impl Trace {
-    /// An event in the form of a trace file.
+    /// An event as it appears in a trace file.
     pub fn row(&self, place: usize) -> Row<'_> {
         let event = &self.events[place];
         let sending = event.sending().map_or(event, |sent| &self.events[sent]);

@@ -1,8 +1,8 @@
 //! Reconstructs each server's state after each event, as far as the run has revealed it.
 //!
 //! Messages, saves, `start`, `get_state`, the services and the servers' own `tracing` events each reveal a part.
-//! Nothing is guessed. `state_table.rs` draws the state at one moment; the trace file has every change, with the
-//! rule of the paper that explains it.
+//! Nothing is guessed. `state_table.rs` formats the state at one point in time; the trace file has every change, with
+//! the rule from the paper that explains it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use std::time::Duration;
 use crate::event::{EntryId, Event, EventKind, Index, Message, Payload, Saved, Term};
 use crate::outline::{Entries, Outline};
 
-/// What a server does in its term, as its messages show it.
+/// A server's role in its term, as inferred from its messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Role {
     Follower,
@@ -26,7 +26,7 @@ pub(crate) struct Known {
     pub(crate) role: Role,
     /// The vote in this term.
     pub(crate) vote: Option<usize>,
-    /// What a leader has told the others, or what the server's own events say.
+    /// The commit index that it sent as leader, or reported in its own `tracing` events.
     commit: Option<Index>,
     pub(crate) applied: Index,
     /// The servers with which it cannot exchange messages, one bit for each.
@@ -39,7 +39,7 @@ pub(crate) struct Log {
     /// The last index that the snapshot covers.
     pub(crate) covered: Index,
     pub(crate) terms: BTreeMap<Index, Term>,
-    /// The first index at which the log has changed with the last event.
+    /// The first index that the last event changed.
     changed_from: Option<Index>,
 }
 
@@ -51,12 +51,12 @@ pub(crate) struct ServerState {
     disk: (Term, Option<usize>),
 }
 
-/// The servers as they stood after an event.
+/// The state of all servers after an event.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ServerStates {
-    /// True if logs are those on the servers' disks: from 2C on nothing else counts.
+    /// True if only persisted logs are tracked, as they are from 2C on.
     pub(crate) has_disks: bool,
-    /// True if the harness sees what servers apply. It does not where the service under test receives that
+    /// True if the harness sees what servers apply. It does not if the service under test reads the apply channel
     /// directly.
     pub(crate) sees_applied: bool,
     /// The time of the last event.
@@ -70,8 +70,8 @@ impl ServerStates {
         ServerStates { has_disks, sees_applied, ..ServerStates::default() }
     }
 
-    /// Notes an event. Clients are kept like servers, and never shown. `first_peer` is the node of server 0 in the
-    /// group where it happened.
+    /// Updates the state with an event. Clients are tracked like servers, but never shown. `first_peer` is the node
+    /// of server 0 in the event's group.
     pub(crate) fn see(&mut self, event: &Event, first_peer: usize) {
         self.at = event.at;
         if event.node > 0 {
@@ -96,15 +96,15 @@ impl Known {
         }
     }
 
-    /// Notes what `get_state` has returned.
+    /// Records the result of `get_state`.
     fn claims(&mut self, term: Term, is_leader: bool) {
         if self.is_in(term) && (is_leader || self.role == Role::Leader) {
             self.role = if is_leader { Role::Leader } else { Role::Follower };
         }
     }
 
-    /// Notes that the server is in `term`. Returns false if it has been in a later one, so that the
-    /// information is out of date.
+    /// Records that the server is in `term`. Returns false if it has already been in a higher term, in which case the
+    /// information is stale.
     fn is_in(&mut self, term: Term) -> bool {
         if self.term.is_none_or(|known| known < term) {
             let (role, commit) = (Role::Follower, None);
@@ -158,7 +158,7 @@ impl ServerState {
         }
     }
 
-    /// Reads a line of the server's own `tracing`, such as `DEBUG: advanced commit_index=7`.
+    /// Parses a line of the server's own `tracing` output, such as `DEBUG: advanced commit_index=7`.
     fn told(&mut self, line: &str) {
         let number = |value: &str| value.parse::<usize>().ok();
         for (name, value) in line.split_whitespace().filter_map(|word| word.split_once('=')) {
@@ -239,8 +239,8 @@ impl ServerState {
 }
 
 impl Log {
-    /// What the last event has changed: from this index on, the log has entries of these terms. An unknown
-    /// term is 0.
+    /// The change made by the last event: an index, and the terms of the entries from that index on. An unknown term
+    /// is 0.
     pub(crate) fn change(&self) -> Option<(Index, Vec<Term>)> {
         let from = self.changed_from?;
         let end = self.terms.last_key_value().map_or(0, |(&last, _)| last);

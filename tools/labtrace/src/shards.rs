@@ -1,4 +1,4 @@
-//! What happens to shards, in a run with several groups.
+//! Shard migrations in a run with several groups.
 
 use std::time::Duration;
 
@@ -6,62 +6,63 @@ use serde::{Deserialize, Serialize};
 
 use crate::event::micros;
 
-/// The first time that a step of a move is seen.
+/// The first observation of a migration step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ShardEvent {
     /// Virtual time.
     pub at: Duration,
     /// The shard.
     pub shard: usize,
-    /// The number of the configuration that moves it.
+    /// The configuration number of the migration.
     pub number: u64,
-    /// The group, by the letter with which the names of its servers begin.
+    /// The letter of the group.
     pub group: char,
-    /// What has happened there.
+    /// The migration step.
     pub change: ShardChange,
 }
 
-/// What happens to a shard at a group.
+/// A change to a shard's state in a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ShardChange {
-    /// The list gives it to this group.
+    /// A new configuration assigned it to this group.
     Assigned,
-    /// The group has answered Freeze.
+    /// The group replied to Freeze.
     Frozen,
-    /// The group has answered Install.
+    /// The group replied to Install.
     Installed,
-    /// The group has answered that it is gone.
+    /// The group confirmed that it was deleted.
     Deleted,
 }
 
-/// A stay of a shard at a group. Times are in virtual microseconds, and `None` for a step that the run has not shown.
+/// A period during which a group owns a shard. Times are in virtual microseconds, or `None` for a step that was not
+/// observed.
 ///
-/// A move ends one stay and begins the next, so the two overlap from Install to Delete.
+/// A migration ends one period and begins the next, so the two overlap from Install to Delete.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShardOwnership {
     /// The shard.
     pub shard: usize,
     /// The letter of the group.
     pub group: char,
-    /// The number of the configuration that gives the shard to the group.
+    /// The number of the configuration that assigns the shard to the group.
     pub number: u64,
-    /// When that configuration was added to the list.
+    /// When that configuration was appended to the configuration log.
     pub assigned_us: u64,
-    /// When the group answered Install.
+    /// When the group replied to Install.
     pub installed_us: Option<u64>,
-    /// When it answered Freeze.
+    /// When it replied to Freeze.
     pub frozen_us: Option<u64>,
-    /// When it answered that the shard is gone.
+    /// When it confirmed that the shard was deleted.
     pub deleted_us: Option<u64>,
 }
 
 impl ShardOwnership {
-    /// The stays that these events show, in the order in which they were assigned.
+    /// The ownership periods in these events, in order of assignment.
     pub(crate) fn all(events: &[ShardEvent]) -> Vec<ShardOwnership> {
         let mut stays: Vec<ShardOwnership> = Vec::new();
         for &ShardEvent { at, shard, number, group, change } in events {
             let mut here = stays.iter_mut().filter(|stay| (stay.shard, stay.group) == (shard, group));
-            // Freeze and Delete carry the number of the configuration that takes the shard away.
+            // Freeze and Delete carry the number of the configuration that reassigns the shard.
             let step = match change {
                 ShardChange::Assigned => {
                     stays.push(ShardOwnership {
@@ -90,7 +91,7 @@ impl ShardOwnership {
         stays
     }
 
-    /// The furthest step that had been seen by `at`.
+    /// The last step observed by time `at`.
     pub(crate) fn step_at(&self, at: Duration) -> Option<ShardChange> {
         let steps = [
             (Some(self.assigned_us), ShardChange::Assigned),

@@ -1,4 +1,4 @@
-//! The threads that had stalled before a failure, and what happened on their servers meanwhile.
+//! The threads that stalled before a failure, and what happened on their servers in the meantime.
 
 use std::time::Duration;
 
@@ -7,14 +7,14 @@ use crate::event::{Event, EventKind, Stall};
 use crate::groups::Group;
 use crate::trace::{Act, Trace};
 
-/// The largest number of stalls that a report shows, in total and for one server.
+/// The maximum number of stalls that a report shows, in total and per server.
 const STALLS_MAX: usize = 3;
 const STALLS_OF_SERVER_MAX: usize = 2;
 
-/// The largest number of events that a report shows for one stall.
+/// The maximum number of events that a report shows per stall.
 const MEANWHILE_MAX: usize = 2;
 
-/// A thread that sends or saves something within this time after a stall goes by what it knew before.
+/// A thread that sends or saves something within this time after a stall is assumed to act on stale state.
 const ACTS_WITHIN: Duration = Duration::from_millis(5);
 
 impl Trace {
@@ -23,18 +23,17 @@ impl Trace {
         self.stalls_behind(end, except, &[])
     }
 
-    /// The last stalls up to `end` during which something changed on the thread's server, the most recent one
-    /// last. Each says where the thread stalled, what happened meanwhile, and how it continued. Stalls at
-    /// lines in the folder `except` do not count.
+    /// The last stalls up to `end` during which something changed on the thread's server, in chronological order.
+    /// Each shows where the thread stalled, what happened in the meantime, and how it continued. Stalls at lines in
+    /// the folder `except` are ignored.
     ///
-    /// A thread whose knowledge is out of date does harm when it acts on it. So the stalls that matter most are
-    /// those after which the thread caused one of the events in `told`, by their places. Then come those after
-    /// which it sent or saved anything at once.
+    /// Stale state is harmful only when a thread acts on it. So stalls after which the thread caused one of the
+    /// events in `told` (by index) rank first, followed by those after which it immediately sent or saved anything.
     pub fn stalls_behind(&self, end: Duration, except: &str, told: &[usize]) -> Vec<String> {
         self.stalls_in(None, end, except, told)
     }
 
-    /// The same, but only those on the servers of `group`, if there is one.
+    /// Like [`Trace::stalls_behind`], but only for the servers of `group`, if given.
     pub fn stalls_in(
         &self,
         group: Option<Group>,
@@ -84,12 +83,12 @@ impl Trace {
             cut(format!("      {when}  {}  {}", seconds(row.at), row.describe(&self.names)), "")
         };
         lines.extend(meanwhile.iter().map(|&place| said("meanwhile", place)));
-        lines.extend(stall.then.iter().map(|line| format!("      then it went on, at {line}")));
+        lines.extend(stall.then.iter().map(|line| format!("      resumed at {line}")));
         lines.extend(self.act(event.node, stall).map(|place| said("and then ", place)));
         lines
     }
 
-    /// The first message or save of the thread after a stall, if it came at once.
+    /// The thread's first message or save after a stall, if it followed immediately.
     fn act(&self, node: usize, stall: &Stall) -> Option<usize> {
         let is_its = |act: &&Act| act.until == stall.until && act.thread == stall.thread;
         let at = self.acts.iter().find(is_its)?.at;

@@ -1,4 +1,4 @@
-//! The servers' state at one moment, as a table like the paper's Figure 8.
+//! The servers' state at one point in time, as a table like the paper's Figure 8.
 
 use std::time::Duration;
 
@@ -7,17 +7,17 @@ use crate::groups::{Group, PLAIN};
 use crate::server_state::{Known, Log, Role, ServerState};
 use crate::trace::Trace;
 
-/// The width of the whole table. A report shows it with an indentation of 4, in 80 columns.
+/// The width of the table. A report indents it by 4, for a total of 80 columns.
 const WIDTH: usize = 76;
 
 impl Trace {
-    /// Draws the first `shown` servers at `at`. Returns no line if nothing is known. `?` stands for what the
-    /// run has not shown.
+    /// Formats the state of the first `shown` servers at time `at`. Returns no lines if nothing is known. `?` marks
+    /// values that the run has not revealed.
     pub fn state_table(&self, at: Duration, shown: usize) -> Vec<String> {
         self.state_table_in(Group { letter: PLAIN, first: 1, servers: shown }, at)
     }
 
-    /// Draws the servers of one group in the same way.
+    /// Like [`Trace::state_table`], for the servers of one group.
     pub fn state_table_in(&self, group: Group, at: Duration) -> Vec<String> {
         let Some(then) = self.states_at(at) else { return Vec::new() };
         let servers: Vec<ServerState> =
@@ -70,7 +70,7 @@ fn role(known: &Known) -> &'static str {
     }
 }
 
-/// Adds the ends of all logs, one column for each index.
+/// Appends the tail of each log, with one column per index.
 fn add_logs(rows: &mut [String], servers: &[ServerState], has_disks: bool) {
     let title = if has_disks { "log on disk" } else { "log" };
     let mut lasts: Vec<Index> = servers.iter().map(|server| server.log.last()).collect();
@@ -79,7 +79,7 @@ fn add_logs(rows: &mut [String], servers: &[ServerState], has_disks: bool) {
     let term = servers.iter().filter_map(|server| server.log.terms.values().max()).max();
     let cell = longest.to_string().len().max(term.map_or(1, |term| term.to_string().len())) + 1;
     let room = (WIDTH.saturating_sub(rows[0].len() + title.len()) / cell).max(2);
-    // One log may be far longer than all others. Its end alone would leave nothing to compare.
+    // One log may be far longer than the others. Showing only its tail would leave nothing to compare it with.
     let second = lasts.iter().rev().nth(1).copied().unwrap_or(longest);
     let last = longest.min(second + room / 2);
     let first = (last + 1).saturating_sub(room).max(1);

@@ -1,4 +1,4 @@
-//! Tests of traces: scripted runs whose expected lines are known.
+//! Tests of traces, using scripted runs with known output.
 
 mod groups;
 
@@ -39,7 +39,7 @@ impl Script {
         self.calls
     }
 
-    /// The request of a call arrives, and is answered at once.
+    /// Delivers the request of a call and replies immediately.
     fn answer(&mut self, ms: u64, call: u64, from: usize, to: usize, text: &str) {
         let at = Duration::from_millis(ms);
         self.writer.request_arrived(at, from + 1, call, call);
@@ -49,17 +49,17 @@ impl Script {
         self.writer.reply(at, from + 1, text, message, call);
     }
 
-    /// `candidate` asks `voter`, which grants its vote when the request arrives. Returns the call.
+    /// `candidate` requests a vote from `voter`, which grants it on arrival. Returns the call.
     fn vote(&mut self, ms: u64, candidate: usize, voter: usize, arrives: u64) -> u64 {
         let request = Outline::Vote { term: 1, last: NO_ENTRY };
         let call = self.send(ms, candidate, voter, &request);
-        // Nobody hears of this one.
+        // This request is never delivered.
         self.send(ms, candidate, 0, &request);
         self.answer(arrives, call, voter, candidate, "vote granted, term 1");
         call
     }
 
-    /// `leader` sends entries of these terms, from the first one on, and `follower` stores them.
+    /// `leader` sends entries of these terms, starting at index 1, and `follower` stores them.
     fn store(&mut self, ms: u64, term: Term, leader: usize, follower: usize, terms: &[Term]) {
         let entries = Entries::new(NO_ENTRY, terms.iter().copied(), None);
         let call = self.send(ms, leader, follower, &Outline::Append { term, entries, commit: 1 });
@@ -105,7 +105,7 @@ fn only_what_can_have_led_to_a_failure_is_told_and_late_messages_where_they_arri
 fn the_chain_of_reasons_goes_back_to_what_has_none() {
     let mut script = Script::new();
     let asked = script.vote(1, 1, 2, 2);
-    // The vote arrives, and makes the candidate a leader.
+    // The vote arrives, and the candidate becomes leader.
     script.writer.fate(Duration::from_millis(3), 2, (asked, asked), "", |sent| EventKind::Received { sent });
     script.store(4, 1, 1, 0, &[]);
     let trace = script.told();
@@ -132,7 +132,7 @@ fn the_chain_of_reasons_goes_back_to_what_has_none() {
 fn logs_stand_below_each_other_and_what_is_unknown_is_not_guessed() {
     let mut script = Script::new();
     script.store(1, 1, 0, 1, &[1, 1, 1]);
-    // Entry 2 conflicts, and entry 3 goes with it.
+    // Entry 2 conflicts, so entry 3 is truncated as well.
     script.store(5, 2, 2, 1, &[1, 2]);
     script.writer.add(Duration::from_millis(9), 3, "", EventKind::Took(EntryId { index: 4, term: 2 }));
     let servers = script.told().state_table(Duration::from_millis(9), 3);
@@ -149,7 +149,7 @@ fn logs_stand_below_each_other_and_what_is_unknown_is_not_guessed() {
 fn a_trace_that_forgets_its_older_half_still_knows_how_the_servers_stand() {
     let mut script = Script::new();
     script.store(1, 1, 0, 1, &[1, 1, 1]);
-    // This message is on its way when the older half goes.
+    // This message is in flight when the older half is dropped.
     let heartbeat = Outline::Append { term: 1, entries: Entries::new(NO_ENTRY, [], None), commit: 1 };
     let call = script.send(3, 0, 2, &heartbeat);
     script.writer.request_arrived(Duration::from_millis(4), 3, call, call);
@@ -159,9 +159,9 @@ fn a_trace_that_forgets_its_older_half_still_knows_how_the_servers_stand() {
     let before = trace.state_table(at, 3);
     assert_eq!(trace.events.len(), 8);
     trace.forget_half();
-    assert_eq!(trace.events.len(), 3, "the arrival goes with its message");
+    assert_eq!(trace.events.len(), 3, "a receive event is dropped with its send event");
     assert_eq!(trace.state_table(at, 3), before);
-    assert_eq!(trace.state_table(Duration::from_millis(1), 3), [""; 0], "it no longer knows");
+    assert_eq!(trace.state_table(Duration::from_millis(1), 3), [""; 0], "the earlier state is gone");
 }
 
 #[test]
@@ -190,7 +190,7 @@ fn two_runs_part_where_one_has_what_the_other_lacks() {
     here.vote(1, 1, 2, 2);
     here.store(4, 1, 1, 2, &[1]);
     let mut there = Script::new();
-    // Times do not count.
+    // Timestamps are ignored.
     there.vote(1, 1, 2, 31);
     there.store(40, 1, 1, 2, &[1, 1]);
     let (here, there) = (here.told(), there.told());
@@ -251,11 +251,11 @@ fn the_stall_after_which_a_thread_acted_is_shown_rather_than_later_ones() {
     let expected = [
         "S2  0.010000  '0' stalled for 10.0ms",
         "      before its call at raft.rs:1:1",
-        "      then it went on, at raft.rs:2:2",
+        "      resumed at raft.rs:2:2",
         "      and then   0.020000  -> S0 #1 vote granted, term 1",
         "S2  0.070000  '3' stalled for 10.0ms",
         "      before its call at raft.rs:1:1",
-        "      then it went on, at raft.rs:2:2",
+        "      resumed at raft.rs:2:2",
     ];
     assert_eq!(lines.iter().filter(is_told).collect::<Vec<_>>(), expected);
 }

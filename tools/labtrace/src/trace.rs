@@ -1,4 +1,4 @@
-//! All events of a run, and how they are recorded while it is in progress.
+//! The events of a run, and the writer that records them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::outline::Outline;
 use crate::server_state::ServerStates;
 use crate::shards::ShardEvent;
 
-/// The largest number of events in a trace. A run of a correct server has a tenth of them.
+/// The maximum number of events in a trace. A run of a correct implementation has a tenth as many.
 pub(crate) const EVENTS_MAX: usize = 1 << 18;
 
 /// The latest events of a run, in order: all of them, or at least 131,072.
@@ -19,19 +19,19 @@ pub(crate) const EVENTS_MAX: usize = 1 << 18;
 pub struct Trace {
     /// The events.
     pub events: Vec<Event>,
-    /// The names of all nodes: that of the test, then the servers', then the clients'.
+    /// The names of all nodes: the tester, then the servers, then the clients.
     pub names: Vec<String>,
     /// The number of servers.
     pub servers: usize,
-    /// Execution orders that explain the clients' operations.
+    /// Linearizations that explain the clients' operations.
     pub orders: Vec<Linearization>,
-    /// The numbers of the operations that prove the history illegal.
+    /// The numbers of the operations that prove the history non-linearizable.
     pub proof: Vec<usize>,
-    /// What happened to shards, from the start of the run.
+    /// All migration steps since the start of the run.
     pub shards: Vec<ShardEvent>,
-    /// The shard that a failure is about.
+    /// The shard involved in the failure.
     pub failed_shard: Option<usize>,
-    /// What threads did after they had stalled.
+    /// The first action of each thread after a stall.
     pub(crate) acts: Vec<Act>,
     /// The state of the servers before the first of these events.
     pub(crate) earlier: ServerStates,
@@ -46,12 +46,12 @@ pub(crate) struct Act {
     pub(crate) at: Duration,
 }
 
-/// Operations on one key, in an order in which a single copy of the store could have executed them.
+/// Operations on one key, in an order in which a sequential store could have executed them.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Linearization {
     /// Their numbers.
     pub operations: Vec<usize>,
-    /// The value of the key after each of them, shortened if it is long.
+    /// The value of the key after each of them, truncated if it is long.
     pub values: Vec<String>,
 }
 
@@ -59,19 +59,19 @@ pub struct Linearization {
 #[derive(Clone, Debug, Default)]
 pub struct Writer {
     trace: Trace,
-    /// Where each request was sent, by its call.
+    /// The send event of each request, by call number.
     requests: EventIndex,
-    /// Where each request arrived, by the number of the delivery.
+    /// The receive event of each request, by delivery number.
     arrivals: EventIndex,
-    /// Where each reply was sent, by the delivery that it answers.
+    /// The send event of each reply, by the number of the delivery that it responds to.
     replies: EventIndex,
-    /// Where each stall began, by its number.
+    /// The start event of each stall, by stall number.
     stalls: EventIndex,
-    /// The last operation that each client has called, by its node.
+    /// The last invocation of each client, by node.
     calls: EventIndex,
 }
 
-/// The positions of numbered events; `None` for an event that is no longer in the trace.
+/// The indices of numbered events; `None` for an event that is no longer in the trace.
 #[derive(Clone, Debug, Default)]
 struct EventIndex(Vec<Option<usize>>);
 
@@ -90,8 +90,8 @@ impl EventIndex {
 }
 
 impl Trace {
-    /// An empty trace of a run with this many servers. `has_disks` is true from 2C on: then only the logs on
-    /// disks count. `sees_applied` is false where the harness does not see what servers apply.
+    /// An empty trace of a run with this many servers. `has_disks` is true from 2C on, when only persisted logs are
+    /// tracked. `sees_applied` is false if the harness does not see what servers apply.
     pub fn new(servers: usize, has_disks: bool, sees_applied: bool) -> Trace {
         Trace { servers, earlier: ServerStates::new(has_disks, sees_applied), ..Trace::default() }
     }
@@ -112,29 +112,29 @@ impl Trace {
         self.groups().find(|group| group.has(node))
     }
 
-    /// The node of the server that the one on `node` knows as number 0.
+    /// The node of server 0 in the group of the server on `node`.
     pub(crate) fn first_peer(&self, node: usize) -> usize {
         self.group_of(node).map_or(1, |group| group.first)
     }
 
-    /// The number by which its peers know the server on a node.
+    /// The number, within its group, of the server on `node`.
     pub(crate) fn number_of(&self, node: usize) -> Option<usize> {
         node.checked_sub(self.first_peer(node))
     }
 
-    /// The nodes that a text names, in its order.
+    /// The nodes that a text mentions, in order.
     pub(crate) fn nodes_named_in(&self, text: &str) -> impl Iterator<Item = usize> {
         let words = text.split(|next: char| !next.is_alphanumeric());
         words.filter_map(|word| self.names.iter().position(|name| name == word))
     }
 
-    /// The group whose servers a text names, if it names those of no other.
+    /// The group whose servers a text mentions, if there is exactly one.
     pub fn group_named_in(&self, text: &str) -> Option<Group> {
         let mut groups = self.nodes_named_in(text).filter_map(|node| self.group_of(node));
         groups.next().filter(|&first| groups.all(|group| group == first))
     }
 
-    /// The servers as they stood at `at`; `None` if the trace no longer reaches back so far.
+    /// The state of the servers at time `at`; `None` if the trace no longer reaches back that far.
     pub(crate) fn states_at(&self, at: Duration) -> Option<ServerStates> {
         let mut then = (self.earlier.at <= at).then(|| self.earlier.clone())?;
         for event in self.events.iter().take_while(|event| event.at <= at) {
@@ -143,7 +143,7 @@ impl Trace {
         Some(then)
     }
 
-    /// Forgets the older half of the events. Returns the new place of each, `None` for those that are gone.
+    /// Drops the older half of the events. Returns the new index of each event, or `None` if it was dropped.
     pub(crate) fn forget_half(&mut self) -> Vec<Option<usize>> {
         let events = std::mem::take(&mut self.events);
         let half = events.len() / 2;
@@ -180,19 +180,20 @@ impl Writer {
         Writer { trace, ..Writer::default() }
     }
 
-    /// What has been written.
+    /// The trace so far.
     pub fn trace(&self) -> &Trace {
         &self.trace
     }
 
     /// Completes the trace of a run with these nodes.
     pub fn finish(self, names: Vec<String>) -> Trace {
-        // A run may fail before its later groups are there.
+        // A run may fail before all its groups have been created.
         let servers = self.trace.servers.min(names.len().saturating_sub(1));
         Trace { names, servers, ..self.trace }
     }
 
-    /// Adds an event, and returns its place. Where a server of a group speaks of `S1`, the trace has that peer's name.
+    /// Adds an event and returns its index. For a server in a group, names such as `S1` in `text` are rewritten for
+    /// that group.
     pub fn add(&mut self, at: Duration, node: usize, text: &str, deed: EventKind) -> usize {
         self.make_room();
         let place = self.trace.events.len();
@@ -207,14 +208,14 @@ impl Writer {
         place
     }
 
-    /// Adds the sending of a request.
+    /// Adds the send event of a request.
     pub fn request(&mut self, at: Duration, from: usize, text: &str, message: Message) {
         let call = message.call;
         let place = self.add(at, from, text, EventKind::Sent(message));
         self.requests.set(call, place);
     }
 
-    /// Adds the sending of a reply, which answers this delivery of the request.
+    /// Adds the send event of a reply to this delivery of the request.
     pub fn reply(&mut self, at: Duration, from: usize, text: &str, message: Message, delivery: u64) {
         self.make_room();
         let to = self.arrivals.get(delivery);
@@ -223,7 +224,7 @@ impl Writer {
         self.replies.set(delivery, place);
     }
 
-    /// The request of a call, if it is one from the paper.
+    /// The request of a call, if it is one of the paper's RPCs.
     pub fn request_of(&self, call: u64) -> Option<Arc<Outline>> {
         match &self.trace.events[self.requests.get(call)?].message()?.said {
             Payload::Request(request) => Some(request.clone()),
@@ -240,8 +241,8 @@ impl Writer {
         }
     }
 
-    /// Adds the fate of a message after it was sent. `delivery` is 0 for a request, and for a reply the
-    /// delivery that it answers. `deed` is given the place of the sending.
+    /// Adds the fate of a message after it was sent. `delivery` is 0 for a request; for a reply, it is the delivery
+    /// being responded to. `deed` receives the index of the send event.
     pub fn fate(
         &mut self,
         at: Duration,
@@ -261,7 +262,7 @@ impl Writer {
         self.add(at, node, why, deed);
     }
 
-    /// Notes the contents of the command for the latest operation of the client on `node`.
+    /// Records the byte strings that identify the command of the latest operation of the client on `node`.
     pub fn mark_operation(&mut self, node: usize, marks: Vec<Vec<u8>>) {
         let last = self.calls.get(node as u64).map(|place| &mut self.trace.events[place].deed);
         if let Some(EventKind::Called(call)) = last
@@ -271,40 +272,40 @@ impl Writer {
         }
     }
 
-    /// Notes the names of the nodes so far: they tell the groups apart, and the run may never end.
+    /// Records the node names so far. They are needed to identify groups, and the run may never finish.
     pub fn named(&mut self, names: Vec<String>) {
         self.trace.names = names;
     }
 
-    /// Adds a step of a move.
+    /// Adds a migration step.
     pub fn shard_event(&mut self, event: ShardEvent) {
         self.trace.shards.push(event);
     }
 
-    /// Notes the shard that a failure is about.
+    /// Records the shard involved in the failure.
     pub fn failed_shard(&mut self, shard: usize) {
         self.trace.failed_shard = Some(shard);
     }
 
-    /// Notes how the history of the clients was judged.
+    /// Records the result of the linearizability check.
     pub fn judged(&mut self, orders: Vec<Linearization>, proof: Vec<usize>) {
         (self.trace.orders, self.trace.proof) = (orders, proof);
     }
 
-    /// Adds a stall that begins. Stalls are numbered from 0 in this order.
+    /// Adds the start of a stall. Stalls are numbered from 0 in this order.
     pub fn stalled(&mut self, at: Duration, node: usize, text: &str, stall: Stall) {
         let place = self.add(at, node, text, EventKind::Stalled(Box::new(stall)));
         self.stalls.0.push(Some(place));
     }
 
-    /// Completes the stall with this number: its thread has continued, with the operation at `line`.
+    /// Completes the stall with this number: its thread resumed with the operation at `line`.
     pub fn went_on(&mut self, number: usize, line: &str) {
         if let Some(stall) = self.stall(number) {
             stall.then = Some(line.to_owned());
         }
     }
 
-    /// Notes that the thread of the stall with this number has sent or saved something for the first time since.
+    /// Records the first send or save by the thread of the stall with this number after it resumed.
     pub fn acted(&mut self, number: usize, at: Duration) {
         if let Some(Stall { thread, until, .. }) = self.stall(number) {
             let act = Act { thread: thread.clone(), until: *until, at };
@@ -319,8 +320,8 @@ impl Writer {
         }
     }
 
-    /// Makes room for the next event if the trace is full. Earlier events move, so this comes before their places are
-    /// looked up.
+    /// Makes room for the next event if the trace is full. This moves earlier events, so call it before looking up
+    /// their indices.
     fn make_room(&mut self) {
         if self.trace.events.len() < EVENTS_MAX {
             return;

@@ -24,8 +24,8 @@ pub struct BasicCluster {
 }
 
 impl BasicCluster {
-    /// Starts the servers. `serve` runs on a server's node at each start. `requests` are the kinds of request with which
-    /// clients write and read.
+    /// Starts the servers. `serve` runs on a server's node each time it starts. `requests` are the request kinds that
+    /// clients use to write and to read.
     pub fn start(
         context: &Context,
         requests: [&'static str; 2],
@@ -41,9 +41,9 @@ impl BasicCluster {
         cluster
     }
 
-    /// Injects up to `count` random faults within `span`, while the seed's number of clients run the seed's [`Load`].
-    /// `perform` runs on a client's node, and must retry until its operation succeeds. Fails the run if an operation does
-    /// not return after the storm.
+    /// Injects up to `count` random faults within `span`, while clients run a [`Load`]; the seed determines the load
+    /// and the number of clients. `perform` runs on a client's node, and must retry until its operation succeeds.
+    /// Fails the run if an operation does not return after the storm.
     pub fn storm_under_load(
         &mut self,
         span: Duration,
@@ -56,7 +56,9 @@ impl BasicCluster {
         let mut workload = Workload::default();
         for client in 0..clients {
             let node = world.add_node(&format!("C{client}"));
-            world.start(node, ANSWER_WITHIN, Handlers::new).expect("a node without a server starts at once");
+            world
+                .start(node, ANSWER_WITHIN, Handlers::new)
+                .expect("a node without a server starts immediately");
             let (driver, perform) =
                 (workload.driver(world.stream(Purpose::Workload, 1 << 16 | client as u64)), perform.clone());
             workload
@@ -88,7 +90,7 @@ impl SystemUnderTest for BasicCluster {
         if self.control.world().start(node, ANSWER_WITHIN, move || serve(node)).is_err()
             && self.control.is_up(server)
         {
-            let seen = format!("S{server} has not started within {} s", ANSWER_WITHIN.as_secs());
+            let seen = format!("S{server} did not start within {} s", ANSWER_WITHIN.as_secs());
             self.control.context.fail(rule::MAKE_RETURNS, format!("S{server} starts"), seen);
         }
     }

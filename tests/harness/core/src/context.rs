@@ -18,7 +18,7 @@ use crate::recorder::{Decoder, OpenTrace, Recorder};
 use crate::rule::Rule;
 use crate::violation::Violation;
 
-/// What a run produces. It outlives the run.
+/// The outputs of a run, which outlive it.
 #[derive(Clone)]
 pub(crate) struct Outputs {
     pub(crate) violation: Arc<Mutex<Option<Violation>>>,
@@ -55,13 +55,13 @@ impl Context {
         Context { world, nodes: Nodes::only(servers), scope, decoder, outputs }
     }
 
-    /// The context of one of several clusters. Its checks may call their servers `S0`, `S1` and so on: reports show the
-    /// names that those have in the world.
+    /// The context of one of several clusters. Its checks may refer to servers as `S0`, `S1` and so on; reports
+    /// translate these to their global names.
     pub fn for_cluster(&self, nodes: Nodes) -> Context {
         Context { nodes, ..self.clone() }
     }
 
-    /// The simulated world.
+    /// The handle to the simulator.
     #[inline]
     pub fn world(&self) -> &World {
         &self.world
@@ -84,7 +84,7 @@ impl Context {
         &self.outputs.trace
     }
 
-    /// Passes every event of the world to `observer` from now on. A recorded run adds it to the trace first.
+    /// Passes every subsequent simulator event to `observer`. A recorded run adds the event to the trace first.
     ///
     /// # Panics
     ///
@@ -98,7 +98,8 @@ impl Context {
         }
     }
 
-    /// Fails the run if `condition` is false. A correct implementation does what is `expected`; this one did `seen`.
+    /// Fails the run if `condition` is false. `expected` describes the correct behaviour, and `seen` the observed
+    /// behaviour.
     pub fn expect(&self, rule: Rule, expected: impl Display, condition: bool, seen: impl Display) {
         self.check(rule, expected, condition, seen).unwrap_or_else(|violation| self.end_run(violation));
     }
@@ -127,12 +128,12 @@ impl Context {
         self.world.note_fact(NodeId::TESTER, || Fact::Checked(self.nodes.renamed(&what.to_string())));
     }
 
-    /// Fails the run: `rule` is broken.
+    /// Fails the run with a violation of `rule`.
     pub fn fail(&self, rule: Rule, expected: impl Display, seen: impl Display) -> ! {
         self.end_run(Violation::new(rule, expected, seen))
     }
 
-    /// Ends the run with a violation. If there are several, the first one counts.
+    /// Ends the run with a violation. If there are several, the first one is reported.
     pub fn end_run(&self, violation: Violation) -> ! {
         let violation = violation.on(self.nodes);
         let summary = violation.seen.clone();
@@ -141,8 +142,8 @@ impl Context {
         self.world.fail(summary)
     }
 
-    /// Records a metric that is checked over all seeds of the test. The run's greatest value counts, and a report shows
-    /// the events before the last measurement.
+    /// Records a metric that is checked over all seeds of the test. The run's maximum is used, and a report shows the
+    /// events before the last measurement.
     pub fn measure(&self, name: &str, value: f64) {
         self.world.note_fact(NodeId::TESTER, || Fact::Measured(name.into()));
         self.add_metrics([(name, value)]);

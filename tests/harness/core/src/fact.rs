@@ -9,11 +9,11 @@ use crate::nodes::{ServerId, names};
 /// A fact about a node or about the run, for [`labrpc::World::note_fact`].
 #[derive(Clone, PartialEq, Eq)]
 pub enum Fact {
-    /// The network has changed: the server can no longer exchange messages with these.
+    /// The network has changed: these are the peers with which the server cannot exchange messages.
     CutOffFrom(Vec<ServerId>),
     /// The test has recorded the metric with this name.
     Measured(String),
-    /// The test has checked this.
+    /// The test has verified this condition.
     Checked(String),
     /// A client has invoked an operation.
     Called {
@@ -54,8 +54,8 @@ impl Fact {
 impl Debug for Fact {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
-            Fact::CutOffFrom(peers) if peers.is_empty() => f.write_str("reaches all servers again"),
-            Fact::CutOffFrom(peers) => write!(f, "is cut off from {}", names(peers)),
+            Fact::CutOffFrom(peers) if peers.is_empty() => f.write_str("can reach all servers again"),
+            Fact::CutOffFrom(peers) => write!(f, "is partitioned from {}", names(peers)),
             Fact::Measured(name) => write!(f, "measured {name}"),
             Fact::Checked(found) => write!(f, "checked: {found}"),
             Fact::Called { text, .. } | Fact::Returned { text, .. } => f.write_str(text),

@@ -1,4 +1,4 @@
-//! Injects single faults into a cluster: cut links, lossy networks, crashes, and slow, paused or stalled servers.
+//! Injects individual faults into a cluster: cut links, lossy networks, crashes, and slow, paused or stalled servers.
 
 use std::ops::Range;
 use std::rc::Rc;
@@ -15,13 +15,13 @@ use crate::fault_free::{FaultFreePeriod, Strictness};
 use crate::nodes::ServerId;
 use crate::observers::Observers;
 
-/// A longer delay is a fault: a server may take the silence for a failure.
+/// Longer delays count as faults, because a server may mistake them for a failure.
 const FAIR_DELAY: Duration = Duration::from_millis(10);
 
-/// The kinds of request that servers send to each other, by their roles. Faults target them.
+/// The request kinds that servers send each other, by purpose. Faults can target them.
 #[derive(Clone, Copy, Debug)]
 pub struct Protocol {
-    /// Asks for a vote.
+    /// Requests a vote.
     pub election: &'static str,
     /// Replicates data, and serves as the heartbeat.
     pub replication: &'static str,
@@ -35,11 +35,11 @@ impl Protocol {
     }
 }
 
-/// The faults that affect a cluster now, and the means to begin and end them.
+/// Tracks a cluster's active faults, and starts and stops them.
 pub struct FaultControl {
     pub(crate) context: Context,
     pub(crate) protocol: Protocol,
-    /// These receive the cluster's events.
+    /// The observers of the cluster's events.
     pub(crate) observers: Rc<Observers>,
     servers: Vec<ServerFaults>,
     /// The network rules that suspend liveness checks.
@@ -62,8 +62,9 @@ struct ServerFaults {
 }
 
 impl FaultControl {
-    /// Adds the servers' nodes to the world. `observers` must receive their events. `on_change` is called whenever a fault
-    /// begins or ends, with true while one is active that the world does not show.
+    /// Adds the servers' nodes to the simulation. `observers` must receive their events. `on_change` is called
+    /// whenever a fault begins or ends; its argument is true while any fault is active that cannot be queried from
+    /// `World`.
     pub fn new(
         context: &Context,
         protocol: Protocol,
@@ -89,7 +90,8 @@ impl FaultControl {
         self.fault_free.update()
     }
 
-    /// Ends the current fault-free period, because a fault has begun or ended. The methods here call this themselves.
+    /// Ends the current fault-free period, because a fault has begun or ended. The methods of this type call it
+    /// automatically.
     pub fn note_change(&mut self) {
         self.record_links();
         self.fault_free.set_degraded(self.is_degraded());
@@ -97,8 +99,8 @@ impl FaultControl {
         self.note_targeted_stalls(self.targeted_stalls);
     }
 
-    /// Notes how many targeted stalls are active. Costs are not checked meanwhile: a thread that stalls while it holds a
-    /// lock can silence its server, and then no event shows the stall.
+    /// Records the number of active targeted stalls. Costs are not checked during them: a thread that stalls while
+    /// holding a lock can make its server unresponsive, and no event reveals the stall.
     pub(crate) fn note_targeted_stalls(&mut self, count: usize) {
         self.targeted_stalls = count;
         (self.on_change)(self.is_degraded() || count > 0);
@@ -112,7 +114,7 @@ impl FaultControl {
         self.context.world()
     }
 
-    /// The node of a server, or of a client: those are numbered after the servers.
+    /// The node of a server or client. Clients are numbered after the servers.
     pub(crate) fn node(&self, number: usize) -> NodeId {
         self.context.nodes().of(number)
     }
@@ -134,7 +136,7 @@ impl FaultControl {
         }
     }
 
-    /// True while a server is paused, slow or stalls, or the network loses or delays messages.
+    /// True while a server is paused, slow or stalling, or the network drops or delays messages.
     fn is_degraded(&self) -> bool {
         let is_impaired = |server: &ServerFaults| {
             server.is_paused || server.is_slow || server.has_slow_disk || server.has_stalls
@@ -143,36 +145,36 @@ impl FaultControl {
     }
 }
 
-/// The link on which one server sends to another.
+/// The state of the one-way link between two servers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Link {
     Up,
     Cut,
 }
 
-/// Faults of the network.
+/// Network faults.
 impl FaultControl {
-    /// Cuts a server off from all others, in both directions.
+    /// Isolates a server from all others, in both directions.
     pub fn disconnect(&mut self, server: ServerId) {
         self.servers[server].is_disconnected = true;
         self.update_links_of(server);
         self.world().note_network(&format!("{} is cut off", self.name_of(server)));
     }
 
-    /// Reconnects a server with all others that are not cut off.
+    /// Reconnects a server to all others that are not isolated.
     pub fn connect(&mut self, server: ServerId) {
         self.servers[server].is_disconnected = false;
         self.update_links_of(server);
         self.world().note_network(&format!("{} is connected", self.name_of(server)));
     }
 
-    /// The servers that are up and not cut off.
+    /// The servers that are up and not isolated.
     pub fn connected(&self) -> Vec<ServerId> {
         let is_connected = |&server: &ServerId| !self.servers[server].is_disconnected && self.is_up(server);
         (0..self.len()).filter(is_connected).collect()
     }
 
-    /// Divides the cluster into groups whose servers reach only each other. A server in no group is alone.
+    /// Partitions the cluster into groups whose servers can reach only each other. A server in no group is isolated.
     pub fn partition(&mut self, groups: &[&[ServerId]]) {
         for from in 0..self.len() {
             for to in 0..self.len() {
@@ -184,8 +186,8 @@ impl FaultControl {
         self.note_change();
     }
 
-    /// Connects all servers, removes every rule of the network, and ends pauses, stalls and slowness. Held
-    /// messages stay held, and crashed servers stay down.
+    /// Connects all servers, removes all network rules, and ends pauses, stalls and slowdowns. Held messages stay
+    /// held, and crashed servers stay down.
     pub fn heal(&mut self) {
         self.world().clear_rules();
         self.lossy_rules.clear();
@@ -207,21 +209,21 @@ impl FaultControl {
         self.note_change();
     }
 
-    /// Cuts the link on which `from` sends to `to`.
+    /// Cuts the one-way link from `from` to `to`.
     pub fn cut(&mut self, from: ServerId, to: ServerId) {
         self.set_link(from, to, Link::Cut);
         self.world().note_network(&format!("{} cannot send to {}", self.name_of(from), self.name_of(to)));
         self.note_change();
     }
 
-    /// Restores the link on which `from` sends to `to`.
+    /// Restores the one-way link from `from` to `to`.
     pub fn mend(&mut self, from: ServerId, to: ServerId) {
         self.set_link(from, to, Link::Up);
         self.world().note_network(&format!("{} can send to {} again", self.name_of(from), self.name_of(to)));
         self.note_change();
     }
 
-    /// The name of a server, or of a client: those are numbered after the servers.
+    /// The name of a server or client. Clients are numbered after the servers.
     fn name_of(&self, number: usize) -> String {
         match number.checked_sub(self.len()) {
             None => format!("{}{number}", self.context.nodes().letter),
@@ -229,7 +231,7 @@ impl FaultControl {
         }
     }
 
-    /// Adds a rule to the network, which decides what happens to the messages that it matches.
+    /// Adds a network rule, which determines what happens to the messages it matches.
     pub fn add_rule(&mut self, rule: LinkRule) -> LinkRuleId {
         self.world().note_network(&rule.describe(|node| self.world().names().swap_remove(node.0 as usize)));
         let is_fair = match &rule.effect {
@@ -245,15 +247,15 @@ impl FaultControl {
         id
     }
 
-    /// Makes every link unreliable: requests take up to 26 ms, and a tenth is lost each way.
+    /// Makes every link unreliable: requests take up to 26 ms, and 10% of messages are dropped in each direction.
     pub fn make_unreliable(&mut self) {
         for rule in unreliable() {
             self.add_rule(rule);
         }
     }
 
-    /// Loses all requests between servers on these links, and none of clients. The servers must use the
-    /// messages of the protocol.
+    /// Drops all requests between servers on these links; client requests are unaffected. The servers must use the
+    /// protocol's messages.
     pub(crate) fn lose_requests(&mut self, links: Vec<Links>) -> Vec<LinkRuleId> {
         let mut rules = Vec::new();
         for links in links {
@@ -265,7 +267,7 @@ impl FaultControl {
         rules
     }
 
-    /// Loses the requests of all other servers, so that only these can win elections.
+    /// Drops the requests of all other servers, so that only `servers` can win elections.
     pub fn favour(&mut self, servers: &[ServerId]) -> Vec<LinkRuleId> {
         let others = (0..self.len()).filter(|server| !servers.contains(server));
         self.lose_requests(others.map(|server| Links::From(self.node(server))).collect())
@@ -278,7 +280,7 @@ impl FaultControl {
         self.note_change();
     }
 
-    /// Releases the held messages that `select` picks, and returns their number.
+    /// Releases the held messages that `select` picks, and returns how many there were.
     pub fn release(&mut self, select: impl Fn(&HeldMessage) -> bool) -> usize {
         let released = self.world().release(select);
         match released {
@@ -290,7 +292,7 @@ impl FaultControl {
         released
     }
 
-    /// Connects a server with all others if neither side is cut off.
+    /// Updates a server's links: each is up if neither end is isolated.
     fn update_links_of(&mut self, server: ServerId) {
         for peer in 0..self.len() {
             let are_connected = !self.servers[server].is_disconnected && !self.servers[peer].is_disconnected;
@@ -311,7 +313,7 @@ impl FaultControl {
     }
 }
 
-/// Faults of servers.
+/// Server faults.
 impl FaultControl {
     /// True unless the server has crashed.
     pub fn is_up(&self, server: ServerId) -> bool {
@@ -343,36 +345,34 @@ impl FaultControl {
         self.note_change();
     }
 
-    /// Makes a server's threads wake up late, each time by a random span from `lateness`. An empty range turns
-    /// this off.
+    /// Delays each wake-up of a server's threads by a random duration from `lateness`. An empty range turns this off.
     pub fn slow(&mut self, server: ServerId, lateness: Range<Duration>) {
         self.servers[server].is_slow = !lateness.is_empty();
         self.world().slow(self.node(server), lateness);
         self.note_change();
     }
 
-    /// Makes a server's clock run faster than the world's by this many parts per million, or slower if
-    /// negative.
+    /// Makes a server's clock run faster than virtual time by this many parts per million, or slower if negative.
     pub fn drift(&mut self, server: ServerId, parts_per_million: i64) {
         const EXACT: u64 = 1_000_000;
         self.world().set_clock_rate(self.node(server), EXACT.saturating_add_signed(parts_per_million).max(1));
     }
 
-    /// Makes each save of a server take a random span from `delay`. An empty range turns this off.
+    /// Makes each of a server's saves take a random duration from `delay`. An empty range turns this off.
     pub fn slow_disk(&mut self, server: ServerId, delay: Range<Duration>) {
         self.servers[server].has_slow_disk = !delay.is_empty();
         self.world().set_disk_delay(self.node(server), delay);
         self.note_change();
     }
 
-    /// Stalls a server's threads now and then, until [`FaultControl::end_stalls`] or a crash.
+    /// Stalls a server's threads at random, until [`FaultControl::end_stalls`] or a crash.
     pub fn stall(&mut self, server: ServerId, stalls: Stalls) {
         self.servers[server].has_stalls = true;
         self.world().stall(self.node(server), Some(stalls));
         self.note_change();
     }
 
-    /// Stops stalling a server's threads. Those that are stalled continue when their time is up.
+    /// Stops stalling a server's threads. Stalls in progress run to completion.
     pub fn end_stalls(&mut self, server: ServerId) {
         if std::mem::replace(&mut self.servers[server].has_stalls, false) {
             self.world().stall(self.node(server), None);
@@ -381,8 +381,8 @@ impl FaultControl {
     }
 }
 
-/// The moment after a server has sent a message of unknown kind. A reply between servers is a promise, so it
-/// follows a save.
+/// The moment after a server sends a message of unknown kind. A reply between servers makes a promise, so it is
+/// identified as the first message after a save.
 pub fn sent_opaque(leg: Leg) -> Moment {
     match leg {
         Leg::Reply => Moment::SentAfterSave,

@@ -1,7 +1,7 @@
 //! Defines fault-free periods. Liveness and costs are checked only within one.
 //!
 //! A period begins once no fault is active, and every call that was in flight when the last fault began or ended has
-//! returned. [`Strictness`] says which faults count.
+//! returned. [`Strictness`] determines which faults count.
 
 use std::time::Duration;
 
@@ -13,8 +13,8 @@ use crate::nodes::Nodes;
 /// What a check needs from a fault-free period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Strictness {
-    /// For liveness checks: nothing loses, holds or delays messages, and no server is slow, paused or stalled. Servers may
-    /// be down or partitioned, because a test waits only for those that can make progress.
+    /// For liveness checks: no messages are dropped, held or delayed, and no server is slow, paused or stalled.
+    /// Servers may be down or partitioned, because a test waits only for those that can make progress.
     Liveness,
     /// For cost checks: in addition, the network has no rules at all, and all servers are up and connected.
     Cost,
@@ -25,7 +25,7 @@ pub struct FaultFreePeriod {
     world: World,
     nodes: Nodes,
     strictness: Strictness,
-    /// True during a fault that the world does not show, such as a slow server.
+    /// True during a fault that cannot be queried from `World`, such as a slow server.
     is_degraded: bool,
     /// When a fault last began or ended, and the number of the last call made before that.
     last_change: (Duration, u64),
@@ -51,7 +51,7 @@ impl FaultFreePeriod {
         self.since = None;
     }
 
-    /// Says whether a fault is active that the world does not show.
+    /// Sets whether a fault is active that cannot be queried from `World`.
     pub fn set_degraded(&mut self, is_degraded: bool) {
         self.is_degraded = is_degraded;
     }
@@ -63,7 +63,8 @@ impl FaultFreePeriod {
         match self.strictness {
             _ if self.is_degraded => self.since = None,
             Strictness::Liveness if !world.held().is_empty() || is_stalled() => self.since = None,
-            // Cost checks are not told when such a fault ends, so they count from the last time they saw it.
+            // Cost checks are not notified when such a fault ends, so the period starts from the last time it was
+            // observed.
             Strictness::Cost if has_visible_fault(world, nodes.all()) => self.interrupt(),
             _ if self.since.is_some() => {}
             Strictness::Cost if !self.is_fully_connected() => {}

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-/// Which faults of a storm happen, and a list of them for the report.
+/// The faults of a storm to inject, and their descriptions for the report.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FaultSelection {
     /// Their numbers, counted from 1; `None` keeps all.
@@ -21,7 +21,7 @@ impl FaultSelection {
         listed.sort();
     }
 
-    /// True if the fault with this number happens.
+    /// True if the fault with this number is injected.
     pub(crate) fn has(&self, number: usize) -> bool {
         self.numbers.as_ref().is_none_or(|numbers| numbers.contains(&number))
     }

@@ -6,7 +6,7 @@
 //!
 //! The groups of modules below are layers: each uses only those before it.
 
-// Rules, limits, and names for nodes and threads.
+// Rules, limits, and the names of nodes and threads.
 mod fact;
 pub mod limits;
 mod nodes;

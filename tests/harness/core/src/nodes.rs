@@ -1,11 +1,11 @@
-//! Maps server numbers to the nodes of the world, and to their names in reports.
+//! Maps server numbers to simulator nodes, and to their names in reports.
 
 use labrpc::{NodeId, Peer, World};
 
 /// The number of a server within its cluster, from 0.
 pub type ServerId = usize;
 
-/// The node on which a server runs, in a world with one cluster.
+/// The node on which a server runs, in a simulation with one cluster.
 #[inline]
 pub fn node_of(server: ServerId) -> NodeId {
     NodeId(server as u32 + 1)
@@ -17,39 +17,39 @@ pub fn server_of(node: NodeId) -> ServerId {
     node.0 as ServerId - 1
 }
 
-/// The nodes of one cluster. A world may have several clusters, each of which counts its servers from 0.
+/// The nodes of one cluster. A simulation may have several clusters, each of which numbers its servers from 0.
 #[derive(Clone, Copy, Debug)]
 pub struct Nodes {
-    /// The letter with which the names of its servers begin.
+    /// The first letter of its servers' names.
     pub letter: char,
-    /// The number of servers of the clusters before it.
+    /// The total number of servers in the preceding clusters.
     pub offset: usize,
     /// The number of servers.
     pub servers: usize,
-    /// The number of nodes between the tester's and that of the first client.
+    /// The number of nodes between the tester and the first client.
     pub before_clients: usize,
 }
 
 impl Nodes {
-    /// The nodes of the only cluster in its world.
+    /// The nodes of a simulation's only cluster.
     pub fn only(servers: usize) -> Nodes {
         Nodes { letter: 'S', offset: 0, servers, before_clients: servers }
     }
 
-    /// The suffix that names this cluster in a line of the trace; empty if the world has no other.
+    /// The suffix that identifies this cluster in a trace line; empty if it is the only cluster.
     pub(crate) fn suffix(self) -> String {
         if self.before_clients == self.servers { String::new() } else { format!(" (group {})", self.letter) }
     }
 
-    /// Adds the nodes to a world that has only those before them.
+    /// Adds the nodes to the simulation, which must contain exactly the nodes that precede them.
     pub fn add_to(self, world: &World) {
         for server in 0..self.servers {
             let node = world.add_node(&format!("{}{server}", self.letter));
-            assert_eq!(node, self.of(server), "servers are the first nodes of their world");
+            assert_eq!(node, self.of(server), "servers are the first nodes of a simulation");
         }
     }
 
-    /// The node of a server, or of a client: those are numbered after the servers.
+    /// The node of a server or client. Clients are numbered after the servers.
     #[inline]
     pub fn of(self, number: usize) -> NodeId {
         match number.checked_sub(self.servers) {
@@ -68,13 +68,14 @@ impl Nodes {
         self.all().map(Peer::simulated).collect()
     }
 
-    /// The server on a node, if it is one of this cluster.
+    /// The server on a node, if it belongs to this cluster.
     #[inline]
     pub fn server_on(self, node: NodeId) -> Option<ServerId> {
         (node.0 as usize).checked_sub(self.offset + 1).filter(|server| *server < self.servers)
     }
 
-    /// Gives the servers in a text their names. Checks and storms know of one cluster, and call them `S0`, `S1` and so on.
+    /// Rewrites the server names in a text for this cluster. Checks and storms assume a single cluster, and use `S0`,
+    /// `S1` and so on.
     pub fn renamed(self, text: &str) -> String {
         labtrace::renamed(text, self.letter)
     }
@@ -85,7 +86,7 @@ impl Nodes {
 pub struct Incarnation {
     /// The server.
     pub server: ServerId,
-    /// How often it has started so far.
+    /// How many times it has started.
     pub number: u32,
 }
 
@@ -95,10 +96,10 @@ pub fn majority(servers: usize) -> usize {
     servers / 2 + 1
 }
 
-/// `S0, S2`, or `nobody`.
+/// Formats servers as `S0, S2`, or `no server` if there are none.
 pub fn names(servers: &[ServerId]) -> String {
     let names: Vec<String> = servers.iter().map(|server| format!("S{server}")).collect();
-    if names.is_empty() { "nobody".into() } else { names.join(", ") }
+    if names.is_empty() { "no server".into() } else { names.join(", ") }
 }
 
 #[cfg(test)]

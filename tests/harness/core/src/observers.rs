@@ -1,4 +1,4 @@
-//! Passes each event of a world to several observers.
+//! Forwards each simulator event to several observers.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -10,7 +10,7 @@ use labrpc::{Event, Observer};
 pub struct Observers(RefCell<Vec<Rc<dyn Observer>>>);
 
 impl Observers {
-    /// Adds an observer. It receives each event after those that were added earlier.
+    /// Adds an observer. Observers receive each event in the order in which they were added.
     pub fn add(&self, observer: Rc<dyn Observer>) {
         self.0.borrow_mut().push(observer);
     }

@@ -1,4 +1,4 @@
-//! Records a run: translates the world's events into those of a trace, from which reports and pictures are made.
+//! Records a run: translates simulator events into trace events, from which reports and diagrams are built.
 
 use std::cell::RefCell;
 use std::fmt::Write as _;
@@ -47,11 +47,11 @@ pub struct ReplyOutline {
     pub term: u64,
     /// True if it grants a vote or accepts entries.
     pub is_positive: bool,
-    /// Where the sender says that its log ends.
+    /// The last log index, if the sender reports it.
     pub log_end: Option<usize>,
 }
 
-/// Adds each event to a trace, and then passes it on.
+/// Adds each event to a trace, and then forwards it.
 pub(crate) struct Recorder {
     world: World,
     trace: OpenTrace,
@@ -82,7 +82,7 @@ impl Observer for Recorder {
             text.clear();
             enter(&mut self.trace.lock(), self.decoder, event, &mut text);
         }
-        // A check may end the run, and then this never returns.
+        // A check may end the run, in which case this never returns.
         self.next.observe(event);
     }
 }
@@ -90,7 +90,7 @@ impl Observer for Recorder {
 /// Adds an event to a trace. `text` is an empty buffer for its description.
 fn enter(trace: &mut Writer, decoder: &Decoder, event: &Event<'_>, text: &mut String) {
     let at = event.at;
-    let mut say = |body: &dyn Body| write!(text, "{body:?}").expect("a String takes any text");
+    let mut say = |body: &dyn Body| write!(text, "{body:?}").expect("writing to a String cannot fail");
     match *event.what {
         What::Sent(message) => {
             message.body.into_iter().for_each(&mut say);
@@ -114,7 +114,7 @@ fn enter(trace: &mut Writer, decoder: &Decoder, event: &Event<'_>, text: &mut St
         }
         What::Saved { node, kept, body, .. } => {
             text.push_str("saved ");
-            write!(text, "{body:?}").expect("a String takes any text");
+            write!(text, "{body:?}").expect("writing to a String cannot fail");
             let deed = (decoder.saved)(body, kept)
                 .map_or(EventKind::Note, |saved| EventKind::Saved(Box::new(saved)));
             trace.add(at, place(node), text, deed);
@@ -178,7 +178,7 @@ fn place(node: NodeId) -> usize {
     node.0 as usize
 }
 
-/// The number of a message's call and, for a reply, of the delivery that it answers.
+/// The number of a message's call and, for a reply, of the delivery that it responds to.
 fn key(message: &Message<'_>) -> (u64, u64) {
     match message.leg {
         Leg::Request => (message.call, 0),

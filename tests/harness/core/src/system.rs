@@ -10,18 +10,18 @@ pub trait SystemUnderTest {
     /// The cluster's fault control.
     fn control(&mut self) -> &mut FaultControl;
 
-    /// Starts a server that is down, from what it has saved.
+    /// Starts a server that is down, from its persisted state.
     fn boot(&mut self, server: ServerId);
 
-    /// Drops what the harness still holds of a crashed server.
+    /// Drops any state that the harness still holds for a crashed server.
     fn forget(&mut self, _server: ServerId) {}
 
-    /// The server that leads now, if any. Must return soon, whatever state the servers are in.
+    /// The current leader, if any. Must return promptly, whatever state the servers are in.
     fn leader(&self) -> Option<ServerId> {
         None
     }
 
-    /// The servers that have restored their state during the storm, the latest first.
+    /// The servers that have restored their state during the storm, most recent first.
     fn recovered(&self) -> Vec<ServerId> {
         Vec::new()
     }
@@ -34,10 +34,11 @@ pub trait SystemUnderTest {
     /// Submits a command without waiting, for systems that have no clients. A storm calls this at a random pace.
     fn submit(&mut self) {}
 
-    /// Sets the log size in bytes at which a server takes a snapshot, from its next start on; `None` for never.
+    /// Sets the log size in bytes at which a server takes a snapshot, effective from its next start; `None` for
+    /// never.
     fn set_snapshot_limit(&mut self, _server: ServerId, _limit: Option<usize>) {}
 
-    /// Crashes a server. `in_flight` says whether its messages in transit still arrive.
+    /// Crashes a server. `in_flight` determines whether its in-flight messages are still delivered.
     fn crash_server(&mut self, server: ServerId, in_flight: InFlight) {
         let control = self.control();
         control.world().forget_crashes(control.node(server));
@@ -52,7 +53,7 @@ pub trait SystemUnderTest {
         control.world().forget_crashes(control.node(server));
         if !control.is_up(server) {
             if control.is_paused(server) {
-                // What was paused is the process that has crashed.
+                // The pause applied to the process that crashed.
                 control.resume(server);
             }
             self.forget(server);

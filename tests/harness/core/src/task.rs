@@ -29,7 +29,7 @@ enum State<T> {
     Gone,
 }
 
-/// The end of a task that its thread owns. A crash drops it.
+/// The half of a task that its thread owns. A crash drops it.
 struct Completion<T> {
     state: Rc<RefCell<State<T>>>,
     returned: Option<Sender<()>>,
@@ -66,8 +66,8 @@ impl<T: 'static, C> Task<T, C> {
         Task::start(world, node, thread, call, Some(channel::bounded(1)), body)
     }
 
-    /// Like [`Task::spawn`], for a test that polls. Returning is then no scheduling point, so the thread cannot stall or
-    /// crash between the end of `body` and the moment at which the test can see the result.
+    /// Like [`Task::spawn`], for a test that polls. The return is then not a scheduling point, so the thread cannot
+    /// stall or crash between the end of `body` and the moment the result becomes visible to the test.
     pub fn spawn_polled(
         world: &World,
         node: NodeId,
@@ -124,7 +124,7 @@ impl<T, C> Task<T, C> {
 }
 
 impl<T: Clone, C> Task<Option<T>, C> {
-    /// The answer; `None` while the call is pending, and if it has returned without one.
+    /// The result; `None` while the call is pending, or if it returned none.
     pub fn answer(&self) -> Option<T> {
         match &*self.state.borrow() {
             State::Returned(answer) => answer.clone(),
@@ -134,7 +134,7 @@ impl<T: Clone, C> Task<Option<T>, C> {
 }
 
 impl<C> Task<Option<usize>, C> {
-    /// The [answer](Task::answer) of a call that returns a log index.
+    /// The [result](Task::answer) of a call that returns a log index.
     pub fn index(&self) -> Option<usize> {
         self.answer()
     }

@@ -7,7 +7,7 @@ use crate::nodes::ServerId;
 /// The thread that receives the messages that a server applies.
 pub const SERVICE: &str = "service";
 
-/// The thread that passes these messages on to a tested service.
+/// The thread that forwards these messages to the service under test.
 pub const APPLY_CHANNEL: &str = "apply channel";
 
 /// The role of a thread.
@@ -17,14 +17,14 @@ pub enum Thread<'a> {
     Tester,
     /// It handles a request of this kind.
     Handler(&'a str),
-    /// It was given this name.
+    /// It has this name.
     Named(&'a str),
     /// It has no name.
     Unnamed,
 }
 
 impl Thread<'_> {
-    /// The thread at this place of a report.
+    /// The role of the thread at `place`.
     pub fn of(place: &Place) -> Thread<'_> {
         if place.thread.starts_with("node tester ") {
             return Thread::Tester;
@@ -38,8 +38,8 @@ impl Thread<'_> {
     }
 }
 
-/// The server whose thread is at this place; `None` for the tester, for clients, and for the servers of groups,
-/// whose names do not tell their places in the world: see [`node_in`].
+/// The server that owns the thread at `place`. `None` for the tester, for clients, and for servers in groups, whose
+/// names do not determine their nodes: see [`node_in`].
 pub(crate) fn server_at(place: &Place) -> Option<ServerId> {
     place.thread.strip_prefix("node S")?.split(' ').next()?.parse().ok()
 }
@@ -54,21 +54,21 @@ pub fn short_name(place: &Place) -> &str {
     place.thread.find("thread ").map_or(&place.thread, |start| &place.thread[start..])
 }
 
-/// The thing that a thread waits for.
+/// What a thread is blocked on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Awaits<'a> {
     /// A lock that another thread holds.
     Lock,
-    /// Room in a channel, until another thread receives.
+    /// Space in a full channel.
     Room,
-    /// The answer of the node with this name.
+    /// A reply from the node with this name.
     Answer(&'a str),
     /// Anything else.
     Other,
 }
 
 impl Awaits<'_> {
-    /// The thing that this thread waits for.
+    /// What this thread is blocked on.
     pub fn of(stuck: &Stuck) -> Awaits<'_> {
         match stuck.waiting_for.as_str() {
             "a lock" => Awaits::Lock,
@@ -78,11 +78,11 @@ impl Awaits<'_> {
     }
 }
 
-/// The thread that probably keeps all others waiting: one of the server's own that waits for room in a channel, or for a
-/// reply.
+/// The thread that is probably blocking all the others: one of the server's own that is waiting for space in a
+/// channel or for a reply.
 ///
-/// A thread that was only started to call a peer keeps nobody waiting. Others of its kind are there too, or the thread that
-/// started it: then more than one more thread of the server waits.
+/// A thread spawned only to call a peer blocks no other thread. It can be recognized because there are others like
+/// it, or because its parent is also waiting, so that the server has more than one other waiting thread.
 pub fn blocked_event_loop(waiting: &[Stuck]) -> Option<&Stuck> {
     let is_alone =
         |stuck: &Stuck| waiting.iter().filter(|other| other.place.thread == stuck.place.thread).count() == 1;
@@ -121,8 +121,8 @@ mod tests {
             let lock = Arc::new(Mutex::new(()));
             let held = lock.clone();
             let serve = move || Handlers::new().with(move |Ping| drop(held.lock()));
-            world.start(callee, LONG, serve).expect("it starts at once");
-            world.start(caller, LONG, Handlers::new).expect("it starts at once");
+            world.start(callee, LONG, serve).expect("it starts immediately");
+            world.start(caller, LONG, Handlers::new).expect("it starts immediately");
             let guard = lock.lock();
             world.spawn_on(caller, "asker", move || {
                 let _ = Peer::simulated(callee).call(&Ping);

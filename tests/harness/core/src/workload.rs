@@ -44,7 +44,7 @@ impl<T, C> Workload<T, C> {
         Driver { is_stopped: self.is_stopped.clone(), random }
     }
 
-    /// Lets each client finish its current operation, and begin no other.
+    /// Lets each client finish its current operation, but start no new one.
     pub fn stop(&self) {
         self.is_stopped.set(true);
     }
@@ -82,9 +82,9 @@ impl Driver {
 pub struct Load {
     /// The number of keys.
     pub keys: u64,
-    /// The share of operations that are gets.
+    /// The fraction of operations that are gets.
     pub gets: f64,
-    /// The share of writes that are puts; all others are appends.
+    /// The fraction of writes that are puts; the rest are appends.
     pub puts: f64,
     /// The mean pause of a client between two operations, in virtual time.
     pub rest: Duration,
@@ -95,7 +95,7 @@ pub struct Load {
 pub struct Operation {
     /// What it does.
     pub kind: OperationKind,
-    /// The number of its key, from 0.
+    /// The index of its key, from 0.
     pub key: u64,
 }
 
@@ -122,7 +122,8 @@ impl Load {
         let clients = random.range(1..13);
         let share = |random: &mut Stream| random.range(1..10) as f64 / 10.0;
         let (gets, puts) = (share(random), share(random) / 2.0);
-        // A put hides what was wrong with a value, so some runs have none. To keep values short, they have more keys.
+        // A put overwrites the evidence of a corrupt value, so some runs have none. Those runs use more keys, to keep
+        // values short.
         let (puts, keys, quickest) =
             if random.chance(0.5) { (0.0, 16, 12) } else { (puts, 1 << random.below(5), 3) };
         let interval = Duration::from_millis((3 << random.below(6)).max(quickest));

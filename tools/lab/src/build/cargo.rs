@@ -1,4 +1,4 @@
-//! Runs cargo, and finds out from its messages whose code is at fault when it fails.
+//! Runs cargo and, if the build fails, determines from its messages whose code is at fault.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
@@ -44,30 +44,30 @@ struct Target {
     name: String,
 }
 
-/// The errors about a compiled crate that is missing or damaged.
+/// Error codes that indicate a missing or corrupt compiled crate.
 const CRATE_ERRORS: [&str; 7] = ["E0460", "E0461", "E0462", "E0463", "E0464", "E0519", "E0786"];
 
-/// Parts of errors that occur in code written for an older kit, and what has changed since.
+/// Fragments of errors caused by code written for an older kit, each with a description of the API change.
 const CHANGED: [(&str, &str); 1] = [(
     "`crate::Started`",
-    "This file was written for an older kit. `Started` is `EntryId` now, with the fields `index` and `term`, and \
+    "This file was written for an older kit. `Started` is now `EntryId`, with the fields `index` and `term`, and \
      `start` takes `self: &Arc<Self>`.",
 )];
 
 impl Diagnostic {
-    /// Says what has changed since the code was written, if that is the cause.
+    /// Describes the API change that caused this error, if any.
     fn advice(&self) -> Option<&'static str> {
         CHANGED.iter().find(|(error, _)| self.message.contains(error)).map(|(_, advice)| *advice)
     }
 
-    /// True if the cause is an earlier build result, and not the code that is being built.
+    /// True if the cause is an artifact of an earlier build rather than the code being compiled.
     fn is_of_what_was_built(&self) -> bool {
         let code = self.code.as_ref().map_or("", |code| code.code.as_str());
         CRATE_ERRORS.contains(&code) || self.message.starts_with("linking with")
     }
 }
 
-/// The signals of a compiler that has used up its CPU time, was told to end, or ran out of memory.
+/// The signals that kill a compiler that exceeds its CPU time, is terminated, or runs out of memory.
 const SIGXCPU: u32 = 24;
 const SIGTERM: u32 = 15;
 const SIGABRT: u32 = 6;
@@ -92,7 +92,7 @@ struct FirstError {
     is_of_what_was_built: bool,
 }
 
-/// Runs cargo, and returns the programs that it built, by name.
+/// Runs cargo and returns the binaries it built, by name.
 pub(super) fn run(
     mut cargo: Command,
     mark: &Mark,
@@ -102,7 +102,7 @@ pub(super) fn run(
     let mut group = Group::start(cargo).map_err(cannot_run)?;
     mark.note_group(group.cargo.id())?;
     if interrupt::requested() {
-        // This build may have started while the others were being ended.
+        // This build may have started while the others were being terminated.
         process_group::end();
     }
     let progress = Arc::new(Progress::new("building the tests"));
@@ -127,16 +127,16 @@ fn cannot_run(error: std::io::Error) -> Error {
     Error::Kit(format!("cannot run cargo: {error}"))
 }
 
-/// What cargo's messages say.
+/// The outcome of a build, according to cargo's messages.
 #[derive(Default)]
 struct Built {
-    /// The programs, by name.
+    /// The binaries, by name.
     programs: BTreeMap<String, PathBuf>,
     first_error: Option<FirstError>,
 }
 
-/// Reads cargo's messages to their end. The compiler's errors go into `log`; without one, they go to standard
-/// error, as do the warnings about students' crates.
+/// Reads all of cargo's messages. Compiler errors go to `log` or, without one, to standard error along with the
+/// warnings about students' crates.
 fn read_messages(
     output: ChildStdout,
     progress: &Progress,
@@ -172,11 +172,11 @@ fn read_messages(
     Ok(built)
 }
 
-/// Reads cargo's own messages. Its progress goes to `progress`, and errors are returned.
+/// Reads cargo's standard error. Forwards progress messages to `progress` and returns the errors.
 fn read_own(errors: ChildStderr, progress: Arc<Progress>) -> JoinHandle<String> {
     thread::spawn(move || {
         let (mut crates, mut said) = (0, String::new());
-        // An error ends the text.
+        // Stop at the first read error.
         for line in BufReader::new(errors).split(b'\n').map_while(Result::ok) {
             let line = String::from_utf8_lossy(&line).into_owned();
             let mut words = line.split_whitespace();
@@ -188,7 +188,7 @@ fn read_own(errors: ChildStderr, progress: Arc<Progress>) -> JoinHandle<String> 
                     progress.say(format!("building the tests: crate {crates}, {name}"));
                 }
                 Some("Blocking") => progress.make_room(|| {
-                    terminal::say("waiting for another cargo on this machine, perhaps your editor's");
+                    terminal::say("waiting for another cargo process, possibly your editor's");
                 }),
                 Some("Updating" | "Locking" | "Downloading" | "Downloaded") => progress.say(line.trim()),
                 _ => {}
@@ -213,9 +213,8 @@ fn failure(first_error: Option<FirstError>, said: &str) -> Failed {
     Error::Kit(format!("cargo could not build the tests; {}", said.trim_end())).into()
 }
 
-/// Finds the package whose compiler ended without reporting an error, and how it ended, in a message of
-/// cargo's: "could not compile `labraft` (lib)", and below "(signal: 6, SIGABRT: process abort signal)" or
-/// "(signal: 24)".
+/// Finds the package whose compiler died without reporting an error, and the reason. Cargo prints "could not compile
+/// `labraft` (lib)", followed by "(signal: 6, SIGABRT: process abort signal)" or "(signal: 24)".
 fn compiler_that_ended(said: &str) -> Option<(&str, String)> {
     let (_, rest) = said.split_once("could not compile `")?;
     let (package, rest) = rest.split_once('`')?;
@@ -225,13 +224,13 @@ fn compiler_that_ended(said: &str) -> Option<(&str, String)> {
     let number = signal.and_then(|signal| signal.split(',').next()?.parse::<u32>().ok());
     let how = match (number, signal) {
         (Some(SIGXCPU), _) => {
-            format!("has used up its {} s of CPU time", process_group::cpu_seconds())
+            format!("used up its {} s of CPU time", process_group::cpu_seconds())
         }
         (Some(SIGTERM), _) => "did not finish in time".into(),
         (Some(SIGABRT), _) => "ran out of memory".into(),
         (_, Some(signal)) => format!("was killed by a signal ({signal})"),
         (_, None) if said.contains("memory allocation of") => "ran out of memory".into(),
-        (_, None) => "ended without an error message".into(),
+        (_, None) => "exited without an error message".into(),
     };
     Some((package, how))
 }
@@ -281,7 +280,7 @@ mod tests {
         assert!(ended("signal: 24").contains("s of CPU time"));
         assert!(ended("signal: 24, SIGXCPU: cpu time limit exceeded").contains("s of CPU time"));
         assert_eq!(ended("signal: 6, SIGABRT: process abort signal"), "ran out of memory");
-        assert_eq!(ended("exit status: 101"), "ended without an error message");
+        assert_eq!(ended("exit status: 101"), "exited without an error message");
         assert_eq!(compiler_that_ended("error: no space left on device"), None);
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! `cargo.rs` runs cargo and works out whose code caused a failure. `recovery.rs` cleans up after an interrupted
 //! build, `randomness.rs` rejects unseeded random number crates, and `on_demand.rs` builds the kit's helper
-//! programs.
+//! binaries.
 
 mod cargo;
 pub(crate) mod on_demand;
@@ -31,8 +31,8 @@ use crate::{lint, students};
 pub use self::stages_unchecked as whatever_it_reaches;
 pub use crate::run::binaries::Binaries;
 
-/// Builds the programs that contain `tests`. Progress, the compiler's errors, and warnings about students'
-/// crates go to standard error. With a `log`, the errors go there and the rest is dropped.
+/// Builds the binaries that contain `tests`. Progress, compiler errors and warnings about students' crates go to
+/// standard error. With a `log`, errors go there instead and all other output is discarded.
 ///
 /// # Errors
 ///
@@ -60,8 +60,8 @@ pub fn stages(
     stages_unchecked(catalog, kit, tests, code, log)
 }
 
-/// Does the same as [`stages`] but refuses nothing. The staff's own catalogue is built this way, because it
-/// contains code that no student may write.
+/// Like [`stages`], but skips the static checks. The staff's bug catalogue is built this way, because it contains
+/// code that students are not allowed to write.
 ///
 /// # Errors
 ///
@@ -77,7 +77,7 @@ pub fn stages_unchecked(
     if target.is_file() {
         let target = target.display();
         return Err(Error::Kit(format!(
-            "{target} is a file, but cargo needs a folder there; move the file away"
+            "{target} is a file, but cargo needs a folder there; move or delete the file"
         )));
     }
     let is_asked_for = |stage: &&Stage| tests.iter().any(|test| test.stage() == stage.id);
@@ -110,8 +110,7 @@ pub fn stages_unchecked(
     Ok(binaries)
 }
 
-/// Builds the programs of some stages. If this fails because of what an interrupted build left behind, cleans
-/// up and builds again.
+/// Builds the test binaries of `stages`. If leftovers of an interrupted build make it fail, removes them and retries.
 fn build(
     kit: &Kit,
     stages: &[&Stage],
@@ -123,7 +122,7 @@ fn build(
     let mark = Mark::set(kit.target())?;
     let mut result = cargo::run(command(), &mark, log.as_deref_mut());
     if mark.was_found && result.as_ref().is_err_and(|failed| failed.is_doubtful) {
-        terminal::say("an interrupted build has left something unfinished; removing it and building again");
+        terminal::say("an interrupted build left incomplete files; removing them and rebuilding");
         mark.clean()?;
         if let Some(log) = &mut log {
             log.clear();
@@ -132,7 +131,7 @@ fn build(
     }
     let built = match result {
         Err(Failed { error: interrupted @ Error::Interrupted(_), .. }) => return Err(interrupted),
-        // Parts that this build did not reach may still be unfinished.
+        // Artifacts that this build did not reach may still be incomplete.
         Err(Failed { error, .. }) if mark.was_found => return Err(error),
         Err(Failed { error, .. }) => {
             mark.clear()?;
@@ -145,12 +144,12 @@ fn build(
         .iter()
         .map(|stage| match built.get(&stage.binary) {
             Some(program) => Ok((stage.id.clone(), program.clone())),
-            None => Err(Error::Kit(format!("cargo did not build the program {}", stage.binary))),
+            None => Err(Error::Kit(format!("cargo did not build the binary {}", stage.binary))),
         })
         .collect()
 }
 
-/// The cargo command for such a build.
+/// The cargo command that builds the test binaries of `stages`.
 fn command(kit: &Kit, stages: &[&Stage], code: Code, for_humans: bool) -> Command {
     let mut cargo = kit.cargo();
     cargo.args(["test", "--no-run"]);
@@ -160,7 +159,8 @@ fn command(kit: &Kit, stages: &[&Stage], code: Code, for_humans: bool) -> Comman
     for stage in stages {
         cargo.args(["--test", &stage.binary]);
     }
-    // The first lab does not need the others. Together with one of them, it is built once instead of twice.
+    // The first lab does not need the others. If one of them is built as well, keep the features so that it is
+    // compiled only once.
     if !stages.iter().any(|stage| students::builds_on_another(stage.lab())) {
         cargo.arg("--no-default-features");
     }
@@ -170,7 +170,7 @@ fn command(kit: &Kit, stages: &[&Stage], code: Code, for_humans: bool) -> Comman
     if kit.sandbox().is_some_and(Sandbox::has_kernel_confinement) {
         cargo.args(["--features", "confined"]);
     }
-    // Colours are removed later if the terminal does not show them.
+    // Colours are stripped later if the terminal does not support them.
     let format = if for_humans { "json-diagnostic-rendered-ansi" } else { "json" };
     cargo.arg(format!("--message-format={format}"));
     let Some(sandbox) = kit.sandbox() else { return cargo };

@@ -1,4 +1,4 @@
-//! Builds the kit's helper programs, `labcheck` and `labnode`, on first use.
+//! Builds the kit's helper binaries, `labcheck` and `labnode`, on first use.
 
 use std::env::consts::EXE_SUFFIX;
 use std::path::PathBuf;
@@ -7,7 +7,8 @@ use crate::error::Error;
 use crate::kit::Kit;
 use crate::terminal::progress::Progress;
 
-/// Builds the program of `package`, with `feature` if there is one, and returns its path. Messages call it `what`.
+/// Builds the binary of `package`, with `feature` if given, and returns its path. Error messages refer to it as
+/// `what`.
 pub(crate) fn build(
     kit: &Kit,
     package: &str,
@@ -24,12 +25,12 @@ pub(crate) fn build(
     let built = cargo.status();
     drop(progress);
     if !built.map_err(|error| Error::Kit(format!("cannot run cargo: {error}")))?.success() {
-        return Err(Error::Kit(format!("cargo could not build {what}; its message is above")));
+        return Err(Error::Kit(format!("cargo could not build {what}; see its output above")));
     }
     Ok(place(kit, package))
 }
 
-/// Where cargo puts the program of `package`.
+/// The path of the binary of `package`.
 pub(crate) fn place(kit: &Kit, package: &str) -> PathBuf {
     kit.target().join("debug").join(format!("{package}{EXE_SUFFIX}"))
 }

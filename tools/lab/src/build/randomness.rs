@@ -1,9 +1,8 @@
 //! Refuses crates that take random numbers from the operating system, because no seed controls them.
 //!
-//! The simulation intercepts the requests of std, such as those for the keys of hash maps. Some crates make the
-//! system call themselves, where it cannot be intercepted, or start from a number that differs between the
-//! threads of the process. `reach/` finds the lines that use them. If neither the source nor the manifest shows
-//! it, repeating a run reveals it.
+//! The simulator intercepts std's requests for randomness, such as those for hash map keys. Some crates make the
+//! system call directly, where it cannot be intercepted, or use a seed that differs between threads. `lint/` finds
+//! the lines that use them. If neither the source nor the manifest reveals such a crate, repeating a run does.
 
 use std::process::Stdio;
 
@@ -11,14 +10,15 @@ use crate::error::Error;
 use crate::kit::Kit;
 use crate::students::{SourceFile, is_students_crate, labs};
 
-/// The crates that ask the operating system. All others that need random numbers use one of these.
+/// The crates that get randomness from the operating system. Other crates that need randomness depend on one of
+/// these.
 const CRATES: [&str; 2] = ["getrandom", "fastrand"];
 
-/// Refuses the crates that contain these files if they depend on such a crate.
+/// Refuses the crates containing `files` if they depend on one of [`CRATES`].
 ///
 /// # Errors
 ///
-/// [`Error::NotRepeatable`] with the crate; also when cargo cannot be run.
+/// [`Error::NotRepeatable`], naming the crate. Also fails if cargo cannot be run.
 pub(crate) fn refuse(kit: &Kit, files: &[SourceFile]) -> Result<(), Error> {
     for package in labs().iter().map(|lab| lab.package.as_str()) {
         if files.iter().any(|file| file.path.starts_with(&format!("{package}/"))) {
@@ -28,14 +28,14 @@ pub(crate) fn refuse(kit: &Kit, files: &[SourceFile]) -> Result<(), Error> {
     Ok(())
 }
 
-/// Asks cargo for the dependencies of a student's crate.
+/// Checks the dependency tree of a student's crate.
 fn refuse_crates(kit: &Kit, package: &str) -> Result<(), Error> {
     let mut cargo = kit.cargo();
     cargo.stdin(Stdio::null());
     cargo.args(["tree", "--quiet", "--package", package, "--edges", "normal"]);
     cargo.args(["--prefix", "depth", "--no-dedupe", "--format", " {p}"]);
     let output = cargo.output().map_err(|error| Error::Kit(format!("cannot run cargo: {error}")))?;
-    // If cargo fails here, the build fails as well and gives the reason.
+    // If cargo fails here, the build will fail too and report the reason.
     let tree = String::from_utf8_lossy(&output.stdout);
     match crate_in(&tree) {
         Some((by, found)) if by == found => {
@@ -49,8 +49,8 @@ fn refuse_crates(kit: &Kit, package: &str) -> Result<(), Error> {
     }
 }
 
-/// Finds the first crate that asks the operating system, and the direct dependency that brings it, in a tree
-/// with a line per crate that begins with its depth. The dependencies of the kit's own crates do not count.
+/// Finds the first of [`CRATES`] in a dependency tree, and the direct dependency that pulls it in. The tree has one
+/// line per crate, starting with its depth. Dependencies of the kit's own crates are ignored.
 fn crate_in(tree: &str) -> Option<(&str, &str)> {
     let mut direct = "";
     tree.lines().find_map(|line| {
@@ -66,8 +66,8 @@ fn crate_in(tree: &str) -> Option<(&str, &str)> {
 
 fn refused(what: &str) -> Error {
     Error::NotRepeatable(format!(
-        "{what}: the operating system's random numbers differ each time, so no run could be repeated; use \
-         `labrpc::rng`, which follows the seed"
+        "{what}: random numbers from the operating system differ on every run, so failures could not be \
+         reproduced; use `labrpc::rng`, which is derived from the seed"
     ))
 }
 

@@ -1,9 +1,9 @@
 //! Detects an interrupted build, and removes its incomplete artifacts.
 //!
-//! A marker file exists in cargo's target folder from the start of a build to its regular end. A later build that
-//! finds one can tell that a build was interrupted, and since when files may be incomplete. Cargo rebuilds most
-//! of them by itself, so everything is kept at first. If a build then fails in a way that no student's code
-//! explains, everything written since that time is removed and built again.
+//! A marker file exists in cargo's target folder from the start of a build until it ends normally. A later build that
+//! finds the marker can tell that a build was interrupted, and from what time on files may be incomplete. Cargo
+//! rebuilds most such files automatically, so everything is kept at first. If the build then fails in a way that the
+//! student's code does not explain, everything written since that time is removed and rebuilt.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -13,22 +13,22 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use crate::error::Error;
 use crate::os::process_group;
 
-/// The mark, in cargo's target folder.
+/// The name of the marker file in cargo's target folder.
 const MARK: &str = "lab-building";
 
-/// The resolution of file times on some disks.
+/// The timestamp resolution of some file systems.
 const COARSE: Duration = Duration::from_secs(2);
 
-/// The mark of a build.
+/// The marker of a build in progress.
 pub(super) struct Mark {
     target: PathBuf,
     since: SystemTime,
-    /// True if the mark was already there, because an earlier build was interrupted.
+    /// True if the marker already existed, because an earlier build was interrupted.
     pub(super) was_found: bool,
 }
 
 impl Mark {
-    /// Sets the mark. If there already is one, waits for the build that set it, and keeps the earlier time.
+    /// Creates the marker. If one already exists, waits for the build that created it and keeps its timestamp.
     pub(super) fn set(target: &Path) -> Result<Mark, Error> {
         if let Some((_, Some(group))) = read(target) {
             process_group::wait_for(group);
@@ -41,12 +41,12 @@ impl Mark {
         Ok(mark)
     }
 
-    /// Records which group of processes is building.
+    /// Records the process group of the build.
     pub(super) fn note_group(&self, group: u32) -> Result<(), Error> {
         self.write(&group.to_string())
     }
 
-    /// Removes the mark, because the build has ended regularly.
+    /// Removes the marker after the build has ended normally.
     pub(super) fn clear(&self) -> Result<(), Error> {
         remove(&self.path())
     }
@@ -67,8 +67,8 @@ impl Mark {
     }
 }
 
-/// Reads a mark: the time, and the group of processes that was building. An unreadable mark was itself
-/// interrupted; the time of its file is used instead.
+/// Reads the marker: the start time and the process group of the build. If the marker is only partly written, falls
+/// back to its modification time.
 fn read(target: &Path) -> Option<(SystemTime, Option<u32>)> {
     let path = target.join(MARK);
     let text = fs::read_to_string(&path).ok()?;
@@ -79,13 +79,13 @@ fn read(target: &Path) -> Option<(SystemTime, Option<u32>)> {
     Some((since, words.next().and_then(|group| group.parse().ok())))
 }
 
-/// Removes the files in a folder that were written since then, except `but`.
+/// Removes the files in `folder` that were modified after `since`, except `but`.
 fn remove_since(folder: &Path, since: SystemTime, but: &Path) -> Result<(), Error> {
     let unreadable = |error| Error::file("read", folder, &error);
     for entry in fs::read_dir(folder).map_err(unreadable)? {
         let entry = entry.map_err(unreadable)?;
         let path = entry.path();
-        // A work tree below has its own target folder with its own mark.
+        // A nested work tree has its own target folder and its own marker.
         if path.ends_with("lab") && entry.file_type().is_ok_and(|kind| kind.is_dir()) && is_top(folder, but) {
             continue;
         }
@@ -100,7 +100,7 @@ fn remove_since(folder: &Path, since: SystemTime, but: &Path) -> Result<(), Erro
     Ok(())
 }
 
-/// True for the target folder itself, which contains the mark.
+/// True for the target folder itself, which contains the marker.
 fn is_top(folder: &Path, mark: &Path) -> bool {
     mark.parent() == Some(folder)
 }

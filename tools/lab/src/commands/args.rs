@@ -16,14 +16,15 @@ use crate::error::Error;
 
 /// Grade, replay and trace your work on the labs.
 ///
-/// Without a command, shows your progress stage by stage, and what to do next.
+/// Without a command, shows your progress in each stage and what to do next.
 #[derive(Debug, Parser)]
 #[command(name = "cargo lab", bin_name = "cargo lab", version, disable_help_subcommand = true)]
-#[command(
-    after_help = "Exit codes: 0 all passed; 1 a test failed, or a history is not linearizable; 2 wrong \
-                  usage or malformed input; 3 the kit itself failed; 4 undecided (interrupted, or a history \
-                  without a verdict)."
-)]
+#[command(after_help = "Exit codes:\n  \
+                  0  all tests passed\n  \
+                  1  a test failed, or a history is not linearizable\n  \
+                  2  invalid usage or malformed input\n  \
+                  3  internal error in the kit\n  \
+                  4  no verdict (interrupted, or a history check was inconclusive)")]
 pub struct Arguments {
     /// The command; without one, `cargo lab` shows the student's progress.
     #[command(subcommand)]
@@ -31,8 +32,7 @@ pub struct Arguments {
 }
 
 impl Arguments {
-    /// Reads the arguments of this process. If they are invalid or ask for help, clap prints its message and
-    /// ends the process.
+    /// Parses the arguments of this process. If they are invalid or request help, clap prints a message and exits.
     ///
     /// # Errors
     ///
@@ -44,93 +44,91 @@ impl Arguments {
 
 /// Explains that a command is missing because this is a student kit.
 fn staff_only(error: &clap::Error) -> Option<Error> {
-    const STAFF_ONLY: [(&str, &str); 3] = [
-        ("bugs", "the collection of bugs"),
-        ("grade", "the tool that grades a class"),
-        ("release", "the tool that makes student kits"),
-    ];
+    const STAFF_ONLY: [(&str, &str); 3] =
+        [("bugs", "the bug catalogue"), ("grade", "the class grading tool"), ("release", "the release tool")];
     if error.kind() != ErrorKind::InvalidSubcommand {
         return None;
     }
     let Some(ContextValue::String(name)) = error.get(ContextKind::InvalidSubcommand) else { return None };
     let (name, what) = STAFF_ONLY.iter().find(|(command, _)| command == name)?;
-    Some(Error::Usage(format!("this kit comes without {what}, so it has no command `cargo lab {name}`")))
+    Some(Error::Usage(format!("`cargo lab {name}` is unavailable: this kit does not include {what}")))
 }
 
 /// The commands of `cargo lab`.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Grade stages or single tests, or everything if you name none.
+    /// Grade stages or tests; without a stage, all required stages.
     Test(TestArguments),
-    /// Rerun one seed of a test, and show the end of its trace and its verdict.
+    /// Rerun one seed of a test; show its last events and verdict.
     Replay(RunArguments),
-    /// Print everything that happened in a run, with a column for each server.
+    /// Print every event of a run, with one column per server.
     Trace(TraceArguments),
-    /// Open the picture of a run in your browser: messages, servers and clients over time.
+    /// Open an interactive space-time diagram of a run in a browser.
     View(ViewArguments),
-    /// Draw a part of a run as a still picture, for a handout or a question.
+    /// Export part of a run as an SVG diagram.
     Draw(DrawArguments),
-    /// Grade again whenever you save a file: first the test to work on, then all that the edit can affect.
+    /// Rerun the affected tests whenever you save a file.
     Watch {
-        /// Stages (2a) or tests (2a::initial_election); if you name none, those that the edit can affect.
+        /// Stages (2a) or tests (2a::initial_election). Default: the test you are working on, then all that your edit
+        /// may affect.
         #[arg(value_name = "STAGE or ID")]
         names: Vec<String>,
     },
-    /// Show a hint for the next step, and one more with each call.
+    /// Show a hint for the next step; run it again for another.
     Hint {
-        /// The test; the one to work on if you name none.
+        /// The test. Default: the one you should work on next.
         #[arg(value_name = "ID")]
         id: Option<String>,
     },
     /// Build the book with mdBook, and open it in your browser.
     Book {
-        /// Open it in Chinese (简体中文).
+        /// Open the Chinese edition (简体中文).
         #[arg(long)]
         chinese: bool,
-        /// Build it, and print where it is.
+        /// Build the book and print its path without opening it.
         #[arg(long)]
         no_open: bool,
     },
     /// Check whether a recorded history is linearizable.
     #[command(long_about = check_history::HELP)]
     CheckHistory {
-        /// The file with the history, one event per line.
+        /// The history file, with one event per line.
         #[arg(value_name = "FILE")]
         file: PathBuf,
-        /// Open a picture of the history in your browser.
+        /// Open a diagram of the history in your browser.
         #[arg(long)]
         view: bool,
-        /// With --view: write the page, and print where it is.
+        /// With --view: write the page and print its path without opening it.
         #[arg(long, requires = "view")]
         no_open: bool,
-        /// The value with which registers start, such as 0; without this, they start as nil.
+        /// The initial value of each register, such as 0. Default: nil.
         #[arg(long, value_name = "VALUE", conflicts_with = "view")]
         first: Option<String>,
     },
-    /// Run your Raft and your service as a real cluster, for redis-cli and any other client of Redis.
+    /// Run your code as a real cluster that serves Redis clients.
     #[command(long_about = cluster::HELP)]
     Cluster(ClusterArguments),
-    /// Kill, pause and cut off the servers of a real cluster while clients use it, and check what they saw.
+    /// Inject faults into a real cluster and check its history.
     #[command(long_about = torture::HELP)]
     Torture(ClusterArguments),
-    /// Pack your files into an archive to hand in, and show your last points.
+    /// Pack your files for submission and show your latest score.
     Submit {
         /// The archive to write.
         #[arg(value_name = "FILE", default_value = "submission.tar.gz")]
         archive: PathBuf,
     },
-    /// Move to a newer kit, and keep your work.
+    /// Update to a newer kit, keeping your work.
     Update {
         /// The folder of the newer kit.
         #[arg(value_name = "FROM")]
         from: PathBuf,
     },
-    /// Check the compiler, the disk space, and that the kit's own files are unchanged.
+    /// Check the compiler, the disk space and the kit's own files.
     Doctor {
-        /// Put back the kit's own files that have changed.
+        /// Restore any of the kit's own files that have changed.
         #[arg(long, conflicts_with = "write_list")]
         restore: bool,
-        /// Rewrite the list of the kit's files after a change to the kit.
+        /// Regenerate the checksums after a deliberate change to the kit.
         #[arg(long, hide = true)]
         write_list: bool,
     },

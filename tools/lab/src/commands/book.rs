@@ -9,19 +9,20 @@ use crate::kit::Kit;
 use crate::os::browser;
 use crate::terminal::put;
 
-/// The first page, for those who read the chapters as Markdown.
+/// The first chapter, for reading the book as Markdown.
 const FIRST_CHAPTER: &str = "handouts/src/about.md";
 
-/// The books in English and in Chinese, in the kit.
+/// The folders of the English and Chinese books, relative to the kit.
 const BOOKS: [&str; 2] = ["handouts", "handouts/zh"];
 
-/// Builds the book in the target folder, and opens it if asked to. Prints where it is if it cannot be opened.
+/// Builds the book in the target folder, and opens it if `open` is set. Prints its path in either case.
 ///
 /// # Errors
 ///
 /// If mdBook is not installed, or if it fails.
 pub(crate) fn run(kit: &Kit, open: bool, in_chinese: bool) -> Result<(), Error> {
-    // The Chinese book goes into a folder of the English one, where its links expect it. mdBook empties a folder first.
+    // The Chinese book goes into a subfolder of the English one, where the links expect it. mdBook clears its output
+    // folder, so the English book is built first.
     let place = kit.target().join("book");
     let chinese = place.join("zh");
     build(kit, BOOKS[0], &place)?;
@@ -37,8 +38,8 @@ fn build(kit: &Kit, book: &str, place: &Path) -> Result<(), Error> {
     mdbook.arg("build").arg(kit.root().join(book)).arg("--dest-dir").arg(place);
     let output = mdbook.output().map_err(|error| match error.kind() {
         ErrorKind::NotFound => Error::Usage(format!(
-            "mdBook is not installed. `cargo install mdbook --locked` gets it, which takes some minutes. The \
-             chapters read well without it; the first is {FIRST_CHAPTER}"
+            "mdBook is not installed. Install it with `cargo install mdbook --locked`, which takes a few minutes, \
+             or read the chapters as Markdown, starting with {FIRST_CHAPTER}"
         )),
         _ => Error::Kit(format!("cannot run mdbook: {error}")),
     })?;

@@ -1,7 +1,7 @@
-//! `cargo lab check-history`: could a single copy of the store have produced what the clients saw?
+//! `cargo lab check-history`: checks whether a recorded history is linearizable.
 //!
-//! The checker is the program `labcheck`. It takes long to compile and few need it before lab 3, so it is
-//! built when it is first used.
+//! The checker is the `labcheck` binary. It is slow to compile and rarely needed before lab 3, so it is built on
+//! first use.
 
 use std::fs;
 use std::path::Path;
@@ -25,25 +25,30 @@ use crate::terminal::put;
 pub(crate) const HELP: &str = "\
 Check whether a recorded history is linearizable.
 
-The file has one event per line, in the order in which the events happened:
+The file has one event per line, in chronological order:
   {:process 9, :type :invoke, :f :append, :key \"0\", :value \"x 9 0 y\"}
   {:process 9, :type :ok, :f :append, :key \"0\", :value \"x 9 0 y\"}
   {:process 3, :type :invoke, :f :get, :key \"0\", :value nil}
   {:process 3, :type :ok, :f :get, :key \"0\", :value \"x 9 0 y\"}
-The types are invoke, ok, fail (it certainly did not happen) and info (the outcome is unknown). The \
-functions are get, put and append on a store of strings, or read, write and cas on a single register. The \
-values of a register are nil, numbers or words; cas takes a pair, the expected value and the new one, as in \
-[1 2]. An operation that never returns counts as one with an unknown outcome. Empty lines, lines that begin \
-with a semicolon, and other keywords in a line are ignored.
+The types are invoke, ok, fail (definitely did not take effect) and info
+(outcome unknown). The functions are get, put and append on a store of strings,
+or read, write and cas on a single register. Register values are nil, numbers or
+words; cas takes the expected and the new value as a pair, as in [1 2]. An
+operation that never returns has an unknown outcome. Empty lines, lines that
+start with a semicolon, and any other keywords are ignored.
 
-The events may also be in a vector, as in Jepsen's history.edn. A Jepsen log works, too:
+The events may also be wrapped in a vector, as in Jepsen's history.edn. Jepsen
+logs are accepted as well:
   INFO  jepsen.util - 7 :invoke :write 3
   INFO  jepsen.util - 7 :ok :write 3
 
-Exit codes: 0 linearizable; 1 not linearizable, with the operations that prove it; 2 wrong usage or a \
-malformed file, with the line number; 4 undecided: the search reached its limit.";
+Exit codes:
+  0  linearizable
+  1  not linearizable; the operations that prove it are shown
+  2  invalid usage or a malformed file; the line number is shown
+  4  no verdict: the search reached its limit";
 
-/// The drawing of a history, as the checker writes it.
+/// The data for a diagram of a history, as written by the checker.
 #[derive(Deserialize)]
 struct Drawing {
     operations: Vec<Drawn>,
@@ -56,14 +61,14 @@ struct Drawn {
     process: u64,
     key: String,
     text: String,
-    /// The lines on which it was called and returned.
+    /// The line numbers of the invocation and the response.
     called: usize,
     returned: Option<usize>,
     is_proof: bool,
 }
 
-/// Checks the history in a file, and returns the exit code. With `view`, draws a picture of it, and opens it if
-/// `view` is true. Registers start with the value `first`, if there is one.
+/// Checks the history in `file` and returns the exit code. If `view` is `Some`, also writes a diagram, and opens it
+/// if the value is true. `first` is the initial value of each register.
 pub(crate) fn check(kit: &Kit, file: &Path, view: Option<bool>, first: Option<&str>) -> Result<u8, Error> {
     let program = on_demand::build(kit, "labcheck", None, "the checker", "building the checker")?;
     let drawing = kit.target().join("lab/history.json");
@@ -92,7 +97,7 @@ pub(crate) fn check(kit: &Kit, file: &Path, view: Option<bool>, first: Option<&s
     if let Some(open) = view {
         let text = fs::read_to_string(&drawing).map_err(|error| Error::file("read", &drawing, &error))?;
         let drawing = serde_json::from_str(&text)
-            .map_err(|error| Error::Kit(format!("the checker's drawing cannot be read: {error}")))?;
+            .map_err(|error| Error::Kit(format!("cannot read the checker's diagram data: {error}")))?;
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         let trace = trace_of(drawing, &name, (code == FAILED).then_some(&report));
         picture::show(kit, &trace.run, &PackedTrace::of(&trace.write()), None, open)?;
@@ -100,12 +105,13 @@ pub(crate) fn check(kit: &Kit, file: &Path, view: Option<bool>, first: Option<&s
     Ok(code)
 }
 
-/// Writes a text to `plain` as the checker reads it. Returns true, and writes nothing, if the file is like that already.
+/// Converts `file` to plain UTF-8 for the checker and writes it to `plain`. Returns true, without writing, if no
+/// conversion is needed.
 fn rewritten(file: &Path, plain: &Path) -> Result<bool, Error> {
-    // The checker itself says what is wrong with a file that cannot be read.
+    // If the file is unreadable, the checker reports the error.
     let Ok(bytes) = fs::read(file) else { return Ok(true) };
     match text::decode(&bytes) {
-        // Old programs for the Mac end lines so.
+        // Classic Mac OS line endings.
         Some((text, _)) if text.contains('\r') && !text.contains('\n') => {
             disk::write(plain, text.replace('\r', "\n")).map(|()| false)
         }
@@ -114,7 +120,8 @@ fn rewritten(file: &Path, plain: &Path) -> Result<bool, Error> {
     }
 }
 
-/// A history as a trace, in which each line of the file takes a millisecond. `report` says why it is illegal.
+/// Converts a history to a trace in which each line of the file takes one millisecond. `report` explains why it is
+/// not linearizable.
 fn trace_of(drawing: Drawing, name: &str, report: Option<&str>) -> TraceFile {
     let at = |line: usize| Duration::from_millis(line as u64);
     let mut processes: Vec<u64> = drawing.operations.iter().map(|drawn| drawn.process).collect();

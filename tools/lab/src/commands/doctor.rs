@@ -1,6 +1,6 @@
 //! `cargo lab doctor`: checks the compiler, the disk space, and the kit's own files.
 //!
-//! After changing a student kit on purpose, rewrite its checksums with `cargo lab doctor --write-list`.
+//! After a deliberate change to a student kit, regenerate its checksums with `cargo lab doctor --write-list`.
 
 use std::process::Command;
 
@@ -20,7 +20,7 @@ const SPACE_NEEDED: u64 = 2 << 30;
 /// A folder that only the staff's kit has.
 const STAFF: &str = "staff/labstaff";
 
-/// Runs all checks and prints their findings. Returns true if all is well.
+/// Runs all checks and prints the results. Returns true if all of them pass.
 pub(crate) fn examine(kit: &Kit) -> Result<bool, Error> {
     let mut all_ok = true;
     let files = if is_staff_kit(kit) { None } else { Some(files(kit)?) };
@@ -36,10 +36,10 @@ fn is_staff_kit(kit: &Kit) -> bool {
     kit.root().join(STAFF).is_dir()
 }
 
-/// Rewrites the list of a student kit.
+/// Regenerates the checksums of a student kit.
 pub(crate) fn write_list(kit: &Kit) -> Result<(), Error> {
     if is_staff_kit(kit) {
-        put("this is the staff's kit; `cargo lab release` writes the lists of student kits\n");
+        put("this is the staff's kit; `cargo lab release` writes the checksums of student kits\n");
         return Ok(());
     }
     checksums::write(kit)
@@ -47,9 +47,9 @@ pub(crate) fn write_list(kit: &Kit) -> Result<(), Error> {
 
 /// The result of one check.
 struct Diagnosis {
-    /// True if nothing is wrong.
+    /// True if the check passed.
     is_ok: bool,
-    /// The finding, and what to do about it.
+    /// The result, and how to fix any problem.
     text: String,
 }
 
@@ -92,7 +92,7 @@ fn space(_kit: &Kit) -> Diagnosis {
     Diagnosis { is_ok: true, text: "free disk space: not checked on this platform".into() }
 }
 
-/// Compares the kit's files with the list.
+/// Compares the kit's files with their checksums.
 fn files(kit: &Kit) -> Result<Diagnosis, Error> {
     let changes = checksums::changes(kit)?;
     if changes.is_empty() {
@@ -102,7 +102,7 @@ fn files(kit: &Kit) -> Result<Diagnosis, Error> {
         changes.iter().map(|Change { what, file }| format!("\n      {what} {file}")).collect();
     let copy = kit.root().join(ORIGINAL).is_file();
     let how = if copy {
-        "`cargo lab doctor --restore` puts them back"
+        "run `cargo lab doctor --restore` to restore them"
     } else {
         "restore them from the original kit"
     };

@@ -1,4 +1,4 @@
-//! `cargo lab draw`: draws a part of a run as an SVG file.
+//! `cargo lab draw`: exports part of a run as an SVG diagram.
 
 use std::path::PathBuf;
 
@@ -20,7 +20,7 @@ pub struct DrawArguments {
     /// The run.
     #[command(flatten)]
     pub run: RecordedRun,
-    /// The part.
+    /// The time range.
     #[command(flatten)]
     pub part: Part,
     /// The SVG file to write.
@@ -28,11 +28,11 @@ pub struct DrawArguments {
     pub out: PathBuf,
 }
 
-/// Draws a part of a run as a static picture.
+/// Draws part of a run as a static diagram.
 ///
 /// # Errors
 ///
-/// If there is no such run, if `build` fails, or if the picture cannot be written.
+/// If there is no such run, if `build` fails, or if the diagram cannot be written.
 pub fn draw(
     catalog: &Catalog,
     kit: &Kit,
@@ -43,7 +43,7 @@ pub fn draw(
     let drawing = picture::draw(&trace, arguments.part.from, arguments.part.to)?;
     disk::write(&arguments.out, drawing)?;
     let is_svg = arguments.out.extension().is_some_and(|kind| kind.eq_ignore_ascii_case("svg"));
-    let note = if is_svg { "" } else { "; it is an SVG, so give it a name that ends in .svg" };
-    put(format_args!("the picture is in {}{note}\n", arguments.out.display()));
+    let note = if is_svg { "" } else { "; it is an SVG file, so its name should end in .svg" };
+    put(format_args!("wrote the diagram to {}{note}\n", arguments.out.display()));
     Ok(PASSED)
 }

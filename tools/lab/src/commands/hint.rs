@@ -1,4 +1,4 @@
-//! `cargo lab hint`: what the last failure usually means, and one more hint with each call.
+//! `cargo lab hint`: explains the last failure, and reveals one more hint each time it is run.
 
 use std::collections::BTreeMap;
 
@@ -10,10 +10,10 @@ use crate::run::next_step::Work;
 use crate::run::saved_grades::{self, SavedGrades, read_note, write_note};
 use crate::terminal::{self, fitted, put, wrapped};
 
-/// The file that remembers how many hints have been shown.
+/// The file that records how many hints have been shown.
 const SHOWN: &str = "hints.json";
 
-/// Shows the hints for the test called `id`, or for the next step: those of earlier calls, and one more.
+/// Shows the hints for the test `id`, or for the next step: all that were shown before, plus one more.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, id: Option<&str>) -> Result<(), Error> {
     let hints = Hints::load().map_err(Error::Kit)?;
     let last = saved_grades::read(kit)?;
@@ -35,7 +35,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, id: Option<&str>) -> Result<(), 
         if advice.is_none() {
             let id = &test.id;
             put(format_args!(
-                "{id} has no hints of its own.\nIt tests everything together, so read its report:\n  \
+                "{id} has no hints of its own.\nIt is an end-to-end test, so start with its report:\n  \
                  cargo lab replay {id}\n"
             ));
         }
@@ -55,7 +55,7 @@ fn find<'a>(catalog: &'a Catalog, last: &SavedGrades, id: &str) -> Option<&'a Te
     catalog.test(id).or_else(open).or_else(|| of_stage().next())
 }
 
-/// What the chapter says about the test's last failure, if it failed.
+/// The chapter's explanation of the test's last failure, if any.
 fn advice_on(catalog: &Catalog, kit: &Kit, last: &SavedGrades, test: &Test) -> Option<String> {
     let failed = last.tests.get(&test.id)?;
     failed.class.filter(|class| *class != Class::NotStarted)?;
@@ -63,8 +63,7 @@ fn advice_on(catalog: &Catalog, kit: &Kit, last: &SavedGrades, test: &Test) -> O
     Some(format!("{} failed: {}\nThis usually means: {means}.", test.id, failed.summary))
 }
 
-/// The hints to show for a test, and what they are about: its task while that is still to be written, then
-/// the test itself.
+/// The hints for a test, and their subject: the task while it is unimplemented, and afterwards the test itself.
 fn hints_for(hints: &Hints, last: &SavedGrades, test: &Test) -> Option<(String, HintLevels)> {
     let is_written = last.tests.get(&test.id).is_some_and(|last| last.class != Some(Class::NotStarted));
     let of_task = || {
@@ -73,7 +72,7 @@ fn hints_for(hints: &Hints, last: &SavedGrades, test: &Test) -> Option<(String, 
         Some((format!("task {task} of {}", test.stage().to_uppercase()), levels.clone()))
     };
     let of_test = || {
-        let own_run = format!("`cargo lab view {}` opens your last run that broke this rule.", test.id);
+        let own_run = format!("`cargo lab view {}` opens your last run that violated this rule.", test.id);
         Some((test.id.clone(), [hints.of_test(test)?.as_slice(), &[own_run]].concat()))
     };
     if is_written { of_test() } else { of_task().or_else(of_test) }
@@ -88,7 +87,7 @@ fn describe(subject: &str, hints: &[String], count: usize, width: usize) -> Stri
             text.push_str(&format!("{start:INDENT$}{part}\n"));
         }
     }
-    text + if hints.len() < count { "The next call shows one more.\n" } else { "" }
+    text + if hints.len() < count { "Run again for the next hint.\n" } else { "" }
 }
 
 #[cfg(test)]
@@ -118,10 +117,10 @@ mod tests {
 
     #[test]
     fn a_hint_fits_the_terminal() {
-        let text = describe("2b::resends", &["a leader sends again what was lost".into()], 3, 25);
+        let text = describe("2b::resends", &["a leader retransmits lost entries".into()], 3, 25);
         assert_eq!(
             text,
-            "Hints for 2b::resends, 1 of 3\n  1  a leader sends again\n     what was lost\nThe next call shows one more.\n"
+            "Hints for 2b::resends, 1 of 3\n  1  a leader retransmits\n     lost entries\nRun again for the next hint.\n"
         );
     }
 }

@@ -44,7 +44,7 @@ pub use self::test::{TestArguments, test};
 pub use self::trace::{TraceArguments, trace};
 pub use self::view::{ViewArguments, view};
 
-/// Ends a command: prints its error, if any, and returns the exit code of the process.
+/// Prints the error of a command, if any, and returns the process's exit code.
 pub fn exit_code(result: Result<u8, Error>) -> ExitCode {
     match result {
         Ok(code) => ExitCode::from(code),
@@ -55,12 +55,11 @@ pub fn exit_code(result: Result<u8, Error>) -> ExitCode {
     }
 }
 
-/// Handles Ctrl-C from now on: it ends the test processes and the compilers, and the command reports the
-/// interruption.
+/// Installs a Ctrl-C handler that kills the test processes and compilers. The command then reports the interruption.
 ///
 /// # Errors
 ///
-/// If this process already handles it.
+/// If a handler is already installed.
 pub fn watch_for_interrupts() -> Result<(), Error> {
     interrupt::watch(|| {
         process::kill_all();
@@ -72,7 +71,7 @@ pub fn watch_for_interrupts() -> Result<(), Error> {
 ///
 /// # Errors
 ///
-/// If it cannot be run. A failing test is not an error.
+/// If the command cannot be run. A failing test is not an error.
 pub fn run(catalog: &Catalog, arguments: &Arguments) -> Result<u8, Error> {
     let students_code = |kit: &Kit, test: &Test| build::stages(catalog, kit, &[test], Code::STUDENT, None);
     match &arguments.command {

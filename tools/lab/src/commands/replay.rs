@@ -11,7 +11,7 @@ use crate::run::process;
 use crate::show;
 use crate::terminal::{self, put};
 
-/// Runs one seed of a test, which `build` builds, and shows the end of its trace and its verdict.
+/// Builds a test with `build`, runs one seed, and shows the end of the trace and the verdict.
 ///
 /// # Errors
 ///

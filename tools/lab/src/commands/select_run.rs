@@ -21,32 +21,32 @@ pub struct RunArguments {
     /// The test, such as 2a::initial_election.
     #[arg(value_name = "ID")]
     pub id: String,
-    /// The seed; without one, the last run of the test that failed.
+    /// The seed. Default: that of the test's last failing run.
     #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
     pub seed: Option<u64>,
-    /// Keep only these faults of a fault storm, numbered as in its report: 3,8,12.
+    /// Inject only these faults of a storm, numbered as in the report: 3,8,12.
     #[arg(long, value_name = "N,...", value_delimiter = ',', num_args = 1, requires = "seed")]
     pub keep: Option<Vec<usize>>,
 }
 
-/// A run whose trace is kept in a file, or one to repeat.
+/// A run that is either loaded from a trace file or reproduced.
 #[derive(Args, Debug)]
 pub struct RecordedRun {
     /// The test, such as 2a::initial_election, or a trace file.
     #[arg(value_name = "ID or FILE")]
     pub run: String,
-    /// The seed; without one, the last run of the test that failed.
+    /// The seed. Default: that of the test's last failing run.
     #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
     pub seed: Option<u64>,
-    /// Keep only these faults of a fault storm, numbered as in its report: 3,8,12.
+    /// Inject only these faults of a storm, numbered as in the report: 3,8,12.
     #[arg(long, value_name = "N,...", value_delimiter = ',', num_args = 1, requires = "seed")]
     pub keep: Option<Vec<usize>>,
 }
 
-/// A part of a run.
+/// A time range within a run.
 #[derive(Args, Debug)]
 pub struct Part {
-    /// Begin at this virtual time: 380ms or 0.38.
+    /// Start at this virtual time, such as 380ms or 0.38.
     #[arg(long, value_name = "T", value_parser = parse_time)]
     pub from: Option<Duration>,
     /// End at this virtual time.
@@ -54,7 +54,8 @@ pub struct Part {
     pub to: Option<Duration>,
 }
 
-/// Finds the trace of a run, packed and unpacked: in a file, among the last runs that failed, or by repeating it.
+/// Returns the trace of a run, both compressed and parsed. It comes from a file, from the saved failing runs, or from
+/// rerunning the test.
 pub(super) fn recorded(
     catalog: &Catalog,
     kit: &Kit,
@@ -63,7 +64,7 @@ pub(super) fn recorded(
 ) -> Result<(PackedTrace, TraceFile), Error> {
     let RecordedRun { run: name, seed, keep } = arguments;
     let file = Path::new(name);
-    // A test's name contains neither a dot nor a folder.
+    // A test id contains neither a dot nor a path separator.
     if file.is_file() || file.extension().is_some() || file.components().count() > 1 {
         return PackedTrace::read(file);
     }
@@ -74,13 +75,13 @@ pub(super) fn recorded(
     }
     let run =
         run_once(catalog, kit, &RunArguments { id: name.clone(), seed: *seed, keep: keep.clone() }, build)?;
-    // A failure that ends the process also cuts its record short.
+    // A failure that kills the process also truncates its trace.
     let report = run.failure().map(|failure| failure.report.clone()).unwrap_or_default();
     let opened = run.opened_trace()?;
     run.trace()
         .cloned()
         .zip(opened)
-        .ok_or_else(|| Error::Usage(format!("this run ends before its trace can be read:\n{report}")))
+        .ok_or_else(|| Error::Usage(format!("this run ended before its trace could be read:\n{report}")))
 }
 
 pub(super) fn run_once(
@@ -101,19 +102,21 @@ pub(super) fn run_once(
     process::run(test, &binaries, &order, &mut || {})
 }
 
-/// The seed of a test's last run that failed, and the faults that it kept of its storm.
+/// The seed of a test's last failing run, and the storm faults that it kept.
 fn last_failure(kit: &Kit, test: &Test) -> Result<(u64, Option<Vec<usize>>), Error> {
     let last = saved_grades::read(kit)?.tests.remove(&test.id);
     let failed = last.filter(|last| last.class.is_some()).and_then(|last| last.seed);
     let Some(seed) = failed else {
         let id = &test.id;
-        return Err(Error::Usage(format!("{id} did not fail when it last ran; name a seed: {id} --seed 1")));
+        return Err(Error::Usage(format!(
+            "{id} did not fail when it last ran; specify a seed: {id} --seed 1"
+        )));
     };
     let kept = traces::kept(kit, test)?.filter(|(_, trace)| trace.run.seed == seed);
     Ok((seed, kept.and_then(|(_, trace)| kept_faults(&trace.run.options))))
 }
 
-/// The faults that the options of a run name after `--keep`.
+/// The fault numbers that follow `--keep` in a run's options.
 fn kept_faults(options: &str) -> Option<Vec<usize>> {
     let numbers = options.split_whitespace().skip_while(|word| *word != "--keep").nth(1)?;
     Some(numbers.split(',').filter_map(|number| number.parse().ok()).collect())
@@ -123,7 +126,7 @@ fn find_test<'a>(catalog: &'a Catalog, id: &str) -> Result<&'a Test, Error> {
     catalog.test(id).ok_or_else(|| match catalog.stage(id) {
         Some(stage) => {
             let ids: Vec<&str> = catalog.tests_of(&stage.id).map(|test| test.id.as_str()).collect();
-            Error::Usage(format!("'{}' is a stage; name one of its tests: {}", stage.id, ids.join(", ")))
+            Error::Usage(format!("'{}' is a stage; specify one of its tests: {}", stage.id, ids.join(", ")))
         }
         None => catalog.unknown(id).into(),
     })

@@ -20,7 +20,7 @@ pub fn status(catalog: &Catalog, kit: &Kit, codes: &[Code]) -> Result<u8, Error>
     let work = Work::read(catalog, kit, &last, codes)?;
     put(show::status(catalog, &last, work.stage(), |stage| work.is_given(stage), terminal::width()));
     if work.has_old_grades() {
-        put("\nSome of these grades are older than your last edit.\n");
+        put("\nSome of these results are older than your last edit.\n");
     }
     put(format_args!("\n{}", fitted(&work.describe(""), terminal::width())));
     Ok(PASSED)

@@ -19,8 +19,7 @@ use crate::terminal::{put, say};
 /// The file in an archive that lists its contents.
 pub const MANIFEST: &str = "submission.json";
 
-/// The contents of an archive. The points are those that the student saw; for the grade, the tests are run
-/// again.
+/// The contents of an archive. The points are only what the student last saw; the tests are rerun for grading.
 #[derive(Debug, Serialize)]
 struct Manifest {
     schema: &'static str,
@@ -31,7 +30,7 @@ struct Manifest {
     is_up_to_date: bool,
 }
 
-/// A file that has been or will be handed in.
+/// A submitted file.
 #[derive(Debug, Deserialize, Serialize)]
 pub struct File {
     /// Its path in the kit.
@@ -67,7 +66,7 @@ impl Points {
     }
 }
 
-/// Writes the archive, and prints its contents and the latest points.
+/// Writes the archive, and prints its contents and the latest score.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Error> {
     let sources = sources(kit)?;
     let last = saved_grades::read(kit)?;
@@ -85,15 +84,16 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
         sources.into_iter().map(|source| (source.path, source.text.into_bytes())).collect();
     files.insert(MANIFEST.into(), list);
     disk::write(archive, gzip(&tar(&files)))?;
-    put(format_args!("{} holds\n{}", archive.display(), describe(&manifest)));
+    put(format_args!("{} contains\n{}", archive.display(), describe(&manifest)));
     Ok(())
 }
 
-/// The files to hand in, sorted by path. A further lab is left out as long as it is untouched.
+/// The files to submit, sorted by path. Skips optional labs that have not been started.
 ///
 /// # Errors
 ///
-/// If code is refused, and so would get no points. A further lab only gets a warning: the others are graded without it.
+/// If the code is refused and would therefore get no points. For an optional lab this is only a warning, because the
+/// other labs are graded without it.
 fn sources(kit: &Kit) -> Result<Vec<SourceFile>, Error> {
     let is_untouched = |file: &SourceFile| pristine::released(kit, &file.path).as_ref() == Some(&file.text);
     let (mut sources, mut refusals) = (Vec::new(), Vec::new());
@@ -120,13 +120,13 @@ fn describe(manifest: &Manifest) -> String {
     }
     let (points, possible) =
         manifest.stages.iter().fold((0, 0), |sum, stage| (sum.0 + stage.points, sum.1 + stage.max_points));
-    text.push_str("\nYour last points:");
+    text.push_str("\nYour latest score:");
     for Points { id, points, max_points } in &manifest.stages {
         text.push_str(&format!("  {} {points}/{max_points}", id.to_uppercase()));
     }
-    text.push_str(&format!("\nTogether {points} of {possible}."));
+    text.push_str(&format!("\nTotal: {points} of {possible}."));
     if !manifest.is_up_to_date {
-        text.push_str(" Your files have changed since: run cargo lab test, then submit again.");
+        text.push_str(" Your files have changed since then: run cargo lab test, then submit again.");
     }
     text + "\n"
 }

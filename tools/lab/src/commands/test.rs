@@ -16,13 +16,13 @@ use crate::{build, show};
 /// The maximum number of changed tests to list.
 const CHANGES_SHOWN: usize = 8;
 
-/// Leaves room in the help for options that another program adds before this one.
+/// Leaves room in the help for options that the staff's binary inserts before this one.
 const JSON_ORDER: usize = 100;
 
 /// The tests to grade, and their seeds.
 #[derive(Args, Debug)]
 pub struct TestArguments {
-    /// Stages (2a) or tests (2a::initial_election).
+    /// Stages (2a) or tests (2a::initial_election). Default: all required stages.
     #[arg(value_name = "STAGE or ID")]
     pub names: Vec<String>,
     /// Run seeds 1 to N of each test.
@@ -40,7 +40,7 @@ pub struct TestArguments {
 ///
 /// # Errors
 ///
-/// If the tests cannot be built or run, or if one of them fails because of a fault in the kit.
+/// If the tests cannot be built or run, or if one of them fails because of a bug in the kit.
 pub fn test(
     catalog: &Catalog,
     kit: &Kit,
@@ -53,7 +53,7 @@ pub fn test(
         (None, count) => SeedRange { first: 1, last: count.unwrap_or(test.seeds) },
     };
     let binaries = build::stages(catalog, kit, tests, code, None)?;
-    // Failures are shown at the end, grouped by cause. On a terminal, the first one does not wait for that.
+    // Failures are shown at the end, grouped by cause. On a terminal, the first one is also shown early.
     let tell = |grade: &Grade| {
         if !arguments.json && grade.class().is_none() {
             put(show::grade_line(grade));

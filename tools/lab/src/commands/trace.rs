@@ -15,28 +15,28 @@ use crate::picture;
 use crate::show::{self, Filter};
 use crate::terminal::{self, put};
 
-/// The run to show, and the part of its trace.
+/// The run to show, and the filters for its trace.
 #[derive(Args, Debug)]
 pub struct TraceArguments {
     /// The run.
     #[command(flatten)]
     pub run: RecordedRun,
-    /// The part.
+    /// The time range.
     #[command(flatten)]
     pub part: Part,
-    /// Show only these servers or groups: S0,S2 or Y. All clients together are `clients`.
+    /// Show only these servers or groups: S0,S2 or Y. Use `clients` for all clients.
     #[arg(long, value_name = "S,...", value_delimiter = ',', num_args = 1)]
     pub only: Vec<String>,
     /// Show only events whose name contains one of these words: vote, append, snapshot, save, crash, note.
     #[arg(long, value_name = "WORD,...", value_delimiter = ',', num_args = 1)]
     pub kind: Vec<String>,
-    /// Show only events that name the log entry at this index.
+    /// Show only events that involve the log entry at this index.
     #[arg(long, value_name = "N")]
     pub index: Option<usize>,
     /// Write the whole run to a trace file instead, for `cargo lab view` on any machine.
     #[arg(long, value_name = "FILE", conflicts_with = "shiviz")]
     pub save: Option<PathBuf>,
-    /// Write a log for ShiViz instead. Its first line is the expression that ShiViz asks for.
+    /// Write a ShiViz log instead. Its first line is the regular expression for parsing it.
     #[arg(long, value_name = "FILE")]
     pub shiviz: Option<PathBuf>,
 }
@@ -57,7 +57,7 @@ impl TraceArguments {
 ///
 /// # Errors
 ///
-/// If there is no such run, if `build` fails, or if `arguments` name a server that the run does not have.
+/// If there is no such run, if `build` fails, or if `arguments` name a server that is not part of the run.
 pub fn trace(
     catalog: &Catalog,
     kit: &Kit,
@@ -67,10 +67,10 @@ pub fn trace(
     let (packed, trace) = recorded(catalog, kit, &arguments.run, build)?;
     if let Some(file) = &arguments.save {
         packed.write(file)?;
-        put(format_args!("the run is in {}; cargo lab view {0}\n", file.display()));
+        put(format_args!("saved the run to {}; open it with cargo lab view {0}\n", file.display()));
     } else if let Some(file) = &arguments.shiviz {
         disk::write(file, picture::shiviz(&trace))?;
-        put(format_args!("the log for ShiViz is in {}\n", file.display()));
+        put(format_args!("wrote the ShiViz log to {}\n", file.display()));
     } else {
         put(show::trace(&trace, &arguments.filter(), terminal::width())?);
     }

@@ -1,4 +1,4 @@
-//! `cargo lab update`: moves to a newer kit, and keeps the student's work.
+//! `cargo lab update`: updates to a newer kit, keeping the student's work.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! `cargo lab view`: opens the interactive picture of a run in a browser.
+//! `cargo lab view`: opens the interactive diagram of a run in a browser.
 
 use std::path::PathBuf;
 
@@ -18,7 +18,7 @@ pub struct ViewArguments {
     /// The run.
     #[command(flatten)]
     pub run: RecordedRun,
-    /// Write the page, and print where it is.
+    /// Write the page and print its path without opening it.
     #[arg(long)]
     pub no_open: bool,
     /// Write the page to this file.

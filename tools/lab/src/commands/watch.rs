@@ -1,7 +1,7 @@
-//! `cargo lab watch`: grades whenever a student's file is saved, the cheapest evidence first.
+//! `cargo lab watch`: reruns the tests whenever a student's file is saved, fastest feedback first.
 //!
-//! It polls the files five times a second, and compares the hash that a verdict carries. With so few files, that
-//! costs next to nothing, works on every platform and disk, and saves students the dependencies of a file watcher.
+//! It polls the files five times a second and compares their hash with the one last graded. With so few files,
+//! polling is cheap, works on every platform and file system, and avoids the dependencies of a file watcher.
 
 use std::thread;
 use std::time::Duration;
@@ -20,10 +20,11 @@ use crate::terminal::keys::Keys;
 use crate::terminal::{self, DULL, Size, interrupt, painted, put};
 use crate::{build, lint, students};
 
-/// Time between two checks of the files.
+/// The polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
-/// Grades after each change until the user quits: the tests that `names` select, or else all that the change can affect.
+/// Grades after each change until the user quits. Runs the tests that `names` select, or else all that the change may
+/// affect.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[String]) -> Result<u8, Error> {
     let named = catalog.select(names)?;
     let _keys = Keys::quit_with(b'q');
@@ -57,8 +58,8 @@ fn next_version(kit: &Kit, version: &str) -> Option<String> {
     None
 }
 
-/// Builds and grades once, and shows results as they arrive: the compiler's errors, the test to work on, then each stage,
-/// the earliest first. Stops when the files differ from `version`.
+/// Builds and grades once, showing results as they arrive: compiler errors, the current test, then each stage in
+/// order. Stops as soon as the files differ from `version`.
 fn look(catalog: &Catalog, kit: &Kit, tests: &[&Test], version: &str) -> Result<(), Error> {
     let code = Code::STUDENT;
     let modules = tests.iter().flat_map(|test| code.students_modules(test.lab())).collect();
@@ -93,7 +94,7 @@ fn look(catalog: &Catalog, kit: &Kit, tests: &[&Test], version: &str) -> Result<
     Ok(())
 }
 
-/// The test to work on, then the others of each stage.
+/// Splits `tests` into batches: the current test, then the remaining tests of each stage.
 fn in_parts<'a>(tests: &[&'a Test], last: &SavedGrades) -> Vec<Vec<&'a Test>> {
     let open = || tests.iter().copied().filter(|test| last.is_open(&test.id));
     let stage = open().next().map(Test::stage);
@@ -106,15 +107,15 @@ fn in_parts<'a>(tests: &[&'a Test], last: &SavedGrades) -> Vec<Vec<&'a Test>> {
     parts
 }
 
-/// Says in the first line of the screen that the rest is out of date, until new results replace it.
+/// Shows a notice in the first line of the screen that the results below are out of date.
 fn announce() {
     if terminal::size().is_some() && terminal::can_rewrite() {
-        let words = painted(DULL, "grading your last save; below is what was there before");
+        let words = painted(DULL, "grading your changes; the results below are from the previous run");
         put(format_args!("\x1b7\x1b[H\x1b[2K{words}\x1b8"));
     }
 }
 
-/// Replaces what is on the screen. In a file or a pipe, it follows what was there before.
+/// Redraws the screen. If the output is a file or a pipe, appends to it instead.
 fn display(watched: &WatchScreen) {
     match terminal::size().filter(|_| terminal::can_rewrite()) {
         Some(size) => put(format_args!("\x1b[2J\x1b[H{}", show::watched(watched, size))),

@@ -1,4 +1,4 @@
-//! What a failure usually means, from the table "Reading a failure" of its chapter.
+//! Looks up the usual cause of a failure in the chapter's "Reading a failure" table.
 
 use std::fs;
 
@@ -14,7 +14,7 @@ pub(crate) fn for_failure(kit: &Kit, chapter: &str, summary: &str) -> Option<Str
     explained(&text, summary).map(str::to_owned)
 }
 
-/// The explanation from the row whose example fits best.
+/// The explanation from the row whose example matches best.
 fn explained<'a>(chapter: &'a str, summary: &str) -> Option<&'a str> {
     let table = chapter.split_once(HEADING)?.1.split("\n## ").next()?;
     let rows =
@@ -26,7 +26,7 @@ fn explained<'a>(chapter: &'a str, summary: &str) -> Option<&'a str> {
     fitting.max_by_key(|(length, _)| *length).map(|(_, means)| means)
 }
 
-/// The pieces of code in a cell, each between one or two backticks.
+/// The code spans in a table cell, delimited by single or double backticks.
 fn examples(cell: &str) -> Vec<&str> {
     let mut found = Vec::new();
     let mut rest = cell;
@@ -39,7 +39,7 @@ fn examples(cell: &str) -> Vec<&str> {
     found
 }
 
-/// True if a summary contains an example. Numbers may differ, and `...` stands for anything.
+/// True if a summary contains an example. Numbers may differ, and `...` matches any text.
 fn fits(example: &str, summary: &str) -> bool {
     let (example, summary) = (without_numbers(example), without_numbers(summary));
     let mut rest = summary.as_str();

@@ -1,7 +1,7 @@
 //! The checksums of a student kit's files, in `kit-files.txt`.
 //!
-//! The list has a hash of every file that affects grading, and of the students' files as shipped. `cargo lab
-//! release` writes it. The staff's kit has none, because it is meant to be changed.
+//! The file has a hash of every file that affects grading, and of the students' files as shipped. `cargo lab release`
+//! writes it. The staff's kit has none, because it is meant to be edited.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -14,10 +14,10 @@ use crate::kit::Kit;
 use crate::os::disk;
 use crate::students::{is_students, labs};
 
-/// The list of files, in a student kit's folder.
+/// The checksum file, in a student kit's folder.
 pub(crate) const LIST: &str = "kit-files.txt";
 
-/// The folders and files that decide how work is graded, apart from the students' crates.
+/// The folders and files that affect grading, apart from the students' crates.
 const KIT_OWNED: [&str; 12] = [
     ".cargo",
     ".clippy.toml",
@@ -33,15 +33,15 @@ const KIT_OWNED: [&str; 12] = [
     "tools/labtrace",
 ];
 
-/// Marks the students' files in the list; it precedes their names.
+/// The prefix that marks the students' files in the checksum file.
 const SKELETON: &str = "skeleton ";
 
-/// Rewrites the list from the kit's current files.
+/// Regenerates the checksum file from the kit's current files.
 pub(crate) fn write(kit: &Kit) -> Result<(), Error> {
     disk::write(&kit.root().join(LIST), list(&hashes(kit)?))
 }
 
-/// The list of a kit that consists of these files.
+/// The text of the checksum file for a kit that consists of `files`.
 pub(crate) fn list_of(files: &BTreeMap<String, Vec<u8>>) -> String {
     let listed = files.iter().filter(|(path, _)| is_listed(path));
     list(&listed.map(|(path, content)| (path.clone(), bytes_hash(content))).collect())
@@ -51,12 +51,12 @@ fn list(hashes: &BTreeMap<String, String>) -> String {
     let mut text = String::new();
     for (file, hash) in hashes {
         let what = if is_students(file) { SKELETON } else { "" };
-        writeln!(text, "{hash} {what}{file}").expect("a String takes any text");
+        writeln!(text, "{hash} {what}{file}").expect("writing to a String cannot fail");
     }
     text
 }
 
-/// Reads the list: the hash of each shipped file, by its name there.
+/// Reads the checksum file: the hash of each shipped file, keyed by name.
 fn read_list(kit: &Kit) -> Result<BTreeMap<String, String>, Error> {
     let path = kit.root().join(LIST);
     let list = fs::read_to_string(&path).map_err(|error| Error::file("read", &path, &error))?;
@@ -64,14 +64,14 @@ fn read_list(kit: &Kit) -> Result<BTreeMap<String, String>, Error> {
     Ok(entries.map(|(hash, name)| (name.to_owned(), hash.to_owned())).collect())
 }
 
-/// A file that differs from the kit's list.
+/// A file that does not match the kit's checksums.
 pub(crate) struct Change {
     pub(crate) what: &'static str,
     /// Its path in the kit.
     pub(crate) file: String,
 }
 
-/// Finds the kit's files that differ from the list.
+/// Finds the kit's files that do not match their checksums.
 pub(crate) fn changes(kit: &Kit) -> Result<Vec<Change>, Error> {
     let mut shipped = read_list(kit)?;
     shipped.retain(|name, _| !name.starts_with(SKELETON));
@@ -92,12 +92,12 @@ pub(crate) fn changes(kit: &Kit) -> Result<Vec<Change>, Error> {
     Ok(changes)
 }
 
-/// True for a file that belongs in the list: it decides how work is graded.
+/// True if a file affects grading and therefore has a checksum.
 pub(crate) fn is_listed(file: &str) -> bool {
     owned().any(|owned| file.strip_prefix(owned).is_some_and(|rest| rest.is_empty() || rest.starts_with('/')))
 }
 
-/// The folders and files whose content is listed.
+/// The folders and files that have checksums.
 fn owned() -> impl Iterator<Item = &'static str> {
     KIT_OWNED.into_iter().chain(labs().iter().map(|lab| lab.package.as_str()))
 }
@@ -106,7 +106,7 @@ fn is_in_students_crate(file: &str) -> bool {
     labs().iter().any(|lab| file.starts_with(&format!("{}/", lab.package)))
 }
 
-/// Hashes every file that belongs in the list, by its path in the kit.
+/// Hashes every file that needs a checksum, keyed by its path in the kit.
 fn hashes(kit: &Kit) -> Result<BTreeMap<String, String>, Error> {
     let mut hashes = BTreeMap::new();
     for owned in owned() {

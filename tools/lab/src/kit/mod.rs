@@ -25,20 +25,20 @@ pub struct Code {
     pub name: &'static str,
     /// The options that select this code, to be appended to a command.
     pub suffix: &'static str,
-    /// The features that select it in the packages with graded tests, if any, with commas between them.
+    /// The comma-separated cargo features that select it in the test packages, if any.
     pub feature: Option<&'static str>,
     /// The labs whose code does not come from the student.
     pub given: Given,
-    /// What is said about these labs below the grades.
+    /// The note about these labs that is printed below the results.
     pub about_given: &'static str,
 }
 
-/// Labs whose code was given to the student.
+/// The labs whose code is provided to the student.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Given {
     /// None: the student wrote everything.
     Nothing,
-    /// All of them. The field is the folder that contains a folder for each lab.
+    /// All labs. The field is the folder that contains one subfolder per lab.
     Everything(&'static str),
     /// The lab with this id.
     Lab(&'static str, &'static str),
@@ -51,7 +51,7 @@ impl Code {
     pub const STUDENT: Code =
         Code { name: "student", suffix: "", feature: None, given: Given::Nothing, about_given: "" };
 
-    /// The folder with the code of a lab, in the kit, if it was given to the student.
+    /// The folder with a lab's code, relative to the kit, if that code is provided.
     pub fn given_for(&self, lab: &Lab) -> Option<String> {
         let folder = match self.given {
             Given::Everything(folder) => folder,
@@ -77,7 +77,9 @@ impl Code {
 /// The error for a file that the compiler cannot read.
 fn not_utf8(path: &str, is_utf16: bool) -> Error {
     let how = if is_utf16 { "saved as UTF-16" } else { "not saved as UTF-8" };
-    Error::Usage(format!("{path} is {how}. Rust reads only UTF-8: save the file again in that encoding"))
+    Error::Usage(format!(
+        "{path} is {how}. Rust source files must be UTF-8: save the file again in that encoding"
+    ))
 }
 
 /// A copy of the kit, and the target folder in which cargo builds it.
@@ -115,17 +117,17 @@ impl Kit {
         Kit { root, target, sandbox: None, cargo_config: Vec::new() }
     }
 
-    /// The same kit, whose code is built and run in a sandbox.
+    /// Returns the kit, configured to build and run its code in `sandbox`.
     pub fn inside(self, sandbox: Sandbox) -> Kit {
         Kit { sandbox: Some(sandbox), ..self }
     }
 
-    /// The same kit, built with these values of cargo's option `--config`.
+    /// Returns the kit, configured to pass these `--config` values to cargo.
     pub fn with_cargo_config(self, cargo_config: Vec<String>) -> Kit {
         Kit { cargo_config, ..self }
     }
 
-    /// The sandbox of its code, if there is one.
+    /// The sandbox for its code, if any.
     pub fn sandbox(&self) -> Option<&Sandbox> {
         self.sandbox.as_ref()
     }
@@ -140,12 +142,12 @@ impl Kit {
         &self.target
     }
 
-    /// Hashes the files that decide how `code` is graded in a lab: those of the lab, and of all labs that it builds on.
+    /// Hashes the files that affect the grade of `code` in a lab: the lab's own, and those of all labs it builds on.
     pub(crate) fn source(&self, code: Code, lab: &str) -> Result<String, Error> {
         self.source_of(code, up_to_lab(lab))
     }
 
-    /// Hashes the files of some labs.
+    /// Hashes the files of `labs`.
     pub(crate) fn source_of(
         &self,
         code: Code,
@@ -161,7 +163,7 @@ impl Kit {
         Ok(hashes.join("-"))
     }
 
-    /// Reads the Rust files of some modules, sorted by path.
+    /// Reads the Rust files of `modules`, sorted by path.
     ///
     /// # Errors
     ///
@@ -169,7 +171,7 @@ impl Kit {
     pub fn files_of(&self, modules: &BTreeSet<&str>) -> Result<Vec<SourceFile>, Error> {
         let mut files = Vec::new();
         for module in modules {
-            let (folder, _) = module.rsplit_once('/').expect("modules lie in folders");
+            let (folder, _) = module.rsplit_once('/').expect("every module is in a folder");
             let folder = self.root.join(folder);
             let mut all = files_under(&folder).map_err(|error| Error::file("read", &folder, &error))?;
             all.sort();

@@ -1,6 +1,6 @@
 //! The pristine copy of a student kit, in `kit-files.tar`.
 //!
-//! It is used to restore damaged files, and to tell the student's changes from the kit's own files during an
+//! It is used to restore damaged files, and to distinguish the student's changes from the kit's own files during an
 //! update.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,11 +23,11 @@ pub const ORIGINAL: &str = "kit-files.tar";
 /// The files of a kit as released, by path.
 pub type Files = BTreeMap<String, Vec<u8>>;
 
-/// The folders that older kits had beside the labs; they are in `tools` now. An older kit updates itself with its own
-/// program, which leaves these folders behind.
+/// Top-level folders of older kits that have since moved to `tools`. An older kit is updated by its own binary, which
+/// leaves these folders behind.
 pub const MOVED: [&str; 5] = ["lab", "labcheck", "labgrading", "labnode", "labtrace"];
 
-/// Adds to the files of a new kit what makes it a student kit: the list of its files, and the copy of all of them.
+/// Turns `files` into a student kit by adding the checksum file and the pristine copy.
 pub fn complete(mut files: Files) -> Files {
     let list = checksums::list_of(&files);
     files.insert(checksums::LIST.into(), list.into_bytes());
@@ -39,7 +39,7 @@ pub fn complete(mut files: Files) -> Files {
 /// Reads the copy in the kit at `root`.
 pub(crate) fn read_copy(root: &Path) -> Result<Vec<u8>, Error> {
     fs::read(root.join(ORIGINAL)).map_err(|_| {
-        Error::Usage(format!("{} has no {ORIGINAL}, which holds a student kit's files", root.display()))
+        Error::Usage(format!("{} has no {ORIGINAL}, the archive of a student kit's files", root.display()))
     })
 }
 
@@ -56,7 +56,8 @@ fn read(root: &Path) -> Result<Files, Error> {
     unpacked(&read_copy(root)?, root)
 }
 
-/// The content of a file as this student kit was released. `None` if it had none, or if this is not a student kit.
+/// The content of a file as released in this student kit. `None` if the release had no such file, or if this is not a
+/// student kit.
 pub(crate) fn released(kit: &Kit, path: &str) -> Option<String> {
     let copy = fs::read(kit.root().join(ORIGINAL)).ok()?;
     let mut archive = tar::Archive::new(copy.as_slice());
@@ -87,8 +88,8 @@ pub(crate) fn restore(kit: &Kit) -> Result<(), Error> {
     Ok(())
 }
 
-/// Replaces the kit's files with those of a newer kit, whose copy is `copy`. Keeps the student's work, and any other
-/// file that the student has changed, unless it decides how work is graded.
+/// Replaces the kit's files with those of a newer kit, whose pristine copy is `copy`. Keeps the student's work, and
+/// any other file that the student has changed unless it affects grading.
 ///
 /// # Errors
 ///
@@ -123,22 +124,23 @@ pub fn replace(kit: &Kit, new: &Files, copy: &[u8]) -> Result<(), Error> {
         _ => put(format_args!("{changed} files of the kit were updated\n")),
     }
     for path in kept {
-        put(format_args!("kept yours: {path}\n"));
+        put(format_args!("kept your version: {path}\n"));
     }
     remove_old_folders(kit)
 }
 
-/// Removes a file, and the folders that this leaves empty.
+/// Removes a file, and any parent folders that become empty.
 fn remove(root: &Path, path: &str) -> Result<(), Error> {
     let file = root.join(path);
     fs::remove_file(&file).map_err(|error| Error::file("remove", &file, &error))?;
     let folders = Path::new(path).ancestors().skip(1).filter(|folder| !folder.as_os_str().is_empty());
-    // A folder with anything else in it cannot be removed.
+    // Removal stops at the first folder that is not empty.
     let _ = folders.map(|folder| fs::remove_dir(root.join(folder))).find(Result::is_err);
     Ok(())
 }
 
-/// Removes the empty folders of an older kit, and says what has moved. Files that are left there are the student's.
+/// Removes the empty folders of an older kit, and reports what has moved. Any files left in them belong to the
+/// student.
 pub(crate) fn remove_old_folders(kit: &Kit) -> Result<(), Error> {
     let left = || MOVED.into_iter().filter(|old| kit.root().join(old).is_dir());
     if left().next().is_none() || !kit.root().join(ORIGINAL).is_file() {
@@ -155,18 +157,19 @@ pub(crate) fn remove_old_folders(kit: &Kit) -> Result<(), Error> {
         theirs.extend(files.map_err(|error| Error::file("read", &place, &error))?);
     }
     if !cleared.is_empty() {
-        let text = format!("The command's own code is in tools/ now. Cleared up: {}.\n", cleared.join(", "));
+        let text =
+            format!("The source of `cargo lab` has moved to tools/. Cleaned up: {}.\n", cleared.join(", "));
         put(fitted(&text, terminal::width()));
         for file in theirs {
             let file = file.strip_prefix(kit.root()).unwrap_or(&file);
-            put(format_args!("kept yours: {}\n", file.display()));
+            put(format_args!("kept your version: {}\n", file.display()));
         }
         put("\n");
     }
     Ok(())
 }
 
-/// Removes the empty folders in `folder`, and itself if nothing is left in it. True if it removed any.
+/// Recursively removes empty folders, including `folder` itself. Returns true if any were removed.
 fn remove_empty(folder: &Path) -> bool {
     let inside = fs::read_dir(folder).into_iter().flatten().flatten();
     let folders = inside.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
@@ -178,7 +181,7 @@ fn remove_empty(folder: &Path) -> bool {
 mod tests {
     use super::*;
 
-    /// A kit with these files, and a copy of `original`.
+    /// A kit with these files, whose pristine copy contains `original`.
     fn kit(files: &[(&str, &str)], original: &[(&str, &str)]) -> tempfile::TempDir {
         let folder = tempfile::tempdir().unwrap();
         let original = original.iter().map(|(path, text)| ((*path).to_owned(), text.as_bytes().to_owned()));
@@ -192,7 +195,8 @@ mod tests {
         replace(&kit, &read(newer).unwrap(), &read_copy(newer).unwrap()).unwrap();
     }
 
-    /// Cargo rejects a package that has both `tests/x.rs` and `tests/x/main.rs`, so even an edited file must go.
+    /// Cargo rejects a package that has both `tests/x.rs` and `tests/x/main.rs`, so even an edited file must be
+    /// removed.
     #[test]
     fn files_that_have_moved_are_removed_from_their_old_place() {
         let old = ["tests/raft_2a.rs", "tests/raft_2b.rs", "tests/raft_2c.rs", "tests/src/checks/mod.rs"];
@@ -236,7 +240,7 @@ mod tests {
         assert_eq!(read(here.path()).unwrap(), read(newer.path()).unwrap());
     }
 
-    /// The program of an older kit replaces and removes only individual files.
+    /// An older kit's binary replaces and removes only individual files.
     #[test]
     fn folders_of_an_older_kit_are_cleared_up_without_the_students_files() {
         let here = kit(&[("labnode/src/mine.rs", "my own"), ("labs/notes.md", "")], &[("tools/lab/a", "")]);

@@ -1,4 +1,4 @@
-//! What is still to be written: the `todo!`s in the student's files.
+//! Finds the remaining `todo!`s in the student's files.
 
 use std::fmt::{self, Display};
 
@@ -13,7 +13,7 @@ use crate::students::{self, SourceFile};
 pub(crate) struct Todo {
     pub(crate) path: String,
     pub(crate) line: usize,
-    /// What is to be written.
+    /// The message of the `todo!`.
     pub(crate) text: String,
 }
 
@@ -44,7 +44,7 @@ pub(crate) fn todos_in(file: &SourceFile) -> Vec<Todo> {
     todos.collect()
 }
 
-/// Describes the first thing that a student still has to write for `code`, in a lab or those it builds on.
+/// Describes the first `todo!` that the student must still implement for `code`, in a lab or those it builds on.
 ///
 /// # Errors
 ///
@@ -53,12 +53,13 @@ pub(crate) fn first_todo(kit: &Kit, code: Code, lab: &str) -> Result<Option<Stri
     let files = kit.files_of(&code.students_modules(lab).collect())?;
     let mut todos: Vec<Todo> = files.iter().flat_map(todos_in).collect();
     todos.retain(|todo| !students::is_optional(&todo.text));
-    // They begin with the name of their stage.
+    // Each message starts with the name of its stage.
     todos.sort_by(|one, other| one.text.split(':').next().cmp(&other.text.split(':').next()));
     Ok(todos.first().map(Todo::to_string))
 }
 
-/// True if the kit was released with finished code for a lab. `todos` is what the files lack now.
+/// True if the kit was released with finished code for a lab. `todos` are the remaining `todo!`s in the current
+/// files.
 pub(crate) fn was_shipped_complete(kit: &Kit, lab: &Lab, todos: &[Todo]) -> bool {
     let released = |module: &String| {
         [".rs", "/mod.rs"].iter().find_map(|end| pristine::released(kit, &format!("{module}{end}")))

@@ -3,12 +3,12 @@
 //!
 //! All servers of a run share one process, so a mutable static would be visible to all of them and would survive a
 //! crash. A Raft could then pass without messages or a disk. Mutable state outside a server is therefore refused
-//! before the build, as are the ways to smuggle it in. A `const`, a `static` of plain data, and any state inside a
+//! before the build, as are indirect ways to obtain it. A `const`, a `static` of plain data, and any state inside a
 //! server are allowed.
 //!
 //! `rules.rs` lists the rules with their advice. Refusals are matched token by token, including tests and macros,
-//! so a keyword cannot be hidden. A macro can still assemble a path from pieces, but then the servers' behaviour
-//! gives it away. Warnings and notes assume honest code: they resolve imports (`names.rs`) and skip tests.
+//! so a keyword cannot be hidden. A macro can still assemble a path from pieces, but the servers' behaviour then
+//! reveals it. Warnings and notes assume honest code: they resolve imports (`names.rs`) and skip tests.
 
 mod names;
 mod refused;
@@ -22,13 +22,13 @@ use self::rules::{OnFinding, RULES, Reason, Verdict, verdict_on};
 use self::tokens::tokens_of;
 use crate::students::SourceFile;
 
-/// The number of refusals or warnings to list: one is enough to know what to do, and a file may hold thousands.
+/// The maximum number of refusals or warnings to list. One is enough to act on, and a file may contain thousands.
 const SHOWN: usize = 10;
 
-/// The number of a path's last names in which items are looked for.
+/// How many trailing segments of a path are matched against the rules.
 const PATH_SEARCHED: usize = 8;
 
-/// An item of the table in students' code.
+/// A match of a lint rule in students' code.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
     /// The file, by its path in the kit.
@@ -65,11 +65,11 @@ pub(crate) fn refusals(files: &[SourceFile]) -> Vec<Finding> {
     found_in(files, |verdict| matches!(verdict, Verdict::Refuse(_)))
 }
 
-/// Explains to the author of the code what is refused, where, and why.
+/// Explains to the student what was refused, where, and why.
 pub fn describe(refusals: &[Finding]) -> String {
     let mut text = String::new();
     for line in first_lines(refusals) {
-        writeln!(text, "  {line}").expect("a String takes any text");
+        writeln!(text, "  {line}").expect("writing to a String cannot fail");
     }
     let mut reasons: Vec<Reason> = Vec::new();
     for refusal in refusals {
@@ -79,26 +79,24 @@ pub fn describe(refusals: &[Finding]) -> String {
         }
     }
     for Reason { advice, .. } in reasons {
-        writeln!(text, "\n{advice}").expect("a String takes any text");
+        writeln!(text, "\n{advice}").expect("writing to a String cannot fail");
     }
     text
 }
 
-/// Warns of what belongs to the real world, where the simulated one has its own: real time, real threads, real
-/// locks.
+/// Warns about uses of real time, threads and locks, for which the simulator has its own replacements.
 pub(crate) fn warnings(files: &[SourceFile]) -> Vec<String> {
     first_lines(&found_in(files, |verdict| matches!(verdict, Verdict::Warn(..))))
 }
 
-/// Finds the lines that an instructor should look at. Anyone who wants to hide a line from this can: it is a
-/// hint, not a proof.
+/// Finds the lines that an instructor should review. This is a heuristic, and a determined student can evade it.
 pub fn notes(files: &[SourceFile]) -> Vec<Finding> {
     let mut notes = found_in(files, |verdict| matches!(verdict, Verdict::Note(_)));
     notes.dedup_by(|next, last| (&next.path, next.line) == (&last.path, last.line));
     notes
 }
 
-/// The first few findings as lines, and the number of others.
+/// Formats the first few matches, followed by a count of the rest.
 fn first_lines(findings: &[Finding]) -> Vec<String> {
     let mut lines: Vec<String> = findings.iter().take(SHOWN).map(Finding::to_string).collect();
     if findings.len() > SHOWN {
@@ -113,13 +111,13 @@ fn found_in(files: &[SourceFile], is_wanted: fn(Verdict) -> bool) -> Vec<Finding
     found
 }
 
-/// Finds the items of the table in one file, by their lines.
+/// Finds all rule matches in one file, sorted by line.
 fn in_file(file: &SourceFile) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut find = |line: usize, item: &str, verdict: Verdict| {
         found.push(Finding { path: file.path.clone(), line, item: item.to_owned(), verdict });
     };
-    // The compiler skips such a line, even if a comment seems to begin there.
+    // The compiler skips a shebang line, even if it appears to open a comment.
     let first_line = file.text.trim_start_matches('\u{feff}').strip_prefix("#!");
     if first_line.is_some_and(|rest| !rest.trim_start().starts_with('[')) {
         find(1, "#!", verdict_on("#!"));
@@ -134,7 +132,7 @@ fn in_file(file: &SourceFile) -> Vec<Finding> {
     refused::find_in(&tokens, &names, &mut find);
     for (place, name) in names.iter().filter(|(_, name)| name.is_used) {
         let path: Vec<&str> = names.path(place).take(PATH_SEARCHED).collect();
-        // The names before it were looked at themselves, unless it brings them in from an import.
+        // Earlier segments have already been checked, unless they come from an import.
         let ends = if name.before.is_none() { path.len() } else { 1 };
         for (item, verdict) in RULES.iter().filter(|(_, verdict)| !matches!(verdict, Verdict::Refuse(_))) {
             let is_at = |end| item.rsplit("::").zip(end..).all(|(part, at)| path.get(at) == Some(&part));
@@ -148,20 +146,20 @@ fn in_file(file: &SourceFile) -> Vec<Finding> {
     found
 }
 
-/// Finds the refused words in a text that is no Rust. The compiler will reject it too, and say why; if it does
-/// not, they are still found here.
+/// Finds refused words in text that cannot be tokenized. The compiler should reject such a file with a better
+/// message; this is a fallback in case it does not.
 fn words_in(text: &str, find: &mut OnFinding) {
     let is_of_word = |letter: char| letter.is_alphanumeric() || letter == '_';
     let has_word = |line: &str, word: &str| {
         line.match_indices(word).any(|(start, _)| {
             let before = line[..start].chars().next_back();
             let after = line[start + word.len()..].chars().next();
-            // After a quotation mark, it is a lifetime.
+            // After an apostrophe, it is a lifetime.
             !before.is_some_and(|letter| is_of_word(letter) || letter == '\'')
                 && !after.is_some_and(is_of_word)
         })
     };
-    // Nothing on such a line can end the comment, or a text that it may be part of.
+    // Nothing on such a line can close an enclosing block comment or string literal.
     let is_comment = |line: &str| line.trim_start().starts_with("//") && !line.contains(['"', '*']);
     for (word, verdict) in RULES.iter().filter(|(item, _)| item.chars().all(is_of_word)) {
         let mut lines = (1..).zip(text.lines()).filter(|(_, line)| !is_comment(line));
@@ -296,9 +294,9 @@ mod tests {
         assert_eq!(
             warnings(&file(text)),
             [
-                "raft.rs:1: `std::sync::Mutex` can stop all servers when a thread waits; use `labrpc::sync::Mutex`",
-                "raft.rs:2: `std::time::Instant` shows the machine's clock, not the server's; use `labrpc::time::Instant`",
-                "raft.rs:3: `std::thread::sleep` stops all servers, in real time; use `labrpc::thread::sleep`",
+                "raft.rs:1: `std::sync::Mutex` can block all servers when a thread waits; use `labrpc::sync::Mutex`",
+                "raft.rs:2: `std::time::Instant` reads the machine's clock, not the server's; use `labrpc::time::Instant`",
+                "raft.rs:3: `std::thread::sleep` blocks all servers in real time; use `labrpc::thread::sleep`",
             ]
         );
         assert_eq!(warnings(&file(&"std::thread::sleep(MS);\n".repeat(30))).len(), SHOWN + 1);

@@ -1,15 +1,15 @@
-//! The names in a file's paths, such as `sleep` in `std::thread::sleep`, and what they stand for.
+//! Resolves the segments of a file's paths, such as `sleep` in `std::thread::sleep`.
 //!
-//! A name that a `use` brings in stands for what it was imported from: after `use std::thread as t`,
-//! `t::sleep` is `std::thread::sleep`, and after `use labrpc::thread`, `thread::sleep` is not. Paths in macros
-//! count like any others. Each name refers to the one before it, so deep nesting costs neither stack nor time.
+//! An imported name resolves to its source: after `use std::thread as t`, `t::sleep` is `std::thread::sleep`, whereas
+//! after `use labrpc::thread`, `thread::sleep` is not. Paths in macros are treated like any others. Each name links
+//! to its predecessor, so deep nesting costs neither stack nor time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 
 use super::tokens::{Kind, Token};
 
-/// The number of blocks around a name in which its import is looked for.
+/// How many enclosing blocks are searched for a name's import.
 const BLOCKS_SEARCHED: usize = 64;
 
 /// The names in a file.
@@ -21,28 +21,28 @@ pub(super) struct Names<'a> {
     functions: BTreeSet<&'a str>,
 }
 
-/// A name: a word, or `*` or `$` in its place. A `$` begins what a macro fills in.
+/// A path segment: an identifier, `*`, or the `$` of a macro variable.
 #[derive(Clone, Copy)]
 pub(super) struct Name {
-    /// The place of its token.
+    /// The index of its token.
     pub(super) at: usize,
-    /// The place of the name before it in its path.
+    /// The index of the preceding name in its path.
     pub(super) before: Option<usize>,
     block: usize,
     /// True if its path begins with a crate or a keyword, as imports do.
     is_import: bool,
-    /// True if code outside tests uses or imports what it stands for.
+    /// True if non-test code uses or imports the item.
     pub(super) is_used: bool,
 }
 
-/// What is declared in a block of code.
+/// The declarations in a block of code.
 #[derive(Default)]
 struct Block<'a> {
-    /// The place of the block around it.
+    /// The index of the enclosing block.
     outer: Option<usize>,
-    /// The places of the names that were imported; `None` for the code's own modules.
+    /// The indices of the imported names; `None` for the code's own modules.
     names: BTreeMap<&'a str, Option<usize>>,
-    /// A module of std from which everything was imported. Other crates are not worth a guess.
+    /// A std module imported with a glob. Glob imports from other crates are ignored.
     whole: Option<usize>,
 }
 
@@ -50,11 +50,11 @@ struct Block<'a> {
 #[derive(Clone, Copy)]
 struct Brace {
     block: usize,
-    /// Where its paths begin if it holds several, as in `std::{fmt, io}`.
+    /// The common prefix if it groups several paths, as in `std::{fmt, io}`.
     start: Option<Start>,
 }
 
-/// The beginning of a path, or of the rest of one.
+/// The start of a path, or of its remaining segments.
 #[derive(Clone, Copy, Default)]
 struct Start {
     before: Option<usize>,
@@ -62,7 +62,7 @@ struct Start {
 }
 
 impl<'a> Names<'a> {
-    /// Finds all names, in their order.
+    /// Finds all names, in source order.
     pub(super) fn of(tokens: &'a [Token]) -> Names<'a> {
         let mut names =
             Names { tokens, all: Vec::new(), blocks: vec![Block::default()], functions: BTreeSet::new() };
@@ -90,7 +90,7 @@ impl<'a> Names<'a> {
         names
     }
 
-    /// All names, each with its place.
+    /// All names, each with its index.
     pub(super) fn iter(&self) -> impl Iterator<Item = (usize, Name)> {
         self.all.iter().copied().enumerate()
     }
@@ -104,8 +104,8 @@ impl<'a> Names<'a> {
         self.token(self.all[name].at + 1)
     }
 
-    /// The names of a path from this one back to its crate, as far as imports tell. It ends early at what the
-    /// code declares itself.
+    /// The segments of a path from this name back to its crate, as far as imports resolve it. Stops early at an item
+    /// that the code declares itself.
     pub(super) fn path(&self, name: usize) -> impl Iterator<Item = &'a str> {
         let mut next = Some(name);
         iter::from_fn(move || {
@@ -133,7 +133,7 @@ impl<'a> Names<'a> {
         self.tokens.get(at).map_or("", |token| &token.text)
     }
 
-    /// Where the path begins whose next name could be the token at `at`. Returns `None` for a word alone.
+    /// The start of the path that the token at `at` would continue. Returns `None` for a standalone identifier.
     fn start(&self, mut at: usize, brace: Brace) -> Option<Start> {
         let before = |at: usize| at.checked_sub(1).map_or("", |before| self.token(before));
         if before(at) == "::" {
@@ -178,7 +178,7 @@ impl<'a> Names<'a> {
     }
 }
 
-/// The place after a test or a module of tests that begins at `at`; 0 if none begins there.
+/// The index just past a test or test module that begins at `at`; 0 if none begins there.
 fn end_of_test(tokens: &[Token], at: usize) -> usize {
     let is = |words: &[&str]| {
         let texts = tokens[at..].iter().map(|token| token.text.as_str());

@@ -1,4 +1,4 @@
-//! Finds what is refused, whatever the code calls it: word by word, in tests and macros too.
+//! Finds refused items token by token, including in tests and macros, however they are imported.
 
 use super::names::{Name, Names};
 use super::rules::{ALLOWED, HIDDEN, OnFinding, RULES, Verdict, verdict_on};
@@ -39,7 +39,7 @@ pub(super) fn find_in(tokens: &[Token], names: &Names, find: &mut OnFinding) {
     }
 }
 
-/// What is refused about a name by itself, or after the one before it.
+/// The refusal that applies to a name, either alone or together with the preceding segment.
 fn refusal_of(names: &Names, place: usize, name: Name) -> Option<(String, Verdict)> {
     let text = names.text(place);
     let refused = || RULES.iter().filter(|(_, verdict)| matches!(verdict, Verdict::Refuse(_)));
@@ -58,7 +58,7 @@ fn refusal_of(names: &Names, place: usize, name: Name) -> Option<(String, Verdic
     let is_whole = matches!(text, "self" | "*" | "$");
     let is_allowed = || match ALLOWED.iter().find(|(of, _)| *of == module) {
         Some((_, items)) => is_whole || items.split(' ').any(|item| item == text),
-        // The code's own module may have the name of a crate that no server needs.
+        // The student's own module may share its name with a refused crate.
         None => names.path(before).next().is_none(),
     };
     let is_this = |item: &str| match item.split_once("::") {
@@ -76,9 +76,9 @@ fn refusal_of(names: &Names, place: usize, name: Name) -> Option<(String, Verdic
     }
 }
 
-/// Given the tokens after the word `static`, returns true if nobody can change it: its value consists of
-/// literals alone. Those are numbers, characters, strings and booleans, whatever their types are called, and
-/// none of them can change.
+/// Given the tokens after the keyword `static`, returns true if the static is immutable because its value consists
+/// only of literals. Numbers, characters, strings and booleans have no interior mutability, whatever their types are
+/// called.
 fn is_plain_static(after: &[Token]) -> bool {
     let mut depth = 0_usize;
     let mut has_value = false;
@@ -96,7 +96,7 @@ fn is_plain_static(after: &[Token]) -> bool {
                 _ => {}
             }
         }
-        // This token belongs to the name or the type, which may be anything but mutable.
+        // This token is part of the name or the type, where anything but `mut` is allowed.
         if !has_value && !token.is_word("mut") && !token.is_word("static") {
             continue;
         }
@@ -105,7 +105,7 @@ fn is_plain_static(after: &[Token]) -> bool {
             Kind::Literal => true,
             Kind::Lifetime => false,
             Kind::Mark => "&-+*/|^<>,;()[]".contains(&token.text),
-            // A cast's type is a number's. The length of an array does not matter to its value.
+            // The target of a cast is a numeric type. The length of an array does not affect mutability.
             Kind::Word => {
                 ["true", "false", "as"].contains(&token.text.as_str())
                     || is_after("as")
@@ -119,7 +119,7 @@ fn is_plain_static(after: &[Token]) -> bool {
     false
 }
 
-/// Finds attributes that set the path of a module, or that a macro makes and that might.
+/// Finds attributes that set a module's path, and macro-generated attributes that might do so.
 fn attributes(tokens: &[Token], find: &mut OnFinding) {
     let text = |at: Option<usize>| at.and_then(|at| tokens.get(at)).map_or("", |token| &token.text);
     let mut end_of_condition = 0;
@@ -139,7 +139,7 @@ fn attributes(tokens: &[Token], find: &mut OnFinding) {
     }
 }
 
-/// The place of the bracket that closes the group around `start`.
+/// The index of the bracket that closes the group around `start`.
 fn end_of_group(tokens: &[Token], start: usize) -> usize {
     let mut depth = 0_usize;
     for (at, token) in tokens.iter().enumerate().skip(start) {

@@ -1,21 +1,21 @@
 //! The lint rules: items that students' code must not use, should not use, or that an instructor should review.
 //!
-//! An entry matches every path that ends in it. No server needs what is refused: there is another way to write all of
-//! it. A server that uses something that only causes a warning may still be right: the line might never be reached, and
-//! a real lock harms nobody while nobody waits with it. On Linux, a call that would stop the whole simulation ends the
-//! run at once, with its line.
+//! An entry matches every path that ends with it. No server needs a refused item; there is always an alternative. A
+//! server that only triggers a warning may still be correct: the line might never be reached, and a real lock is
+//! harmless as long as no thread blocks while holding it. On Linux, a call that would block the whole simulation ends
+//! the run immediately and reports its line.
 
 use self::Verdict::{Note, Refuse, Warn};
 
 /// What happens to code that uses an item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
-    /// It is not built.
+    /// The code is not built.
     Refuse(Reason),
-    /// The student is told what is wrong with the item, and what to use instead.
+    /// The student gets a warning: what is wrong with the item, and what to use instead.
     Warn(&'static str, &'static str),
-    /// An instructor is told what the line can do. It may be a slip or an attempt to be graded for something
-    /// else; no program can tell.
+    /// The instructor gets a note on what the line can do. It may be an honest mistake or an attempt to cheat; no
+    /// tool can tell which.
     Note(&'static str),
 }
 
@@ -28,7 +28,7 @@ pub(super) struct Reason {
     pub(super) advice: &'static str,
 }
 
-/// All items. `a::` stands for everything in `a`.
+/// All rules. `a::` matches everything in `a`.
 pub(super) const RULES: [(&str, Verdict); 43] = [
     ("static", Refuse(MEMORY)),
     ("thread_local", Refuse(MEMORY)),
@@ -75,8 +75,8 @@ pub(super) const RULES: [(&str, Verdict); 43] = [
     ("include_bytes", Note("includes another file")),
 ];
 
-/// What a server may use of crates that are refused otherwise. `tracing` can hold a subscriber for the whole
-/// process.
+/// The items that a server may use from otherwise restricted crates. `tracing` is restricted because it can store a
+/// process-wide subscriber.
 pub(super) const ALLOWED: [(&str, &str); 2] = [
     ("labrpc", "Bytes Peer Request Handlers channel codec constants rng sync thread time"),
     (
@@ -94,52 +94,52 @@ const MEMORY: Reason = Reason {
 };
 
 const MACHINE: Reason = Reason {
-    problem: "reaches outside the servers",
+    problem: "accesses resources outside the servers",
     advice: "Files, sockets and other processes survive crashes and are visible to every\n\
-             server. Give the Persister whatever must survive a crash, and reach other\n\
-             servers with `Peer::call`.",
+             server. Use the Persister for state that must survive a crash, and\n\
+             `Peer::call` to reach other servers.",
 };
 
 const TESTS: Reason = Reason {
-    problem: "belongs to the tests",
+    problem: "is reserved for the tests",
     advice: "From `labrpc`, a server needs only threads, locks, channels, time, randomness,\n\
              requests and peers. The rest runs the simulation, and would let a server read\n\
              another server's disk. From `tracing`, it needs the macros, such as `info!`.",
 };
 
 const UNSAFE: Reason = Reason {
-    problem: "escapes the compiler's checks",
-    advice: "Unsafe code can change anything that the tests hold in memory. Nothing in this\n\
+    problem: "bypasses the compiler's checks",
+    advice: "Unsafe code can modify anything that the tests keep in memory. Nothing in this\n\
              lab needs it.",
 };
 
 const OTHER_FILE: Reason = Reason {
     problem: "includes code from elsewhere",
-    advice: "Only the files of the modules that you hand in are graded. Write `mod name;`, and\n\
-             put the file where the compiler looks for it.",
+    advice: "Only the files of the modules that you submit are graded. Write `mod name;` and\n\
+             put the file where the compiler expects it.",
 };
 
-/// For a name that hides what it stands for.
+/// For an import that obscures which item is used.
 pub(super) const HIDDEN: Reason = Reason {
-    problem: "hides what you use",
+    problem: "obscures which items you use",
     advice: "Import each item by its full path: `use std::collections::HashMap;`.",
 };
 
 const RANDOM: Reason = Reason {
-    problem: "asks the operating system for random numbers",
-    advice: "No seed controls those numbers, so no run could be repeated. Use `labrpc::rng`,\n\
-             which follows the seed.",
+    problem: "gets random numbers from the operating system",
+    advice: "The seed does not control these numbers, so failures could not be reproduced.\n\
+             Use `labrpc::rng`, which is derived from the seed.",
 };
 
-const STOPS: &str = "stops all servers, in real time";
-const UNSEEN: &str = "starts a thread that no test can see";
-const CLOCK: &str = "shows the machine's clock, not the server's";
-const WAITS: &str = "can stop all servers when a thread waits";
+const STOPS: &str = "blocks all servers in real time";
+const UNSEEN: &str = "starts a thread outside the simulator";
+const CLOCK: &str = "reads the machine's clock, not the server's";
+const WAITS: &str = "can block all servers when a thread waits";
 
-/// The verdict on an item of the table.
+/// The verdict for an item in [`RULES`].
 pub(super) fn verdict_on(item: &str) -> Verdict {
-    RULES.iter().find(|(name, _)| *name == item).expect("the table has it").1
+    RULES.iter().find(|(name, _)| *name == item).expect("the item has a rule").1
 }
 
-/// The callback for each finding: its line, the name of the item, and the verdict.
+/// The callback for each match: its line, the name of the item, and the verdict.
 pub(super) type OnFinding<'a> = dyn FnMut(usize, &str, Verdict) + 'a;

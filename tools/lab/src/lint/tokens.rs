@@ -1,19 +1,19 @@
 //! Source code as a flat list of tokens.
 //!
-//! This is the lexer's view. So code inside a macro is no different from code outside, text that does not
-//! parse is inspected like the rest, and no nesting is too deep: nothing here is recursive.
+//! Working at the lexer level means that code inside macros needs no special handling, and that text that does not
+//! parse is still inspected. Nothing here is recursive, so any nesting depth is safe.
 
 use std::str::FromStr;
 
 use proc_macro2::token_stream::IntoIter;
 use proc_macro2::{Delimiter, Spacing, TokenStream, TokenTree};
 
-/// A word, a literal, a lifetime or a mark.
+/// A word, a literal, a lifetime or a punctuation mark.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Token {
     /// The kind of token.
     pub(super) kind: Kind,
-    /// The text of a word without `r#`, of a literal, or of a mark (`::` is one); a quotation mark for lifetimes.
+    /// The text of a word (without `r#`), literal or mark (`::` is a single mark); an apostrophe for lifetimes.
     pub(super) text: String,
     /// Its line, counting from 1.
     pub(super) line: usize,
@@ -22,7 +22,7 @@ pub(super) struct Token {
 /// The kinds of tokens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
-    /// A name or a keyword.
+    /// An identifier or a keyword.
     Word,
     /// A number, a character or a string.
     Literal,
@@ -33,18 +33,18 @@ pub(super) enum Kind {
 }
 
 impl Token {
-    /// True for this word.
+    /// True if the token is this word.
     pub(super) fn is_word(&self, word: &str) -> bool {
         self.kind == Kind::Word && self.text == word
     }
 
-    /// True for this mark.
+    /// True if the token is this punctuation mark.
     pub(super) fn is_mark(&self, mark: &str) -> bool {
         self.kind == Kind::Mark && self.text == mark
     }
 }
 
-/// Splits a file into tokens. Returns `None` if it is not Rust; the compiler explains that better.
+/// Splits a file into tokens. Returns `None` on a lexical error, which the compiler explains better.
 pub(super) fn tokens_of(text: &str) -> Option<Vec<Token>> {
     let stream = TokenStream::from_str(text).ok()?;
     let mut tokens = Vec::new();
@@ -68,11 +68,11 @@ pub(super) fn tokens_of(text: &str) -> Option<Vec<Token>> {
                 tokens.push(Token { kind: Kind::Literal, text: literal.to_string(), line });
             }
             TokenTree::Ident(word) => match tokens.last_mut() {
-                // The lexer sees a lifetime as a quotation mark and a word.
+                // The lexer splits a lifetime into an apostrophe and an identifier.
                 Some(quote) if quote.is_mark("'") => quote.kind = Kind::Lifetime,
                 _ => {
                     let text = word.to_string().trim_start_matches("r#").to_owned();
-                    // As a raw word, a keyword is a name like any other.
+                    // A raw identifier is never a keyword.
                     let is_raw_keyword = word == "r#static" || word == "r#unsafe";
                     let text = if is_raw_keyword { word.to_string() } else { text };
                     tokens.push(Token { kind: Kind::Word, text, line });

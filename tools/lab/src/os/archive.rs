@@ -1,4 +1,4 @@
-//! Archives of files: tar, and gzip around it.
+//! Reads and writes tar archives, with optional gzip compression.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
@@ -9,17 +9,17 @@ use flate2::write::GzEncoder;
 /// An entry of a tar archive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Its path as the archive has it, which may lead anywhere.
+    /// The path as stored in the archive. It is untrusted and may point anywhere.
     pub path: String,
     /// The content of a file; `None` for a link, a device or the like.
     pub content: Option<Vec<u8>>,
 }
 
-/// Packs files into a tar archive, by their paths. The same files give the same archive.
+/// Packs files, keyed by path, into a tar archive. The output is deterministic.
 ///
 /// # Panics
 ///
-/// If a path leads out of the archive.
+/// If a path escapes the archive.
 pub fn tar(files: &BTreeMap<String, Vec<u8>>) -> Vec<u8> {
     let mut archive = tar::Builder::new(Vec::new());
     for (path, content) in files {
@@ -30,10 +30,10 @@ pub fn tar(files: &BTreeMap<String, Vec<u8>>) -> Vec<u8> {
             .append_data(&mut header, path, content.as_slice())
             .expect("its path stays inside the archive");
     }
-    archive.into_inner().expect("memory takes any text")
+    archive.into_inner().expect("writing to memory cannot fail")
 }
 
-/// Reads a tar archive: all entries but folders, in their order.
+/// Reads a tar archive and returns all entries except folders, in order.
 ///
 /// # Errors
 ///
@@ -57,10 +57,10 @@ pub fn untar(archive: &[u8]) -> io::Result<Vec<Entry>> {
     Ok(entries)
 }
 
-/// Packs bytes in the format of gzip.
+/// Compresses bytes with gzip.
 pub fn gzip(bytes: &[u8]) -> Vec<u8> {
     let mut packed = GzEncoder::new(Vec::new(), Compression::default());
-    packed.write_all(bytes).and_then(|()| packed.finish()).expect("memory takes any text")
+    packed.write_all(bytes).and_then(|()| packed.finish()).expect("writing to memory cannot fail")
 }
 
 #[cfg(test)]
@@ -82,7 +82,7 @@ mod tests {
         assert!(untar(&damaged).is_err());
     }
 
-    /// The standard `tar` reads it as well.
+    /// The system's `tar` can read the archive.
     #[cfg(target_os = "linux")]
     #[test]
     fn tar_reads_an_archive() {

@@ -1,6 +1,6 @@
 //! Opens a page in the user's browser.
 //!
-//! It runs the system's own command: a crate for this would make every first build longer.
+//! Runs the system's own opener, because an extra crate would slow down every first build.
 
 use std::path::Path;
 use std::process::{Command, Stdio};

@@ -1,4 +1,4 @@
-//! Writing files so that an interruption leaves none half-written.
+//! Atomic file writes: an interruption never leaves a file half-written.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -17,7 +17,7 @@ pub fn write(file: &Path, content: impl AsRef<[u8]>) -> Result<(), Error> {
     write_atomically(file, content.as_ref(), |draft| fs::rename(draft, file))
 }
 
-/// Writes a file unless it exists. If several processes try at once, exactly one succeeds.
+/// Writes a file unless it exists. If several processes try concurrently, exactly one succeeds.
 ///
 /// # Errors
 ///
@@ -33,14 +33,14 @@ pub fn write_first(file: &Path, content: impl AsRef<[u8]>) -> Result<(), Error> 
     })
 }
 
-/// Writes a draft next to `file`, and has `publish` put it in place.
+/// Writes a temporary file next to `file`, then calls `publish` to move it into place.
 fn write_atomically(
     file: &Path,
     content: &[u8],
     publish: impl FnOnce(&Path) -> io::Result<()>,
 ) -> Result<(), Error> {
     let name = file.file_name().unwrap_or_default().to_string_lossy();
-    // Processes on other machines may write to the same folder, and have the same process id.
+    // Processes on other machines may write to the same folder and have the same process ID.
     let draft = file.with_file_name(format!(".{name}.{}", nonce()));
     let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
     let written = folder

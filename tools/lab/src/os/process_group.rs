@@ -1,9 +1,9 @@
-//! Runs cargo and its compilers as one group of processes, which ends as a whole and has limits.
+//! Runs cargo and its compilers in one process group, which has resource limits and is terminated as a whole.
 //!
-//! A compiler that outlived cargo would keep writing during the next build. So cargo starts as the leader of
-//! its own process group: Ctrl-C in a terminal does not reach it, `interrupt.rs` ends the whole group, and
-//! nothing continues until the last compiler is gone. Groups and limits exist on Unix. Elsewhere only cargo
-//! is ended, and its compilers end when they notice.
+//! A compiler that outlived cargo would keep writing during the next build. So cargo starts as the leader of its own
+//! process group: Ctrl-C in a terminal does not reach it, `interrupt.rs` terminates the whole group, and the command
+//! waits until the last compiler has exited. Groups and limits exist only on Unix. Elsewhere only cargo is
+//! terminated, and its compilers exit when they notice.
 
 use std::io;
 use std::process::{Child, Command};
@@ -16,31 +16,31 @@ use crate::terminal::{self, interrupt};
 
 /// The CPU time that each compiler may use, in seconds. The largest crate of the kit needs a tenth of it.
 ///
-/// The kit itself was built before, so a compiler that takes longer does so because of the code to be graded.
+/// The kit itself has already been built, so only the code being graded can make a compiler take longer.
 const CPU_SECONDS: u64 = 300;
 
-/// The environment variable that overrides this number.
+/// The environment variable that overrides [`CPU_SECONDS`].
 const CPU_SECONDS_VARIABLE: &str = "LAB_COMPILER_SECONDS";
 
 /// The address space that each compiler may use, in bytes. The largest crate of the kit needs a fifth of it.
 pub(crate) const MEMORY: u64 = 4 << 30;
 
-/// The time after which a build is ended, because it must be stuck.
+/// The time after which a build is considered stuck and is terminated.
 const WALL_TIME: Duration = Duration::from_secs(3600);
 
-/// The time that processes get to exit after being asked to.
+/// How long processes have to exit after SIGTERM.
 const FAREWELL: Duration = Duration::from_secs(5);
 
-/// The time that the compilers of an interrupted build may still need for their crates.
+/// How long to wait for the compilers of an interrupted build to finish their crates.
 const GRACE_PERIOD: Duration = Duration::from_secs(120);
 
-/// The groups that are building now.
+/// The process groups of the running builds.
 static BUILDING: Mutex<Vec<u32>> = Mutex::new(Vec::new());
 
 /// A running build.
 pub(crate) struct Group {
     pub(crate) cargo: Child,
-    /// Dropped when the build is over.
+    /// Dropped when the build ends.
     _over: Sender<()>,
 }
 
@@ -75,24 +75,23 @@ pub(crate) fn cpu_seconds() -> u64 {
     said.and_then(|text| text.parse().ok()).unwrap_or(CPU_SECONDS)
 }
 
-/// Tells the running builds to end.
+/// Sends SIGTERM to the running builds.
 pub(crate) fn end() {
     for &id in BUILDING.lock().unwrap_or_else(PoisonError::into_inner).iter() {
         signal(id, Stop::Terminate);
     }
 }
 
-/// Ends a group that this process started, and waits until all its members are gone.
+/// Shuts down a group that this process started, and waits until all its members have exited.
 pub(crate) fn shut_down(id: u32) {
     if !is_gone_within(id, FAREWELL, false) {
         signal(id, Stop::Kill);
-        // If nobody reaps dead processes, they still count as members, so this wait has a limit.
+        // Zombies count as members until they are reaped, so this wait is bounded.
         is_gone_within(id, FAREWELL, false);
     }
 }
 
-/// Waits for a group that only its number identifies. It is not killed: another group may have that number
-/// now.
+/// Waits for a group that is known only by its ID. It is not killed, because the ID may have been reused.
 pub(crate) fn wait_for(id: u32) {
     if !is_gone_within(id, FAREWELL, true) {
         terminal::say("waiting for the compilers of an interrupted build");
@@ -131,7 +130,7 @@ fn signal(id: u32, stop: Stop) {
         Stop::Kill => Signal::KILL,
     };
     if let Some(group) = i32::try_from(id).ok().and_then(Pid::from_raw) {
-        // A group that is gone needs no signal.
+        // The group may already have exited.
         let _ = kill_process_group(group, number);
     }
 }
@@ -152,7 +151,7 @@ fn exists(_id: u32) -> bool {
     false
 }
 
-/// Limits a process and everything that it starts.
+/// Sets resource limits for a process and its descendants.
 #[cfg(target_os = "linux")]
 fn limit(id: u32) {
     use rustix::process::{Pid, Resource, Rlimit, prlimit};

@@ -3,7 +3,7 @@
 //! It has two independent layers. **Bubblewrap** runs a program in its own namespaces, where it sees the system's
 //! programs and libraries, the Rust toolchain, and one copy of the kit with its target folder, but no other file,
 //! no network and no other process. **Kernel confinement** (Landlock and seccomp, in the package `labconfine`)
-//! denies the same things without namespaces. A compiler can write only its output, and a test nothing at all.
+//! denies the same things without namespaces. A compiler can write only its output; a test cannot write at all.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
@@ -26,16 +26,16 @@ const SYSTEM: [&str; 10] = [
     "/etc/ld.so.conf",
 ];
 
-/// The parts of cargo's home that a build reads. Others contain passwords.
+/// The parts of cargo's home that a build reads. The rest may contain credentials.
 const OF_CARGO: [&str; 5] = ["bin", "config.toml", "env", "git", "registry"];
 
 /// The address space that a test may use, in KiB. The largest test needs a tenth of it.
 const MEMORY: u64 = 8 << 20;
 
-/// What a program inside may do.
+/// What a sandboxed program may do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Task {
-    /// Build, with limits on the CPU seconds and the KiB of address space of each compiler.
+    /// Build, with limits on each compiler's CPU time and address space.
     Build {
         /// CPU seconds.
         seconds: u64,
@@ -50,7 +50,7 @@ pub(crate) enum Task {
 #[derive(Clone, Debug)]
 pub struct Sandbox {
     has_bubblewrap: bool,
-    /// The program that runs another under Landlock and seccomp.
+    /// The launcher that applies Landlock and seccomp.
     labconfine: Option<PathBuf>,
     toolchain: Vec<PathBuf>,
     root: PathBuf,
@@ -58,12 +58,12 @@ pub struct Sandbox {
 }
 
 impl Sandbox {
-    /// Creates a sandbox for the copy of the kit in `root` and its `target` folder. `labconfine` is the path of that
-    /// program, if the kernel is to confine the code.
+    /// Creates a sandbox for the copy of the kit in `root` and its `target` folder. Pass the path of `labconfine` to
+    /// enable kernel confinement.
     ///
     /// # Errors
     ///
-    /// Why it does not work on this machine.
+    /// If the sandbox does not work on this machine; the error gives the reason.
     pub fn new(
         root: &Path,
         target: &Path,
@@ -104,7 +104,7 @@ impl Sandbox {
         self.labconfine.is_some()
     }
 
-    /// The command that runs `inner` inside.
+    /// The command that runs `inner` in the sandbox.
     pub(crate) fn wrap(&self, inner: &Command, task: Task) -> Command {
         let mut outer = match (&self.labconfine, task) {
             _ if self.has_bubblewrap => self.bubblewrap(task),
@@ -134,7 +134,7 @@ impl Sandbox {
         outer
     }
 
-    /// The beginning of a command that runs a program under bubblewrap.
+    /// The command prefix that runs a program under bubblewrap.
     fn bubblewrap(&self, task: Task) -> Command {
         let mut outer = Command::new(BUBBLEWRAP);
         outer.args([
@@ -154,7 +154,7 @@ impl Sandbox {
         open("--ro-bind", self.root.as_ref());
         open(if task == Task::Test { "--ro-bind" } else { "--bind" }, self.target.as_ref());
         match task {
-            // A compiler writes temporary files. They go to memory.
+            // Keep the compiler's temporary files in memory.
             Task::Build { .. } => outer.args(["--setenv", "TMPDIR", "/dev/shm"]),
             Task::Test => outer.args(["--remount-ro", "/dev"]),
         };
@@ -162,14 +162,14 @@ impl Sandbox {
         outer
     }
 
-    /// The beginning of a command that runs a compiler under `labconfine`.
+    /// The command prefix that runs a compiler under `labconfine`.
     fn confined(&self, labconfine: &Path) -> Command {
         let mut outer = Command::new(labconfine);
         let system = SYSTEM.iter().map(Path::new);
         for place in system.chain(self.toolchain.iter().map(PathBuf::as_path)).chain([&*self.root]) {
             outer.arg("--read").arg(place);
         }
-        // Cargo looks for its settings in all parent folders, and fails if it finds some that it cannot read.
+        // Cargo looks for its configuration in all parent folders, and fails if it finds a file that it cannot read.
         for folder in self.root.ancestors() {
             for settings in ["config.toml", "config"] {
                 outer.arg("--read").arg(folder.join(".cargo").join(settings));
@@ -189,7 +189,7 @@ mod tests {
 
     use super::*;
 
-    /// The output of a shell command inside, or `None` if it failed.
+    /// The output of a sandboxed shell command, or `None` if it failed.
     fn inside(sandbox: &Sandbox, task: Task, script: &str) -> Option<String> {
         let mut shell = Command::new("sh");
         shell.args(["-c", script]);
@@ -206,7 +206,7 @@ mod tests {
         fs::write(root.join("file"), "open").unwrap();
         let sandbox = match Sandbox::new(&root, &target, true, None) {
             Ok(sandbox) => sandbox,
-            // `staff/ci/submissions/run` sets this variable where sandboxes can be made.
+            // `staff/ci/submissions/run` sets this variable on machines that support sandboxes.
             Err(why) if std::env::var_os("LAB_HAS_SANDBOX").is_some() => panic!("{why}"),
             Err(_) => return,
         };
@@ -220,7 +220,7 @@ mod tests {
             assert_eq!(say(task, "echo x >HERE/kit/file"), None);
             assert_eq!(say(task, "echo x >/usr/x"), None);
             assert_eq!(say(task, "echo x >/x"), None);
-            // A network without a way out, and no processes but its own.
+            // Only the loopback interface exists, and only the sandbox's own processes are visible.
             assert_eq!(say(task, "grep -c : /proc/net/dev").unwrap(), "1");
             assert!(say(task, "ls -d /proc/[0-9]* | wc -l").unwrap().parse::<u32>().unwrap() < 8);
         }

@@ -16,7 +16,7 @@ pub struct Grade {
     /// The requested seeds; those after a failed one were not run.
     pub(crate) seeds: Vec<SeedRange>,
     pub(crate) run: TestRun,
-    /// Its points, if a test does not give all of them or none.
+    /// The points awarded, if the test gives partial credit.
     pub partial: Option<u32>,
 }
 
@@ -42,17 +42,17 @@ impl Grade {
         if self.is_judged() { self.test.points } else { 0 }
     }
 
-    /// False if the test could not judge the servers because they use their own messages.
+    /// False if the test could not check the servers because they use custom messages.
     pub fn is_judged(&self) -> bool {
         self.class() != Some(Class::NotJudged)
     }
 
-    /// True if the servers use their own messages instead of the kit's.
+    /// True if the servers use custom messages instead of the kit's.
     pub(crate) fn has_own_messages(&self) -> bool {
         !self.is_judged() || self.run.seeds.iter().any(|run| run.measures.contains_key(OWN_MESSAGES))
     }
 
-    /// True if servers stood for election as soon as they had started, in most runs of a test that passed.
+    /// True if the test passed and, in most runs, a server started an election immediately after starting up.
     pub(crate) fn starts_election_immediately(&self) -> bool {
         const AT_ONCE: f64 = 0.001;
         let waits = || self.run.seeds.iter().filter_map(|run| run.measures.get(FIRST_WAIT));
@@ -60,12 +60,12 @@ impl Grade {
         self.class().is_none() && 2 * at_once > waits().count()
     }
 
-    /// True if the test also judges measures over all its seeds.
+    /// True if the test also checks metrics over all its seeds.
     pub fn has_measures(&self) -> bool {
         self.run.seeds.iter().flat_map(|run| run.measures.keys()).any(|name| name != OWN_MESSAGES)
     }
 
-    /// The trace of the run that failed, if there is one.
+    /// The trace of the failing run, if any.
     pub fn trace(&self) -> Option<&PackedTrace> {
         self.run.trace().filter(|_| self.class().is_some())
     }
@@ -80,7 +80,7 @@ impl Grade {
         self.seeds.iter().map(SeedRange::count).sum()
     }
 
-    /// The seeds after the one that failed, which were not run; `None` if there are none, or if the code hung.
+    /// The seeds after the failing one, which were not run; `None` if there are none, or if the code hung.
     pub fn seeds_left(&self) -> Option<SeedRange> {
         let (failed, last) = (self.failed_seed()?, self.last_seed());
         (failed < last && !self.run.has_hung()).then_some(SeedRange { first: failed + 1, last })
@@ -103,7 +103,7 @@ impl Grade {
 pub struct Grades(pub Vec<Grade>);
 
 impl Grades {
-    /// Adds what the same tests did on other seeds. A test passes if it passed on all of them.
+    /// Merges in the results of the same tests on other seeds. A test passes only if it passed on all of them.
     pub fn add(&mut self, others: Grades) {
         for other in others.0 {
             if let Some(grade) = self.0.iter_mut().find(|grade| grade.test.id == other.test.id) {
@@ -119,13 +119,13 @@ impl Grades {
         self.0.iter().map(Grade::points).sum()
     }
 
-    /// The points of all tests that could judge the servers.
+    /// The maximum points of all tests that could check the servers.
     pub(crate) fn max_points(&self) -> u32 {
         self.0.iter().map(Grade::max_points).sum()
     }
 
-    /// Keeps the trace of each test that failed, for `cargo lab view`. A run that ended its process has none, and is
-    /// repeated when somebody wants to see it.
+    /// Saves the trace of each failed test for `cargo lab view`. A run that killed its process has no trace, and is
+    /// rerun on demand.
     pub(crate) fn keep_traces(&self, kit: &Kit) -> Result<(), Error> {
         let mut failed = self.0.iter().filter(|grade| grade.class().is_some());
         failed.try_for_each(|grade| match grade.trace() {
@@ -134,32 +134,32 @@ impl Grades {
         })
     }
 
-    /// The number of tests that could not judge the servers, and their points.
+    /// The number of tests that could not check the servers, and their points.
     pub fn not_judged(&self) -> NotJudged {
         let of = || self.0.iter().filter(|grade| !grade.is_judged());
         NotJudged { tests: of().count(), points: of().map(|grade| grade.test.points).sum() }
     }
 }
 
-/// The tests that could not judge the servers: they play a server's peers in the kit's messages, and the
-/// servers use others.
+/// The tests that could not check the servers, because their scripted peers use the kit's messages and the servers do
+/// not.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotJudged {
     /// The number of tests.
     pub tests: usize,
-    /// Their points, which are neither won nor lost.
+    /// Their points, which count towards neither the score nor the maximum.
     pub points: u32,
 }
 
 impl NotJudged {
-    /// A sentence on how many there are, and why; `None` if there are none.
+    /// A sentence that gives their number and the reason; `None` if there are none.
     pub fn describe(self) -> Option<String> {
         let NotJudged { tests, points } = self;
         let (word, are) = if tests == 1 { ("test", "is") } else { ("tests", "are") };
         let unit = if points == 1 { "point" } else { "points" };
         (tests > 0).then(|| {
             format!(
-                "{tests} {word} worth {points} {unit} {are} not judged, because the servers use their own \
+                "{tests} {word} worth {points} {unit} {are} not checked, because the servers use their own \
                  messages"
             )
         })
@@ -171,7 +171,7 @@ pub(crate) fn is_reportable(grade: &Grade) -> bool {
     grade.failure().is_some_and(has_report)
 }
 
-/// True if a failure is shown before another.
+/// True if the failure of `grade` is shown before that of `other`.
 pub(crate) fn comes_before(grade: &Grade, other: &Grade) -> bool {
     match (grade.failure(), other.failure()) {
         (Some(failure), Some(known)) => rank(&grade.test, failure) < rank(&other.test, known),
@@ -179,15 +179,15 @@ pub(crate) fn comes_before(grade: &Grade, other: &Grade) -> bool {
     }
 }
 
-/// True if a failure names a line of source, and another does not.
+/// True if the failure of `grade` points to a source line and that of `other` does not.
 pub(crate) fn is_more_specific(grade: &Grade, other: &Grade) -> bool {
     let names_line =
         |grade: &Grade| grade.failure().is_some_and(|failure| failure.evidence == Evidence::Line);
     names_line(grade) && !names_line(other)
 }
 
-/// The place of a failure in the order in which they are shown. Those that name a line of source come first,
-/// then the checkpoints, by their tasks. Broken rules come before timeouts.
+/// The sort key for showing failures. Those that point to a source line come first, then checkpoints in task order.
+/// Rule violations come before timeouts.
 pub(crate) fn rank<'a>(test: &'a Test, failure: &FailureReport) -> (bool, &'a str, u32, Evidence) {
     let names_line = failure.evidence == Evidence::Line;
     (!names_line, test.stage(), test.task.unwrap_or(u32::MAX), failure.evidence)

@@ -1,8 +1,8 @@
-//! Runs the tests that were built, and keeps their results.
+//! Runs the test binaries and stores their results.
 //!
 //! `process.rs` runs one test, and `runner.rs` many in parallel. Each gets a grade (`grade.rs`). `saved_grades.rs`
-//! and `traces.rs` keep the results between commands, and `next_step.rs` derives from them what the student should
-//! do next.
+//! and `traces.rs` store the results between commands, and `next_step.rs` uses them to work out what the student
+//! should do next.
 
 pub(crate) mod binaries;
 pub mod grade;

@@ -11,25 +11,25 @@ use crate::kit::{Code, Kit};
 use crate::run::saved_grades::{SavedGrade, SavedGrades};
 use crate::students;
 
-/// The number of seeds that finds most of the rare failures.
+/// The number of seeds that finds most rare failures.
 const MANY_SEEDS: u64 = 1000;
 
-/// The student's work: what has been graded, and what is still to be written.
+/// The state of the student's work: the latest grades and the remaining `todo!`s.
 pub(crate) struct Work<'a> {
     catalog: &'a Catalog,
     last: &'a SavedGrades,
-    /// Of all stages.
+    /// The `todo!`s of all stages.
     todos: Vec<Todo>,
     /// For each lab, the hashes of the current files.
     sources: BTreeMap<String, Vec<String>>,
     /// The labs whose code came with the kit.
     given: BTreeSet<&'a str>,
-    /// The labs of which no code is the student's, as with `--raft reference`.
+    /// The labs whose code is entirely replaced, as with `--raft reference`.
     replaced: BTreeSet<&'a str>,
 }
 
 impl<'a> Work<'a> {
-    /// Finds what is still to be written. `last` contains the latest grades. They are up to date if they are for the
+    /// Finds the remaining `todo!`s. `last` contains the latest grades, which are up to date if they match the
     /// current files of one of `codes`.
     ///
     /// # Errors
@@ -63,7 +63,7 @@ impl<'a> Work<'a> {
 
     /// The stage to work on: the first that counts and is not complete. `None` if all are.
     ///
-    /// A failure from before the last edit may be mended, so it does not come before one on the current files.
+    /// A failure from before the last edit may already be fixed, so a failure on the current files takes precedence.
     pub(crate) fn stage(&self) -> Option<&'a Stage> {
         let has_failed = |last: &SavedGrade| last.class.is_some_and(is_failure);
         let is_old = |test: &Test, last: &SavedGrade| has_failed(last) && !self.is_fresh(test.lab(), last);
@@ -81,17 +81,17 @@ impl<'a> Work<'a> {
                 is_meant(stage) && self.last.counts(stage) && !self.is_given(stage) && open.any(is_open)
             })
         };
-        // Somebody may begin with an optional stage.
+        // A student may start with an optional stage.
         let is_begun = |stage: &Stage| self.last.of_stage(&stage.id).next().is_some();
         let has_begun = self.catalog.stages.iter().any(|stage| !stage.is_further && is_begun(stage));
         let next = first(&|stage| has_begun || is_begun(stage)).or_else(|| first(&|_| true));
-        // One that was chosen comes before those that merely follow in the course.
+        // An optional stage that has been started takes precedence over required stages that have not.
         let chosen = || first(&|stage| stage.is_further && is_begun(stage));
         let stage = next.filter(|stage| is_begun(stage)).or_else(chosen).or(next)?;
         Some(self.needed_by(stage).unwrap_or(stage))
     }
 
-    /// The stage that has to be finished first: tests of `stage` have reached something that it leaves to be written.
+    /// The stage that must be finished first, because tests of `stage` have reached one of its `todo!`s.
     fn needed_by(&self, stage: &Stage) -> Option<&'a Stage> {
         self.catalog.stages.iter().find(|other| {
             let named = format!(": {}: ", other.id.to_uppercase());
@@ -104,14 +104,15 @@ impl<'a> Work<'a> {
         })
     }
 
-    /// True for a stage that the student need not write. One that the kit came with counts as long as no test of it fails.
+    /// True for a stage that the student need not implement. A stage shipped with the kit qualifies only while none
+    /// of its tests fails.
     pub(crate) fn is_given(&self, stage: &Stage) -> bool {
         let has_failed = || self.last.of_stage(&stage.id).any(|last| last.class.is_some());
         self.replaced.contains(stage.lab()) || (self.given.contains(stage.lab()) && !has_failed())
     }
 
-    /// The tests that an edit can have affected: those of the current stage, and those of each stage whose grades are for
-    /// other files. A stage that is not begun is left out.
+    /// The tests that an edit may have affected: those of the current stage, and those of each stage with out-of-date
+    /// grades. Skips stages that have not been started.
     pub(crate) fn affected(&self) -> Vec<&'a Test> {
         let current =
             self.stage().or_else(|| self.catalog.stages.iter().rfind(|stage| self.last.counts(stage)));
@@ -125,7 +126,7 @@ impl<'a> Work<'a> {
         stages.flat_map(|stage| self.catalog.tests_of(&stage.id)).collect()
     }
 
-    /// True if some grade belongs to files that have changed since.
+    /// True if any grade is for files that have since changed.
     pub(crate) fn has_old_grades(&self) -> bool {
         let is_old =
             |stage: &Stage| self.last.of_stage(&stage.id).any(|last| !self.is_fresh(stage.lab(), last));
@@ -143,7 +144,7 @@ impl<'a> Work<'a> {
         let open = open_tests(self.catalog, self.last, self.stage()?);
         open.min_by_key(|test| {
             let failure = self.last.tests.get(&test.id).filter(|last| last.class.is_some_and(is_failure));
-            // A task that is not written explains failures of later ones.
+            // An unimplemented task explains failures in later tasks.
             let has_run = self.last.tests.contains_key(&test.id);
             let names_line = failure.is_some_and(|last| last.is_line);
             let task = test.task.unwrap_or(u32::MAX);
@@ -151,22 +152,25 @@ impl<'a> Work<'a> {
         })
     }
 
-    /// Says what to do next. `suffix` is appended to commands, to select code that is not graded by default.
+    /// Describes the next step. `suffix` is appended to commands, to select code that is not graded by default.
     pub(crate) fn describe(&self, suffix: &str) -> String {
         let (Some(stage), Some(test)) = (self.stage(), self.test()) else {
-            let further = self.catalog.stages.iter().filter(|stage| !self.last.counts(stage));
-            let further = further
-                .filter(|stage| !self.is_given(stage))
-                .map(|stage| format!("      cargo lab test {0}{suffix} begins {1}\n", stage.id, stage.title));
+            let optional = self.catalog.stages.iter().filter(|stage| !self.last.counts(stage));
+            let optional = optional.filter(|stage| !self.is_given(stage)).map(|stage| {
+                format!(
+                    "      cargo lab test {0}{suffix} starts an optional stage: {1}\n",
+                    stage.id, stage.title
+                )
+            });
             return format!(
                 "Every stage is complete.\n\
                  Next: cargo lab test --seeds 1000{suffix} looks for rare failures\n      \
-                 cargo lab submit packs your work\n{}",
-                further.collect::<String>()
+                 cargo lab submit packs your work for submission\n{}",
+                optional.collect::<String>()
             );
         };
         let mut text = self.completed(stage, suffix);
-        let mut put = |line: &str| writeln!(text, "{line}").expect("a String takes any text");
+        let mut put = |line: &str| writeln!(text, "{line}").expect("writing to a String cannot fail");
         let task = test.task.map(|task| format!("task {task} of ")).unwrap_or_default();
         put(&format!("Next: {}, {task}{}", test.id, stage.chapter));
         let remembered = self.last.tests.get(&test.id);
@@ -201,7 +205,7 @@ impl<'a> Work<'a> {
         text
     }
 
-    /// What to do with the stage before `stage`, if that has just been completed.
+    /// What to do about the stage before `stage`, if it has just been completed.
     fn completed(&self, stage: &Stage, suffix: &str) -> String {
         let stages = &self.catalog.stages;
         let Some(before) = stages.iter().take_while(|other| other.id != stage.id).last() else {
@@ -224,8 +228,8 @@ impl<'a> Work<'a> {
         text
     }
 
-    /// The `todo!` that blocks a test: the one that the test reached, or else the first of its stage, if possible in
-    /// the file in which the stage begins.
+    /// The `todo!` that blocks a test: the one it reached, or else the first of its stage, preferably in the stage's
+    /// main file.
     fn todo_of(&self, test: &Test, remembered: Option<&SavedGrade>) -> Option<&Todo> {
         let stage = self.catalog.stage(test.stage())?;
         let todos = self.todos.iter().filter(|todo| todo.is_of(stage));
@@ -237,12 +241,12 @@ impl<'a> Work<'a> {
     }
 }
 
-/// True if the servers have done something wrong.
+/// True if the class indicates a bug in the servers.
 fn is_failure(class: Class) -> bool {
     !matches!(class, Class::NotStarted | Class::NotJudged)
 }
 
-/// The tests of a stage that judge the servers and have not passed.
+/// The tests of a stage that apply to the servers and have not passed.
 pub(crate) fn open_tests<'a>(
     catalog: &'a Catalog,
     last: &SavedGrades,
@@ -443,13 +447,13 @@ mod tests {
     }
 
     #[test]
-    fn further_stages_are_not_begun_by_an_edit_nor_offered_if_they_are_given() {
+    fn optional_stages_are_not_begun_by_an_edit_nor_offered_if_they_are_given() {
         let (mut catalog, mut grades) = (Catalog::load().unwrap(), SavedGrades::default());
         catalog.stages.iter_mut().for_each(|stage| stage.is_further = stage.id != "2a");
         grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
         let work = Work { given: ["3"].into(), ..work(&catalog, &grades, "") };
         assert!(work.affected().iter().all(|test| test.stage() == "2a"));
         let text = work.describe("");
-        assert!(text.contains("test 4a begins") && !text.contains("test 3c"), "{text}");
+        assert!(text.contains("test 4a starts") && !text.contains("test 3c"), "{text}");
     }
 }

@@ -1,8 +1,8 @@
 //! Runs one test in its own process, and reads its verdict.
 //!
-//! The process receives its order, with a fresh nonce, through standard input before any student code runs.
-//! The verdict is the last record that carries the nonce. A process that ends without one has failed,
-//! whatever its exit code.
+//! The process receives its run request, with a fresh nonce, on standard input before any student code runs. The
+//! verdict is the last record that carries the nonce. A process that exits without one has failed, whatever its exit
+//! code.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -24,29 +24,28 @@ use crate::os::{nonce, process_group};
 use crate::run::traces::PackedTrace;
 use crate::terminal::interrupt;
 
-/// The most output to keep from a program, in bytes, so that endless output does not fill the memory.
+/// The maximum output to keep from a process, in bytes, so that endless output cannot exhaust memory.
 const PRINTED_MAX: u64 = 4 << 20;
 
-/// Lines that are not records are read in pieces of at most this many bytes.
+/// Lines that are not records are read in chunks of at most this many bytes.
 const PIECE: u64 = 1 << 16;
 
-/// The silence after which the output of an ended process counts as complete. Another process may hold it
-/// open.
+/// How long to wait for more output after a process has exited. Another process may still hold the pipe open.
 const SILENCE: Duration = Duration::from_secs(5);
 
-/// Once this many tests of a stage have hung or ended their processes, the rest of the stage is not run: each
-/// test would take as long.
+/// Once this many tests of a stage have hung or killed their processes, the rest of the stage is skipped, because
+/// each remaining test would take just as long.
 pub(crate) const HUNG_MAX: usize = 3;
 
-/// The start of the summary of a test that was not run.
+/// The prefix of a skipped test's summary.
 const NOT_RUN: &str = "not run: ";
 
-/// True for the failure of a test that was not run.
+/// True for the failure of a skipped test.
 pub(crate) fn is_skipped(failure: &FailureReport) -> bool {
     failure.summary.starts_with(NOT_RUN)
 }
 
-/// The time in which a program must reach its tests; normally it takes milliseconds.
+/// The time within which a binary must reach its tests; it normally takes milliseconds.
 const START: Duration = Duration::from_secs(120);
 
 /// The run of a test on one seed.
@@ -54,11 +53,11 @@ const START: Duration = Duration::from_secs(120);
 pub(crate) struct SeedRun {
     pub(crate) seed: u64,
     pub(crate) outcome: Outcome,
-    /// The hash of everything that happened, in hexadecimal.
+    /// The trace hash, in hexadecimal.
     pub(crate) trace_hash: String,
     pub(crate) virtual_ms: u64,
     pub(crate) measures: BTreeMap<String, f64>,
-    /// Everything that happened, if this run decided the verdict or traces were requested.
+    /// The trace, if this run decided the verdict or traces were requested.
     pub(crate) trace: Option<PackedTrace>,
 }
 
@@ -73,14 +72,14 @@ pub(crate) struct TestRun {
     pub(crate) printed: Vec<String>,
     /// The verdict.
     pub(crate) outcome: Outcome,
-    /// True if the process ended without one.
+    /// True if the process exited without a verdict.
     pub(crate) has_died: bool,
 }
 
 impl TestRun {
-    /// The result of a test that is not run.
+    /// The result of a skipped test.
     pub(crate) fn skipped(test: &Test) -> TestRun {
-        let summary = format!("{NOT_RUN}{HUNG_MAX} tests before it hung or ended the process");
+        let summary = format!("{NOT_RUN}{HUNG_MAX} earlier tests hung or killed the process");
         let report = format!("FAIL {}  ({})\n  {summary}\n", test.id, Class::Stuck);
         let (cause, evidence) = (summary.clone(), Evidence::Silence);
         let failure = FailureReport { class: Class::Stuck, cause, evidence, summary, report };
@@ -92,7 +91,7 @@ impl TestRun {
         TestRun { id: test.id.clone(), seeds, printed, outcome, has_died: false }
     }
 
-    /// True if the code under test hung, or ended the process.
+    /// True if the code under test hung or killed the process.
     pub(crate) fn has_hung(&self) -> bool {
         self.has_died || self.failure().is_some_and(|failure| failure.class == Class::Stuck)
     }
@@ -104,7 +103,7 @@ impl TestRun {
         }
     }
 
-    /// Adds the trace of a seed that has run before: its measure decided the verdict on all seeds.
+    /// Attaches the trace of an earlier seed, whose metric decided the verdict over all seeds.
     fn add_trace(&mut self, file: &str) {
         let seed = TraceFile::read(file).map(|file| file.run.seed);
         if let Some(run) = self.seeds.iter_mut().find(|run| Ok(run.seed) == seed) {
@@ -117,34 +116,34 @@ impl TestRun {
         self.seeds.iter().rev().find_map(|run| run.trace.as_ref())
     }
 
-    /// The same trace, unpacked.
+    /// Like [`TestRun::trace`], but decompressed and parsed.
     pub(crate) fn opened_trace(&self) -> Result<Option<TraceFile>, Error> {
         let opened = self.trace().map(PackedTrace::open).transpose();
         opened.map_err(|why| Error::Kit(format!("the trace of {} cannot be read: {why}", self.id)))
     }
 }
 
-/// The running test processes, by process id.
+/// The running test processes, by process ID.
 static RUNNING: Mutex<BTreeMap<u32, Child>> = Mutex::new(BTreeMap::new());
 
 fn running() -> MutexGuard<'static, BTreeMap<u32, Child>> {
     RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Kills every test process, so that it ends without a verdict.
+/// Kills every test process, so that it exits without a verdict.
 pub(crate) fn kill_all() {
     for child in running().values_mut() {
-        // It may have ended already.
+        // It may already have exited.
         let _ = child.kill();
     }
 }
 
-/// An order to run these seeds, with all faults, and to send the trace of a failure only.
+/// A request to run these seeds with all faults, and to send a trace only on failure.
 pub(crate) fn order(seeds: SeedRange, replay_suffix: &str) -> RunRequest {
     RunRequest { nonce: nonce(), seeds, trace: false, keep: None, replay_suffix: replay_suffix.into() }
 }
 
-/// Runs `test` as ordered, and calls `after_seed` whenever a seed has run.
+/// Runs `test` as requested, and calls `after_seed` after each seed.
 pub(crate) fn run(
     test: &Test,
     binaries: &Binaries,
@@ -162,8 +161,8 @@ pub(crate) fn run(
     }
     let heard = listen(order.nonce.clone(), output, errors);
     let (mut run, verdict, errors) = read_records(test, process_id, &heard, after_seed);
-    let mut child = running().remove(&process_id).expect("nobody else takes it");
-    // It has ended or fallen silent. Its children must not keep running beside other tests.
+    let mut child = running().remove(&process_id).expect("only this thread removes it");
+    // It has exited or closed its output. Its children must not keep running alongside other tests.
     process_group::kill(process_id);
     let status =
         child.wait().map_err(|error| Error::Kit(format!("cannot wait for a test process: {error}")))?;
@@ -195,14 +194,14 @@ enum ProcessOutput {
     Errors(String),
 }
 
-/// Reads both outputs of a test process to their ends, each on its own thread.
+/// Reads a test process's standard output and standard error until they close, each on its own thread.
 fn listen(nonce: String, output: ChildStdout, errors: ChildStderr) -> Receiver<ProcessOutput> {
     let (sender, receiver) = mpsc::channel();
     let of_errors = sender.clone();
     thread::spawn(move || {
         let mut text = Vec::new();
         let mut errors = BufReader::new(errors);
-        // An error ends the output. Output beyond the limit is read and dropped.
+        // Stop at the first read error. Output beyond the limit is read and discarded.
         let _ = errors.by_ref().take(PRINTED_MAX).read_to_end(&mut text);
         let _ = std::io::copy(&mut errors, &mut std::io::sink());
         let _ = of_errors.send(ProcessOutput::Errors(String::from_utf8_lossy(&text).into_owned()));
@@ -233,8 +232,8 @@ fn listen(nonce: String, output: ChildStdout, errors: ChildStderr) -> Receiver<P
     receiver
 }
 
-/// Collects the output of a test process until the process closes it. Returns the run so far, the verdict
-/// with the hash of the files behind it, and the standard error.
+/// Collects the output of a test process until it closes. Returns the run so far, the verdict with its source hash,
+/// and standard error.
 fn read_records(
     test: &Test,
     process_id: u32,
@@ -243,12 +242,12 @@ fn read_records(
 ) -> (TestRun, Option<(Outcome, String)>, String) {
     let mut run = TestRun::new(test, Outcome::Passed);
     let (mut verdict, mut errors) = (None, String::new());
-    // A trace arrives in a record of its own, before that of its seed.
+    // A trace arrives in a separate record, just before its seed's record.
     let mut next_trace: Option<String> = None;
     let (mut is_running, mut has_ended) = (false, false);
     loop {
         match heard.recv_timeout(SILENCE) {
-            // libtest prints before and after the test, and each record begins with a line end.
+            // libtest prints before and after the test, and each record begins with a newline.
             Ok(ProcessOutput::Printed(line)) if is_running && !line.is_empty() => run.printed.push(line),
             Ok(ProcessOutput::Printed(_)) => {}
             Ok(ProcessOutput::Errors(text)) => errors = text,
@@ -269,7 +268,7 @@ fn read_records(
                 }
             }
             Err(RecvTimeoutError::Disconnected) => break,
-            // A process may have ended and left a child that holds its outputs open.
+            // A process may have exited and left a child that holds its pipes open.
             Err(RecvTimeoutError::Timeout) if has_ended => break,
             Err(RecvTimeoutError::Timeout) => {
                 let mut running = running();
@@ -281,7 +280,7 @@ fn read_records(
     (run, verdict, errors)
 }
 
-/// Asks a program for the hash of the files that it was built from, by having it run a test on no seeds.
+/// Gets the source hash of a binary by running a test on an empty range of seeds.
 pub(crate) fn source_of(test: &Test, binaries: &Binaries) -> Result<String, Error> {
     let order = order(SeedRange { first: 1, last: 0 }, "");
     let mut child = start(test, binaries, &order)?;
@@ -289,7 +288,7 @@ pub(crate) fn source_of(test: &Test, binaries: &Binaries) -> Result<String, Erro
     let errors = child.stderr.take().expect("its errors are piped");
     let heard = listen(order.nonce, output, errors);
     let deadline = Instant::now() + START;
-    let mut how = "ended too early";
+    let mut how = "exited too early";
     let source = loop {
         match heard.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
             Ok(ProcessOutput::Record(Record::Finished { source, .. })) => break Some(source),
@@ -302,29 +301,29 @@ pub(crate) fn source_of(test: &Test, binaries: &Binaries) -> Result<String, Erro
         }
     };
     process_group::kill(child.id());
-    // It may have ended already.
+    // It may already have exited.
     let _ = child.kill();
     child.wait().map_err(|error| Error::file("run", binaries.program(test.stage()), &error))?;
     source.ok_or_else(|| {
         Error::NeverStarts(format!(
-            "the test program with this code never reached its tests: it {how}. No code may run before \
-             `main` or end the process"
+            "the test binary built from this code never reached its tests: it {how}. Your code must not run \
+             before `main` or exit the process"
         ))
     })
 }
 
-/// Starts a test process, and sends it its order.
+/// Starts a test process and sends it the run request.
 fn start(test: &Test, binaries: &Binaries, order: &RunRequest) -> Result<Child, Error> {
     let program = binaries.program(test.stage());
     let mut command = Command::new(program);
-    // Backtraces show paths as seen from the current folder.
+    // Backtraces show paths relative to the current folder.
     command.current_dir(&binaries.root);
     command.args(["--exact", &test.path(), "--nocapture", "--test-threads=1"]).env("LAB_ORDER_ON_STDIN", "1");
     command.envs(binaries.variables.iter().map(|(name, value)| (name, value)));
     if let Some(sandbox) = &binaries.sandbox {
         command = sandbox.wrap(&command, Task::Test);
     }
-    // Its children end with it.
+    // Use a process group, so that its children can be killed with it.
     #[cfg(unix)]
     std::os::unix::process::CommandExt::process_group(&mut command, 0);
     let mut child = command
@@ -334,12 +333,12 @@ fn start(test: &Test, binaries: &Binaries, order: &RunRequest) -> Result<Child, 
         .spawn()
         .map_err(|error| Error::file("run", program, &error))?;
     let mut stdin = child.stdin.take().expect("its input is piped");
-    // A process that has died cannot read this. Its reader notices the silence.
-    let _ = writeln!(stdin, "{}", serde_json::to_string(order).expect("orders consist of plain data"));
+    // The write fails if the process has died. The reader then sees that there is no verdict.
+    let _ = writeln!(stdin, "{}", serde_json::to_string(order).expect("a request consists of plain data"));
     Ok(child)
 }
 
-/// The failure of a process that ended without a verdict.
+/// The failure of a process that exited without a verdict.
 fn ended_early(
     test: &Test,
     run: &TestRun,
@@ -348,15 +347,13 @@ fn ended_early(
     replay_suffix: &str,
 ) -> FailureReport {
     let last = run.seeds.last().map(|run| run.seed);
-    let summary = format!("the test process ended before its verdict ({status})");
+    let summary = format!("the test process exited without a verdict ({status})");
     let mut report = format!("FAIL {}  ({})\n  {summary}\n", test.id, Class::Safety);
     match last {
         Some(seed) => report.push_str(&format!("  seed {seed} was the last to finish\n")),
         None => report.push_str("  no seed finished\n"),
     }
-    report.push_str(
-        "  expected  the servers' code never ends the process, by `exit`, `abort` or any other means\n",
-    );
+    report.push_str("  expected  the servers never terminate the process, by `exit`, `abort` or otherwise\n");
     for line in errors.lines().rev().take(5).collect::<Vec<_>>().into_iter().rev() {
         report.push_str(&format!("  output    {line}\n"));
     }

@@ -17,9 +17,9 @@ use crate::run::process::{self, HUNG_MAX, TestRun};
 use crate::terminal::interrupt;
 use crate::terminal::progress::Progress;
 
-/// Runs all `tests`, and passes each grade to `tell` in order, as soon as it and all before it are known.
+/// Runs all `tests`, and passes each grade to `tell` in order, as soon as it and all earlier grades are available.
 ///
-/// If several tests of a stage hang or end their processes, the tests after them in that stage are not run, and fail.
+/// If several tests of a stage hang or kill their processes, the remaining tests of that stage are skipped and fail.
 ///
 /// # Errors
 ///
@@ -33,7 +33,7 @@ pub fn all(
     all_with_early_failures(tests, binaries, seeds, tell, |_| {})
 }
 
-/// Does the same as [`all`], and passes a failure to `on_early_failure` if the other tests go on for another second.
+/// Like [`all`], but also passes a failure to `on_early_failure` if other tests are still running a second later.
 pub(crate) fn all_with_early_failures(
     tests: &[&Test],
     binaries: &Binaries,
@@ -92,7 +92,7 @@ pub(crate) fn all_with_early_failures(
     })
 }
 
-/// Runs a test alone, and returns its grade if it fails.
+/// Runs a single test, and returns its grade if it fails.
 ///
 /// # Errors
 ///
@@ -107,8 +107,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The tests that are still to run, by their places in the catalogue. Those of a single rule and those of whole clusters
-/// take turns: some mistakes show only in one of the two, and none should have to wait for all of the others.
+/// The tests still to run, by index in the catalogue. Single-rule tests and cluster tests alternate, because some
+/// bugs show up in only one kind, and neither kind should have to wait for all of the other.
 struct Queue {
     rules: VecDeque<usize>,
     clusters: VecDeque<usize>,
@@ -121,7 +121,7 @@ impl Queue {
         Queue { rules, clusters, is_turn_of_rules: true }
     }
 
-    /// Takes the next test: the first that is left if `in_order` is set.
+    /// Takes the next test; with `in_order`, the first remaining one.
     fn next(&mut self, in_order: bool) -> Option<usize> {
         let (rule, cluster) = (self.rules.front(), self.clusters.front());
         let is_rule = match (rule, cluster) {
@@ -134,8 +134,8 @@ impl Queue {
     }
 }
 
-/// The number of tests that hung or ended their processes, by stage. They are noted in the order of the tests, so that
-/// the same tests are left out every time.
+/// The number of tests per stage that hung or killed their processes. They are counted in test order, so that the
+/// same tests are skipped every time.
 #[derive(Default)]
 struct Hung {
     stages: Mutex<BTreeMap<String, usize>>,
@@ -147,12 +147,13 @@ impl Hung {
         *lock(&self.stages).entry(test.stage().into()).or_default() += 1;
     }
 
-    /// True if `test` is not run, because too many tests of its stage have hung.
+    /// True if `test` is skipped because too many tests of its stage have hung.
     fn ends(&self, test: &Test) -> bool {
         lock(&self.stages).get(test.stage()).is_some_and(|&count| count >= HUNG_MAX)
     }
 
-    /// True once any test has hung. From then on, tests run in their order, so that no more of them hang than count.
+    /// True once any test has hung. From then on, tests run in order, so that no time is wasted on tests that would
+    /// be skipped.
     fn has_any(&self) -> bool {
         self.has_any.load(Ordering::Relaxed)
     }
@@ -169,7 +170,7 @@ struct Tally {
 struct Counts {
     /// The number of seeds that have run.
     ran: u64,
-    /// The tests that are running, by their place in the order.
+    /// The running tests, by index.
     running: BTreeMap<usize, String>,
 }
 
@@ -178,31 +179,31 @@ impl Tally {
         Tally { progress: Progress::new("running the tests"), seeds, counts: Mutex::default() }
     }
 
-    /// Changes the counts, and shows them with the test that has been running for longest.
+    /// Updates the counts, and shows them with the longest-running test.
     fn note(&self, change: impl FnOnce(&mut Counts)) {
         let mut counts = lock(&self.counts);
         change(&mut counts);
         if let Some(test) = counts.running.values().next() {
-            self.progress.say(format!("{} of {} seeds, now {test}", counts.ran, self.seeds));
+            self.progress.say(format!("{} of {} seeds, running {test}", counts.ran, self.seeds));
         }
     }
 }
 
-/// A failure that is worth telling while other tests still run.
+/// A failure worth reporting while other tests are still running.
 struct EarlyFailure<T> {
     failure: Option<Grade>,
-    /// When to tell it.
+    /// When to report it.
     due: Instant,
-    /// The last one that was told.
+    /// The last failure reported.
     told: Option<Grade>,
     tell: T,
 }
 
 impl<T: FnMut(&Grade)> EarlyFailure<T> {
-    /// The time for which a failure is held back: usually, all grades are there by then.
+    /// How long a failure is held back; usually all tests have finished by then.
     const DELAY: Duration = Duration::from_secs(1);
 
-    /// Considers a new grade. A second failure is told only if it shows more than the first one.
+    /// Considers a new grade. A second failure is reported only if it is more specific than the first.
     fn consider(&mut self, grade: &Grade) {
         let is_better = match (&self.failure, &self.told) {
             (Some(failure), _) => grade::comes_before(grade, failure),
@@ -217,8 +218,8 @@ impl<T: FnMut(&Grade)> EarlyFailure<T> {
         }
     }
 
-    /// Waits for the next message, and tells the failure in the meantime if it is due. Returns `None` when all senders
-    /// are gone.
+    /// Waits for the next message, reporting the failure in the meantime if it is due. Returns `None` once all
+    /// senders have been dropped.
     fn next<M>(&mut self, receiver: &mpsc::Receiver<M>, progress: &Progress) -> Option<M> {
         if let Some(failure) = &self.failure {
             match receiver.recv_timeout(self.due.saturating_duration_since(Instant::now())) {
@@ -250,7 +251,7 @@ fn collect(
         early.consider(&grade);
         waiting.insert(index, grade);
         while let Some(mut grade) = waiting.remove(&grades.len()) {
-            // It may have been running when the last one that counts was found to hang.
+            // The test may already have been running when the limit on hung tests was reached.
             if hung.ends(&grade.test) {
                 grade.run = TestRun::skipped(&grade.test);
             } else if grade.run.has_hung() {

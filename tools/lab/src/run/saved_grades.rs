@@ -17,14 +17,14 @@ use crate::os::disk;
 use crate::run::binaries::Binaries;
 use crate::run::grade::{Grade, Grades};
 
-/// The last grades of the student's code.
+/// The latest grades of the student's code.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct SavedGrades {
     /// Keyed by the test's id.
     pub(crate) tests: BTreeMap<String, SavedGrade>,
 }
 
-/// The last grade of one test.
+/// The latest grade of one test.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct SavedGrade {
     /// The hash of the student's files when they were graded.
@@ -33,16 +33,16 @@ pub(crate) struct SavedGrade {
     pub(crate) class: Option<Class>,
     /// The failure in one line.
     pub(crate) summary: String,
-    /// The cause of the failure, equal for failures that probably have the same one.
+    /// The cause of the failure. Failures that probably share a root cause have the same value.
     pub(crate) cause: String,
-    /// True if the cause is a line of source.
+    /// True if the cause is a source line.
     pub(crate) is_line: bool,
-    /// What the failure's report shows. Files of earlier kits do not say it.
+    /// The kind of evidence in the report. Missing in files written by older kits.
     #[serde(default)]
     pub(crate) evidence: Option<Evidence>,
     /// The seed that failed, if one did.
     pub(crate) seed: Option<u64>,
-    /// The number of seeds that passed. Files of earlier kits do not say it.
+    /// The number of seeds that passed. Missing in files written by older kits.
     #[serde(default)]
     pub(crate) passed: u64,
 }
@@ -69,17 +69,17 @@ impl SavedGrades {
         self.tests.get(id).is_some_and(|last| last.class.is_none())
     }
 
-    /// True if the test judges the servers and has not passed.
+    /// True if the test applies to the servers and has not passed.
     pub(crate) fn is_open(&self, id: &str) -> bool {
         !self.has_passed(id) && self.is_judged(id)
     }
 
-    /// False if the test could not judge the servers.
+    /// False if the test could not check the servers.
     pub(crate) fn is_judged(&self, id: &str) -> bool {
         self.tests.get(id).is_none_or(|last| last.class != Some(Class::NotJudged))
     }
 
-    /// True if the stage counts: it is not a further one, or it was graded anyway.
+    /// True if the stage counts: it is required, or it has been graded.
     pub(crate) fn counts(&self, stage: &Stage) -> bool {
         !stage.is_further || self.of_stage(&stage.id).next().is_some()
     }
@@ -113,12 +113,12 @@ impl Changes {
     }
 }
 
-/// Reads the last grades; before the first grading there are none.
+/// Reads the latest grades; empty if nothing has been graded yet.
 pub(crate) fn read(kit: &Kit) -> Result<SavedGrades, Error> {
     read_note(kit, GRADES)
 }
 
-/// Saves new grades. Returns all of the last grades, and what has changed.
+/// Saves new grades. Returns all the latest grades, and the changes.
 pub(crate) fn update(
     kit: &Kit,
     binaries: &Binaries,
@@ -134,11 +134,10 @@ pub(crate) fn update(
     Ok((status, changes))
 }
 
-/// The file of the last grades.
+/// The file that stores the latest grades.
 const GRADES: &str = "status.json";
 
-/// Reads one of the command's own files. A file that is missing, damaged or from an older kit counts as
-/// empty.
+/// Reads one of the command's state files. A file that is missing, corrupt or from an older kit is treated as empty.
 pub(crate) fn read_note<T: DeserializeOwned + Default>(kit: &Kit, name: &str) -> Result<T, Error> {
     let path = folder(kit).join(name);
     match fs::read_to_string(&path) {
@@ -148,7 +147,7 @@ pub(crate) fn read_note<T: DeserializeOwned + Default>(kit: &Kit, name: &str) ->
     }
 }
 
-/// Writes such a file.
+/// Writes one of the command's state files.
 pub(crate) fn write_note<T: Serialize>(kit: &Kit, name: &str, note: &T) -> Result<(), Error> {
     let text = serde_json::to_string_pretty(note).expect("a note consists of plain data");
     disk::write(&folder(kit).join(name), text)

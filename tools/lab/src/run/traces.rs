@@ -1,4 +1,4 @@
-//! Trace files. Each test's last run that failed is kept in the target folder.
+//! Trace files. The last failing run of each test is kept in the target folder.
 
 use std::fs;
 use std::io::{ErrorKind, Read};
@@ -13,27 +13,27 @@ use crate::kit::Kit;
 use crate::os::archive::gzip;
 use crate::os::disk;
 
-/// The first bytes of everything that gzip has packed.
+/// The gzip magic number.
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 
-/// A trace file, packed as it is on disk.
+/// A compressed trace file, as stored on disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PackedTrace(Vec<u8>);
 
 impl PackedTrace {
-    /// Packs the text of a trace file.
+    /// Compresses the text of a trace file.
     pub(crate) fn of(text: &str) -> PackedTrace {
         PackedTrace(gzip(text.as_bytes()))
     }
 
-    /// Reads a trace file, and unpacks it.
+    /// Reads and parses a trace file.
     ///
     /// # Errors
     ///
-    /// If the file is missing, damaged or something else.
+    /// If the file is missing, corrupt or not a trace file.
     pub fn read(file: &Path) -> Result<(PackedTrace, TraceFile), Error> {
         let bytes = fs::read(file).map_err(|error| Error::file("read", file, &error))?;
-        // Somebody may have unpacked it.
+        // The file may have been decompressed by hand.
         let packed = if bytes.starts_with(b"{") { PackedTrace(gzip(&bytes)) } else { PackedTrace(bytes) };
         match packed.open() {
             Ok(trace) => Ok((packed, trace)),
@@ -41,11 +41,11 @@ impl PackedTrace {
         }
     }
 
-    /// Unpacks it.
+    /// Decompresses and parses the trace.
     ///
     /// # Errors
     ///
-    /// If it is something else, or damaged.
+    /// If it is corrupt or not a trace file.
     pub(crate) fn open(&self) -> Result<TraceFile, Unreadable> {
         if !self.0.starts_with(&GZIP) {
             return Err(Unreadable::Foreign);
@@ -61,12 +61,12 @@ impl PackedTrace {
         }
     }
 
-    /// Its bytes.
+    /// The compressed bytes.
     pub(crate) fn bytes(&self) -> &[u8] {
         &self.0
     }
 
-    /// Writes it to a file.
+    /// Writes the trace to a file.
     ///
     /// # Errors
     ///
@@ -76,7 +76,7 @@ impl PackedTrace {
     }
 }
 
-/// Keeps the trace of a test's last run that failed.
+/// Saves the trace of a test's last failing run.
 ///
 /// # Errors
 ///
@@ -98,7 +98,7 @@ pub(crate) fn forget(kit: &Kit, test: &Test) -> Result<(), Error> {
     }
 }
 
-/// The trace of a test's last run that failed, packed and unpacked; `None` if none was kept.
+/// The trace of a test's last failing run, both compressed and parsed; `None` if none was saved.
 ///
 /// # Errors
 ///
@@ -115,7 +115,7 @@ fn place(kit: &Kit, test: &Test) -> PathBuf {
     kit.target().join("lab/traces").join(format!("{}.trace", file_name(&test.id)))
 }
 
-/// The id of a test as a part of a file's name.
+/// Converts a test id for use in a file name.
 pub fn file_name(id: &str) -> String {
     id.replace("::", "-")
 }
@@ -157,8 +157,8 @@ pub(crate) fn with_groups() -> TraceFile {
         writer.request_arrived(ms(30 * call + 1), 1, call, call);
     }
     writer.failed_shard(3);
-    let trace =
-        writer.finish(["tester", "X0", "X1", "X2", "Y0", "Y1", "Y2", "kit", "K0"].map(String::from).into());
+    let trace = writer
+        .finish(["tester", "X0", "X1", "X2", "Y0", "Y1", "Y2", "config", "K0"].map(String::from).into());
     let verdict = Verdict { at_us: 30_000_000, summary: "K0 hangs".into(), told, ..Verdict::default() };
     TraceFile::new(Run { length_us: verdict.at_us, ..Run::default() }, &trace, Some(verdict))
 }

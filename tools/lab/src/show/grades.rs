@@ -1,5 +1,5 @@
-//! The results of `cargo lab test`: a line for each test that passed, one for each cause of failures, the
-//! most telling reports, and the points.
+//! The results of `cargo lab test`: one line per passed test, one per cause of failure, the most informative reports,
+//! and the score.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -27,7 +27,7 @@ pub fn grade_line(grade: &Grade) -> String {
         }
         Some(failure) if failure.class == Class::NotStarted => (painted(DULL, "not started"), String::new()),
         Some(failure) if failure.class == Class::NotJudged => {
-            (painted(DULL, "not judged "), "the servers use their own messages".into())
+            (painted(DULL, "not checked"), "the servers use their own messages".into())
         }
         Some(failure) => {
             let place = grade.failed_seed().map(|seed| format!("seed {seed}: ")).unwrap_or_default();
@@ -54,7 +54,7 @@ pub(crate) fn results(catalog: &Catalog, grades: &Grades, code: Code, width: usi
         let more = reported.len() - REPORTS_SHOWN;
         let (causes, have) = if more == 1 { ("cause", "has") } else { ("causes", "have") };
         text.push_str(&format!(
-            "\n{more} more {causes} {have} a report, too: cargo lab replay ID --seed S{}\n",
+            "\n{more} more {causes} {have} a report; see cargo lab replay ID --seed S{}\n",
             code.suffix
         ));
     }
@@ -66,12 +66,12 @@ pub(super) fn most_informative(grades: &Grades) -> Option<&FailureReport> {
     causes(grades).first().filter(|cause| cause.has_report()).map(Cause::failure)
 }
 
-/// The grades that show the causes of failures, the most telling first.
+/// One representative grade for each cause of failure, the most informative first.
 pub fn telling(grades: &Grades) -> Vec<&Grade> {
     causes(grades).iter().filter(|cause| cause.has_report()).map(|cause| cause.first().0).collect()
 }
 
-/// Formats a failure that is told while other tests still run.
+/// Formats a failure that is reported while other tests are still running.
 pub(crate) fn early_failure(grade: &Grade, width: usize) -> String {
     let cause = Cause { grades: grade.failure().map(|failure| (grade, failure)).into_iter().collect() };
     format!("{}{:NAMES$}The other tests are still running.\n", cause.line(width), "")
@@ -83,12 +83,12 @@ struct Cause<'a> {
     grades: Vec<(&'a Grade, &'a FailureReport)>,
 }
 
-/// Groups the failures by their cause, the most telling first.
+/// Groups the failures by cause, the most informative first.
 fn causes(grades: &Grades) -> Vec<Cause<'_>> {
     let mut causes: Vec<Cause<'_>> = Vec::new();
     for grade in &grades.0 {
         let Some(failure) = grade.failure() else { continue };
-        // Tests of unfinished code, and tests that cannot judge it, need only one line.
+        // Tests that reach unimplemented code, or that cannot check the code, share a single line.
         let is_alike = |other: &FailureReport| match failure.class {
             Class::NotStarted | Class::NotJudged => other.class == failure.class,
             _ => other.cause == failure.cause && other.class != Class::NotStarted,
@@ -103,7 +103,7 @@ fn causes(grades: &Grades) -> Vec<Cause<'_>> {
 }
 
 impl<'a> Cause<'a> {
-    /// The most telling failure, and its test.
+    /// The most informative failure, and its test.
     fn first(&self) -> (&'a Grade, &'a FailureReport) {
         let first = self.grades.iter().min_by_key(|(grade, failure)| rank(&grade.test, failure));
         *first.expect("a cause has a failure")
@@ -138,10 +138,10 @@ impl<'a> Cause<'a> {
             Class::NotStarted => {
                 let word = painted(DULL, "not started");
                 let first = &self.grades[0].0.test.id;
-                format!("{word}  {:>5}  {count}, from {first} on\n", format!("0/{possible}"))
+                format!("{word}  {:>5}  {count}, starting with {first}\n", format!("0/{possible}"))
             }
             Class::NotJudged => {
-                let word = painted(DULL, "not judged ");
+                let word = painted(DULL, "not checked");
                 format!("{word}  {:>5}  {count}, because the servers use their own messages\n", "-")
             }
             _ => {
@@ -149,7 +149,7 @@ impl<'a> Cause<'a> {
                 let (word, points) = (painted(BAD, "FAIL       "), format!("0/{possible}"));
                 let mut text = format!("{word}  {points:>5}  {}{more}{seed}\n", grade.test.id);
                 for line in wrapped(&failure.summary, width.saturating_sub(NAMES)) {
-                    writeln!(text, "{:NAMES$}{line}", "").expect("a String takes any text");
+                    writeln!(text, "{:NAMES$}{line}", "").expect("writing to a String cannot fail");
                 }
                 text
             }
@@ -173,13 +173,13 @@ fn points(catalog: &Catalog, grades: &Grades) -> String {
         let (id, title) = (stage.id.to_uppercase(), &stage.title);
         let (passed, points) = (format!("{passed}/{judged}"), format!("{scored}/{possible}"));
         writeln!(text, "{id:<5}  {title:<width$}  {passed:>6}  {points:>6}")
-            .expect("a String takes any text");
+            .expect("writing to a String cannot fail");
     }
     let total = format!("{}/{}", grades.points(), grades.max_points());
     text + &format!("total  {:<width$}  {:>6}  {total:>6}\n", "", "")
 }
 
-/// Explains the points where they are not obvious.
+/// Notes that explain the score where it is not obvious.
 fn notes(grades: &Grades, code: Code) -> String {
     let mut text = String::new();
     let started = grades.0.iter().filter(|grade| grade.class() != Some(Class::NotStarted));
@@ -189,31 +189,31 @@ fn notes(grades: &Grades, code: Code) -> String {
     text.extend(graded_on);
     if grades.0.iter().any(Grade::has_own_messages) {
         text.push_str(
-            "\nThe servers use their own messages, so they were judged only by what their services see.\n",
+            "\nThe servers use their own messages, so only the behaviour visible to their services was checked.\n",
         );
     }
     let starts_election_immediately =
         |grade: &&Grade| grade.test.stage() == "2a" && grade.starts_election_immediately();
     if code.is_students() && grades.0.iter().filter(starts_election_immediately).count() > 1 {
         text.push_str(
-            "\nA hint: your servers stand for election as soon as they start. That is safe, but after a power \
-             failure all of them stand at the same time. Give the first election a random wait, too.\n",
+            "\nHint: your servers start an election immediately on startup. That is safe, but after a power \
+             failure they all become candidates at the same time. Randomize the first election timeout as well.\n",
         );
     }
     if let Some(said) = grades.not_judged().describe() {
-        text.push_str(&format!("{}.\nThe points above leave them out.\n", capitalized(&said)));
+        text.push_str(&format!("{}.\nThe score above excludes them.\n", capitalized(&said)));
     }
     text
 }
 
-/// Says what a lab was graded on, if it builds on others: a failure can come from there.
+/// Names the code that a lab ran on top of, if any, because a failure may originate there.
 fn below(lab: &str, code: Code) -> String {
     let labs = up_to_lab(lab);
     let below = labs.iter().rev().skip(1).map(|lab| format!("the {} in `{}`", lab.title, lab.package));
     let below = below.collect::<Vec<_>>().join(" and ");
     match code.given {
         _ if below.is_empty() => String::new(),
-        Given::Nothing => format!("\nLab {lab} was graded on {below}.\n"),
+        Given::Nothing => format!("\nLab {lab} was graded on top of {below}.\n"),
         _ => code.about_given.into(),
     }
 }
@@ -236,7 +236,7 @@ fn capitalized(text: &str) -> String {
     letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
 }
 
-/// Some names, and how many more there are.
+/// Lists the first `shown` names, followed by a count of the rest.
 fn some(names: &[String], shown: usize) -> String {
     let listed = names.iter().take(shown).map(String::as_str).collect::<Vec<_>>().join(", ");
     if names.len() > shown { format!("{listed} and {} more", names.len() - shown) } else { listed }

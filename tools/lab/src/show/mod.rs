@@ -1,6 +1,6 @@
 //! What `cargo lab` prints: grades, progress, replays and traces.
 //!
-//! Each screen is made as text for a terminal of a given width, and printed by the caller.
+//! Each screen is rendered as text for a terminal of a given width, and printed by the caller.
 
 mod grades;
 mod json;

@@ -32,7 +32,7 @@ pub(crate) fn replay(run: &TestRun, width: usize) -> Result<String, Error> {
         let time = *virtual_ms as f64 / 1000.0;
         text.push_str(&format!("\n{}  seed {seed}  {time:.3} virtual s  trace {trace_hash}\n", run.id));
         for (name, value) in measures {
-            writeln!(text, "  {name} = {value:.3}").expect("a String takes any text");
+            writeln!(text, "  {name} = {value:.3}").expect("writing to a String cannot fail");
         }
     }
     match run.failure() {

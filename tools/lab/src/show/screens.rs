@@ -1,4 +1,4 @@
-//! Golden screens, for a terminal of 80 columns.
+//! Snapshot tests of the screens, for an 80-column terminal.
 
 use insta::assert_snapshot;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::run::traces::PackedTrace;
 
 const WIDTH: usize = 80;
 
-/// Takes the colours out, and keeps the screens with the package's other golden files.
+/// Strips the colours and compares the screen with its snapshot, which is stored with the package's other snapshots.
 fn check(name: &str, screen: &str) {
     let plain = anstream::adapter::strip_str(screen).to_string();
     assert!(plain.lines().all(|line| line.chars().count() <= WIDTH), "a line is too long:\n{plain}");
@@ -25,7 +25,7 @@ fn check(name: &str, screen: &str) {
 }
 
 fn failure(class: Class, cause: &str, evidence: Evidence, summary: &str) -> FailureReport {
-    let event = "S0  19.228612  <- S2 #385 RequestVote(term 4, for S2, last 0@0), which came back late";
+    let event = "S0  19.228612  <- S2 #385 RequestVote(term 4, for S2, last 0@0), which arrived late";
     let report = format!("FAIL  ({class})\n  {summary}\n  checked   {cause}\n    {event}\n");
     FailureReport { class, cause: cause.into(), evidence, summary: summary.into(), report }
 }
@@ -42,7 +42,7 @@ fn outcome(id: &str) -> Outcome {
         Class::Stuck,
         "labraft/src/raft.rs:214:30",
         Evidence::Line,
-        "deadlock: 'apply' holds the lock that it took at labraft/src/raft.rs:214:30 while it sends",
+        "deadlock: 'apply' holds the lock it acquired at labraft/src/raft.rs:214:30 while sending",
     );
     match id {
         "2b::start_appends" | "2b::append_table" => Outcome::Passed,
@@ -52,7 +52,7 @@ fn outcome(id: &str) -> Outcome {
             Class::NotStarted,
             "labraft/src/raft.rs:99:9",
             Evidence::Line,
-            "write this next, in labraft/src/raft.rs:99:9: 2B: send what is committed to `apply`",
+            "write this next, in labraft/src/raft.rs:99:9: 2B: send committed entries to `apply`",
         )),
     }
 }
@@ -98,11 +98,11 @@ fn a_lab_names_what_it_was_graded_on_once() {
         run: run(&test.id, Outcome::Passed),
         partial: None,
     };
-    // The stages of lab 3 are not next to each other.
+    // The stages of lab 3 are not contiguous.
     let grades =
         Grades(["3a", "2e", "3c"].into_iter().flat_map(|id| catalog.tests_of(id)).map(grade).collect());
     let screen = results(&catalog, &grades, Code::STUDENT, WIDTH);
-    assert_eq!(screen.matches("Lab 3 was graded on").count(), 1, "{screen}");
+    assert_eq!(screen.matches("Lab 3 was graded on top of").count(), 1, "{screen}");
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn the_progress_in_the_middle_of_a_stage() {
         &status(&catalog, &SavedGrades::default(), catalog.stage("2a"), |_| false, WIDTH),
     );
     let with_raft = status(&catalog, &SavedGrades::default(), None, |stage| stage.lab() == "2", WIDTH);
-    assert_eq!(with_raft.matches("comes with the kit").count(), 4, "{with_raft}");
+    assert_eq!(with_raft.matches("included in the kit").count(), 4, "{with_raft}");
 }
 
 fn remembered(outcome: Outcome) -> SavedGrade {
@@ -209,7 +209,7 @@ fn a_watched_stage_never_takes_more_than_the_screen() {
     let catalog = Catalog::load().unwrap();
     let changes = Changes { green: vec!["2b::append_table".into()], red: Vec::new() };
     let next = "Next: 2b::sends_entries, task 4 of handouts/src/2b-log.md\n".to_owned();
-    let warning = "labraft/src/raft.rs:80: `std::thread::sleep` stops all servers, in real time; use \
+    let warning = "labraft/src/raft.rs:80: `std::thread::sleep` blocks all servers in real time; use \
                    `labrpc::thread::sleep`";
     let shown = WatchScreen {
         warnings: vec![warning.into()],

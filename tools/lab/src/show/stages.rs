@@ -1,4 +1,4 @@
-//! The student's progress: a line for each stage, and the tests of the one to work on.
+//! The progress screen: one line per stage, followed by the tests of the current stage.
 
 use std::fmt::Write as _;
 
@@ -11,7 +11,7 @@ use crate::terminal::{BAD, DULL, GOOD, STRONG, painted, wrapped};
 /// The number of causes and tests that are listed for the current stage.
 const SHOWN: usize = 5;
 
-/// The columns at which the names of tests begin, and their titles.
+/// The columns at which test ids and titles begin.
 const NAMES: usize = 15;
 const TITLES: usize = 46;
 
@@ -23,13 +23,14 @@ pub(crate) fn status(
     is_given: impl Fn(&Stage) -> bool,
     width: usize,
 ) -> String {
-    let (counting, further): (Vec<&Stage>, Vec<&Stage>) =
+    let (counting, optional): (Vec<&Stage>, Vec<&Stage>) =
         catalog.stages.iter().partition(|stage| last.counts(stage));
     let mut text: String =
         counting.into_iter().map(|stage| line(catalog, last, stage, is_given(stage))).collect();
-    for Stage { id, title, .. } in further {
-        let begin = painted(DULL, format!("further: cargo lab test {id}"));
-        writeln!(text, "{}  {title:<30}  {begin}", id.to_uppercase()).expect("a String takes any text");
+    for Stage { id, title, .. } in optional {
+        let begin = painted(DULL, format!("optional: cargo lab test {id}"));
+        writeln!(text, "{}  {title:<30}  {begin}", id.to_uppercase())
+            .expect("writing to a String cannot fail");
     }
     if let Some(stage) = current {
         text.push_str(&expanded(catalog, last, stage, width));
@@ -45,7 +46,7 @@ fn line(catalog: &Catalog, last: &SavedGrades, stage: &Stage, is_given: bool) ->
     let scored: u32 = passed.iter().map(|test| test.points).sum();
     let heading = painted(STRONG, format!("{}  {:<30}", stage.id.to_uppercase(), stage.title));
     if passed.is_empty() && is_given {
-        return format!("{heading}  {}\n", painted(DULL, "comes with the kit"));
+        return format!("{heading}  {}\n", painted(DULL, "included in the kit"));
     }
     let points = format!("{scored}/{possible}");
     let tests = format!("{}/{} tests", passed.len(), judged.len());
@@ -76,7 +77,7 @@ impl Open<'_> {
             let is_beside = number == 0 && column == TITLES && NAMES + name.len() < TITLES;
             let indent = if is_beside { TITLES - NAMES - name.len() } else { column };
             let end = if is_beside { "" } else { "\n" };
-            write!(text, "{end}{:indent$}{line}", "").expect("a String takes any text");
+            write!(text, "{end}{:indent$}{line}", "").expect("writing to a String cannot fail");
         }
         text + "\n"
     }
@@ -100,7 +101,7 @@ fn expanded(catalog: &Catalog, last: &SavedGrades, stage: &Stage, width: usize) 
     text.extend(open.iter().take(SHOWN).map(|open| open.lines(width)));
     let more: usize = open.iter().skip(SHOWN).map(|open| open.tests.len()).sum();
     if more > 0 {
-        writeln!(text, "  and {more} more; tests/catalog.toml lists all").expect("a String takes any text");
+        writeln!(text, "  and {more} more; see tests/catalog.toml").expect("writing to a String cannot fail");
     }
     text
 }

@@ -1,8 +1,8 @@
 //! A trace as a table: a line for each event, a column for each server.
 //!
-//! Each event has a line of its own. So on a narrow terminal the columns can be close together, and the text of an
-//! event continues across the columns to its right. In a file or a pipe, each event is one whole line that
-//! begins with the time and the server's name.
+//! Because each event has its own line, the columns can be close together on a narrow terminal, with the text of an
+//! event extending across the columns to its right. In a file or a pipe, each event is a single unwrapped line that
+//! starts with the time and the server's name.
 //!
 //! The servers of several groups would not fit side by side, so each group has one column, unless it is shown alone.
 
@@ -15,15 +15,15 @@ use labtrace::{Kind, Row, TraceFile, seconds};
 use crate::error::Error;
 use crate::terminal::{BAD, DULL, STRONG, fitted, painted, wrapped};
 
-/// The columns before those of the servers: the time, and a gap.
+/// The width of the time column, including the gap after it.
 const TIME: usize = 12;
 
-/// The least room for the text of the last column, which most events fit in, and the most for that of any column unless
-/// it is wider.
+/// The minimum text width of the last column, which is enough for most events, and the maximum text width of any
+/// column unless the column itself is wider.
 const ROOM_MIN: usize = 56;
 const ROOM_MAX: usize = 70;
 
-/// The colours of the servers. Red means failure, and yellow is the test's.
+/// The colours of the servers. Red is reserved for failures, and yellow for the tester.
 const COLOURS: [AnsiColor; 6] = [
     AnsiColor::Cyan,
     AnsiColor::Magenta,
@@ -33,20 +33,20 @@ const COLOURS: [AnsiColor; 6] = [
     AnsiColor::BrightMagenta,
 ];
 
-/// The name that `--only` has for all clients.
+/// The `--only` value that selects all clients.
 const CLIENTS: &str = "clients";
 
 /// Which events of a trace to show.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Filter {
-    /// The first and the last moment, in virtual time.
+    /// The inclusive time range, in virtual time.
     pub(crate) from: Option<Duration>,
     pub(crate) to: Option<Duration>,
     /// The names of nodes, or the letters of groups; empty for all.
     pub(crate) only: Vec<String>,
-    /// Parts of the names of messages and other events; empty for all.
+    /// Substrings of the names of messages and other events; empty for all.
     pub(crate) kinds: Vec<String>,
-    /// An index of the log.
+    /// A log index.
     pub(crate) index: Option<usize>,
 }
 
@@ -63,15 +63,15 @@ impl Filter {
     }
 }
 
-/// True if `name` is that of a node, of its group, or of all clients if it is no server.
+/// True if `name` refers to `node`: by its own name, by its group's letter or, for a client, by `clients`.
 fn stands_for(trace: &TraceFile, name: &str, node: usize) -> bool {
     name.eq_ignore_ascii_case(&trace.names[node])
         || trace.group_of(node).is_some_and(|group| name.eq_ignore_ascii_case(&group.letter.to_string()))
         || (node > trace.servers && name.eq_ignore_ascii_case(CLIENTS))
 }
 
-/// True if a text names the entry at `index`, as in `7@2` or `entry 7`, or has left it out of a list, as in `3@1 "a" ..
-/// 9@2 "b"`.
+/// True if a text mentions the entry at `index`, as in `7@2` or `entry 7`, or elides it from a list, as in
+/// `3@1 "a" .. 9@2 "b"`.
 fn mentions(text: &str, index: usize) -> bool {
     let is_entry = |rest: &str| {
         let digits = rest.split(|letter: char| !letter.is_ascii_digit()).next();
@@ -89,11 +89,11 @@ fn mentions(text: &str, index: usize) -> bool {
     named.contains(&index) || (text.contains(" .. ") && named.windows(2).any(is_left_out))
 }
 
-/// Formats the events of a run that `filter` lets through, for a terminal of this width.
+/// Formats the events of a run that match `filter`, for a terminal of this width.
 ///
 /// # Errors
 ///
-/// If `filter` names a server that the run does not have.
+/// If `filter` names a server that is not part of the run.
 pub(crate) fn trace(trace: &TraceFile, filter: &Filter, width: usize) -> Result<String, Error> {
     let is_known = |name: &&String| {
         name.eq_ignore_ascii_case(CLIENTS) || (1..trace.names.len()).any(|node| stands_for(trace, name, node))
@@ -101,11 +101,11 @@ pub(crate) fn trace(trace: &TraceFile, filter: &Filter, width: usize) -> Result<
     if let Some(unknown) = filter.only.iter().find(|name| !is_known(name)) {
         let groups = trace.groups.iter().map(|group| group.letter.to_string());
         let names = groups.chain(trace.names.iter().skip(1).cloned()).collect::<Vec<_>>().join(", ");
-        return Err(Error::Usage(format!("there is no server '{unknown}' in this run; it has {names}")));
+        return Err(Error::Usage(format!("there is no server '{unknown}' in this run; choose from {names}")));
     }
     let rows: Vec<Row<'_>> = trace.rows().into_iter().filter(|row| filter.matches(trace, row)).collect();
     if rows.is_empty() {
-        return Ok(format!("none of the {} events matches your options\n", trace.len()));
+        return Ok(format!("none of the {} events matches your filters\n", trace.len()));
     }
     let verdict = trace.verdict.as_ref().map_or(String::new(), |verdict| {
         let text = fitted(&format!("FAIL  {}", verdict.summary), width);
@@ -115,7 +115,7 @@ pub(crate) fn trace(trace: &TraceFile, filter: &Filter, width: usize) -> Result<
     Ok(table(trace, &rows, width) + &verdict)
 }
 
-/// Formats some events of a trace.
+/// Formats `rows` as a table.
 pub(super) fn table(trace: &TraceFile, rows: &[Row<'_>], width: usize) -> String {
     if width == usize::MAX {
         let line = |row: &Row<'_>| {
@@ -130,10 +130,10 @@ pub(super) fn table(trace: &TraceFile, rows: &[Row<'_>], width: usize) -> String
     text
 }
 
-/// Where the columns of a table begin.
+/// The column layout of a table.
 struct Columns {
     width: usize,
-    /// The distance from one to the next.
+    /// The distance between columns.
     step: usize,
     /// The first node of each column, and its heading.
     headings: Vec<(usize, String)>,
@@ -153,13 +153,13 @@ impl Columns {
         }
         let count = headings.len().max(1);
         let even = width.saturating_sub(TIME) / count;
-        // Where equal columns would be too narrow, texts continue to the right, and the last column needs room.
+        // If equal columns would be too narrow, text extends to the right, so the last column needs extra room.
         let narrow = width.saturating_sub(TIME + ROOM_MIN) / count.saturating_sub(1).max(1);
         let step = if even >= ROOM_MIN { even } else { narrow }.clamp(3, ROOM_MAX);
         Columns { width, step, headings }
     }
 
-    /// The number of a node's column; all clients share one.
+    /// The index of a node's column; all clients share one.
     fn column(&self, node: usize) -> usize {
         self.headings.iter().rposition(|(first, _)| *first <= node).unwrap_or(0)
     }
@@ -172,7 +172,7 @@ impl Columns {
         let mut line = format!("{:>10}", "t");
         for (node, name) in &self.headings {
             let gap = self.start(*node).saturating_sub(line.chars().count());
-            write!(line, "{:gap$}{name}", "").expect("a String takes any text");
+            write!(line, "{:gap$}{name}", "").expect("writing to a String cannot fail");
         }
         format!("{}\n", painted(STRONG, line))
     }
@@ -195,13 +195,14 @@ impl Columns {
         let room = self.width.saturating_sub(start).min(ROOM_MAX.max(self.step - 2));
         for (number, part) in wrapped(&says, room).into_iter().enumerate() {
             let (time, gap) = if number == 0 { (&*time, start - time.len()) } else { ("", start) };
-            writeln!(text, "{time}{:gap$}{}", "", painted(style, part)).expect("a String takes any text");
+            writeln!(text, "{time}{:gap$}{}", "", painted(style, part))
+                .expect("writing to a String cannot fail");
         }
     }
 }
 
-/// An event without the sender that its request names, which the column or the arrow shows already. A request that names
-/// another server than its sender is left as it is.
+/// Removes the sender from a request's text, since the column or the arrow already shows it. A request that names a
+/// server other than its sender is left unchanged.
 fn without_sender(event: &str, own: &str) -> String {
     let sender = event.strip_prefix("<- ").and_then(|rest| rest.split(' ').next()).unwrap_or(own);
     event.replacen(&format!(", from {sender}"), "", 1).replacen(&format!(", for {sender}"), "", 1)

@@ -1,4 +1,4 @@
-//! The screen of `cargo lab watch`, which is never longer than the terminal.
+//! The screen of `cargo lab watch`, which always fits the height of the terminal.
 
 use super::changes;
 use super::grades::most_informative;
@@ -6,7 +6,7 @@ use crate::run::grade::{Grade, Grades};
 use crate::run::saved_grades::Changes;
 use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, fitted, painted};
 
-/// The number of tests that are named where some have changed.
+/// The maximum number of changed tests to list.
 const CHANGES_SHOWN: usize = 4;
 
 /// The content of the screen after a change.
@@ -42,7 +42,8 @@ pub(crate) fn watched(watched: &WatchScreen, size: Size) -> String {
     // Colours are added last, because they take up no space.
     let warnings = fitted(&warnings, size.columns).replace("warning:", &painted(DULL, "warning:"));
     let above = format!("{heading}\n{warnings}{}", changes(&watched.changes, CHANGES_SHOWN, size.columns));
-    let below = format!("{}q quits; every save grades again\n", fitted(&watched.next, size.columns));
+    let below =
+        format!("{}Press q to quit. Saving a file reruns the tests.\n", fitted(&watched.next, size.columns));
     let report = watched.grades.as_ref().and_then(most_informative).map(|failure| failure.report.as_str());
     let body = fitted(report.unwrap_or(&watched.error), size.columns);
     // Two empty lines separate the parts, and the cursor needs the last line.
@@ -50,7 +51,7 @@ pub(crate) fn watched(watched: &WatchScreen, size: Size) -> String {
     format!("{above}\n{}\n{below}", cut(&body, size.rows.saturating_sub(taken)))
 }
 
-/// The first lines of a text, and the number of the others.
+/// Truncates a text to `room` lines, ending with a count of the omitted lines.
 fn cut(text: &str, room: usize) -> String {
     let count = text.lines().count();
     if count <= room {

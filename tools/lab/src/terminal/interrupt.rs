@@ -1,6 +1,7 @@
-//! Ctrl-C.
+//! Handles Ctrl-C.
 //!
-//! An interrupted command kills its test processes and compilers, saves nothing, says so, and exits with 4.
+//! An interrupted command kills its test processes and compilers, saves nothing, reports the interruption, and exits
+//! with code 4.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,20 +10,20 @@ use crate::error::Error;
 
 static REQUESTED: AtomicBool = AtomicBool::new(false);
 
-/// Ends the processes that this command has started.
+/// Kills the processes that this command has started.
 static END_CHILDREN: OnceLock<fn()> = OnceLock::new();
 
-/// Records Ctrl-C from now on instead of ending this process, and then calls `end_children`.
+/// Installs a Ctrl-C handler that records the interruption and calls `end_children`, instead of exiting.
 ///
 /// # Errors
 ///
-/// If this process already handles it.
+/// If a handler is already installed.
 pub(crate) fn watch(end_children: fn()) -> Result<(), Error> {
     END_CHILDREN.get_or_init(|| end_children);
     ctrlc::set_handler(request).map_err(|error| Error::Kit(format!("cannot handle Ctrl-C: {error}")))
 }
 
-/// Does what Ctrl-C does.
+/// Interrupts the command as if Ctrl-C had been pressed.
 pub(crate) fn request() {
     REQUESTED.store(true, Ordering::SeqCst);
     if let Some(end_children) = END_CHILDREN.get() {

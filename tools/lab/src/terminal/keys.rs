@@ -1,4 +1,4 @@
-//! A key that ends the command, like Ctrl-C.
+//! A key that quits the command, like Ctrl-C.
 
 use std::io::Read;
 use std::thread;
@@ -17,7 +17,7 @@ impl Keys {
     pub(crate) fn quit_with(key: u8) -> Keys {
         thread::spawn(move || {
             let mut pressed = std::io::stdin().lock().bytes().map_while(Result::ok);
-            // At the end of the input no key can be pressed; Ctrl-C still works.
+            // Once standard input is closed, only Ctrl-C works.
             if pressed.any(|byte| byte == key) {
                 interrupt::request();
             }
@@ -29,7 +29,7 @@ impl Keys {
     }
 }
 
-/// Makes the terminal pass on each key at once. Returns its earlier settings, or `None` without a terminal.
+/// Turns off line buffering and echo. Returns the previous settings, or `None` if there is no terminal.
 #[cfg(unix)]
 fn pass_keys_on() -> Option<rustix::termios::Termios> {
     use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
@@ -45,7 +45,7 @@ fn pass_keys_on() -> Option<rustix::termios::Termios> {
 impl Drop for Keys {
     fn drop(&mut self) {
         if let Some(before) = &self.before {
-            // If the terminal is gone, so are its settings.
+            // If the terminal is gone, there is nothing to restore.
             let _ =
                 rustix::termios::tcsetattr(std::io::stdin(), rustix::termios::OptionalActions::Now, before);
         }

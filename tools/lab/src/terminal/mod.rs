@@ -1,6 +1,6 @@
 //! Writing to the terminal: results to standard output, errors to standard error.
 //!
-//! Colours appear only on a terminal, and not where `NO_COLOR` is set or `TERM` is `dumb`.
+//! Colours are used only on a terminal, and not if `NO_COLOR` is set or `TERM` is `dumb`.
 
 pub mod interrupt;
 pub(crate) mod keys;
@@ -13,22 +13,23 @@ use anstyle::{AnsiColor, Style};
 
 use crate::error::Error;
 
-/// The style of success.
+/// The style for success.
 pub const GOOD: Style = AnsiColor::Green.on_default();
-/// The style of failure.
+/// The style for failure.
 pub const BAD: Style = AnsiColor::Red.on_default();
-/// The style of everything in between.
+/// The style for warnings and neutral states.
 pub const DULL: Style = AnsiColor::Yellow.on_default();
-/// The style of headings.
+/// The style for headings.
 pub const STRONG: Style = Style::new().bold();
 
-/// Prints to standard output. If that fails, the process ends: with 0 if the reader has closed the pipe, else with 3.
+/// Prints to standard output. If that fails, the process exits: with code 0 if the reader closed the pipe, otherwise
+/// 3.
 pub fn put(text: impl Display) {
     let mut out = anstream::stdout().lock();
     end_unless_printed(write!(out, "{text}").and_then(|()| out.flush()));
 }
 
-/// Prints the content of a file, whatever its encoding is. Otherwise, this is like [`put`].
+/// Like [`put`], but prints raw bytes in any encoding.
 pub fn put_bytes(bytes: &[u8]) {
     let mut out = std::io::stdout().lock();
     end_unless_printed(out.write_all(bytes).and_then(|()| out.flush()));
@@ -43,16 +44,16 @@ fn end_unless_printed(printed: std::io::Result<()>) {
 
 /// Prints a line to standard error.
 pub(crate) fn say(text: impl Display) {
-    // If standard error is closed, nobody needs the message.
+    // If standard error is closed, the message can be dropped.
     let _ = writeln!(anstream::stderr(), "{text}");
 }
 
-/// Puts a text in a style.
+/// Applies a style to a text.
 pub fn painted(style: Style, text: impl Display) -> String {
     format!("{style}{text}{style:#}")
 }
 
-/// Prints what went wrong to standard error.
+/// Prints an error to standard error.
 pub(crate) fn print_error(error: &Error) {
     say(format_args!("{} {error}", painted(BAD, "cargo lab:")));
 }
@@ -65,7 +66,7 @@ pub(crate) struct Size {
 }
 
 impl Size {
-    /// The size of a terminal that does not report its own.
+    /// The fallback for a terminal that does not report its size.
     const USUAL: Size = Size { columns: 80, rows: 24 };
 }
 
@@ -74,8 +75,7 @@ pub(crate) fn size() -> Option<Size> {
     std::io::stdout().is_terminal().then(|| reported_size().unwrap_or(Size::USUAL))
 }
 
-/// The number of characters in a line of standard output. In a file or a pipe, it is unlimited unless `COLUMNS`
-/// is set.
+/// The width of standard output, in characters. For a file or a pipe, it is unlimited unless `COLUMNS` is set.
 pub(crate) fn width() -> usize {
     let asked = || std::env::var("COLUMNS").ok()?.parse().ok();
     size().map(|size| size.columns).or_else(asked).unwrap_or(usize::MAX)
@@ -98,7 +98,7 @@ pub(crate) fn can_rewrite() -> bool {
     std::io::stderr().is_terminal() && std::env::var_os("TERM").is_none_or(|kind| kind != "dumb")
 }
 
-/// Splits a text into lines of at most `width` characters, at spaces where there are any.
+/// Wraps a text to at most `width` characters per line, breaking at spaces where possible.
 pub(crate) fn wrapped(text: &str, width: usize) -> Vec<&str> {
     let mut lines = Vec::new();
     for mut rest in text.lines() {
@@ -114,7 +114,7 @@ pub(crate) fn wrapped(text: &str, width: usize) -> Vec<&str> {
     lines
 }
 
-/// Fits a report to a terminal: long lines are wrapped below their last column.
+/// Fits a report to a terminal. Continuation lines are aligned with the line's last column.
 pub(crate) fn fitted(report: &str, width: usize) -> String {
     const LAST_COLUMN_MAX: usize = 24;
     let mut text = String::new();

@@ -9,22 +9,22 @@ use std::time::{Duration, Instant};
 
 use crate::terminal;
 
-/// Time between two updates of the line.
+/// The refresh interval.
 const TICK: Duration = Duration::from_millis(250);
 
 /// True while an exclusive line exists.
 static IS_TAKEN: AtomicBool = AtomicBool::new(false);
 
-/// The last line on standard error, until it is dropped. It appears only on a terminal.
+/// A progress line on standard error, shown until the value is dropped. It appears only on a terminal.
 pub struct Progress {
     line: Arc<Mutex<Line>>,
-    /// Dropped to end the updates; `None` if the line does not appear.
+    /// Dropped to stop the updates; `None` if the line is not shown.
     over: Option<Sender<()>>,
     is_exclusive: bool,
 }
 
 impl Progress {
-    /// Shows a line with this text, and the time since now.
+    /// Shows a line with this text and the elapsed time.
     pub fn new(text: impl Into<String>) -> Progress {
         let line = Arc::new(Mutex::new(Line { text: text.into(), since: Instant::now(), shown: 0 }));
         let over = (terminal::can_rewrite() && !IS_TAKEN.load(Ordering::Relaxed)).then(|| {
@@ -34,7 +34,7 @@ impl Progress {
             thread::spawn(move || {
                 while is_over.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
                     let mut line = lock(&line);
-                    // The line may have been cleared for good while this thread waited for it.
+                    // The line may have been cleared permanently while this thread was waiting for the lock.
                     if is_over.try_recv() != Err(mpsc::TryRecvError::Disconnected) {
                         line.draw();
                     }
@@ -45,7 +45,8 @@ impl Progress {
         Progress { line, over, is_exclusive: false }
     }
 
-    /// Shows a line, and hides all that are created while it exists: parallel builds would overwrite each other's.
+    /// Shows a line, and suppresses any others created while it exists, so that parallel builds do not overwrite each
+    /// other's lines.
     pub fn exclusive(text: impl Into<String>) -> Progress {
         let mut progress = Progress::new(text);
         progress.is_exclusive = !IS_TAKEN.swap(true, Ordering::Relaxed);
@@ -57,7 +58,7 @@ impl Progress {
         lock(&self.line).text = text.into();
     }
 
-    /// Makes room for other output while `print` runs.
+    /// Clears the line while `print` writes other output.
     pub fn make_room<R>(&self, print: impl FnOnce() -> R) -> R {
         let mut line = lock(&self.line);
         line.clear();
@@ -88,7 +89,7 @@ struct Line {
 impl Line {
     fn draw(&mut self) {
         let text = format!("{}  {} s", self.text, self.since.elapsed().as_secs());
-        // A line that fills the terminal could not be written over.
+        // A line that fills the terminal's width could not be overwritten.
         let room = terminal::width().min(80) - 1;
         let text: String = text.chars().take(room).collect();
         let length = text.chars().count();
@@ -103,11 +104,11 @@ impl Line {
         }
     }
 
-    /// Writes a text over the line.
+    /// Overwrites the line with `text`.
     fn write(&self, text: &str, length: usize) {
         let rest = " ".repeat(self.shown.saturating_sub(length));
         let mut err = std::io::stderr().lock();
-        // If standard error is closed, nobody is watching.
+        // If standard error is closed, the update can be dropped.
         let _ = write!(err, "\r{text}{rest}\r{text}").and_then(|()| err.flush());
     }
 }

@@ -1,6 +1,6 @@
 //! Runs the command, in the kit or in a copy of it, for the tests of `lab` and `labstaff`.
 
-// Each file of tests is its own program, and uses a part of this module.
+// Each test file is a separate binary and uses only part of this module.
 #![allow(dead_code)]
 
 use std::fs;
@@ -8,23 +8,20 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::Mutex;
 
-/// The program of the package that is being tested: the students' or the staff's.
+/// The binary of the package under test: the students' or the staff's.
 const PROGRAM: &str = env!(concat!("CARGO_BIN_EXE_", env!("CARGO_PKG_NAME")));
 
-/// The kit itself.
+/// The root of the kit.
 pub(crate) fn workspace() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../..")
-        .canonicalize()
-        .expect("the crate lies in the workspace")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().expect("the crate is in the workspace")
 }
 
 /// The folder in which the kit is built.
 pub(crate) fn target() -> PathBuf {
-    Path::new(PROGRAM).ancestors().nth(2).expect("programs lie in target/<profile>").to_owned()
+    Path::new(PROGRAM).ancestors().nth(2).expect("binaries are in target/<profile>").to_owned()
 }
 
-/// The command, ready to run in a folder. For a copy of the kit it builds elsewhere.
+/// The command, ready to run in `folder`. Copies of the kit use a separate target folder.
 pub(crate) fn lab_in(folder: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(PROGRAM);
     let target = if folder == workspace() { target() } else { target().join("copies") };
@@ -46,20 +43,20 @@ pub(crate) fn refusal(output: &Output) -> String {
 
 /// The exit code.
 pub(crate) fn code(output: &Output) -> i32 {
-    output.status.code().expect("it exits by itself")
+    output.status.code().expect("it was not killed by a signal")
 }
 
-/// Copies of the kit are built one at a time, because they share compiled code; submissions too.
+/// Copies of the kit and submissions are built one at a time, because they share build artifacts.
 pub(crate) static ONE_COPY: Mutex<()> = Mutex::new(());
 
-/// Copies everything in the kit except what was built.
+/// Copies the kit, without its build artifacts.
 pub(crate) fn copy_of_the_kit() -> tempfile::TempDir {
     let copy = tempfile::tempdir().expect("a temporary folder can be made");
     copy_folder(&workspace(), copy.path());
     copy
 }
 
-/// Copies a folder, but nothing that was built in it.
+/// Copies a folder, without its build artifacts.
 pub(crate) fn copy_folder(from: &Path, to: &Path) {
     fs::create_dir_all(to).expect("a folder can be made");
     for entry in fs::read_dir(from).expect("the kit can be read") {
@@ -85,15 +82,15 @@ pub(crate) fn read(path: &Path) -> String {
 pub(crate) fn hand_in(class: &Path, name: &str, files: &[(&str, &str)]) {
     for (file, content) in files {
         let path = class.join(name).join(file);
-        fs::create_dir_all(path.parent().expect("it lies in a folder")).expect("a folder can be made");
+        fs::create_dir_all(path.parent().expect("it has a parent")).expect("a folder can be made");
         fs::write(path, content).expect("a file can be written");
     }
 }
 
-/// The paths of all files in a folder, by name.
+/// The relative paths of all files in a folder, sorted.
 pub(crate) fn listing(folder: &Path) -> Vec<String> {
     let files = labgrading::files_under(folder).expect("the folder can be read");
-    let name = |file: &PathBuf| file.strip_prefix(folder).expect("it lies in it").display().to_string();
+    let name = |file: &PathBuf| file.strip_prefix(folder).expect("it is in the folder").display().to_string();
     let mut names: Vec<String> = files.iter().map(name).collect();
     names.sort();
     names

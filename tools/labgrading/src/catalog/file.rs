@@ -1,4 +1,4 @@
-//! Reads `tests/catalog.toml`, in which a test names only what differs from the defaults.
+//! Parses `tests/catalog.toml`, in which each test specifies only what differs from the defaults.
 
 use std::collections::BTreeSet;
 use std::error::Error;
@@ -10,19 +10,19 @@ use toml::Spanned;
 
 use super::{Catalog, Lab, Policy, Requirement, Scope, Stage, Test, lab_of, released};
 
-/// A mistake in the catalogue, and the line that contains it.
+/// An error in the catalogue, and the line that contains it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CatalogError {
-    /// The line's number, counting from 1.
+    /// The line number, counting from 1.
     pub line: usize,
     /// The line itself, which is usually one test.
     pub text: String,
-    /// The mistake.
+    /// The error message.
     pub message: String,
 }
 
 impl CatalogError {
-    /// The mistake at a byte range of `file`.
+    /// An error at a byte range of `file`.
     fn at(file: &str, place: Range<usize>, message: String) -> CatalogError {
         let before = file.get(..place.start).unwrap_or(file);
         let line = before.matches('\n').count() + 1;
@@ -39,7 +39,7 @@ impl Display for CatalogError {
 
 impl Error for CatalogError {}
 
-/// The file as it is written.
+/// The raw contents of the file.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
@@ -89,8 +89,9 @@ struct StageEntry {
     binary: String,
     #[serde(default = "harness")]
     package: String,
-    #[serde(default)]
-    further: bool,
+    /// Earlier releases spelled this key `further`.
+    #[serde(default, alias = "further")]
+    optional: bool,
     scope: Option<Scope>,
     requires: Option<Vec<Requirement>>,
     defaults: Defaults,
@@ -99,7 +100,7 @@ struct StageEntry {
     tests: Vec<TestEntry>,
 }
 
-/// The package that holds the tests of most stages.
+/// The package that contains the tests of most stages.
 fn harness() -> String {
     "harness".into()
 }
@@ -120,8 +121,8 @@ struct TestEntry {
 ///
 /// # Errors
 ///
-/// The first mistake: the text is not TOML, a field is missing, unknown or of the wrong kind, a name is taken
-/// or cannot be a function's, a test gives no points or runs no seed, or tasks and checkpoints do not match.
+/// The first error: the text is not TOML; a field is missing, unknown or of the wrong type; a name is a duplicate or
+/// not a valid function name; a test has no points or no seeds; or tasks and checkpoints do not match.
 pub(super) fn parse(text: &str) -> Result<Catalog, CatalogError> {
     let file: File = toml::from_str(text).map_err(|error| {
         CatalogError::at(text, error.span().unwrap_or_default(), error.message().to_owned())
@@ -152,7 +153,7 @@ pub(super) fn parse(text: &str) -> Result<Catalog, CatalogError> {
     Ok(catalog)
 }
 
-/// The labs of the file, each of which may build on one before it.
+/// The labs of the file, each of which may build on an earlier one.
 fn labs(text: &str, entries: Vec<LabEntry>) -> Result<Vec<Lab>, CatalogError> {
     let mut labs: Vec<Lab> = Vec::new();
     for entry in entries {
@@ -168,9 +169,9 @@ fn labs(text: &str, entries: Vec<LabEntry>) -> Result<Vec<Lab>, CatalogError> {
 }
 
 impl StageEntry {
-    /// The stage, or the mistake in its entry. Its id begins with that of its lab.
+    /// Validates the entry and converts it to a stage. A stage's id begins with its lab's id.
     fn of(self, labs: &[Lab]) -> Result<Stage, String> {
-        let StageEntry { id, title, chapter, file, binary, package, further, scope, requires, .. } = self;
+        let StageEntry { id, title, chapter, file, binary, package, optional, scope, requires, .. } = self;
         let id = id.into_inner();
         let Some(lab) = labs.iter().find(|lab| lab.id == lab_of(&id)) else {
             return Err(format!("there is no lab \"{}\"", lab_of(&id)));
@@ -185,12 +186,12 @@ impl StageEntry {
         if let Some(wrong) = requires.iter().find(|requirement| !requirement.flag.split("::").all(is_name)) {
             return Err(format!("the flag '{}' is not the path of a constant", wrong.flag));
         }
-        Ok(Stage { id, title, chapter, file, binary, package, is_further: further, scope, requires })
+        Ok(Stage { id, title, chapter, file, binary, package, is_further: optional, scope, requires })
     }
 }
 
 impl TestEntry {
-    /// The test, with `defaults` for what the entry leaves out.
+    /// The test, with `defaults` for the fields that the entry omits.
     fn with(&self, defaults: Defaults, stage: &str, is_checkpoint: bool) -> Test {
         Test {
             id: format!("{stage}::{}", self.name.get_ref()),
@@ -205,12 +206,12 @@ impl TestEntry {
     }
 }
 
-/// A mistake in a test that the TOML parser cannot detect. `catalog` contains the tests before it.
+/// An error in a test that the TOML parser cannot detect. `catalog` contains the preceding tests.
 fn mistake_in(test: &Test, catalog: &Catalog) -> Option<String> {
     let is_of_name = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '_';
     let name = test.function();
     if !name.starts_with(|letter: char| letter.is_ascii_lowercase()) || !name.chars().all(is_of_name) {
-        Some(format!("'{name}' cannot be the name of a test's function"))
+        Some(format!("'{name}' is not a valid name for a test function"))
     } else if catalog.test(&test.id).is_some() {
         Some(format!("there are two tests called {}", test.id))
     } else if test.points == 0 || test.seeds == 0 {
@@ -224,7 +225,7 @@ fn mistake_in(test: &Test, catalog: &Catalog) -> Option<String> {
     }
 }
 
-/// The first task of a stage after which no test passes, although one passes after a later task.
+/// The first task of a stage that has no test, although a later task has one.
 fn task_without_test(catalog: &Catalog, stage: &str) -> Option<u32> {
     let tasks: BTreeSet<u32> = catalog.tests_of(stage).filter_map(|test| test.task).collect();
     (1..).zip(&tasks).find(|(expected, task)| expected != *task).map(|(expected, _)| expected)
@@ -271,7 +272,7 @@ tests = [
         };
         refused(r#"{ name = "re_election", title = "again" }"#, "there are two tests called 2a::re_election");
         refused(r#"{ name = "vote_table", title = "again" }"#, "there are two tests called 2a::vote_table");
-        refused(r#"{ name = "2a::x", title = "" }"#, "'2a::x' cannot be the name of a test's function");
+        refused(r#"{ name = "2a::x", title = "" }"#, "'2a::x' is not a valid name for a test function");
         refused(r#"{ name = "x", title = "", points = 0 }"#, "2a::x needs at least one point and one seed");
         refused(r#"{ name = "x" }"#, "missing field `title`");
         refused(
@@ -346,11 +347,15 @@ tests = [
     }
 
     #[test]
-    fn a_further_stage_is_selected_only_by_name() {
-        let further = STAGE.replace("defaults = { points = 2", "further = true\ndefaults = { points = 2");
-        let catalog = parse(&format!("{further}]\n")).unwrap();
-        assert!(catalog.select(&[]).unwrap().is_empty());
-        assert_eq!(catalog.select(&["2a".into()]).unwrap().len(), 2);
+    fn an_optional_stage_is_selected_only_by_name_with_either_spelling() {
+        for key in ["optional", "further"] {
+            let catalog = |value: bool| parse(&format!("{STAGE}]\n{key} = {value}\n")).unwrap();
+            assert!(catalog(true).select(&[]).unwrap().is_empty(), "{key}");
+            assert_eq!(catalog(true).select(&["2a".into()]).unwrap().len(), 2, "{key}");
+            assert_eq!(catalog(false).select(&[]).unwrap().len(), 2, "{key}");
+        }
+        let both = parse(&format!("{STAGE}]\noptional = true\nfurther = false\n")).unwrap_err();
+        assert_eq!(both.message, "duplicate field `optional`");
     }
 
     #[test]

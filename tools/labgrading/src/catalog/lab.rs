@@ -1,11 +1,11 @@
 //! A lab: a crate in which students write some files.
 
-/// One lab. Its stages are graded one after the other.
+/// One lab. Its stages are graded in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lab {
     /// For example, `2`. The ids of its stages begin with it.
     pub id: String,
-    /// What students write in it, such as `Raft`.
+    /// What students implement in it, such as `Raft`.
     pub title: String,
     /// Its crate, which is also its folder in the kit.
     pub package: String,
@@ -16,7 +16,7 @@ pub struct Lab {
 }
 
 impl Lab {
-    /// The folder with its source, in the kit.
+    /// Its source folder, relative to the kit.
     pub fn source(&self) -> String {
         format!("{}/src", self.package)
     }
@@ -27,7 +27,7 @@ impl Lab {
     }
 }
 
-/// The lab that a stage or a test belongs to, by its id.
+/// The id of the lab that a stage or test id belongs to.
 pub(super) fn lab_of(id: &str) -> &str {
     id.get(..1).unwrap_or(id)
 }

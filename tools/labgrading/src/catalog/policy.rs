@@ -1,31 +1,31 @@
-//! How points become a grade: the table `policy` of the catalogue.
+//! The grading policy: the catalogue's `policy` table.
 
 use serde::{Deserialize, Serialize};
 
-/// How points become a grade. By default, nothing is deducted.
+/// How points are converted to a grade. By default, there are no penalties.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Policy {
-    /// When a test gives its points.
+    /// How a test awards its points.
     pub credit: Credit,
     /// The number of days after the deadline without a penalty.
     pub free_late_days: u32,
-    /// The percentage of all points that each further day costs.
+    /// The penalty for each additional day, as a percentage of all points.
     pub percent_per_late_day: u32,
     /// The number of submissions without a penalty.
     pub free_attempts: u32,
-    /// The percentage of all points that each further submission costs.
+    /// The penalty for each additional submission, as a percentage of all points.
     pub percent_per_attempt: u32,
 }
 
-/// When a test gives its points.
+/// How a test awards its points.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Credit {
-    /// If it passes on every seed.
+    /// Full points if it passes on every seed, otherwise none.
     #[default]
     AllOrNothing,
-    /// For the share of seeds that it passes, unless a run broke safety.
+    /// In proportion to the seeds that pass, unless a run violates safety.
     ShareOfSeeds,
 }
 

@@ -1,4 +1,4 @@
-//! What the catalogues of earlier releases leave out, because the kit had it built in.
+//! Defaults for the catalogues of earlier releases, which omit settings that were then built into the kit.
 
 use super::lab::Lab;
 use super::stage::{Requirement, Scope};

@@ -1,4 +1,4 @@
-//! A stage: the tests of one chapter, and what the harness has to know to run them.
+//! A stage: the tests of one chapter, and what the harness needs to run them.
 
 use serde::Deserialize;
 
@@ -9,21 +9,22 @@ use super::lab::lab_of;
 pub struct Stage {
     /// For example, `2a`.
     pub id: String,
-    /// What it is about.
+    /// Its title.
     pub title: String,
     /// Its chapter of the handouts, relative to the kit.
     pub chapter: String,
-    /// The student's file in which it begins, relative to the kit.
+    /// The student's file to start in, relative to the kit.
     pub file: String,
-    /// The program that holds its tests.
+    /// The binary that contains its tests.
     pub binary: String,
-    /// The package of that program.
+    /// The package of that binary.
     pub package: String,
-    /// True if it costs nothing unless requested by name: it is neither built nor graded, and its points do not count.
+    /// True for an optional stage: unless it is requested by name, it is neither built nor graded, and its points do
+    /// not count.
     pub is_further: bool,
     /// How much of Raft its tests may check.
     pub scope: Scope,
-    /// Code without which it counts as not started.
+    /// Code without which the stage is reported as not started.
     pub requires: Vec<Requirement>,
 }
 
@@ -41,13 +42,13 @@ impl Stage {
 pub enum Scope {
     /// Votes, terms and leaders.
     Elections,
-    /// Also logs and commits, as messages show them. No server crashes.
+    /// Also logs and commits, as observed in messages. No server crashes.
     Logs,
     /// Also disks.
     Disk,
     /// Also snapshots.
     Snapshots,
-    /// All of it, below a student's service. The tests submit no commands themselves.
+    /// All of Raft, underneath a student's service. The tests do not submit commands directly.
     Service,
 }
 

@@ -1,4 +1,4 @@
-//! The changes in a trace file: the state of the servers, and the reasons for it.
+//! The `changes` section of a trace file: each change to a server's state, and its reason.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,7 +17,7 @@ pub(super) struct Changes {
     logs: Vec<String>,
 }
 
-/// A time during which a server's lane looks the same.
+/// A period during which a server's lane is drawn the same way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StateSpan {
     /// True if the server is up.
@@ -26,7 +26,7 @@ pub struct StateSpan {
     pub term: Term,
     /// 0 for a follower, 1 for a candidate, 2 for a leader.
     pub role: usize,
-    /// True if it cannot exchange messages with some server.
+    /// True if it is partitioned from at least one server.
     pub is_cut_off: bool,
 }
 
@@ -45,22 +45,22 @@ enum Part {
     Log,
 }
 
-/// The rule of the paper behind a change, as a number in a trace file. The page has a sentence for each.
+/// The rule from the paper that explains a change, as a number in a trace file. The viewer has a sentence for each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 enum Rule {
     Unknown,
     /// The node crashed.
     Crash,
-    /// It came back with what was on its disk (5.6, Figure 2: State).
+    /// It restarted from its persisted state (5.6, Figure 2: State).
     Restart,
-    /// Its election timeout ran out: it begins an election (Figure 2: Followers, Candidates).
+    /// Its election timeout expired, so it started an election (Figure 2: Followers, Candidates).
     Timeout,
-    /// A message had a later term (Figure 2: All Servers).
+    /// A message had a higher term (Figure 2: All Servers).
     LaterTerm,
     /// A majority voted for it (Figure 2: Candidates).
     Elected,
-    /// The leader of its term has spoken (Figure 2: Candidates).
+    /// It received a message from the leader of its term (Figure 2: Candidates).
     OtherLeader,
     /// It had not voted in this term, and the candidate's log was up to date (Figure 2: RequestVote).
     Vote,
@@ -68,13 +68,13 @@ enum Rule {
     Command,
     /// It stored a leader's entries (Figure 2: AppendEntries).
     Stored,
-    /// A majority has stored the entry, and it is of the leader's term (Figure 2: Leaders).
+    /// A majority has stored the entry, and it is from the leader's term (Figure 2: Leaders).
     Committed,
     /// An entry was committed and not yet applied (Figure 2: All Servers).
     Applied,
-    /// A snapshot has taken the place of the first entries (section 7).
+    /// A snapshot replaced a prefix of the log (section 7).
     Snapshot,
-    /// The server's own `tracing` event says so.
+    /// The server reported it in a `tracing` event.
     ReportedEvent,
 }
 
@@ -83,7 +83,7 @@ impl Changes {
         let mut changes = Changes::default();
         let mut now = trace.earlier.clone();
         let mut last = 0;
-        // A trace that has lost its beginning still has the state of the servers at that point.
+        // A trace whose oldest events were dropped still has the servers' state at its start.
         for node in 1..=trace.servers {
             if let Some(state) = trace.earlier.get(node) {
                 let new = brief(Some(state));
@@ -112,7 +112,7 @@ impl Changes {
                 changes.add_log(distance, event.node, first, terms, rule(Part::Log));
             }
             if changes.event.len() > count {
-                // All changes of an event but the first have distance 0.
+                // All but the first change of an event have distance 0.
                 changes.event[count + 1..].fill(0);
                 last = place;
             }
@@ -128,7 +128,7 @@ impl Changes {
         self.rule.push(rule as u8);
     }
 
-    /// Adds that a log now has entries of these terms from `first` on.
+    /// Records that a log now has entries of these terms, starting at index `first`.
     fn add_log(&mut self, distance: u32, node: usize, first: Index, terms: Vec<Term>, rule: Rule) {
         let mut text = first.to_string();
         for run in terms.chunk_by(|one, next| one == next) {
@@ -141,7 +141,7 @@ impl Changes {
         self.logs.push(text);
     }
 
-    /// Adds what differs.
+    /// Records the differences between `before` and `after`.
     fn add_known(
         &mut self,
         distance: u32,
@@ -170,7 +170,7 @@ impl Changes {
         }
     }
 
-    /// How a server's lane looks, from event to event.
+    /// The spans of a server's lane, each with its first event.
     pub(super) fn stretches(&self, node: usize) -> Vec<(usize, StateSpan)> {
         let mut event = 0;
         let mut now = StateSpan { is_up: true, term: 0, role: 0, is_cut_off: false };
@@ -210,7 +210,7 @@ impl Changes {
     }
 }
 
-/// What is known about a server except for its entries, and the last index under its snapshot.
+/// A server's known state apart from its entries, and the last index covered by its snapshot.
 fn brief(state: Option<&ServerState>) -> (Known, Index) {
     state.map_or_else(|| (ServerState::default().known, 0), |state| (state.known, state.log.covered))
 }
@@ -225,7 +225,7 @@ fn rule_of(what: Part, event: &Event, me: Option<usize>, before: &Known, after: 
         (_, Part::Up | Part::CutOffFrom) => Rule::Unknown,
         (_, Part::Applied) => Rule::Applied,
         (_, Part::Covered) => Rule::Snapshot,
-        // A new leader's commit index is only now known.
+        // A new leader's commit index becomes known only now.
         (_, Part::Commit) if before.commit().is_none() => Rule::Unknown,
         (_, Part::Commit) if after.role == Role::Leader => Rule::Committed,
         (_, Part::Role) if after.role == Role::Leader => Rule::Elected,

@@ -1,7 +1,7 @@
-//! The events of a trace file: a list for each property.
+//! The events of a trace file, stored as one list per property.
 //!
-//! A long run has a hundred thousand events. So everything that follows from another event is left out, and
-//! numbers that grow are written as differences, which compress well.
+//! A long run has a hundred thousand events, so anything that can be derived from another event is omitted, and
+//! increasing numbers are delta-encoded, which compresses well.
 
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ pub(super) struct Columns {
     requests: Vec<String>,
 }
 
-/// What is known about a message when its fate is read.
+/// The fields of a send event that later events about the message inherit.
 #[derive(Clone, Copy, Debug, Default)]
 struct Sent<'a> {
     node: usize,
@@ -67,7 +67,7 @@ impl Columns {
             columns.link.push(ago(link));
             columns.cause.push(if cause == link { 0 } else { ago(cause) });
             let (first, last) = row.entries;
-            // A reply is about the entries of its request, or about none.
+            // A reply concerns either the entries of its request or none.
             let is_derived = row.kind == Kind::Reply && link.is_some();
             columns.first.push(match (first as i64, is_derived) {
                 (0, _) => 0,
@@ -79,7 +79,7 @@ impl Columns {
         columns
     }
 
-    /// The place of a kind of request, counted from 1.
+    /// The index of a request kind, counted from 1.
     fn place_of(&mut self, name: &str) -> u32 {
         let known = self.requests.iter().position(|request| request == name);
         let place = known.unwrap_or_else(|| {
@@ -93,7 +93,7 @@ impl Columns {
         self.at.len()
     }
 
-    /// All events. Their lists must be whole.
+    /// All events. The columns must have passed [`Columns::is_whole`].
     pub(super) fn rows<'a>(&'a self, texts: &'a [String]) -> Vec<Row<'a>> {
         let mut reader = Reader::new(texts);
         let mut sent: Vec<Sent<'a>> = Vec::with_capacity(self.len());
@@ -106,7 +106,7 @@ impl Columns {
             let text = reader.read(self.text[event]);
             let link = (self.link[event] > 0).then(|| event - self.link[event] as usize);
             let (first, count) = (self.first[event], self.count[event]);
-            // A stall has no first entry, and its length for a count.
+            // A stall has no first entry, and stores its duration as the count.
             let own = match (first, count) {
                 (_, 0) => (0, 0),
                 (0, count) if kind == Kind::Stalled => (0, count - 1),
@@ -148,7 +148,7 @@ impl Columns {
         (0..self.len()).map(row).collect()
     }
 
-    /// True if all lists have the same length, and every place that they name exists.
+    /// True if all lists have the same length, and all indices are in range.
     pub(super) fn is_whole(&self, nodes: usize, texts: usize) -> bool {
         let lengths = [
             self.node.len(),

@@ -1,43 +1,43 @@
-//! The trace file: one run, in columns.
+//! The trace file: one run, in a columnar format.
 //!
-//! `cargo lab` writes it for every run that fails, compressed with gzip, and on request for any other. It is
-//! a JSON object. Nothing in it depends on the machine: one seed gives one file, byte for byte.
+//! `cargo lab` writes one for every failing run, and on request for any other. It is a gzip-compressed JSON object.
+//! Nothing in it depends on the machine: the same seed produces the same file, byte for byte.
 //!
-//! The fields at the top say which run it is and how it ended; see [`TraceFile`]. `events` has a list for
-//! each property, and place `n` of every list belongs to event `n`:
+//! The top-level fields identify the run and its outcome; see [`TraceFile`]. `events` has one list per property, and
+//! element `n` of every list belongs to event `n`:
 //!
 //! | list | value |
 //! |---|---|
-//! | `at` | virtual microseconds since the event before |
-//! | `node` | the node, by its place in `names`: 0 for the test, then the servers, then the clients |
-//! | `kind` | what happened; see [`Kind`](crate::Kind), counted from 0 |
+//! | `at` | virtual microseconds since the previous event |
+//! | `node` | the node, as an index into `names`: 0 for the tester, then the servers, then the clients |
+//! | `kind` | the kind of event; see [`Kind`](crate::Kind), counted from 0 |
 //! | `other` | the receiver of a request; otherwise 0 |
-//! | `name` | the kind of a request, by its place in `requests`, counted from 1; otherwise 0 |
-//! | `text` | what happened in full, as a number for `texts`; see `string_table.rs` |
+//! | `name` | the kind of a request, as an index into `requests`, counted from 1; otherwise 0 |
+//! | `text` | the full description, as a reference into `texts`; see `string_table.rs` |
 //! | `link` | for a reply, how many events ago the request arrived; for the fate of a message, how many events ago it was sent; otherwise 0 |
-//! | `cause` | how many events ago its reason happened; 0 for the event at `link` or, without one, for none |
-//! | `first`, `count` | the first of the log entries that it is about, as the difference to that of the last event with a `count`, and their number. A reply has 1 and 0 if it is about those of its request. A stall has 0 and its length in virtual microseconds, plus 1 |
+//! | `cause` | how many events ago its cause occurred; 0 means the event at `link`, or no cause if there is no link |
+//! | `first`, `count` | the first log entry that it concerns, as a delta from that of the last event with a `count`, and the number of entries. A reply has 1 and 0 if it concerns the entries of its request. A stall has 0 and its duration in virtual microseconds, plus 1 |
 //!
-//! Requests are calls, numbered from 1 in the order of the file.
+//! Each request starts a call; calls are numbered from 1 in file order.
 //!
-//! `changes` has the state of the servers, as far as the run has shown it. Before the first change a server
-//! is a follower that is up, with an empty log. Place `n` of every list belongs to change `n`:
+//! `changes` contains the state of the servers, as far as the run has revealed it. Initially, a server is a follower
+//! that is up and has an empty log. Element `n` of every list belongs to change `n`:
 //!
 //! | list | value |
 //! |---|---|
-//! | `event` | the event, as its distance from that of the change before |
+//! | `event` | the event, as a delta from that of the previous change |
 //! | `server` | the server's node |
-//! | `what` | 0 up (1) or down (0), 1 term, 2 role (0 follower, 1 candidate, 2 leader), 3 vote (a server, or -1), 4 commit index (or -1), 5 last applied, 6 last index under the snapshot, 7 servers that it cannot exchange messages with (one bit for each), 8 log |
-//! | `value` | the difference to the old value; for a log, the next place in `logs` |
-//! | `rule` | the rule of the paper behind it, 0 if unknown; see `changes.rs` |
+//! | `what` | 0 up (1) or down (0), 1 term, 2 role (0 follower, 1 candidate, 2 leader), 3 vote (a server, or -1), 4 commit index (or -1), 5 last applied, 6 last index covered by the snapshot, 7 servers that it is partitioned from (one bit each), 8 log |
+//! | `value` | the delta from the old value; for a log, the next element of `logs` |
+//! | `rule` | the rule from the paper that explains it, 0 if unknown; see `changes.rs` |
 //!
-//! `logs` lists the changes of logs. `5 3*2 4` says that from index 5 on, a log now has two entries of term 3
+//! `logs` lists the changes to logs. `5 3*2 4` means that, starting at index 5, a log now has two entries of term 3
 //! and one of term 4.
 //!
-//! Only a run with groups has `groups`, `stays` and `shard_story`. There, a vote and the bits of `what` 7 count the
-//! servers of one group.
+//! Only a run with groups has `groups`, `stays` and `shard_story`. In such a run, votes and the bits of `what` 7
+//! number the servers within their group.
 //!
-//! A program must refuse a `version` that it does not know.
+//! A reader must reject an unknown `version`.
 
 mod changes;
 mod columns;
@@ -70,25 +70,25 @@ const VERSION: u32 = 1;
 pub struct TraceFile {
     format: String,
     version: u32,
-    /// Which run it is.
+    /// Identifies the run.
     pub run: Run,
-    /// The names of all nodes: that of the test, then the servers', then the clients'.
+    /// The names of all nodes: the tester, then the servers, then the clients.
     pub names: Vec<String>,
     /// The number of servers.
     pub servers: usize,
-    /// How it failed; `None` if it passed.
+    /// The failure; `None` if the run passed.
     pub verdict: Option<Verdict>,
-    /// The operations of clients, in the order in which they were called.
+    /// The clients' operations, in invocation order.
     pub operations: Vec<Operation>,
     /// Linearizations that explain some of them.
     pub orders: Vec<Linearization>,
     /// The groups of the servers; empty for a single cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<Group>,
-    /// Which group had which shard, and when.
+    /// Which group owned which shard, and when.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stays: Vec<ShardOwnership>,
-    /// The timeline of the shard that the failure is about, if it is about one.
+    /// The timeline of the shard involved in the failure, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shard_story: Option<ShardTimeline>,
     texts: Vec<String>,
@@ -96,31 +96,31 @@ pub struct TraceFile {
     changes: Changes,
 }
 
-/// Which run it is.
+/// Identifies a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Run {
-    /// The test, such as `2a::re_election`; for the history in a file, the file's name.
+    /// The test, such as `2a::re_election`; for a history file, the file's name.
     pub test: String,
     /// The seed.
     pub seed: u64,
     /// The options of `cargo lab replay` besides the test and the seed, such as ` --keep 3,8`.
     pub options: String,
-    /// The hash of everything that happened.
+    /// The trace hash.
     pub hash: String,
     /// Its length in virtual microseconds.
     pub length_us: u64,
-    /// True if times stand for the lines of a file: 1,000 microseconds for each.
+    /// True if times represent the lines of a file, at 1,000 microseconds per line.
     pub counts_lines: bool,
 }
 
 /// How a run failed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Verdict {
-    /// When, in virtual microseconds.
+    /// The time of the failure, in virtual microseconds.
     pub at_us: u64,
     /// The kind of failure, such as `safety`.
     pub class: String,
-    /// The broken rule.
+    /// The violated rule.
     pub rule: String,
     /// The failure in one line.
     pub summary: String,
@@ -128,41 +128,41 @@ pub struct Verdict {
     pub report: String,
     /// The events that the report shows, each with its text.
     pub told: Vec<(usize, String)>,
-    /// The chain of reasons that ends with the failure.
+    /// The causal chain that ends with the failure.
     pub chain: Vec<usize>,
-    /// The first event that is different in a run that passes, and what happens there instead.
+    /// The first event that differs in a passing run, and what happens there instead.
     pub elsewhere: Option<(usize, String)>,
 }
 
-/// An operation of a client.
+/// A client operation.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Operation {
     /// Its number in the history, counted from 1.
     pub number: usize,
-    /// The call and what it returned, as text.
+    /// The call and its result, as text.
     pub text: String,
-    /// The key that it is about.
+    /// The key that it accesses.
     pub key: String,
-    /// The event at which it was called.
+    /// The event at which it was invoked.
     pub called: usize,
     /// The event at which it returned; `None` if it never did.
     pub returned: Option<usize>,
-    /// The log entry that holds its command, if the run has shown it.
+    /// The log entry that contains its command, if known.
     pub entry: Option<usize>,
-    /// True if it is one of those that prove the history illegal.
+    /// True if it is part of the proof that the history is not linearizable.
     pub is_proof: bool,
-    /// The longest order that has it, by its place in [`TraceFile::orders`]; `None` if there is none.
+    /// The longest linearization that includes it, as an index into [`TraceFile::orders`]; `None` if there is none.
     pub order: Option<usize>,
 }
 
 /// Why a text cannot be read as a trace file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unreadable {
-    /// It is something else.
+    /// It is not a trace file.
     Foreign,
     /// It was written by another version of the kit.
     Version(u32),
-    /// It begins like a trace file, but something was changed or lost.
+    /// It starts like a trace file, but is corrupt or truncated.
     Damaged,
 }
 
@@ -171,9 +171,9 @@ impl Display for Unreadable {
         match self {
             Unreadable::Foreign => f.write_str("it is not a trace file"),
             Unreadable::Version(version) => {
-                write!(f, "it has version {version} of the format, and this kit reads version {VERSION}")
+                write!(f, "it uses format version {version}, but this kit reads version {VERSION}")
             }
-            Unreadable::Damaged => f.write_str("it is damaged, or a part of it is missing"),
+            Unreadable::Damaged => f.write_str("it is corrupt or truncated"),
         }
     }
 }
@@ -206,11 +206,11 @@ impl TraceFile {
         }
     }
 
-    /// Reads the text of a trace file.
+    /// Parses the text of a trace file.
     ///
     /// # Errors
     ///
-    /// If it is something else, or a trace file that this kit cannot read.
+    /// If it is not a trace file, or one that this kit cannot read.
     // Inline, so that the caller compiles the deserializers. Optimizing them here would double the build time of this crate.
     #[inline]
     pub fn read(text: &str) -> Result<TraceFile, Unreadable> {
@@ -251,7 +251,7 @@ impl TraceFile {
         self.events.len()
     }
 
-    /// True if nothing has happened.
+    /// True if there are no events.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -261,8 +261,7 @@ impl TraceFile {
         self.events.rows(&self.texts)
     }
 
-    /// The stretches of time during which a server's lane looks the same, each with the event at which it
-    /// begins.
+    /// The periods during which a server's lane is drawn the same way, each with its first event.
     pub fn stretches(&self, node: usize) -> Vec<(usize, StateSpan)> {
         self.changes.stretches(node)
     }
@@ -272,7 +271,7 @@ impl TraceFile {
         self.groups.iter().copied().find(|group| group.has(node))
     }
 
-    /// True if all places that it names exist.
+    /// True if all indices in the file are in range.
     fn is_whole(&self) -> bool {
         let (events, nodes, texts) = (self.len(), self.names.len(), self.texts.len());
         let told = |verdict: &Verdict| verdict.told.iter().map(|(event, _)| *event).collect::<Vec<_>>();

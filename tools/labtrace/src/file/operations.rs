@@ -1,4 +1,4 @@
-//! The operations of clients, and the log entries that hold their commands.
+//! Client operations, and the log entries that contain their commands.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,10 +6,10 @@ use super::Operation;
 use crate::event::{Call, EventKind, has_marks};
 use crate::trace::Trace;
 
-/// The operations in a trace, in the order in which they were called.
+/// The operations in a trace, in invocation order.
 pub(super) fn of(trace: &Trace) -> Vec<Operation> {
     let mut operations: Vec<Operation> = Vec::new();
-    // The calls that have not returned, each with the place of its operation above.
+    // The pending calls, each with its index in `operations`.
     let mut open: BTreeMap<usize, (usize, &Call)> = BTreeMap::new();
     let mut applied = BTreeSet::new();
     for (place, event) in trace.events.iter().enumerate() {
@@ -42,7 +42,7 @@ pub(super) fn of(trace: &Trace) -> Vec<Operation> {
     operations
 }
 
-/// The place of the longest order that has an operation.
+/// The index of the longest linearization that includes an operation.
 fn longest_with(trace: &Trace, operation: usize) -> Option<usize> {
     let orders = trace.orders.iter().enumerate();
     let with = orders.filter(|(_, order)| order.operations.contains(&operation));

@@ -1,4 +1,4 @@
-//! The timeline of the shard that a failure is about: the few messages, among thousands, that pictures show first.
+//! The timeline of the shard involved in a failure: the few messages, among thousands, that diagrams show first.
 
 use std::collections::BTreeSet;
 
@@ -9,20 +9,20 @@ use crate::event::{Direction, micros};
 use crate::shards::ShardOwnership;
 use crate::trace::Trace;
 
-/// The number of requests that show what a client or a controller that hangs keeps trying.
+/// The number of requests shown to illustrate what a hung client or controller keeps retrying.
 const ATTEMPTS: usize = 6;
 
-/// What a picture shows of a failure that is about a shard.
+/// What a diagram shows of a failure that involves a shard.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShardTimeline {
     /// The shard.
     pub shard: usize,
-    /// Its requests and replies, by the events at which they were sent.
+    /// Its requests and replies, by their send events.
     pub messages: BTreeSet<usize>,
-    /// The numbers of the operations to which these belong, and of those that prove the history illegal.
+    /// The numbers of the operations to which these belong, and of those that prove the history non-linearizable.
     pub operations: BTreeSet<usize>,
-    /// Its moments, in virtual microseconds. Pictures space them evenly, because a move takes milliseconds, and the hang
-    /// after it half a minute.
+    /// Its key times, in virtual microseconds. Diagrams space them evenly, because a migration takes milliseconds,
+    /// whereas the hang that follows lasts half a minute.
     pub moments_us: BTreeSet<u64>,
 }
 
@@ -49,7 +49,8 @@ impl ShardTimeline {
         let called = operations.iter().map(|operation| &operation.called);
         let moments = told.iter().chain(called).chain(messages.first()).chain(attempts.last());
         let time = |&event: &usize| micros(trace.events[event].at);
-        // The move that loses a write is the one during or after it, however many others the report has room for.
+        // The migration that loses a write is the one during or after that write, so include it even if the report
+        // shows others.
         let moves =
             operations.iter().filter_map(|operation| next_move(stays, shard, time(&operation.called)));
         let steps = moves
@@ -65,13 +66,13 @@ impl ShardTimeline {
     }
 }
 
-/// The stay that is ended by the first move of a shard that is not over at `at_us`.
+/// The ownership period that ends with the shard's first migration that is incomplete at `at_us`.
 fn next_move(stays: &[ShardOwnership], shard: usize, at_us: u64) -> Option<&ShardOwnership> {
     stays.iter().find(|stay| stay.shard == shard && stay.deleted_us.is_none_or(|deleted| deleted > at_us))
 }
 
-/// The last requests of the client or the controller that hangs, the latest first. A failure with a chain of reasons is
-/// no hang.
+/// The last requests of the hung client or controller, most recent first. A failure with a causal chain is not a
+/// hang.
 fn last_attempts(trace: &Trace, verdict: &Verdict) -> Vec<usize> {
     let caller = trace.nodes_named_in(&verdict.summary).find(|&node| node > trace.servers);
     let Some(caller) = caller.filter(|_| verdict.chain.is_empty()) else { return Vec::new() };

@@ -1,7 +1,7 @@
 //! The string table of a trace file, which stores each text once.
 //!
-//! Events name a text by a number: 0 for no text, 1 for the next new one, and `n + 1` for the text that was
-//! the `n`th last new one. Most events bring a new text or repeat a recent one, so most numbers are small.
+//! Events refer to a text by number: 0 for no text, 1 for the next new one, and `n + 1` for the `n`th most recently
+//! introduced one. Most events introduce a new text or repeat a recent one, so most numbers are small.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ impl StringTable {
         }
     }
 
-    /// All texts, in the order of their first use.
+    /// All texts, in order of first use.
     pub(super) fn into_list(self) -> Vec<String> {
         let mut list = vec![String::new(); self.places.len()];
         self.places.into_iter().for_each(|(text, place)| list[place] = text.into());
@@ -35,10 +35,10 @@ impl StringTable {
     }
 }
 
-/// Looks up the texts for these numbers, in the order in which they were written.
+/// Resolves text numbers, which must be read in the order in which they were written.
 pub(super) struct Reader<'a> {
     texts: &'a [String],
-    /// The number of texts that were used so far.
+    /// The number of texts introduced so far.
     used: usize,
 }
 
@@ -58,7 +58,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// True if there is a text for each of these numbers.
+    /// True if each of these numbers refers to an existing text.
     pub(super) fn are_there(numbers: impl Iterator<Item = u32>, texts: usize) -> bool {
         let mut used = 0;
         numbers.into_iter().all(|number| {

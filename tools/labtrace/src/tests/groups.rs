@@ -15,7 +15,8 @@ fn ms(milliseconds: u64) -> Duration {
     Duration::from_millis(milliseconds)
 }
 
-/// Y1 and X0 both lead a term 1. Shard 3 moves from X to Y, and then K0 keeps asking X2, which is down.
+/// Y1 and X0 are each leader of their group's term 1. Shard 3 migrates from X to Y, and then K0 keeps calling X2,
+/// which is down.
 fn two_groups() -> Trace {
     let mut script = Script { writer: Writer::new(Trace::new(6, false, true)), calls: 0 };
     script.writer.named(NAMES.map(String::from).into());
@@ -23,7 +24,7 @@ fn two_groups() -> Trace {
     script.store(3, 1, 4, 5, &[1]);
     script.store(5, 1, 0, 1, &[1, 1]);
     let mut writer = script.writer;
-    writer.add(ms(7), 4, "is cut off from S1, S2", EventKind::CutOffFrom(vec![1, 2]));
+    writer.add(ms(7), 4, "is partitioned from S1, S2", EventKind::CutOffFrom(vec![1, 2]));
     writer.add(ms(8), 0, "disconnect X2", EventKind::Network);
     writer.add(ms(9), 3, "crashed", EventKind::Crashed);
     let opening = (0..4).flat_map(|shard| [(9, shard, 1, 'X', Assigned), (9, shard, 1, 'X', Installed)]);
@@ -52,22 +53,25 @@ fn two_groups() -> Trace {
 fn the_table_of_groups_follows_a_move() {
     let trace = two_groups();
     let during = [
-        "group  serves  has frozen  waits for  leader      down",
-        "X      0-2     3           -          X0, term 1  X2",
-        "Y      -       -           3          Y1, term 1  -",
+        "group  serving  frozen  awaiting  leader      down",
+        "X      0-2      3       -         X0, term 1  X2",
+        "Y      -        -       3         Y1, term 1  -",
     ];
     assert_eq!(trace.groups_at(ms(11)), during);
-    let after =
-        ["group  serves  leader      down", "X      0-2     X0, term 1  X2", "Y      3       Y1, term 1  -"];
+    let after = [
+        "group  serving  leader      down",
+        "X      0-2      X0, term 1  X2",
+        "Y      3        Y1, term 1  -",
+    ];
     assert_eq!(trace.groups_at(ms(13)), after);
 }
 
 #[test]
 fn a_later_group_has_its_own_names_votes_and_past() {
     let trace = two_groups();
-    assert!(trace.lines().contains(&"t=0.007000  Y0  is cut off from Y1, Y2".into()));
+    assert!(trace.lines().contains(&"t=0.007000  Y0  is partitioned from Y1, Y2".into()));
     assert_eq!(trace.group_named_in("X0 and Y1"), None);
-    let group = trace.group_named_in("Y1's vote, K0 and Y2").expect("both servers are of Y");
+    let group = trace.group_named_in("Y1's vote, K0 and Y2").expect("both servers are in Y");
     let table = trace.state_table_in(group, ms(30));
     assert!(table[2].starts_with("Y1     1  leader     Y1"), "{table:#?}");
     assert!(table[3].starts_with("Y2     1  follower   Y1"), "{table:#?}");

@@ -11,39 +11,39 @@ use crate::nodes::{ServerId, names};
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Kind {
     Isolated(Target),
-    /// These servers and all others cannot reach each other. These clients reach only them, and all other
-    /// clients only the others.
+    /// These servers are partitioned from the rest. The listed clients can reach only them, and all other clients
+    /// only the rest.
     Partitioned(Vec<ServerId>, Vec<usize>),
-    /// The first cannot send to the others.
+    /// The target cannot send to these servers.
     OneWayCut(Target, Vec<ServerId>),
     /// Two servers cannot reach each other.
     LinkCut(Target, ServerId),
-    /// Requests between this server and the others are lost, and answers arrive.
+    /// Requests between this server and the others are dropped, but replies still arrive.
     RequestsLost(Target),
-    /// The others' requests to servers are lost, so that no other server can win an election.
+    /// All other servers' requests to their peers are dropped, so that only this server can win an election.
     Favoured(Target),
-    /// A client reaches only this server, or none.
+    /// A client can reach only this server, or none.
     ClientIsolated(usize, Option<Target>),
-    /// Answers to a client are lost.
+    /// Replies to a client are dropped.
     RepliesLost(usize),
     Lossy,
     Reordered(Leg),
-    /// Answers to its messages arrive up to two seconds late.
+    /// Replies to the target arrive up to two seconds late.
     RepliesDelayed(Target),
     Duplicated,
-    /// Messages of a kind from one server are held, and released at the end.
+    /// Messages of one kind from the target are held, and released when the fault ends.
     Held(Target, Kinds, Option<Leg>),
     Impaired(Target, Impairment),
-    /// Its threads that receive one kind of message stall for this long.
+    /// The target's threads stall for this long after receiving one kind of message.
     TargetedStall(Target, &'static str, Leg, Duration),
     Crashed(Target, InFlight),
     /// The server crashes when it reaches a moment for the nth time.
     CrashAt(Target, Moment, u32),
-    /// From its next start on, its service makes a snapshot at this many bytes of log.
+    /// After its next restart, the target's service takes a snapshot when the log reaches this many bytes.
     SnapshotLimit(Target, Option<usize>),
 }
 
-/// A property of a server that makes it slow. If several faults change it, the last one counts.
+/// An impairment that slows a server down. If several faults set the same one, the latest takes effect.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Impairment {
     Paused,
@@ -51,18 +51,18 @@ pub(super) enum Impairment {
     Late(Duration),
     /// Each save takes up to this long.
     SlowDisk(Duration),
-    /// Its threads stall at one opportunity in this many, for up to this long.
+    /// Its threads stall at one in this many opportunities, for up to this long.
     Stalls(u32, Duration),
     /// Its clock runs fast by this many parts per million, or slow if negative.
     Drifts(i64),
 }
 
-/// The servers that a fault hits. They are looked up when the fault begins.
+/// The servers that a fault affects. They are resolved when the fault begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Target {
     Server(ServerId),
     Leader,
-    /// The server that was the last to restart, to install a snapshot or to drop entries from its log.
+    /// The server that most recently restarted, installed a snapshot or truncated its log.
     Recovered,
     All,
 }
@@ -83,7 +83,7 @@ impl Kind {
                     *moment = sent_opaque(leg);
                 }
             }
-            // An answer may be a request.
+            // With custom messages, a reply may be sent as a request.
             Kind::RequestsLost(target) => *self = Kind::Isolated(*target),
             Kind::Favoured(_) => *self = Kind::Isolated(Target::Leader),
             _ => {}
@@ -92,37 +92,41 @@ impl Kind {
 
     pub(super) fn describe(&self) -> String {
         match self {
-            Kind::Isolated(Target::All) => "no server hears another".into(),
-            Kind::Isolated(target) => format!("{target} is cut off"),
+            Kind::Isolated(Target::All) => "all servers are isolated from each other".into(),
+            Kind::Isolated(target) => format!("{target} is isolated"),
             Kind::Partitioned(servers, clients) => {
                 let clients: String = clients.iter().map(|client| format!(", C{client}")).collect();
-                format!("[{}{clients}] and all others do not hear each other", names(servers))
+                format!("[{}{clients}] are partitioned from the rest", names(servers))
             }
             Kind::OneWayCut(from, to) => format!("{from} cannot send to {}", names(to)),
-            Kind::LinkCut(one, other) => format!("{one} and S{other} do not hear each other"),
-            Kind::RequestsLost(target) => format!("requests from and to {target} are lost"),
+            Kind::LinkCut(one, other) => format!("the link between {one} and S{other} is down"),
+            Kind::RequestsLost(target) => format!("requests to and from {target} are lost"),
             Kind::Favoured(target) => format!("only {target} can win elections"),
-            Kind::ClientIsolated(client, Some(target)) => format!("C{client} reaches only {target}"),
-            Kind::ClientIsolated(client, None) => format!("C{client} reaches no server"),
-            Kind::RepliesLost(client) => format!("no answer reaches C{client}"),
+            Kind::ClientIsolated(client, Some(target)) => format!("C{client} can reach only {target}"),
+            Kind::ClientIsolated(client, None) => format!("C{client} cannot reach any server"),
+            Kind::RepliesLost(client) => format!("all replies to C{client} are lost"),
             Kind::Lossy => "the network is unreliable".into(),
-            Kind::Reordered(leg) => format!("two thirds of {} are 0.2 to 2.2 s late", legs(*leg)),
-            Kind::RepliesDelayed(target) => format!("answers to {target} are 0.2 to 2.2 s late"),
-            Kind::Duplicated => "half of the messages arrive twice".into(),
+            Kind::Reordered(leg) => format!("two thirds of {} are delayed by 0.2 to 2.2 s", legs(*leg)),
+            Kind::RepliesDelayed(target) => format!("replies to {target} are delayed by 0.2 to 2.2 s"),
+            Kind::Duplicated => "half of all messages are duplicated".into(),
             Kind::Held(from, kinds, leg) => {
                 let kind = if let Kinds::Only(kind) = kinds { format!("{kind} ") } else { String::new() };
-                format!("{kind}{} that {from} sends are held", leg.map_or("messages", legs))
+                format!("{kind}{} from {from} are held", leg.map_or("messages", legs))
             }
             Kind::Impaired(target, impairment) => impairment.describe(*target),
             Kind::TargetedStall(target, kind, leg, span) => {
-                format!("{target}'s threads stall for {} over {kind} {}", short(*span), legs(*leg))
+                format!("{target}'s threads stall for {} while handling {kind} {}", short(*span), legs(*leg))
             }
-            Kind::Crashed(target, InFlight::Lost) => format!("{target} is down, its messages are lost"),
+            Kind::Crashed(target, InFlight::Lost) => {
+                format!("{target} is down; its in-flight messages are lost")
+            }
             Kind::Crashed(target, InFlight::Delivered) => format!("{target} is down"),
-            Kind::CrashAt(target, moment, nth) => format!("{target} is to crash {}", at(moment, *nth)),
-            Kind::SnapshotLimit(target, None) => format!("{target}, once restarted, makes no snapshots"),
+            Kind::CrashAt(target, moment, nth) => format!("{target} is set to crash {}", at(moment, *nth)),
+            Kind::SnapshotLimit(target, None) => {
+                format!("{target} takes no snapshots after its next restart")
+            }
             Kind::SnapshotLimit(target, Some(limit)) => {
-                format!("{target}, once restarted, makes a snapshot at {limit} bytes")
+                format!("{target} takes snapshots at {limit} bytes after its next restart")
             }
         }
     }
@@ -133,9 +137,9 @@ impl Impairment {
         match self {
             Impairment::Paused => format!("{target} is paused"),
             Impairment::Late(most) => format!("{target}'s threads wake up to {} late", short(*most)),
-            Impairment::SlowDisk(most) => format!("saves of {target} take up to {}", short(*most)),
+            Impairment::SlowDisk(most) => format!("{target}'s disk takes up to {} per save", short(*most)),
             Impairment::Stalls(_, most) => {
-                format!("{target}'s threads stall now and then, for up to {}", short(*most))
+                format!("{target}'s threads stall at random, for up to {}", short(*most))
             }
             Impairment::Drifts(drift) => {
                 let (percent, way) =
@@ -151,7 +155,7 @@ impl std::fmt::Display for Target {
         match self {
             Target::Server(server) => write!(f, "S{server}"),
             Target::Leader => f.write_str("the leader"),
-            Target::Recovered => f.write_str("the last to recover"),
+            Target::Recovered => f.write_str("the last server to recover"),
             Target::All => f.write_str("every server"),
         }
     }
@@ -174,9 +178,9 @@ fn at(moment: &Moment, nth: u32) -> String {
         Moment::BeforeSave => "before save".to_owned(),
         Moment::AfterSave => "after save".to_owned(),
         Moment::Sent { leg: Leg::Request, kind } => format!("after sending {kind} request"),
-        Moment::Sent { leg: Leg::Reply, kind } => format!("after replying to {kind}"),
+        Moment::Sent { leg: Leg::Reply, kind } => format!("after sending {kind} reply"),
         Moment::SentAny => "after sending message".to_owned(),
-        Moment::SentAfterSave => "after sending the first message since a save,".to_owned(),
+        Moment::SentAfterSave => "after sending the first message that follows a save, occurrence".to_owned(),
     };
     format!("{moment} number {nth}")
 }

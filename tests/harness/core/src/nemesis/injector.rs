@@ -19,7 +19,7 @@ use crate::system::SystemUnderTest;
 /// The shortest stall of a thread.
 const STALL_LEAST: Duration = Duration::from_micros(100);
 
-/// How to end a fault that has begun.
+/// How to undo an active fault.
 pub(super) enum Undo {
     Links(Vec<(ServerId, ServerId)>),
     Rules(Vec<LinkRuleId>),
@@ -40,7 +40,7 @@ struct Pace {
 }
 
 impl Pace {
-    /// Draws a pace: from one command a second to thirty, one by one or up to thirty at once.
+    /// Draws a pace: one to thirty commands per second, singly or in bursts of up to thirty.
     fn draw(random: &mut Stream) -> Pace {
         let mean = Duration::from_millis(32 << random.below(6));
         let burst = if random.chance(0.7) { 1 } else { 1 << random.range(1..6) };
@@ -57,7 +57,7 @@ pub(super) struct Injector<'a> {
     /// Draws the pauses between commands.
     random: Stream,
     targeted_stalls: Rc<TargetedStalls>,
-    /// The number of faults that cut each link now.
+    /// The number of active faults that cut each link.
     cuts: BTreeMap<(usize, usize), u32>,
     /// The active impairments, the oldest first.
     impairments: Vec<(ServerId, Impairment)>,
@@ -164,7 +164,7 @@ impl Injector<'_> {
         }
     }
 
-    /// Begins a fault of servers. It spares those that are down.
+    /// Begins a server fault. Servers that are down are skipped.
     fn hit(&mut self, kind: &Kind) -> Undo {
         match kind {
             Kind::Impaired(target, impairment) => {
@@ -201,7 +201,7 @@ impl Injector<'_> {
                 servers.into_iter().for_each(|server| self.system.set_snapshot_limit(server, *limit));
                 Undo::Nothing
             }
-            _ => unreachable!("the network has this fault"),
+            _ => unreachable!("network faults are handled in `begin`"),
         }
     }
 
@@ -238,8 +238,7 @@ impl Injector<'_> {
         }
     }
 
-    /// Ends an impairment. If an earlier fault changed the same property and still goes on, that
-    /// one counts again.
+    /// Ends an impairment. If an earlier fault of the same kind is still active, it takes effect again.
     fn end_impairment(&mut self, server: ServerId, impairment: &Impairment) {
         let place = self.impairments.iter().position(|(of, other)| *of == server && other == impairment);
         self.impairments.remove(place.expect("it has begun"));
@@ -274,7 +273,7 @@ impl Injector<'_> {
         servers
     }
 
-    /// The servers that a fault hits. If no server claims to lead, or none has recovered, that is S0.
+    /// The servers that a fault affects. Falls back to S0 if no server claims to be leader, or none has recovered.
     fn resolve(&mut self, target: Target) -> Vec<ServerId> {
         let one = match target {
             Target::Server(server) => Some(server),

@@ -1,7 +1,7 @@
-//! The nemesis: injects a storm of random faults, which the seed draws up front as a plan.
+//! The nemesis: injects a storm of random faults, planned up front from the seed.
 //!
-//! Each fault has a start, a duration and a target, and none depends on another. So a plan can be replayed without some of
-//! them, and the others stay the same.
+//! Each fault has a start, a duration and a target, and none depends on another. A plan can therefore be replayed
+//! with some faults removed, without changing the rest.
 
 mod fault;
 mod injector;
@@ -19,7 +19,7 @@ pub use self::targeted_stalls::{StallTarget, TargetedStalls};
 use crate::nodes::ServerId;
 use crate::system::SystemUnderTest;
 
-/// The beginning or the end of a fault. Of two at the same time, the end comes first.
+/// The beginning or end of a fault. If two coincide, the end is processed first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Edge {
     End,
@@ -27,11 +27,11 @@ enum Edge {
 }
 
 /// Runs a storm on the current thread, and then lets the system [recover](SystemUnderTest::recover). Returns the servers
-/// that restored their state during the storm, the latest first.
+/// that restored their state during the storm, most recent first.
 pub fn run(system: &mut dyn SystemUnderTest, storm: Storm) -> Vec<ServerId> {
     let (context, protocol) = (system.control().context.clone(), system.control().protocol);
     let (world, nodes) = (context.world(), context.nodes());
-    // Each stage has its own storms, and so has each cluster of a world.
+    // Each stage, and each cluster in a simulation, gets different storms.
     let offset = nodes.offset as u64;
     let stream = offset << 16 | (context.scope() as u64) << 8 | u64::from(storm.has_limits) << 7;
     let config = FaultConfig { storm, servers: nodes.servers, protocol };

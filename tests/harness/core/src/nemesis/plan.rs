@@ -1,8 +1,8 @@
-//! The plan of a fault storm: its faults, as the seed draws them.
+//! The plan of a fault storm: its faults, drawn from the seed.
 //!
-//! A run with a bit of everything finds only what a bit of everything finds. So the seed first decides which
-//! categories of fault a run has at all, and then draws all of its faults from those (swarm testing). Half of them are of one
-//! category. Seeds take turns at it, so that a few seeds in a row have storms of every category.
+//! Runs that mix all kinds of fault evenly miss bugs that need many faults of one kind. So the seed first selects a
+//! subset of the fault categories, and then draws all faults from that subset (swarm testing). Half of the faults
+//! belong to one main category, which rotates with the seed, so that a short range of seeds covers every category.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -27,14 +27,14 @@ pub(super) struct Fault {
     pub(super) kind: Kind,
 }
 
-/// The kinds of fault that a storm may have.
+/// The kinds of fault that a storm may inject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Mix {
-    /// Faults of the network, and slow and paused servers.
+    /// Network faults, and slow or paused servers.
     Network,
     /// Also crashes and slow disks.
     Crashes,
-    /// Also held answers to clients, and crashes when one is sent.
+    /// Also held replies to clients, and crashes just after sending such a reply.
     Service,
 }
 
@@ -43,11 +43,11 @@ pub enum Mix {
 pub struct Storm {
     /// All faults begin within this time.
     pub span: Duration,
-    /// The greatest number of faults, besides those that last throughout.
+    /// The maximum number of faults, excluding those that last for the whole storm.
     pub count: usize,
     /// The kinds of fault.
     pub mix: Mix,
-    /// The number of clients. Their nodes must be the first after those of the servers.
+    /// The number of clients. Their nodes must directly follow those of the servers.
     pub clients: usize,
     /// True if a restart can change the log size at which a server takes snapshots.
     pub has_limits: bool,
@@ -70,16 +70,16 @@ pub(super) struct FaultConfig {
     pub(super) protocol: Protocol,
 }
 
-/// A category of fault, which a run has or lacks.
+/// A category of fault, which is enabled or disabled for a whole run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Category {
     Isolated,
     Partitioned,
     OneWayCut,
     LinkCut,
-    /// A leader is replaced, and does not notice: old answers still reach it.
+    /// A leader is replaced without noticing, because delayed replies still reach it.
     StaleLeader,
-    /// One server is helped to lead.
+    /// Only one server can win elections.
     Favoured,
     Lossy,
     Reordered,
@@ -99,7 +99,7 @@ enum Category {
     NewLimit,
 }
 
-/// The categories of fault, each with the first mix that has it.
+/// The categories of fault, each with the first mix that includes it.
 const CATEGORIES: [(Category, Mix); 22] = [
     (Category::Isolated, Mix::Network),
     (Category::Partitioned, Mix::Network),
@@ -125,25 +125,25 @@ const CATEGORIES: [(Category, Mix); 22] = [
     (Category::NewLimit, Mix::Service),
 ];
 
-/// The share of all categories that a run has: few in some runs, most in others.
+/// The fraction of categories that a run enables: few in some runs, most in others.
 const SHARES: [f64; 4] = [0.1, 0.2, 0.4, 0.8];
 
 /// How long most faults last.
 const SPAN: Range<Duration> = Duration::from_millis(50)..Duration::from_millis(3_000);
 
-/// The probability that a fault stays from the beginning to the end, for each category with which a cluster can
-/// live. The others then hit a cluster that has this fault all the time.
+/// The probability that a fault lasts for the whole storm, for each category that a cluster can tolerate. The other
+/// faults are then injected on top of it.
 const STAYS: f64 = 0.4;
 
-/// The probability that a server's clock drifts through a storm.
+/// The probability that a server's clock drifts during a storm.
 const DRIFT_CHANCE: f64 = 0.2;
 
-/// Clocks gain or lose up to 2 %, many times more than real ones. A correct server copes with that.
+/// Clocks gain or lose up to 2%, far more than real ones. A correct server tolerates that.
 const DRIFT_PPM_MAX: i64 = 20_000;
 
 impl Plan {
-    /// Draws the categories of fault that occur, and up to `count` faults that begin within `span`. The main category is that
-    /// whose `turn` it is.
+    /// Draws the enabled categories, and up to `count` faults that begin within `span`. `turn` selects the main
+    /// category.
     pub(super) fn draw(random: &mut Stream, turn: u64, config: FaultConfig) -> Plan {
         let Storm { span, count, .. } = config.storm;
         let (main, categories) = Category::draw_some(random, turn, config);
@@ -154,7 +154,7 @@ impl Plan {
                 plan.add(random, config, category, at, span.saturating_sub(at));
             }
         }
-        // Between many faults, a cluster gets little done that the next one could harm.
+        // With too many faults, a cluster makes little progress for the next fault to endanger.
         for _ in 0..random.range(count as u64 / 4..count as u64 + 1) {
             let at = random.duration(&(Duration::ZERO..span));
             let category =
@@ -180,7 +180,7 @@ impl Plan {
         self.faults.extend(category.draw(random, config).into_iter().map(later));
     }
 
-    /// Lets the clocks of some servers drift throughout the storm.
+    /// Makes the clocks of some servers drift throughout the storm.
     fn add_drift(&mut self, random: &mut Stream, servers: usize) {
         for server in 0..servers {
             if random.chance(DRIFT_CHANCE) {
@@ -193,7 +193,7 @@ impl Plan {
 }
 
 impl Category {
-    /// Draws the categories of fault that a run has. The first is its main one, and is among the others too.
+    /// Draws the categories enabled for a run. Returns the main category and the full list, which includes it.
     fn draw_some(random: &mut Stream, turn: u64, config: FaultConfig) -> (Category, Vec<Category>) {
         let mut all: Vec<Category> = CATEGORIES
             .iter()
@@ -211,7 +211,7 @@ impl Category {
         (main, all)
     }
 
-    /// True if a cluster makes some progress while such a fault lasts, so that others can hit it meanwhile.
+    /// True if a cluster can make progress under such a fault, so that it is worth injecting others on top.
     fn can_stay(self) -> bool {
         use Category::{Duplicated, Late, LinkCut, Lossy, OneWayCut, SlowDisk, Stalls, TargetedStall};
         matches!(self, Duplicated | TargetedStall | Late | Lossy | LinkCut | SlowDisk | Stalls | OneWayCut)
@@ -221,16 +221,16 @@ impl Category {
     fn span(self) -> Range<Duration> {
         let ms = Duration::from_millis;
         match self {
-            // Others may do hundreds of operations meanwhile.
+            // Other clients may complete hundreds of operations in the meantime.
             Category::ClientIsolated | Category::RepliesLost => ms(2_000)..ms(10_000),
-            // The others need time to elect a leader.
+            // The other servers need time to elect a leader.
             Category::StaleLeader => ms(1_000)..ms(3_000),
             _ => SPAN,
         }
     }
 
-    /// Draws a fault of this category: mostly one, sometimes two that work together. Each begins some time after
-    /// the moment for which it is drawn.
+    /// Draws a fault of this category: usually one, sometimes two that work together. Each comes with its offset from
+    /// the planned start time.
     fn draw(self, random: &mut Stream, config: FaultConfig) -> Vec<(Duration, Kind)> {
         let target = Target::draw(random, config.servers);
         let other = random.below(config.servers as u64) as usize;
@@ -250,7 +250,7 @@ impl Category {
             }
             Category::LinkCut => Kind::LinkCut(target, other),
             Category::StaleLeader => {
-                // Long enough for some answers to be on their way.
+                // Long enough for some replies to be in flight.
                 let after = random.duration(&(Duration::from_millis(50)..Duration::from_millis(400)));
                 let leader = Target::Leader;
                 return vec![
@@ -267,7 +267,7 @@ impl Category {
                 Kind::Held(target, Kinds::Only(kind), Some(leg(random)))
             }
             Category::Paused => {
-                // If all are paused at once, the leader still leads afterwards.
+                // If all servers are paused together, the leader is still leader afterwards.
                 Kind::Impaired(if random.chance(0.4) { Target::All } else { target }, Impairment::Paused)
             }
             Category::Late => Kind::Impaired(target, Impairment::Late(doubled(random, 5, 4))),
@@ -337,7 +337,7 @@ impl Fault {
     }
 }
 
-/// Draws the size of log at which a service makes a snapshot, in bytes; `None` for never.
+/// Draws the log size at which a service takes a snapshot, in bytes; `None` for never.
 fn draw_limit(random: &mut Stream) -> Option<usize> {
     random.chance(0.6).then(|| 250 << random.below(4))
 }
@@ -351,7 +351,7 @@ fn half(random: &mut Stream, count: usize) -> Vec<usize> {
     all
 }
 
-/// `least` milliseconds, doubled less than `most` times.
+/// `least` milliseconds, doubled a random number of times, fewer than `most`.
 fn doubled(random: &mut Stream, least: u64, most: u64) -> Duration {
     Duration::from_millis(least << random.below(most))
 }

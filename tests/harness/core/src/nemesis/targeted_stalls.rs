@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use labrpc::{Event, Leg, NodeId, Observer, Stream, What, World};
 
-/// The share of targeted messages at which a thread stalls.
+/// The fraction of targeted messages that trigger a stall.
 const SHARE: f64 = 0.5;
 
-/// A thread stalls at one of its first operations after a message, such as locks. Few have more.
+/// A thread stalls at one of its first few operations, such as locks, after receiving a message. Few threads perform
+/// more than this many.
 const OPERATIONS: u64 = 8;
 
 /// Stalls the threads that faults target.
@@ -34,12 +35,12 @@ pub struct StallTarget {
 }
 
 impl TargetedStalls {
-    /// No thread is targeted at first.
+    /// Starts with no targets.
     pub fn new(world: World, random: Stream) -> TargetedStalls {
         TargetedStalls { world, random: RefCell::new(random), targets: RefCell::default() }
     }
 
-    /// Begins to stall these threads.
+    /// Starts stalling these threads.
     pub fn begin(&self, target: StallTarget) {
         self.targets.borrow_mut().push(target);
     }
@@ -73,7 +74,7 @@ impl Observer for TargetedStalls {
         let target = targets.iter().find(is_hit);
         let mut random = self.random.borrow_mut();
         if let Some(target) = target.filter(|_| random.chance(SHARE)) {
-            // This is the thread that has received it.
+            // The observer runs on the thread that received the message.
             self.world.stall_here(step(&mut random), target.span);
         }
     }

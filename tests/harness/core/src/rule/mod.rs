@@ -1,7 +1,7 @@
 //! The rules that reports name, in one table.
 //!
-//! A check or a checkpoint refers to a broken rule by its constant here. So a rule reads the same wherever it is
-//! checked, and two failures are alike when they break the same rule. A lab outside the kit defines its own with
+//! A check or a checkpoint refers to a violated rule by its constant here, so a rule is worded the same wherever it
+//! is checked, and failures can be grouped by the rule they violate. A lab outside the kit defines its own rules with
 //! [`safety`], [`liveness`] and [`performance`].
 
 // The text of each rule is its documentation.
@@ -19,10 +19,10 @@ pub use self::kv::*;
 pub use self::raft::*;
 pub use self::shard::*;
 
-/// A rule that every correct server, service or client follows. Reports print it in the line `checked`.
+/// A rule that every correct server, service or client follows. Reports print it on the `checked` line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rule {
-    /// The kind of failure when the rule is broken.
+    /// The class of failure when the rule is violated.
     pub class: Class,
     words: &'static str,
     /// Its section in the Raft paper, or another source; empty for the kit's own rules.
@@ -34,8 +34,8 @@ impl Rule {
         Rule { class, words, source }
     }
 
-    /// The same rule where breaking it causes another kind of failure. For example, a vote refused without need breaks
-    /// the rule of one vote per term, but harms only liveness.
+    /// The rule with a different failure class. For example, needlessly denying a vote violates the voting rule, but
+    /// harms only liveness.
     pub const fn with_class(self, class: Class) -> Rule {
         Rule { class, ..self }
     }
@@ -49,36 +49,37 @@ impl Display for Rule {
 }
 
 // Every lab.
-pub const MAKE_RETURNS: Rule = liveness("`make` returns at once", "");
-pub const START_RETURNS: Rule = liveness("`start` returns at once", "");
-pub const GET_STATE_RETURNS: Rule = liveness("`get_state` returns at once", "");
+pub const MAKE_RETURNS: Rule = liveness("`make` returns immediately", "");
+pub const START_RETURNS: Rule = liveness("`start` returns immediately", "");
+pub const GET_STATE_RETURNS: Rule = liveness("`get_state` returns immediately", "");
 pub const READ_INDEX_RETURNS: Rule = liveness("`read_index` returns", "contract of `read_index`");
-pub const REQUEST_ANSWERED: Rule = liveness("a server answers every request", "");
+pub const REQUEST_ANSWERED: Rule = liveness("a server replies to every request", "");
 pub const NO_PANIC: Rule = safety("no thread panics", "");
-pub const NO_OVERFLOW: Rule = safety("no thread panics or overflows", "");
+pub const NO_OVERFLOW: Rule = safety("no thread panics or overflows its stack", "");
 pub const CLUSTER_GOES_ON: Rule = liveness("the cluster makes progress", "");
 pub const THREADS_GO_ON: Rule =
-    Rule::new(Class::Stuck, "every thread makes progress, waits through labrpc, or ends", "");
-pub const THREADS_END: Rule = performance("threads come to an end", "");
+    Rule::new(Class::Stuck, "every thread makes progress, blocks in labrpc, or exits", "");
+pub const THREADS_END: Rule = performance("threads eventually exit", "");
 pub const NO_POLLING: Rule = performance("threads wait without polling", "");
 pub const CRASH_AT_ANY_MOMENT: Rule = safety("a server can crash at any moment", "");
 pub const REPEATABLE: Rule = safety("a run is a function of its seed", "");
-pub const STAGE_WRITTEN: Rule = Rule::new(Class::NotStarted, "every function of the stage is written", "");
+pub const STAGE_WRITTEN: Rule =
+    Rule::new(Class::NotStarted, "every function of the stage is implemented", "");
 pub const PAPERS_MESSAGES: Rule =
-    Rule::new(Class::NotJudged, "scripted peers speak only the messages of the paper", "");
+    Rule::new(Class::NotJudged, "scripted peers support only the paper's messages", "");
 pub const KIT: Rule = Rule::new(Class::KitFault, "the kit itself", "");
 
-/// Breaking the rule lets something happen that must never happen.
+/// A safety rule: something bad never happens.
 pub const fn safety(words: &'static str, source: &'static str) -> Rule {
     Rule::new(Class::Safety, words, source)
 }
 
-/// Breaking the rule keeps something from happening that must happen eventually.
+/// A liveness rule: something good eventually happens.
 pub const fn liveness(words: &'static str, source: &'static str) -> Rule {
     Rule::new(Class::Liveness, words, source)
 }
 
-/// Breaking the rule leaves a cluster that works, but at too high a cost.
+/// A performance rule: a cluster that violates it works, but at too high a cost.
 pub const fn performance(words: &'static str, source: &'static str) -> Rule {
     Rule::new(Class::Performance, words, source)
 }

@@ -1,7 +1,7 @@
 //! The entry point of a graded test, for `cargo test` and for `cargo lab`.
 //!
 //! Under `cargo test` a test runs a few seeds and fails like any Rust test. Under `cargo lab` it reads a run request from
-//! standard input before any student code runs, and answers with records on standard output.
+//! standard input before any student code runs, and writes records to standard output.
 
 use std::io::{self, Write};
 use std::panic;
@@ -21,7 +21,7 @@ use super::simulator_failure::violation_of;
 /// Set by `cargo lab` for the processes it starts.
 const REQUEST_ON_STDIN: &str = "LAB_ORDER_ON_STDIN";
 
-/// Set by commands that run many failing tests and read no reports.
+/// Set by commands that run many failing tests and do not need their reports.
 const VERDICT_ONLY: &str = "LAB_VERDICT_ONLY";
 
 /// The seeds that plain `cargo test` runs.
@@ -34,7 +34,7 @@ pub struct Entry {
     pub test: Test,
     /// Its body and setup.
     pub scenario: Scenario,
-    /// The hashes of the students' files that it judges, as they were when this program was built.
+    /// The hashes of the students' files under test, at the time this binary was built.
     pub source: String,
     /// Appended to replay commands under `cargo test`.
     pub replay_suffix: &'static str,
@@ -88,7 +88,8 @@ fn read_request() -> RunRequest {
     serde_json::from_str(&line).expect("cargo lab and the tests agree on the format of a request")
 }
 
-/// The latest test to start, with what `cargo lab` has requested. Under `cargo lab`, a process runs only one.
+/// The most recently started test, with its request from `cargo lab`. Under `cargo lab`, a process runs only one
+/// test.
 static RUNNING: Mutex<Option<(Entry, Option<RunRequest>)>> = Mutex::new(None);
 
 /// Reports a failure after which the process cannot continue.
@@ -97,7 +98,7 @@ fn end_with_report(fatal: &Fatal) {
     let seed = fatal.seed;
     let (entry, request) = RUNNING.lock().clone().expect("a test has installed this handler");
     let Some(request) = request else {
-        // `cargo test` runs several tests at once.
+        // `cargo test` runs several tests concurrently.
         let catalog = Catalog::load().expect("the build script has read it");
         match catalog.test(&fatal.label) {
             Some(test) => {
@@ -140,7 +141,7 @@ fn seed_record(seed_run: &SeedRun, outcome: Outcome) -> Record {
 
 fn send(request: &RunRequest, record: &Record) {
     let mut out = io::stdout().lock();
-    // An error means that nobody reads the records any more.
+    // An error means that the reader has closed the pipe.
     let _ = out.write_all(format_record(&request.nonce, record).as_bytes()).and_then(|()| out.flush());
 }
 
@@ -170,13 +171,13 @@ fn answer(run: RunSpec<'_>, request: &RunRequest, source: &str) {
     send(request, &Record::Finished { outcome, source: source.into() });
 }
 
-/// The seeds that `LAB_SEED` or `LAB_SEEDS` ask for.
+/// The seeds selected by `LAB_SEED` or `LAB_SEEDS`.
 fn seeds_from_environment() -> Result<SeedRange, String> {
     let number = |name: &str| match std::env::var(name) {
         Err(_) => Ok(None),
         Ok(text) => match text.parse::<u64>() {
             Ok(number) => Ok(Some(number)),
-            Err(_) => Err(format!("{name} must be a whole number, not '{text}'\n")),
+            Err(_) => Err(format!("{name} must be a non-negative integer, not '{text}'\n")),
         },
     };
     match (number("LAB_SEED")?, number("LAB_SEEDS")?) {
@@ -190,7 +191,7 @@ fn seeds_from_environment() -> Result<SeedRange, String> {
     }
 }
 
-/// Fails the running test with this text alone, without the word "panicked" and a backtrace.
+/// Fails the running test with only this text, without a panic message or backtrace.
 fn fail_quietly(text: &str) -> ! {
     eprint!("{text}");
     panic::resume_unwind(Box::new("the test failed"));

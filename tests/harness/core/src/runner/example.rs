@@ -1,4 +1,4 @@
-//! Runs programs that are not graded: the examples that the book shows, and benchmarks.
+//! Runs ungraded programs: the book's examples, and benchmarks.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -12,13 +12,13 @@ use crate::fault_selection::FaultSelection;
 use crate::observers::Observers;
 use crate::recorder::Decoder;
 
-/// What `tracing` puts before a line.
+/// The prefix that `tracing` adds to a line.
 const LEVEL: &str = "INFO: ";
 
-/// Runs a program in a simulated world on this seed, and records it.
+/// Runs a program in the simulator with this seed, and records it.
 ///
-/// What a node says of itself with `tracing::info!` is taken to be true until it says something else, or crashes.
-/// Pictures show it as a bar. A run in which something goes wrong ends with [`World::fail`].
+/// A state that a node logs with `tracing::info!` holds until the node logs another or crashes. Diagrams show it as a
+/// bar. An example that demonstrates a failure ends with [`World::fail`].
 ///
 /// # Panics
 ///
@@ -64,7 +64,7 @@ pub fn record_example(
     file
 }
 
-/// Runs a body with `servers` servers and without limits. Returns the virtual time that it took, and what was recorded.
+/// Runs a body with `servers` servers and no limits. Returns the elapsed virtual time and the trace.
 ///
 /// # Panics
 ///
@@ -79,7 +79,7 @@ pub fn run_benchmark(
     let config = Config { time_limit: Duration::MAX, step_limit: u64::MAX, record, ..Config::new(seed) };
     let (report, trace) = run_ungraded(config, Trace::new(servers, true, true), decoder, body);
     if let Err(failure) = report.outcome {
-        panic!("a benchmark does not fail: {failure}");
+        panic!("the benchmark failed: {failure}");
     }
     (report.virtual_time, trace)
 }
@@ -100,7 +100,7 @@ fn run_ungraded(
     (report, trace)
 }
 
-/// What the nodes have said of themselves, each sentence with the event at which it ceased to be true.
+/// The states that the nodes logged, each with the event that ended it.
 fn said_by_nodes(trace: &mut Trace) -> Vec<Operation> {
     let mut said: Vec<Operation> = Vec::new();
     let mut latest: Vec<Option<usize>> = vec![None; trace.names.len()];
@@ -137,7 +137,7 @@ mod tests {
     fn what_a_node_says_is_true_until_it_says_something_else_or_crashes() {
         let trace = record_example("toy", 1, &Decoder::NONE, |world| {
             let [one, other] = ["A", "B"].map(|name| world.add_node(name));
-            world.start(one, Duration::from_secs(1), Handlers::new).expect("it starts at once");
+            world.start(one, Duration::from_secs(1), Handlers::new).expect("it starts immediately");
             say(&world, one, "INFO: free");
             say(&world, other, "asleep");
             say(&world, one, "busy");

@@ -1,4 +1,4 @@
-//! Grades a test on its seeds: finds the run that fails, explains why, and keeps the report short.
+//! Grades a test on its seeds: finds a failing run, explains it, and keeps the report short.
 
 use std::collections::BTreeMap;
 
@@ -14,17 +14,16 @@ use super::shrink::{Attempt, Budget, shrink};
 use crate::rule;
 use crate::violation::Violation;
 
-/// The first seed that passes runs twice, and so does one in this many after it. That finds programs that
-/// depend on more than their seed.
+/// The first seed is run twice if it passes, as is one in this many after it, to detect nondeterministic code.
 const REPEAT_EVERY: u64 = 100;
 
 /// The runs whose traces are reported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Traces {
-    /// None, and no failure is shrunk or explained.
+    /// No traces; in addition, failures are neither shrunk nor explained.
     VerdictOnly,
     None,
-    /// Only that of a run that fails.
+    /// Only the trace of a failing run.
     Failures,
     All,
 }
@@ -51,9 +50,8 @@ impl Judged {
 }
 
 impl Grader<'_> {
-    /// Runs seeds up to the first that fails, and judges the metrics of all. Passes each run to
-    /// `after_seed`. The outcome of the whole test comes with a trace only if `after_seed` has not received
-    /// that already.
+    /// Runs seeds until one fails, and checks the metrics over all of them. Passes each run to `after_seed`. The
+    /// overall outcome includes a trace only if `after_seed` has not already received it.
     pub(super) fn grade(self, seeds: SeedRange, after_seed: &mut dyn FnMut(&SeedRun, Judged)) -> Judged {
         let mut metrics: BTreeMap<String, Vec<(f64, u64)>> = BTreeMap::new();
         for seed in seeds.first..=seeds.last {
@@ -94,9 +92,9 @@ impl Grader<'_> {
         self.describe(first, violation, None, None, self.replay_suffix)
     }
 
-    /// Runs a failed seed again and records it, and makes the report. If the second run goes differently, the
-    /// report says only that, because nothing else about the run is reliable. For a storm, the report shows
-    /// only the faults that the failure needs.
+    /// Reruns a failed seed with recording on, and builds the report. If the second run diverges, the report says
+    /// only that, because nothing else about the run is reliable. For a storm, the report shows only the faults
+    /// needed to reproduce the failure.
     fn explain(self, first: &SeedRun, violation: &Violation) -> Judged {
         let again = record_seed(self.run, first.seed);
         if again.trace_hash != first.trace_hash {
@@ -118,8 +116,7 @@ impl Grader<'_> {
         }
     }
 
-    /// The faults of a storm that are needed to break the same rule again, as far as the budget for runs
-    /// allows.
+    /// The storm faults needed to violate the same rule again, minimized as far as the budget allows.
     fn needed_faults(self, first: &SeedRun, violation: &Violation) -> Vec<usize> {
         let faults = first.faults.iter().map(|(number, _)| *number).collect();
         shrink(faults, Budget::OF_A_FAILURE, |plan| {
@@ -130,8 +127,7 @@ impl Grader<'_> {
         })
     }
 
-    /// Repeats a run that has passed, with a different layout of memory. Fails the seed if the second run
-    /// goes differently.
+    /// Repeats a passing run with a different memory layout. Fails the seed if the second run diverges.
     pub(super) fn check_repeatable(self, first: &SeedRun) -> Judged {
         let _in_the_way: Vec<Vec<u8>> = (1..64).map(|size| vec![0; size * 24]).collect();
         let again = run_seed(self.run, first.seed);
@@ -145,7 +141,7 @@ impl Grader<'_> {
         let rows =
             |seed_run: &SeedRun| seed_run.trace.as_ref().map(labtrace::Trace::lines).unwrap_or_default();
         let expected = rows(&first);
-        let mut seen = String::from("the run went differently when it was repeated");
+        let mut seen = String::from("the run diverged when it was repeated with the same seed");
         for _ in 0..TRIES {
             let again = rows(&record_seed(self.run, seed));
             let differs = expected.iter().zip(&again).position(|(first, again)| first != again);
@@ -161,16 +157,17 @@ impl Grader<'_> {
             at: first.virtual_time,
             ..Violation::new(
                 rule::REPEATABLE,
-                "the same events on every run of the seed; look for a HashMap's order, an order by address, \
-                 the real clock, a real thread, a static, or random numbers from the operating system: the \
-                 crates `rand`, `getrandom` and `fastrand` draw them, `labrpc::rng` does not",
+                "the same events on every run of the seed; look for HashMap iteration order, ordering by \
+                 address, the real clock, a real thread, a static, or random numbers from the operating system \
+                 (the crates `rand`, `getrandom` and `fastrand` use them; `labrpc::rng` does not)",
                 seen,
             )
         };
         self.failed(&first, &violation, self.replay_suffix)
     }
 
-    /// The report of a recorded run that has failed. If the kit fails while it writes the report, a shorter one says so.
+    /// The report of a recorded run that failed. If the kit panics while building it, returns a shorter report with a
+    /// note.
     fn failed(self, recorded: &SeedRun, violation: &Violation, suffix: &str) -> Judged {
         let in_full = || {
             let history = self.history(recorded, violation);
@@ -180,12 +177,12 @@ impl Grader<'_> {
         };
         kit_panics::caught(in_full).unwrap_or_else(|fault| {
             let text = report(self.run.test, recorded.seed, violation, RunDetails::default(), suffix);
-            let note = format!("  note      the kit failed while it looked for the events, at {fault}\n");
+            let note = format!("  note      the kit failed while collecting the events, at {fault}\n");
             Judged { outcome: failure(violation, text + &note), trace: None }
         })
     }
 
-    /// The report of a recorded run that ends this process, so that it cannot be compared with another.
+    /// The report of a recorded run that terminates this process, and so cannot be compared with another run.
     pub(super) fn fatal(self, recorded: &SeedRun, violation: &Violation) -> Judged {
         self.describe(recorded, violation, self.history(recorded, violation), None, self.replay_suffix)
     }
@@ -242,7 +239,7 @@ impl Grader<'_> {
     }
 }
 
-/// The option of replay commands that keeps only these faults of a storm.
+/// The replay option that keeps only these faults of a storm.
 pub(super) fn keep_option(keep: Option<&[usize]>) -> String {
     let numbers = |keep: &[usize]| keep.iter().map(usize::to_string).collect::<Vec<_>>().join(",");
     match keep {

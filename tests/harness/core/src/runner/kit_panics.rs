@@ -9,8 +9,8 @@ use parking_lot::Mutex;
 use crate::rule;
 use crate::violation::Violation;
 
-/// Code that panics only because of its own mistakes, whatever a server does. The facade of labrpc is not among it: it
-/// refuses an empty range, for example, with a panic in the code that calls it.
+/// Code in which a panic is always a kit bug, whatever a server does. labrpc's facade is excluded, because it panics
+/// on invalid arguments such as an empty range.
 const KIT_CODE: [&str; 10] = [
     "labrpc/src/disk/",
     "labrpc/src/host/",
@@ -33,7 +33,7 @@ pub(super) fn is_kit_code(line: &str) -> bool {
 /// The last panic outside a simulation: its line and its message.
 static LAST: Mutex<Option<String>> = Mutex::new(None);
 
-/// Notes the line of each panic in the kit's own code from now on.
+/// Installs a hook that records the location of each panic in the kit's own code.
 pub(super) fn install_hook() {
     static WATCHED: Once = Once::new();
     WATCHED.call_once(|| {
@@ -49,7 +49,7 @@ pub(super) fn install_hook() {
     });
 }
 
-/// Runs code of the kit. If it panics, returns the line and the message.
+/// Runs kit code. If it panics, returns the line and the message.
 pub(super) fn caught<R>(work: impl FnOnce() -> R) -> Result<R, String> {
     panic::catch_unwind(AssertUnwindSafe(work)).map_err(|_| last())
 }
@@ -77,8 +77,8 @@ pub(super) fn outcome(test: &Test, fault: &str) -> Outcome {
     })
 }
 
-/// What the report of such a failure ends with.
-pub(super) const NOT_YOUR_BUG: &str = "  This is a mistake in the kit, not in your code. Please report it, with this text and\n    your files.\n";
+/// The closing text of a kit fault's report.
+pub(super) const NOT_YOUR_BUG: &str = "  This is a bug in the kit, not in your code. Please report it, and include this\n    text and your files.\n";
 
 #[cfg(test)]
 mod tests {

@@ -1,4 +1,4 @@
-//! Limits on metrics, such as the time to commit, judged by the median over all seeds.
+//! Limits on metrics, such as commit latency, that apply to the median over all seeds.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,13 +15,13 @@ use crate::limits::{
 use crate::rule::{self, Rule};
 use crate::violation::Violation;
 
-/// A limit on the median over the seeds, because chance alone can break it on one.
+/// A limit on the median over the seeds, because a single seed can exceed it by chance.
 struct MedianLimit {
     measure: &'static str,
     at_most: f64,
     rule: Rule,
     expected: &'static str,
-    /// What was seen; `{}` stands for the median.
+    /// The observed behaviour; `{}` is replaced with the median.
     seen: &'static str,
 }
 
@@ -38,82 +38,82 @@ const MEDIAN_LIMITS: [MedianLimit; 11] = [
         at_most: FIRST_HEARTBEAT_SHARE,
         rule: rule::FIRST_HEARTBEAT_AT_ONCE,
         expected: "a new leader's first AppendEntries well before its second heartbeat is due",
-        seen: "a new leader sends nothing at first: in half of the runs its first AppendEntries came after \
-               {} heartbeat intervals or more",
+        seen: "a new leader's first heartbeat is late: in half of the runs its first AppendEntries was sent \
+               after {} heartbeat intervals or more",
     },
     MedianLimit {
         measure: COMMIT_TIME,
         at_most: COMMIT_WITHIN.as_secs_f64(),
         rule: rule::COMMITTED_SOON,
         expected: "a command committed within 25 ms",
-        seen: "in half of the runs a command took {} s or more to be committed",
+        seen: "in half of the runs a command took {} s or more to commit",
     },
     MedianLimit {
         measure: BURST_TIME,
         at_most: BURST_WITHIN.as_secs_f64(),
         rule: rule::COMMITTED_SOON,
-        expected: "150 commands that come at once applied within 300 ms",
-        seen: "in half of the runs 150 commands that came at once took {} s or more to be applied.\n\
-               Does the leader send the rest at once, or with the next heartbeat?",
+        expected: "a burst of 150 commands applied within 300 ms",
+        seen: "in half of the runs a burst of 150 commands took {} s or more to be applied.\n\
+               Does the leader send the remaining entries immediately, or with the next heartbeat?",
     },
     MedianLimit {
         measure: BACKUP_TIME,
         at_most: BACKUP_WITHIN.as_secs_f64(),
         rule: rule::LEADER_BACKS_UP_SOON,
-        expected: "a follower with forty wrong entries catches up within 2.5 s",
-        seen: "in half of the runs a follower with forty wrong entries took {} s or more to catch up",
+        expected: "a follower with forty conflicting entries catches up within 2.5 s",
+        seen: "in half of the runs a follower with forty conflicting entries took {} s or more to catch up",
     },
     MedianLimit {
         measure: OPERATION_TIME,
         at_most: OPERATION_TIME_MAX.as_secs_f64(),
         rule: rule::OPERATION_RETURNS_SOON,
-        expected: "33 ms for an operation, on average",
+        expected: "at most 33 ms per operation, on average",
         seen: "in half of the runs an operation took {} s or more, on average",
     },
     MedianLimit {
         measure: READ_TIME,
         at_most: READ_WITHIN.as_secs_f64(),
         rule: rule::READ_ASKS_AT_ONCE,
-        expected: "20 ms for a `read_index` on a leader that everybody answers",
+        expected: "`read_index` returns within 20 ms on a leader whose followers all respond",
         seen: "in half of the runs `read_index` took {} s or more.\n\
-               Does it ask the other servers at once, or with the next heartbeat?",
+               Does it contact the other servers immediately, or wait for the next heartbeat?",
     },
     MedianLimit {
         measure: READ_CALLS,
         at_most: READ_CALLS_MAX,
         rule: rule::READS_SHARE_MESSAGES,
-        expected: "at most 40 messages for 100 reads that begin at the same time",
-        seen: "in half of the runs a leader sent {} messages or more for 100 reads that began at the same time.\n\
+        expected: "at most 40 messages for 100 concurrent reads",
+        seen: "in half of the runs a leader sent {} messages or more for 100 concurrent reads.\n\
                One message to each server can confirm them all.",
     },
     MedianLimit {
         measure: WRITE_TIME,
         at_most: OPERATION_TIME_MAX.as_secs_f64(),
         rule: rule::OPERATION_RETURNS_SOON,
-        expected: "33 ms for a write while nothing is wrong, on average",
-        seen: "in half of the runs a write took {} s or more on average, though nothing was wrong",
+        expected: "at most 33 ms per write without faults, on average",
+        seen: "in half of the runs a write took {} s or more on average, even without faults",
     },
     MedianLimit {
         measure: WRITE_SPREAD,
         at_most: WRITE_SPREAD_MAX,
         rule: rule::CLIENTS_DELAY_NOBODY,
-        expected: "writes that all take about the same time, however many clients there are",
-        seen: "many writes wait, though nothing is wrong: on average a write takes {} times\n\
-               as long as the quickest ones, in half of the runs.\n\
-               Does each handler wake up as soon as its own operation has been executed?",
+        expected: "similar latency for all writes, however many clients there are",
+        seen: "many writes are delayed even without faults.\n\
+               In half of the runs the average write took at least {} times as long as the fastest ones.\n\
+               Does each handler wake up as soon as its own operation has been applied?",
     },
     MedianLimit {
         measure: MOVE_PAUSE,
         at_most: MOVE_PAUSE_MAX.as_secs_f64(),
         rule: rule::MOVED_SOON,
-        expected: "no operation takes more than 400 ms while four shards move",
-        seen: "in half of the runs a move kept a client waiting for {} s or more.\n\
-               Does the controller pause between two steps, or the client for too long after `NotHere`?",
+        expected: "no operation takes more than 400 ms while four shards migrate",
+        seen: "in half of the runs a migration blocked a client for {} s or more.\n\
+               Does the controller pause between steps, or does the client back off for too long after `NotHere`?",
     },
 ];
 
-/// The first measure whose median over the seeds exceeds its limit, and the run that has this median.
-/// `metrics` has the value of each seed.
+/// The first metric whose median over the seeds exceeds its limit, and the run that produced the median. `metrics`
+/// contains the value for each seed.
 pub(super) fn exceeded(
     run: RunSpec<'_>,
     metrics: &mut BTreeMap<String, Vec<(f64, u64)>>,
@@ -131,12 +131,12 @@ pub(super) fn exceeded(
     })
 }
 
-/// A median as reports show it: counts are whole numbers.
+/// Formats a median for a report; counts have no decimals.
 fn rounded(median: f64) -> String {
     if median.fract() == 0.0 { format!("{median}") } else { format!("{median:.2}") }
 }
 
-/// When a recorded run measured something for the last time.
+/// The time of the last measurement of `name` in a recorded run.
 fn measured_at(recorded: &SeedRun, name: &str) -> Duration {
     let is_meant = |event: &&Event| matches!(&event.deed, EventKind::Measured(measured) if measured == name);
     let last = recorded.trace.as_ref().and_then(|trace| trace.events.iter().rfind(is_meant));

@@ -1,7 +1,7 @@
-//! The closest run that passes: identical until shortly before the failure, and then with other random
-//! choices. What it does differently often shows the mistake.
+//! Finds the closest passing run: one that is identical until shortly before the failure, and then makes different
+//! random choices. The difference often reveals the bug.
 //!
-//! The seed stays the same: with another one, the runs would differ from the first event on.
+//! The seed stays the same, because with a different seed the runs would diverge at the first event.
 
 use std::time::Duration;
 
@@ -26,31 +26,32 @@ const BEFORE: [Duration; 9] = [
     Duration::from_secs(3),
 ];
 
-/// The number of continuations that are tried from each moment.
+/// The number of continuations tried from each point.
 const WAYS: u64 = 2;
 
-/// No further run begins once they have taken this many steps in total.
+/// No new run starts once the runs have taken this many steps in total.
 const STEPS_MAX: u64 = 6_000_000;
 
-/// A run that passes, and the first difference.
+/// A passing run, and its first difference from the failing one.
 #[derive(Clone, Debug)]
 pub(super) struct PassingRun {
-    /// Up to here, both runs are the same.
+    /// The runs are identical up to this time.
     from: Duration,
-    /// The place of the event in the run that fails.
+    /// The index of the diverging event in the failing run.
     pub(super) event: usize,
-    /// The event here, and what happens there.
+    /// The event in the failing run, and its counterpart in the passing run.
     pub(super) lines: [String; 2],
 }
 
 impl PassingRun {
     pub(super) fn title(&self) -> String {
         let from = labtrace::seconds(self.from);
-        format!("compare   with a run that passes, and is the same up to {from}")
+        format!("compare   with a passing run that is identical up to {from}")
     }
 }
 
-/// Looks for the closest run that passes. There is none for something that did not happen, which has no moment.
+/// Searches for the closest passing run. Only safety violations have one, because other failures have no definite
+/// point in time.
 pub(super) fn passing_run(
     run: RunSpec<'_>,
     failed: &SeedRun,
@@ -73,7 +74,7 @@ pub(super) fn passing_run(
             let passed = other.trace.filter(|_| other.outcome.is_ok());
             if let Some(divergence) = passed.and_then(|passed| trace.divergence(&passed, at, history)) {
                 let [here, there] = divergence.lines;
-                let lines = [format!("here   {here}"), format!("there  {there}")];
+                let lines = [format!("failing  {here}"), format!("passing  {there}")];
                 return Some(PassingRun { from: at, event: divergence.event, lines });
             }
         }

@@ -1,7 +1,7 @@
 //! The report of a failure.
 //!
-//! A report names the broken rule, the expected and the observed behaviour, the events that led to it, the
-//! servers as they stood then, and the command that replays the run.
+//! A report gives the violated rule, the expected and observed behaviour, the events that led to the failure, the
+//! state of the servers at that point, and the command that replays the run.
 
 use std::fmt::Write as _;
 
@@ -18,21 +18,21 @@ use crate::violation::Violation;
 /// The folder of the harness's own code.
 const HARNESS: &str = "tests/harness";
 
-/// The width of sentences.
+/// The width at which sentences wrap.
 const WIDTH: usize = 80;
 
 /// The parts of a run that a report shows besides the violation.
 #[derive(Clone, Copy, Default)]
 pub(super) struct RunDetails<'a> {
-    /// Everything that happened, if the run was recorded.
+    /// The trace, if the run was recorded.
     pub(super) trace: Option<&'a Trace>,
-    /// True if the test plays all servers but the first.
+    /// True if all servers but the first are scripted.
     pub(super) is_scripted: bool,
     /// The faults of its storm, each with its number.
     pub(super) faults: &'a [(usize, String)],
     /// The events that led to the failure.
     pub(super) history: Option<&'a CausalHistory>,
-    /// A run that passes.
+    /// The closest passing run.
     pub(super) passing_run: Option<&'a PassingRun>,
 }
 
@@ -46,7 +46,7 @@ pub(super) fn report(
 ) -> String {
     let mut text = String::new();
     let time = seconds(violation.at);
-    let mut put = |line: &str| writeln!(text, "{line}").expect("a String takes any text");
+    let mut put = |line: &str| writeln!(text, "{line}").expect("writing to a String cannot fail");
     put(&format!("FAIL {}  seed {seed}  t={time}s  ({})", test.id, violation.rule.class));
     for line in violation.seen.lines() {
         match violation.details.is_laid_out {
@@ -66,7 +66,7 @@ pub(super) fn report(
     wrap(&format!("  checked   {}", violation.rule), 12).iter().for_each(|line| put(line));
     wrap(&format!("  expected  {}", violation.expected), 12).iter().for_each(|line| put(line));
     if !details.faults.is_empty() {
-        put("  faults    of the storm");
+        put("  faults    injected by the storm");
         for (number, fault) in details.faults {
             wrap(&format!("    {number:>2}  {fault}"), 8).iter().for_each(|line| put(line));
         }
@@ -80,7 +80,7 @@ pub(super) fn report(
         }
     }
     put(&format!("  replay    cargo lab replay {} --seed {seed}{replay_suffix}", test.id));
-    put(&format!("  picture   cargo lab view {} --seed {seed}{replay_suffix}", test.id));
+    put(&format!("  diagram   cargo lab view {} --seed {seed}{replay_suffix}", test.id));
     text
 }
 
@@ -107,7 +107,7 @@ fn has_groups(trace: &Trace) -> bool {
     trace.groups().next().is_some()
 }
 
-/// The node that failed on its own, such as by a panic.
+/// The node that failed on its own, for example by panicking.
 fn failed_node(violation: &Violation, trace: &Trace) -> Option<usize> {
     if has_groups(trace) && [rule::NO_PANIC, rule::NO_OVERFLOW].contains(&violation.rule) {
         let name = node_in(&violation.seen)?;
@@ -116,8 +116,8 @@ fn failed_node(violation: &Violation, trace: &Trace) -> Option<usize> {
     violation.details.by.map(|server| node_of(server).0 as usize)
 }
 
-/// The group within which a run has failed, by a check of Raft or a panic. A violation that brings the timeline of a shard
-/// or of the list is about what happens between groups.
+/// The group in which a Raft check failed or a panic occurred. A violation that comes with the timeline of a shard or
+/// of the configuration log concerns several groups.
 fn group_concerned(violation: &Violation, trace: &Trace) -> Option<Group> {
     let text = failed_node(violation, trace).map_or(&violation.seen, |node| &trace.names[node]);
     trace.group_named_in(text).filter(|_| violation.details.timeline.title.is_none())
@@ -134,13 +134,13 @@ fn sections(
         history.told.iter().map(|(place, _)| *place).chain(history.chain.clone()).collect();
     let timeline = &violation.details.timeline;
     let (title, events) = if timeline.title.is_some() || !timeline.lines.is_empty() {
-        (timeline.title.as_deref().unwrap_or("while these operations ran"), timeline.lines.clone())
+        (timeline.title.as_deref().unwrap_or("during these operations"), timeline.lines.clone())
     } else if violation.rule.class != Class::Safety {
-        ("before that", history.lines.clone())
+        ("before the failure", history.lines.clone())
     } else if history.has_marks() {
-        ("that led to it; each marked one is the reason for the next", history.lines.clone())
+        ("leading to the failure; each marked event caused the next", history.lines.clone())
     } else {
-        ("that led to it", history.lines.clone())
+        ("leading to the failure", history.lines.clone())
     };
     let group = group_concerned(violation, trace);
     let servers = match group {
@@ -152,18 +152,17 @@ fn sections(
         details.passing_run.map(|passing_run| (passing_run.title(), passing_run.lines.to_vec()));
     [
         (
-            "stalled   by the operating system, before this was seen".into(),
+            "stalled   by the operating system before the failure".into(),
             trace.stalls_in(group, violation.at, HARNESS, &told),
         ),
         (format!("events    {title}"), events),
         passing_run.unwrap_or_default(),
-        ("groups    and their shards at that moment".into(), trace.groups_at(violation.at)),
-        ("servers   at that moment".into(), servers),
+        ("groups    and their shards at the time of the failure".into(), trace.groups_at(violation.at)),
+        ("servers   at the time of the failure".into(), servers),
     ]
 }
 
-/// Breaks a line into pieces of at most [`WIDTH`] characters, all but the first with this indentation or
-/// more.
+/// Wraps a line to at most [`WIDTH`] characters. Continuation lines are indented by at least `indent`.
 fn wrap(line: &str, indent: usize) -> Vec<String> {
     let start = line.len() - line.trim_start().len();
     let indent = indent.max(start + 2);

@@ -27,7 +27,7 @@ pub(super) struct RunSpec<'a> {
     pub(super) test: &'a Test,
     /// Its body and setup.
     pub(super) scenario: &'a Scenario,
-    /// The numbers of the faults to keep of its storm; `None` keeps all.
+    /// The numbers of the storm faults to keep; `None` keeps all.
     pub(super) keep: Option<&'a [usize]>,
 }
 
@@ -38,13 +38,13 @@ pub(super) struct SeedRun {
     pub(super) seed: u64,
     /// The run's metrics, or the violation that ended it.
     pub(super) outcome: Result<BTreeMap<String, f64>, Violation>,
-    /// The hash of everything that happened.
+    /// The trace hash.
     pub(super) trace_hash: u64,
     /// Virtual time at the end.
     pub(super) virtual_time: Duration,
-    /// The number of steps of the simulation.
+    /// The number of simulation steps.
     pub(super) steps: u64,
-    /// Everything that happened, if the run was recorded.
+    /// The trace, if the run was recorded.
     pub(super) trace: Option<Trace>,
     /// The faults of its storm, each with its number.
     pub(super) faults: Vec<(usize, String)>,
@@ -55,12 +55,12 @@ pub(super) fn run_seed(run: RunSpec<'_>, seed: u64) -> SeedRun {
     run_with(run, Config { record: Recording::Off, ..Config::new(seed) })
 }
 
-/// Runs a test on a seed, and records it. Everything else is as in [`run_seed`].
+/// Like [`run_seed`], but records the run.
 pub(super) fn record_seed(run: RunSpec<'_>, seed: u64) -> SeedRun {
     run_with(run, Config { record: Recording::Details, ..Config::new(seed) })
 }
 
-/// Runs a test as [`record_seed`] does, but with other random choices from some moment on.
+/// Like [`record_seed`], but makes different random choices from a given point on.
 pub(super) fn record_diverging(run: RunSpec<'_>, seed: u64, turn: Turn) -> SeedRun {
     run_with(run, Config { record: Recording::Details, turn: Some(turn), ..Config::new(seed) })
 }
@@ -118,7 +118,8 @@ fn run_with(run: RunSpec<'_>, config: Config) -> SeedRun {
 /// The trace of the run that is being recorded.
 static RECORDED: Mutex<Option<OpenTrace>> = Mutex::new(None);
 
-/// What has been recorded of a run that cannot end, because one of its threads is stuck; `None` if it is not recorded.
+/// The partial trace of a run that cannot finish because one of its threads is stuck; `None` if the run is not
+/// recorded.
 pub(super) fn recorded_so_far() -> Option<Trace> {
     let trace = RECORDED.try_lock()?.take()?;
     let writer = mem::take(&mut *trace.try_lock()?);

@@ -13,14 +13,14 @@ use crate::violation::Violation;
 pub struct Scenario {
     /// The number of servers.
     pub servers: Servers,
-    /// What kind of test it is.
+    /// The kind of test.
     pub style: Style,
     /// How much of Raft its stage may check.
     pub scope: Scope,
     /// Decodes the lab's messages for the trace.
     pub decoder: &'static Decoder,
-    /// Code that the stage requires and the student has not written. It replaces the outcome of every run that reaches no
-    /// `todo!`.
+    /// The violation for required code that the student has not written. It replaces the outcome of every run that
+    /// reaches no `todo!`.
     pub missing: Option<Violation>,
     /// Runs once for each seed, on the tester's thread.
     pub body: Arc<dyn Fn(&Context) + Send + Sync>,
@@ -29,8 +29,8 @@ pub struct Scenario {
 /// The kinds of test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Style {
-    /// One cluster of real servers. Only here does a report compare the failure with a passing run: a script leaves nothing
-    /// to chance, and two runs of several clusters first differ in one that is unrelated to the failure.
+    /// One cluster of real servers. Only this style compares a failure with a passing run: a script leaves nothing to
+    /// chance, and two runs of several clusters first diverge in a cluster that is unrelated to the failure.
     Cluster,
     /// Several clusters.
     Groups,
@@ -49,20 +49,20 @@ impl Style {
 /// The number of servers of a test.
 #[derive(Clone, Copy, Debug)]
 pub enum Servers {
-    /// The same in every run.
+    /// A fixed number.
     Always(usize),
-    /// As the seed decides: from the least number to 7, mostly 3 or 5.
+    /// Chosen by the seed: from this minimum to 7, usually 3 or 5.
     BySeed(usize),
 }
 
 impl Servers {
-    /// The number of servers on a seed. Each size occurs within any 19 seeds in a row.
+    /// The number of servers for a seed. Each size occurs within any 19 consecutive seeds.
     pub(super) fn on(self, test: &Test, seed: u64) -> usize {
         const SIZES: [usize; 19] = [3, 5, 1, 3, 5, 4, 3, 5, 7, 3, 5, 2, 3, 5, 1, 3, 6, 5, 4];
         match self {
             Servers::Always(servers) => servers,
             Servers::BySeed(least) => {
-                // Each test begins elsewhere.
+                // Each test starts at a different offset.
                 let first: u64 = test.id.bytes().map(u64::from).sum();
                 SIZES[((seed % 19 + first) % 19) as usize].max(least)
             }

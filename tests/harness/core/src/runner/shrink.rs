@@ -1,36 +1,35 @@
-//! Shrinks the plan of a storm to the faults that the failure needs.
+//! Shrinks the plan of a storm to the faults needed to reproduce the failure.
 //!
 //! Each smaller plan costs a run. The budget is counted in runs and simulation steps, never in real time, so that a
 //! failure has the same report on every machine.
 
-/// The most that shortening a plan may cost.
+/// The maximum cost of shrinking a plan.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Budget {
     /// The number of runs.
     pub(super) runs: usize,
-    /// The number of steps in all runs together, after which no further run begins.
+    /// The total number of steps after which no new run starts.
     pub(super) steps: u64,
 }
 
 impl Budget {
-    /// The budget for one failure. The runs are enough for most plans, and the steps for that many runs of
-    /// half a million each, which is more than a storm takes. A cluster that never settles, such as one whose
-    /// leader sends without pause, uses up its limit of steps in each run. That allows only one or two
-    /// attempts, which leave out most of the faults.
+    /// The budget for one failure. The runs are enough for most plans, and the steps allow half a million per run,
+    /// which is more than a storm takes. A cluster that never settles, such as one whose leader sends continuously,
+    /// hits its step limit in every run. That leaves only one or two attempts, which remove most of the faults.
     pub(super) const OF_A_FAILURE: Budget = Budget { runs: 80, steps: 40_000_000 };
 }
 
-/// The result of a run with a shorter plan.
+/// The result of a run with a smaller plan.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Attempt {
-    /// True if it broke the same rule.
+    /// True if it violated the same rule.
     pub(super) fails_alike: bool,
     /// The number of steps that it took.
     pub(super) steps: u64,
 }
 
-/// Leaves out faults, first many at once and then one by one, while the run still fails in the same way and
-/// the budget lasts. Returns the faults that are left, which are not always the fewest possible.
+/// Removes faults, first in large chunks and then one by one, as long as the run still fails in the same way and the
+/// budget lasts. Returns the remaining faults, which are not necessarily minimal.
 pub(super) fn shrink(
     faults: Vec<usize>,
     mut budget: Budget,
@@ -67,8 +66,8 @@ pub(super) fn shrink(
 mod tests {
     use super::*;
 
-    /// Shortens a plan of 64 faults that fails while it has all of `needed`. Each run takes `steps` steps.
-    /// Returns the faults that are left, and the number of runs.
+    /// Shrinks a plan of 64 faults that fails if it contains all of `needed`. Each run takes `steps` steps. Returns
+    /// the remaining faults and the number of runs.
     fn shrunk(needed: &[usize], steps: u64, budget: Budget) -> (Vec<usize>, usize) {
         let mut runs = 0;
         let kept = shrink((1..=64).collect(), budget, |plan| {
@@ -91,7 +90,7 @@ mod tests {
     fn no_run_is_begun_once_the_steps_are_spent() {
         let budget = Budget { runs: 80, steps: 60 };
         assert_eq!(shrunk(&[50], 20, budget), ((49..=64).collect(), 3));
-        // The run that goes beyond the budget still counts.
+        // The run that exceeds the budget still counts.
         assert_eq!(shrunk(&[50], 50, budget), ((33..=64).collect(), 2));
         assert_eq!(shrunk(&[50], u64::MAX, budget), ((33..=64).collect(), 1));
     }

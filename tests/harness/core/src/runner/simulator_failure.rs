@@ -8,11 +8,11 @@ use crate::rule;
 use crate::thread_dump::{Thread, server_at};
 use crate::violation::{Details, Violation, blocking_line};
 
-/// The violation for a server that fails to do something because it has reached a `todo!`. If there are
-/// several, one in a handler is the reason, because it kept the script waiting.
+/// The violation for a server that fails to do something because it has reached a `todo!`. If it reached several, one
+/// in a handler takes precedence, because it kept the script waiting.
 pub(super) fn not_started(violation: &Violation, unwritten: &[Failure]) -> Option<Violation> {
     if violation.rule == rule::NO_PANIC {
-        // A thread of the server's own has ended there. Those that waited for its answer panic because none comes.
+        // One of the server's own threads died at a `todo!`. Threads waiting for its reply then panic.
         let own = unwritten.iter().find(|failure| thread_of(failure) == Some(Thread::Unnamed));
         let first = own.or_else(|| unwritten.first().filter(|_| names_broken_channel(&violation.seen)));
         return first.map(violation_of);
@@ -32,12 +32,12 @@ fn thread_of(failure: &Failure) -> Option<Thread<'_>> {
     }
 }
 
-/// True if a panic's message shows that the other end of a channel is gone.
+/// True if a panic message shows that the other end of a channel was dropped.
 fn names_broken_channel(message: &str) -> bool {
     ["RecvError", "SendError", "Disconnected"].iter().any(|error| message.contains(error))
 }
 
-/// The violation for a failure that the simulated world itself reports.
+/// The violation for a failure that the simulator itself reports.
 pub(super) fn violation_of(failure: &Failure) -> Violation {
     let failure = &with_own_frames(failure);
     let said = failure.cause.to_string();
@@ -52,17 +52,17 @@ pub(super) fn violation_of(failure: &Failure) -> Violation {
             None if Thread::of(place) == Thread::Tester || kit_panics::is_kit_code(&place.line) => {
                 (rule::KIT, "a verdict")
             }
-            None => (rule::NO_PANIC, "the servers run"),
+            None => (rule::NO_PANIC, "the servers keep running"),
         },
         Cause::Deadlock { .. } | Cause::TimeLimit { .. } => (rule::CLUSTER_GOES_ON, "the test finishes"),
         Cause::Stuck { .. } => (rule::THREADS_GO_ON, "the test finishes"),
-        Cause::StackOverflow { .. } => (rule::NO_OVERFLOW, "the servers run"),
+        Cause::StackOverflow { .. } => (rule::NO_OVERFLOW, "the servers keep running"),
         Cause::StepLimit { .. } | Cause::Polling { .. } => (rule::NO_POLLING, "the test finishes"),
         Cause::TooManyThreads { .. } => (rule::THREADS_END, "the test finishes"),
         Cause::SwallowedCrash { .. } | Cause::LockNeededByDrop { .. } => {
             (rule::CRASH_AT_ANY_MOMENT, "its threads unwind")
         }
-        Cause::Stopped { .. } => (rule::KIT, "a finding"),
+        Cause::Stopped { .. } => (rule::KIT, "a violation"),
     };
     let by = match &failure.cause {
         Cause::Panic { place, .. } | Cause::StackOverflow { place, .. } => server_at(place),
@@ -73,14 +73,14 @@ pub(super) fn violation_of(failure: &Failure) -> Violation {
     Violation { at: failure.at, ..violation }
 }
 
-/// What a `todo!` at `line` asks for, and where to write it. The default body of an optional function is in the contract, and
-/// names the student's file.
+/// What a `todo!` at `line` asks for, and where to write it. An optional function's default body is in the contract,
+/// and its message names the student's file.
 fn next_to_write<'a>(what: &'a str, line: &'a str) -> (&'a str, &'a str) {
     what.rsplit_once(", in ").filter(|_| line.contains("/src/lib.rs:")).unwrap_or((what, line))
 }
 
-/// The same failure, with only those stack frames that are in files of students, if there are any. The kit's own parts of
-/// their crates, such as a derived `clone`, are not where a loop is.
+/// Returns the failure with only the stack frames in students' files, if there are any. The kit's own parts of their
+/// crates, such as a derived `clone`, never contain the offending loop.
 fn with_own_frames(failure: &Failure) -> Failure {
     let mut failure = failure.clone();
     if let Cause::Stuck { frames, .. } | Cause::StackOverflow { frames, .. } = &mut failure.cause {
@@ -94,7 +94,7 @@ fn with_own_frames(failure: &Failure) -> Failure {
     failure
 }
 
-/// The line of source to which a cause points.
+/// The source line to which a cause points.
 fn line_of(cause: &Cause) -> Option<&str> {
     match cause {
         Cause::Stuck { frames, place, .. } | Cause::StackOverflow { frames, place, .. } => {

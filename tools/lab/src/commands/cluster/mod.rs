@@ -1,7 +1,7 @@
 //! `cargo lab cluster`: runs the student's code as a real cluster.
 //!
-//! The program `labnode` does the work. It depends on a database and other crates that no test needs, so it is
-//! built on first use.
+//! The `labnode` binary does the work. It depends on a database and other crates that no test needs, so it is built
+//! on first use.
 
 mod ports;
 
@@ -15,7 +15,7 @@ use crate::build::on_demand;
 use crate::error::Error;
 use crate::kit::{Code, Kit, todos};
 
-/// The package with the program.
+/// The package that contains the binary.
 const PACKAGE: &str = "labnode";
 
 /// The lab whose service it runs.
@@ -23,38 +23,41 @@ const LAB: &str = "3";
 
 /// The text of `cargo lab cluster --help`.
 pub(crate) const HELP: &str = "\
-Run your Raft and your service as a real cluster: several processes that talk over TCP, save to disk, and answer \
-redis-cli and any other client of Redis. It needs labs 2 and 3 finished, and Unix.
+Run your Raft and your service as a real cluster: several processes that
+communicate over TCP, persist to disk, and serve redis-cli or any other Redis
+client. Requires Unix and a complete solution to labs 2 and 3.
 
-The cluster runs until Ctrl-C. What it has saved stays, and the next call goes on with it.
+The cluster runs until you press Ctrl-C. Its data is kept, and the next run
+resumes from it.
 
 Options:
-  --nodes N    the number of servers of a new cluster; 3 if you name none
-  --port PORT  the first port for clients; the others follow it
-  --fresh      forget what an earlier cluster has saved, and start a new one
-  --no-batch   save each write alone, and let everything wait for it: much slower, with the same promises
-  --data DIR   the folder for everything that the servers save
+  --nodes N    number of servers in a new cluster (default: 3)
+  --port PORT  client port of the first server; the others use the next ports
+  --fresh      discard the data of an earlier cluster and start a new one
+  --no-batch   persist each write separately and block until it is durable;
+               much slower, with the same guarantees
+  --data DIR   folder for the servers' data
 
-Orders to the cluster that runs, from a second terminal; name its --data if it has one:
-  status       show how the servers are
-  kill N       end server N at once, as `kill -9` does
-  start N      start a server that is down
-  pause N      hold a server up: it does nothing, and the others cannot tell why
-  resume N     let a paused server go on
-  cut N M      cut the connection between two servers
-  heal         mend all connections
-  stop         end the cluster";
+Commands for a running cluster (use a second terminal and the same --data):
+  status       show the state of each server
+  kill N       kill server N, like `kill -9`
+  start N      restart a server that is down
+  pause N      suspend a server; to the others it is simply unresponsive
+  resume N     resume a paused server
+  cut N M      cut the link between two servers
+  heal         restore all links
+  stop         shut down the cluster";
 
-/// What a command of the program `labnode` is given. It reads the words itself.
+/// The arguments of a `labnode` command, which `labnode` parses itself.
 #[derive(Args, Debug)]
 pub struct ClusterArguments {
-    /// Options, or an order to the cluster that runs.
-    #[arg(value_name = "OPTION or ORDER", trailing_var_arg = true, allow_hyphen_values = true)]
+    /// Options, or a command for the running cluster.
+    #[arg(value_name = "OPTION or COMMAND", trailing_var_arg = true, allow_hyphen_values = true)]
     pub words: Vec<OsString>,
 }
 
 impl ClusterArguments {
-    /// True if they are an order to servers that run already. Options may come before it.
+    /// True if the arguments are a command for a running cluster. Options may precede the command.
     fn is_control_command(&self) -> bool {
         let mut words = self.words.iter();
         while let Some(word) = words.next() {
@@ -69,13 +72,13 @@ impl ClusterArguments {
         false
     }
 
-    /// True if they ask only how to use the command.
+    /// True if the arguments request help.
     fn asks_for_help(&self) -> bool {
         self.words.iter().any(|word| word == "-h" || word == "--help")
     }
 }
 
-/// Builds `code` as a real cluster, and returns the program.
+/// Builds `code` as a real cluster, and returns the path of the binary.
 ///
 /// # Errors
 ///
@@ -83,20 +86,20 @@ impl ClusterArguments {
 pub fn build(kit: &Kit, code: Code) -> Result<PathBuf, Error> {
     if !cfg!(unix) {
         return Err(Error::Usage(
-            "a real cluster needs Unix: Linux, macOS, or Windows's subsystem for Linux".into(),
+            "a real cluster needs Unix: Linux, macOS, or the Windows Subsystem for Linux".into(),
         ));
     }
     if let Some(todo) = todos::first_todo(kit, code, LAB)? {
         return Err(Error::Usage(format!(
-            "a real cluster needs labs 2 and 3 finished, and this is still to be written:\n  {todo}\n\
-             `cargo lab` shows what comes next"
+            "a real cluster needs labs 2 and 3 to be complete, but this is not implemented yet:\n  {todo}\n\
+             run `cargo lab` to see the next step"
         )));
     }
-    let progress = "building a real cluster; the first time takes a minute or two";
+    let progress = "building a real cluster; the first build takes a minute or two";
     on_demand::build(kit, PACKAGE, code.feature, "the cluster", progress)
 }
 
-/// Replaces this process with `program`, so that a signal to one reaches the other. Returns only on failure.
+/// Replaces this process with `program`, so that signals reach it directly. Returns only on failure.
 #[cfg(unix)]
 pub fn become_program(kit: &Kit, program: &Path, command: &str, arguments: &ClusterArguments) -> Error {
     use std::os::unix::process::CommandExt;
@@ -112,7 +115,7 @@ pub fn become_program(_: &Kit, program: &Path, _: &str, _: &ClusterArguments) ->
     Error::file("run", program, &std::io::ErrorKind::Unsupported.into())
 }
 
-/// Runs `code` as a real cluster, or gives an order to a running one. Returns only on failure.
+/// Runs `code` as a real cluster, or sends a command to a running one. Returns only on failure.
 ///
 /// # Errors
 ///
@@ -120,7 +123,7 @@ pub fn become_program(_: &Kit, program: &Path, _: &str, _: &ClusterArguments) ->
 pub fn run(kit: &Kit, code: Code, command: &str, arguments: &ClusterArguments) -> Result<u8, Error> {
     let program = on_demand::place(kit, PACKAGE);
     let is_control_command = command == "cluster" && arguments.is_control_command();
-    // An order goes to the running servers, whatever the student's files contain by now.
+    // A control command goes to the running servers, so the current state of the student's files is irrelevant.
     if is_control_command && program.is_file() {
         return Err(become_program(kit, &program, command, arguments));
     }

@@ -1,36 +1,38 @@
-//! Takes the ports of a real cluster before it is built. That can take minutes, and a busy port should be known at once.
+//! Reserves the ports of a real cluster before it is built. The build can take minutes, and a port conflict should be
+//! reported immediately.
 
 use std::ffi::OsString;
 use std::net::{Ipv4Addr, TcpListener};
 
 use crate::error::Error;
 
-/// The option that names the first port.
+/// The option that sets the first port.
 const OPTION: &str = "--port";
 
-/// The first ports that are tried if the user names none. The operating system hands out ports from 32768 on.
+/// The base ports to try if the user specifies none. Ephemeral ports start at 32768.
 const TRIED: std::ops::Range<u16> = 7100..32_000;
 const STEP: usize = 100;
 
-/// The ports that a cluster of any size uses, above its first one: for clients, for the other servers, and for orders.
+/// The ports that a cluster of any size may use, given its base port: for clients, for peers, and for control
+/// commands.
 fn above(first: u16) -> impl Iterator<Item = u16> {
     (0..9).chain(50..59).chain([99]).filter_map(move |offset| first.checked_add(offset))
 }
 
-/// Ports that no other program can take until this is dropped.
+/// Ports that stay bound until this value is dropped.
 #[derive(Debug)]
 pub(crate) struct ReservedPorts {
-    /// The first one, if the user did not name it.
+    /// The base port, if it was chosen automatically.
     chosen: Option<u16>,
     _listeners: Vec<TcpListener>,
 }
 
 impl ReservedPorts {
-    /// Takes the ports that the options of a cluster name, or else the first ones that are free.
+    /// Reserves the ports specified in `options`, or else the first free range.
     ///
     /// # Errors
     ///
-    /// If some of them are in use.
+    /// If any of the ports is in use.
     pub(crate) fn take(options: &[OsString]) -> Result<ReservedPorts, Error> {
         let Some(named) = named(options) else {
             let found = TRIED.step_by(STEP).find_map(|first| Some((first, hold(first)?)));
@@ -38,21 +40,21 @@ impl ReservedPorts {
                 found.ok_or_else(|| Error::Kit("this machine has no free ports for a cluster".into()))?;
             return Ok(ReservedPorts { chosen: Some(first), _listeners: listeners });
         };
-        // The program itself explains a number that is none.
+        // `labnode` reports an invalid port number itself.
         let Some(first) = named.to_str().and_then(|port| port.parse().ok()) else {
             return Ok(ReservedPorts { chosen: None, _listeners: Vec::new() });
         };
         let listeners = hold(first).ok_or_else(|| {
             Error::Usage(format!(
-                "another program uses one of the ports {first} to {}; name another --port, or none. It may be \
-                 an earlier cluster that is still running",
+                "one of the ports {first} to {} is in use, possibly by an earlier cluster that is still running; \
+                 choose another --port, or omit the option",
                 u32::from(first) + 99
             ))
         })?;
         Ok(ReservedPorts { chosen: None, _listeners: listeners })
     }
 
-    /// Releases the ports. Returns the option that makes the cluster use them, if its user has not.
+    /// Releases the ports. If they were chosen automatically, returns the option that selects them.
     pub(crate) fn release(self) -> Option<[OsString; 2]> {
         self.chosen.map(|first| [OPTION.into(), first.to_string().into()])
     }
@@ -62,7 +64,7 @@ fn hold(first: u16) -> Option<Vec<TcpListener>> {
     above(first).map(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok()).collect()
 }
 
-/// The value of `--port` among some options.
+/// The value of `--port` in `options`.
 fn named(options: &[OsString]) -> Option<OsString> {
     let mut words = options.iter();
     while let Some(word) = words.next() {
