@@ -1,4 +1,4 @@
-"""Uses a real cluster through the Python library `redis`, as any program would: staff/ci/cluster calls this with a port."""
+"""Tests a real cluster through the Python library `redis`. staff/ci/cluster runs this with a port."""
 
 import asyncio
 import sys
@@ -15,10 +15,10 @@ for protocol in (2, 3):
     assert store.get("name") == "Ann" and store.strlen("name") == 3
     assert store.get("nobody") is None and store.exists("nobody") == 0
     assert store.execute_command("LAB.APPEND", "name", "a") == "OK"
-    # Any server answers.
+    # Any server can serve the request.
     assert redis.Redis(port=port + 1, protocol=protocol).get("name") == b"Anna"
 
-    # Counting, and taking what is free.
+    # Counters and conditional writes.
     store.set("visits", "")
     store.set("owner", "")
     assert [store.incr("visits"), store.incr("visits", 41), store.decr("visits", 2)] == [1, 42, 40]
@@ -31,15 +31,15 @@ for protocol in (2, 3):
         pipeline.set(f"key{number}", number).get(f"key{number}")
     assert pipeline.execute() == [part for number in range(100) for part in (True, str(number))]
 
-    # By default, a pipeline is a transaction. It is refused, and changes nothing.
+    # By default, a pipeline is a transaction. It is rejected, and changes nothing.
     try:
         store.pipeline().set("name", "refused").set("other", "refused").execute()
         raise SystemExit("this should have been refused")
     except redis.ResponseError as error:
-        assert "no transactions here" in str(error), error
+        assert "transactions are not supported" in str(error), error
     assert store.get("name") == "Anna" and store.get("other") is None
 
-    # An empty value is a missing key, and unsupported commands are refused.
+    # An empty value is a missing key, and unsupported commands are rejected.
     store.set("name", "")
     assert store.get("name") is None
     for refused in (lambda: store.set("name", "a", px=5, nx=True), lambda: store.delete("name")):
@@ -66,7 +66,7 @@ async def many_at_once(protocol: int) -> None:
 
 
 def count(number: int) -> list[int]:
-    """Counts visitors at any of the servers."""
+    """Increments a counter through one of the servers."""
     store = redis.Redis(port=port + number % 3)
     return [store.incr("visitors") for _ in range(50)]
 

@@ -1,4 +1,4 @@
-//! Accepts connections, each on a thread of its own.
+//! Accepts connections, with one thread per connection.
 
 use std::io::Write;
 use std::net::{TcpListener, TcpStream};
@@ -9,13 +9,13 @@ use std::time::Duration;
 /// How long to wait when the operating system cannot provide another connection or thread.
 const NO_ROOM_TIME: Duration = Duration::from_millis(100);
 
-/// One of the connections that a listener may have at the same time, until this is dropped.
+/// A slot in a listener's connection limit. Dropping it frees the slot.
 pub(crate) struct Permit {
     _counted: Arc<()>,
 }
 
-/// Runs `serve` for each connection, which ends when that returns. Returns at once. Connections beyond `most` receive
-/// `full` and are closed.
+/// Runs `serve` for each connection, and closes the connection when it returns. Does not block. Connections in excess
+/// of `most` receive `full` and are closed.
 pub(crate) fn accept_all(
     name: &'static str,
     listener: TcpListener,
@@ -26,8 +26,7 @@ pub(crate) fn accept_all(
     accept_each(name, listener, most, full, move |stream, _place| serve(stream));
 }
 
-/// Like [`accept_all`], for connections that can outlive the thread on which they begin. Each has a [`Permit`], and
-/// keeps it until it ends.
+/// Like [`accept_all`], for connections that can outlive their first thread. Each holds a [`Permit`] until it closes.
 pub(crate) fn accept_each(
     name: &'static str,
     listener: TcpListener,
@@ -43,7 +42,7 @@ pub(crate) fn accept_each(
                 Ok((mut stream, from)) => {
                     // The client may not be reading.
                     _ = stream.write_all(full);
-                    tracing::warn!(name, %from, most, "refused a connection: there are too many");
+                    tracing::warn!(name, %from, most, "refused a connection: the connection limit is reached");
                     continue;
                 }
                 Err(error) => {

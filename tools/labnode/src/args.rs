@@ -11,8 +11,8 @@ use crate::torture::{self, TortureArguments};
 
 pub(crate) use crate::files::folder;
 
-/// A real cluster of your Raft and your key-value service.
-// Usage lines name the command that people type.
+/// Run your Raft and your key-value service as a real cluster.
+// Usage lines show the command as users type it.
 #[derive(Debug, Parser)]
 #[command(name = "labnode", bin_name = "cargo lab", version, disable_help_subcommand = true)]
 struct Arguments {
@@ -24,16 +24,16 @@ struct Arguments {
 enum Command {
     /// Run one server. `cargo lab cluster` starts several.
     Node(NodeArguments),
-    /// Start several servers on this machine, or control those that are running.
+    /// Start a local cluster, or control a running one.
     Cluster(ClusterArguments),
-    /// Break a cluster while clients use it, and check what they saw.
+    /// Inject faults into a cluster under load, and check the clients' history.
     Torture(TortureArguments),
-    /// Take turns with the lock, on behalf of `torture`.
+    /// Repeatedly acquire and release the lock, on behalf of `torture`.
     #[command(hide = true)]
     Holder(HolderArguments),
 }
 
-/// Runs the command that this process was given.
+/// Parses the command line and runs the command.
 pub(crate) fn run() -> Result<u8, Error> {
     match Arguments::parse().command {
         Command::Node(arguments) => serve(&arguments),

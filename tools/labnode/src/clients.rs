@@ -1,9 +1,9 @@
-//! The students' clients.
+//! A pool of the student's clients.
 //!
-//! A client executes one operation at a time, on the thread that asks for it, and never gives up. So an operation does
-//! not return while there is no majority; `redis/parking.rs` makes sure that its user is told.
+//! A client executes one operation at a time, on the calling thread, and retries forever. An operation therefore
+//! blocks while no majority is available; `redis/parking.rs` reports the timeout to the Redis client.
 //!
-//! All connections share the clients, because a server may have to remember every client that it has ever served.
+//! All connections share the pool, because a server may have to keep a session for every client it has ever served.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -21,7 +21,7 @@ pub(crate) struct Clients {
     servers: Vec<Peer>,
     swaps: Swaps,
     idle: Mutex<Vec<Client>>,
-    /// The number of clients that execute an operation.
+    /// The number of clients with an operation in progress.
     working: AtomicUsize,
     /// The number of operations that have returned.
     finished: AtomicU64,
@@ -29,9 +29,9 @@ pub(crate) struct Clients {
 
 /// Why an operation has no outcome.
 pub(crate) enum Refusal {
-    /// Too many others have not returned, so this one was not started.
+    /// Too many operations are pending, so this one was not started.
     TooMany,
-    /// The student has not written what it needs.
+    /// The operation needs code that the student has not implemented.
     Unimplemented(Unimplemented),
 }
 
@@ -42,7 +42,7 @@ impl Clients {
         Arc::new(Clients { servers, swaps, idle, working, finished })
     }
 
-    /// The number of operations that have not returned.
+    /// The number of pending operations.
     pub(crate) fn working(&self) -> usize {
         self.working.load(Ordering::Relaxed)
     }
@@ -52,7 +52,7 @@ impl Clients {
         self.finished.load(Ordering::Relaxed)
     }
 
-    /// Has a client execute an operation, however long it takes.
+    /// Executes an operation on a pooled client, without a timeout.
     pub(crate) fn execute<T>(
         &self,
         operation: impl FnOnce(&Client) -> Result<T, Unimplemented>,
@@ -61,11 +61,11 @@ impl Clients {
             self.working.fetch_sub(1, Ordering::Relaxed);
             return Err(Refusal::TooMany);
         }
-        // The lock must be free again before a client is made.
+        // Release the lock before creating a client.
         let idle = self.idle.lock().pop();
         let client = idle.unwrap_or_else(|| Client::make(self.servers.clone()));
         let done = operation(&client);
-        // If code is missing, the client has stopped in the middle of an operation, and cannot go on.
+        // Unimplemented code aborts the client in the middle of an operation, so it cannot be reused.
         if done.is_ok() {
             self.idle.lock().push(client);
         }
@@ -74,7 +74,7 @@ impl Clients {
         done.map_err(Refusal::Unimplemented)
     }
 
-    /// Has a client swap a value, and returns the one that it found.
+    /// Performs a compare-and-swap with `client`, and returns the previous value.
     pub(crate) fn swap(
         &self,
         client: &Client,

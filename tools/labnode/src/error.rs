@@ -4,16 +4,16 @@ use std::fmt::{self, Display};
 use std::io;
 use std::path::Path;
 
-/// Everything went as it should.
+/// Success.
 pub(crate) const PASSED: u8 = 0;
 
-/// The cluster lost a write, clients saw what no single store could have shown them, or a student's server crashed.
+/// The cluster lost a write, the history is not linearizable, or a student's server crashed.
 pub(crate) const FAILED: u8 = 1;
 
-/// The arguments make no sense.
+/// The arguments are invalid.
 pub(crate) const WRONG_USAGE: u8 = 2;
 
-/// The machine failed, or the kit.
+/// The machine or the kit failed.
 pub(crate) const KIT_FAILED: u8 = 3;
 
 /// There is no verdict.
@@ -29,17 +29,17 @@ pub(crate) struct Error {
 }
 
 impl Error {
-    /// The user asked for something impossible.
+    /// A usage error.
     pub(crate) fn usage(text: impl Into<String>) -> Error {
         Error { code: WRONG_USAGE, text: text.into() }
     }
 
-    /// The machine failed, or the kit.
+    /// A failure of the machine or the kit.
     pub(crate) fn failed(text: impl Into<String>) -> Error {
         Error { code: KIT_FAILED, text: text.into() }
     }
 
-    /// Returns a conversion for errors of something that the machine could not do, such as "handle signals".
+    /// Returns a function that wraps an error from the operation `what`, such as "handle signals".
     pub(crate) fn cannot<E: Display>(what: impl Display) -> impl FnOnce(E) -> Error {
         move |error| Error::failed(format!("cannot {what}: {error}"))
     }

@@ -1,7 +1,7 @@
-//! Fatal errors: a server that cannot continue exits at once, before it sends another message.
+//! Fatal errors: a server that cannot continue exits immediately, before it sends another message.
 //!
-//! In a simulation, a panic in any thread of a server ends the run. Here it ends the process: with a thread missing,
-//! the others would no longer do what the student intended.
+//! In a simulation, a panic in any thread of a server ends the run. Here it terminates the process: with one thread
+//! missing, the others would no longer behave as the student intended.
 
 use std::io::Write;
 use std::panic::{self, PanicHookInfo};
@@ -11,16 +11,16 @@ use crate::error::{Error, FAILED};
 use crate::optional_ops;
 use crate::suggest::fresh;
 
-/// Prints what went wrong and ends the process.
+/// Prints the error and exits.
 pub(crate) fn stop(error: &Error) -> ! {
     let mut stderr = std::io::stderr().lock();
-    // The process that started this one may be gone.
+    // The parent process may have exited.
     _ = writeln!(stderr, "{error}");
     // While this holds the lock, no other thread can print.
     process::exit(error.code.into())
 }
 
-/// From now on, a panic in any thread ends the process, unless it only shows that an optional stage is not written.
+/// Installs a hook that exits on a panic in any thread, unless the panic comes from an unimplemented optional stage.
 pub(crate) fn on_panic() {
     panic::set_hook(Box::new(|panic| {
         if !optional_ops::is_expected(panic.payload()) {
@@ -30,15 +30,15 @@ pub(crate) fn on_panic() {
 }
 
 fn describe(panic: &PanicHookInfo<'_>) -> String {
-    let message = optional_ops::message(panic.payload()).unwrap_or("it does not say why");
+    let message = optional_ops::message(panic.payload()).unwrap_or("(no panic message)");
     let place = panic.location().map_or_else(String::new, |at| format!("{}:{}", at.file(), at.line()));
     match message.strip_prefix("not yet implemented: ") {
         Some(task) => format!(
-            "this server needs code that is not written yet: {place}: {task}\nA real cluster needs labs 2 and 3 finished; \
-             `cargo lab` shows what comes next."
+            "this server needs code that is not implemented yet: {place}: {task}\nA real cluster requires labs 2 and 3; \
+             `cargo lab` shows your next step."
         ),
         None => format!(
-            "this server panicked at {place}:\n  {message}\nIf other code wrote the data on its disk, start over with a new, \
+            "this server panicked at {place}:\n  {message}\nIf its data was written by different code, start over with a new, \
              empty\ncluster: use {}.",
             fresh()
         ),

@@ -5,11 +5,11 @@
 //! are real ones outside a simulation. It reaches other servers through `Peer` and its disk through `Persister`. This
 //! package provides real implementations of these two, and everything else that a server needs.
 //!
-//! To read the code, start with `node.rs`, which puts one server together, and `serve.rs`, which runs it. `disk/`
-//! stores its data, `rpc/` connects it to the other servers, and `redis/` to its clients. `cluster/` starts several
-//! servers, and `torture/` breaks them while they are in use.
+//! To read the code, start with `node.rs`, which assembles one server, and `serve.rs`, which runs it. `disk/` stores
+//! its data, `rpc/` connects it to the other servers, and `redis/` to its clients. `cluster/` starts several servers,
+//! and `torture/` injects faults into them under load.
 
-// On other platforms, the program says that it needs Unix.
+// On other platforms, the program only reports that it needs Unix.
 #![cfg(unix)]
 
 mod accept;
@@ -32,7 +32,7 @@ mod torture;
 
 use std::process::ExitCode;
 
-/// Runs the command in the arguments of this process, and returns the exit code.
+/// Runs the command given on the command line, and returns the exit code.
 pub fn run() -> ExitCode {
     match args::run() {
         Ok(code) => ExitCode::from(code),

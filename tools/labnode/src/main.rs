@@ -7,6 +7,6 @@ fn main() -> std::process::ExitCode {
 
 #[cfg(not(unix))]
 fn main() -> std::process::ExitCode {
-    eprintln!("a real cluster needs Unix: it runs on Linux and macOS, and in Windows's subsystem for Linux");
+    eprintln!("a real cluster needs Unix: it runs on Linux, macOS and Windows Subsystem for Linux (WSL)");
     std::process::ExitCode::from(2)
 }

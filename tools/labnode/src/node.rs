@@ -1,4 +1,4 @@
-//! One server of a real cluster: the student's Raft and service, and the world that they run in.
+//! One server of a real cluster: the student's Raft and service, and their runtime environment.
 //!
 //! They are connected through the same traits as in a simulation. Only the layers below differ: `disk/` is a real disk,
 //! `rpc/` a real network, and the threads, locks and clocks of `labrpc` are those of the operating system.
@@ -28,47 +28,46 @@ const COMMANDS_MAX: usize = 128;
 /// The options of `labnode node`.
 #[derive(Args, Debug)]
 pub(crate) struct NodeArguments {
-    /// This server's number, from 0.
+    /// This server's ID, starting at 0.
     #[arg(long, value_name = "N")]
     pub(crate) id: usize,
-    /// The addresses at which the servers listen for each other, in the order of their numbers: 127.0.0.1:7150,...
+    /// The peer addresses of all servers, in order of ID: 127.0.0.1:7150,...
     #[arg(long, value_name = "ADDRESS,...", value_delimiter = ',', num_args = 1)]
     pub(crate) peers: Vec<SocketAddr>,
-    /// The address for clients, on this machine.
+    /// The local address on which to listen for clients.
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) clients: SocketAddr,
-    /// The folder for everything that this server saves.
+    /// The folder for this server's data.
     #[arg(long, value_name = "DIR")]
     pub(crate) data: PathBuf,
     /// The name of the cluster. Servers of other clusters are rejected.
     #[arg(long, value_name = "NAME", default_value = "raftlab")]
     pub(crate) cluster: String,
-    /// A file with 64 hexadecimal digits, the same on all servers. Without it, they accept only connections from this
-    /// machine.
+    /// A file with a shared secret of 64 hexadecimal digits. Without it, servers accept only local connections.
     #[arg(long, value_name = "FILE")]
     pub(crate) secret: Option<PathBuf>,
-    /// Make each write durable before it returns. Otherwise many become durable at once, and nothing leaves this server
-    /// before they are.
+    /// Sync each write before it returns. By default, writes are synced in batches, and no message leaves this server
+    /// until they are durable.
     #[arg(long)]
     pub(crate) no_batch: bool,
-    /// The opposite, which is the default.
+    /// Sync writes in batches (group commit). This is the default.
     #[arg(long, hide = true, overrides_with = "no_batch")]
     batch: bool,
-    /// The size of the log at which the service makes a snapshot, in bytes. Each save compares the log with the saved one,
-    /// so a long log costs time.
+    /// The log size at which the service takes a snapshot, in bytes. Each save compares the log with the saved one,
+    /// so a long log is slow.
     #[arg(long, value_name = "BYTES", default_value_t = 128 << 10)]
     snapshot_at: usize,
-    /// The size of the last snapshot from which no more data is accepted, in bytes. It has to fit into a message between
-    /// the servers, and several times into memory.
+    /// The snapshot size at which the store stops accepting new data, in bytes. A snapshot must fit into one message
+    /// between servers, and several times into memory.
     #[arg(long, value_name = "BYTES", default_value_t = 512 << 20)]
     full_at: usize,
-    /// Log more: error, warn, info, debug or trace.
+    /// The log level: error, warn, info, debug or trace.
     #[arg(long, value_name = "LEVEL", default_value = "warn")]
     pub(crate) log: tracing::Level,
-    /// Servers from which this one is cut off when it starts.
+    /// Servers from which this one is partitioned at startup.
     #[arg(long, hide = true, value_name = "N,...", value_delimiter = ',', num_args = 1)]
     pub(crate) cut: Vec<usize>,
-    /// Take orders from standard input, and end with it.
+    /// Read commands from standard input, and exit when it closes.
     #[arg(long, hide = true)]
     pub(crate) supervised: bool,
 }
@@ -93,11 +92,11 @@ pub(crate) struct NodeStatus {
     pub(crate) last: Index,
     pub(crate) commit: Index,
     pub(crate) applied: Index,
-    /// The number of operations that its clients have finished.
+    /// The number of operations that its clients have completed.
     pub(crate) operations: u64,
 }
 
-/// Puts a server together, as the tests' harness does in a simulation.
+/// Assembles a server, as the test harness does in a simulation.
 pub(crate) fn start(
     arguments: &NodeArguments,
     persister: Persister,
@@ -119,7 +118,7 @@ pub(crate) fn start(
     let mut ways: Vec<Arc<dyn Transport>> = peers.iter().enumerate().map(remote).collect();
     let peers = ways.iter().cloned().map(Peer::remote).collect();
 
-    // With room in both channels, a thread hands over many commands before the next one has to run.
+    // Both channels are buffered, so a thread can hand over many commands before the next thread has to run.
     let (committed, commits) = channel::bounded(COMMANDS_MAX);
     let (apply, applied) = channel::bounded(COMMANDS_MAX);
     let raft = Raft::make(peers, *id, persister.clone(), committed);
@@ -134,7 +133,7 @@ pub(crate) fn start(
     Ok((Node { id: *id, raft, persister, network, clients, applied: last_applied, full_at }, handlers))
 }
 
-/// Passes on what Raft has committed, and keeps track of what the service has applied.
+/// Forwards committed entries to the service, and tracks the last applied index.
 fn pass_on(commits: &Receiver<ApplyMsg>, apply: &Sender<ApplyMsg>, applied: &AtomicUsize) {
     for message in commits.iter() {
         let (ApplyMsg::Command { index, .. } | ApplyMsg::Snapshot { index, .. }) = message;
@@ -146,14 +145,15 @@ fn pass_on(commits: &Receiver<ApplyMsg>, apply: &Sender<ApplyMsg>, applied: &Ato
 }
 
 impl Node {
-    /// Refuses to add to the data if it has become too large. Values can still be set to an empty one, which makes room.
+    /// Rejects writes that add data once the store is full. Keys can still be set to the empty value, which frees
+    /// space.
     pub(crate) fn check_room(&self) -> Result<(), String> {
         let used = self.persister.snapshot().len();
         if used < self.full_at {
             return Ok(());
         }
         Err(format!(
-            "this store is full: it holds {used} bytes, and the limit is {}; set keys to an empty value to make room",
+            "this store is full: it contains {used} bytes, and the limit is {}; set keys to an empty value to free space",
             self.full_at
         ))
     }
@@ -169,8 +169,8 @@ impl Node {
 
     /// The text of `INFO`.
     ///
-    /// Some clients only use a server that is a master, which every server of this cluster is to them. Programs that put
-    /// all lines into one table find the role in Raft there, because it comes last.
+    /// Some clients connect only to a master, so every server reports itself as one. The Raft role comes last, so
+    /// programs that merge all lines into one table see that role.
     pub(crate) fn info(&self) -> String {
         let NodeStatus { term, leads, last, commit, applied, operations } = self.status();
         let role = if leads { "leader" } else { "follower" };

@@ -1,8 +1,9 @@
 //! Operations of optional stages, which a student may not have implemented.
 //!
 //! A real cluster needs labs 2 and 3, so a `todo!` there stops the server. `swap` (3D) is optional: a client that
-//! calls it is told what is missing, and the server keeps running. Servers send that error to each other in place
-//! of a reply. It aborts the operation in the student's client, which would otherwise retry forever.
+//! calls it receives an error that names the missing code, and the server keeps running. Servers send that error to
+//! each other in place of a reply. It aborts the operation in the student's client, which would otherwise retry
+//! forever.
 
 use std::any::Any;
 use std::cell::Cell;
@@ -15,22 +16,22 @@ use labrpc::codec::{decode_foreign, encode};
 use labrpc::{Handlers, Request, Transport, rng};
 use serde::{Deserialize, Serialize};
 
-/// The name of the message between servers that asks for a swap.
+/// The name of the RPC that requests a swap.
 pub(crate) const TRY_SWAP: &str = "TrySwap";
 
-/// How the message of a `todo!` begins.
+/// The prefix of a `todo!` message.
 const TODO: &str = "not yet implemented";
 
 thread_local! {
-    /// Whether this thread executes code that may be missing.
+    /// Whether this thread is executing code that may be unimplemented.
     static IS_TRYING: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Says which code is missing, and where it belongs.
+/// Names the unimplemented code and its file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Unimplemented(pub(crate) String);
 
-/// A swap that can be answered with [`Unimplemented`].
+/// A swap request whose reply can be [`Unimplemented`].
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(transparent)]
 struct TrySwap(SwapArgs);
@@ -40,7 +41,7 @@ impl Request for TrySwap {
     const KIND: &'static str = TRY_SWAP;
 }
 
-/// Carries a student's requests, and ends the operation of a client that asks for code that is missing.
+/// A transport that aborts a client's operation if the server replies with [`Unimplemented`].
 struct CheckedTransport(Arc<dyn Transport>);
 
 impl Transport for CheckedTransport {
@@ -56,27 +57,27 @@ impl Transport for CheckedTransport {
         match decode_foreign::<Result<SwapReply, Unimplemented>>(&reply).ok()? {
             Ok(reply) => Some(encode(&reply)),
             Err(missing) if IS_TRYING.get() => panic::resume_unwind(Box::new(missing)),
-            // The client has started this thread itself, and waits for it.
+            // This thread was spawned by the client, which is waiting for it.
             Err(_) => None,
         }
     }
 }
 
-/// Returns the servers that `ways` lead to, for students' clients.
+/// Wraps transports as peers for the student's clients.
 pub(crate) fn peers(ways: impl IntoIterator<Item = Arc<dyn Transport>>) -> Vec<Peer> {
     ways.into_iter().map(|way| Peer::remote(Arc::new(CheckedTransport(way)))).collect()
 }
 
-/// Offers what a service may lack.
+/// Registers handlers for optional operations.
 pub(crate) fn handlers<S: KvService>(service: &Arc<S>) -> Handlers {
     let service = service.clone();
     Handlers::new().with(move |TrySwap(args)| attempt("server", || service.swap(args)))
 }
 
-/// The servers, as clients that swap see them.
+/// Performs swaps, after checking that the service implements them.
 pub(crate) struct Swaps {
     servers: Vec<Peer>,
-    /// Whether a server has answered a swap.
+    /// Whether a server has replied to a swap.
     is_in_service: AtomicBool,
 }
 
@@ -85,7 +86,7 @@ impl Swaps {
         Swaps { servers, is_in_service: AtomicBool::new(false) }
     }
 
-    /// Has a client swap a value. If the code for that is missing, the client cannot be used any more.
+    /// Performs a compare-and-swap with `client`. If that is unimplemented, the client cannot be used afterwards.
     pub(crate) fn swap<C: KvClient>(
         &self,
         client: &C,
@@ -97,10 +98,10 @@ impl Swaps {
         attempt("client", || client.swap(key, expected, new))
     }
 
-    /// Finds out whether the service lacks anything: the first swap exchanges nothing for nothing.
+    /// Probes with a no-op swap whether the service implements `swap`.
     ///
-    /// The stage begins with the server, so this comes before the client is asked. And some clients call the servers on
-    /// threads of their own, where [`CheckedTransport`] cannot end their operation.
+    /// The stage starts with the server, so it is checked before the client. In addition, some clients call the
+    /// servers from their own threads, where [`CheckedTransport`] cannot abort the operation.
     fn probe_service(&self) -> Result<(), Unimplemented> {
         if self.is_in_service.load(Ordering::Relaxed) {
             return Ok(());
@@ -113,10 +114,10 @@ impl Swaps {
     }
 }
 
-/// Executes code that may be missing. `file` is where it belongs.
+/// Executes code that may be unimplemented. `file` is the file in which it belongs.
 pub(crate) fn attempt<T>(file: &str, code: impl FnOnce() -> T) -> Result<T, Unimplemented> {
     let before = IS_TRYING.replace(true);
-    // What the code leaves half done belongs to an operation that has no outcome.
+    // Any state that the code leaves half updated belongs to an aborted operation.
     let done = panic::catch_unwind(AssertUnwindSafe(code));
     IS_TRYING.set(before);
     done.map_err(|payload| match (payload.downcast_ref::<Unimplemented>(), message(&*payload)) {
@@ -129,7 +130,7 @@ pub(crate) fn attempt<T>(file: &str, code: impl FnOnce() -> T) -> Result<T, Unim
     })
 }
 
-/// True if a panic with this payload only shows that code is missing which may be.
+/// True if a panic with this payload only means that optional code is unimplemented.
 pub(crate) fn is_expected(payload: &(dyn Any + Send)) -> bool {
     IS_TRYING.get() && is_todo(payload)
 }
@@ -153,7 +154,7 @@ mod tests {
 
     const IN_SERVER: &str = "3D: `swap`, in labkv/src/server.rs";
 
-    /// The way to a server in the same process.
+    /// A transport to a server in the same process.
     struct Near(Handlers);
 
     impl Transport for Near {
@@ -196,7 +197,7 @@ mod tests {
         fn append(&self, _: &str, _: &str) {}
     }
 
-    /// A client that asks one server after another until one has swapped the value, on another thread.
+    /// A client that tries each server in turn, on another thread, until the swap succeeds.
     struct NewClient(Vec<Peer>);
 
     impl KvClient for NewClient {
@@ -233,11 +234,11 @@ mod tests {
         let old = || handlers(&Arc::new(OldService));
         let new = || Handlers::new().with(|TrySwap(args)| Ok(Ok(args.expected)));
         assert_eq!(swapped::<NewClient>(old()), Err(IN_SERVER.into()));
-        // The server comes first.
+        // The server is reported first.
         assert_eq!(swapped::<OldClient>(old()), Err(IN_SERVER.into()));
         assert_eq!(swapped::<OldClient>(new()), Err("3D: `swap`, in labkv/src/client.rs".into()));
         assert_eq!(swapped::<NewClient>(new()), Ok(String::new()));
-        // Some write a `todo!` without a word.
+        // Some students write a `todo!` without a message.
         assert_eq!(attempt("server", || todo!()), Err::<(), _>(Unimplemented(IN_SERVER.into())));
     }
 
@@ -246,6 +247,6 @@ mod tests {
         let is_expected = |message: &'static str| attempt("server", || is_expected(&message));
         assert_eq!(is_expected("not yet implemented: 3D: `swap`"), Ok(true));
         assert_eq!(is_expected("index out of bounds"), Ok(false));
-        assert!(!super::is_expected(&"not yet implemented: 3A: `get`"), "nobody asks for a further stage");
+        assert!(!super::is_expected(&"not yet implemented: 3A: `get`"), "no optional operation is running");
     }
 }

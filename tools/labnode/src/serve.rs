@@ -1,4 +1,4 @@
-//! The command that runs one server, from start to end.
+//! The command that runs one server.
 
 use std::net::{SocketAddr, TcpListener};
 use std::sync::Arc;
@@ -17,10 +17,10 @@ use crate::print::put;
 use crate::suggest::set_folder;
 use crate::{fatal, redis, rpc, supervision};
 
-/// How often a server looks whether its threads get to run.
+/// How often a server checks whether its threads are being scheduled.
 const TICK: Duration = Duration::from_millis(10);
 
-/// Runs a server until it is told to stop.
+/// Runs a server until it receives a termination signal.
 pub(crate) fn serve(arguments: &NodeArguments) -> Result<u8, Error> {
     check(arguments)?;
     if arguments.supervised {
@@ -50,13 +50,13 @@ pub(crate) fn serve(arguments: &NodeArguments) -> Result<u8, Error> {
         thread::spawn(move || supervision::serve_supervisor(&node));
     }
     let signal = signals.forever().next();
-    tracing::info!(?signal, "the server ends");
-    // Everything that was acknowledged is on disk, so no cleanup is needed.
+    tracing::info!(?signal, "shutting down");
+    // Everything that was acknowledged is durable, so no cleanup is needed.
     Ok(PASSED)
 }
 
-/// Stops the clock of this process while its threads do not get to run, because the machine is busy or the process is
-/// paused. Otherwise, a server that wakes up late would start an election before it has read what its leader has sent.
+/// Stops this process's clock while its threads are not scheduled, because the machine is busy or the process is
+/// paused. Otherwise, a server that wakes up late would start an election before reading its leader's messages.
 fn stop_clock_without_processor() {
     loop {
         let _still = ClockStop::after(2 * TICK);
@@ -68,24 +68,24 @@ fn check(arguments: &NodeArguments) -> Result<(), Error> {
     let NodeArguments { id, peers, clients, secret, .. } = arguments;
     if *id >= peers.len() {
         return Err(Error::usage(format!(
-            "there is no server {id} among {} peers; their numbers begin at 0",
+            "there is no server {id} among {} peers; server IDs start at 0",
             peers.len()
         )));
     }
     if !clients.ip().is_loopback() {
         return Err(Error::usage(format!(
-            "clients need no password, so {clients} must be a loopback address such as 127.0.0.1; \
+            "clients are not authenticated, so {clients} must be a loopback address such as 127.0.0.1; \
              from other machines, use an SSH tunnel"
         )));
     }
     match peers.iter().find(|peer| !peer.ip().is_loopback()) {
         Some(peer) if secret.is_none() => Err(Error::usage(format!(
-            "{peer} is reached over a network, so the servers need a --secret to recognize each other"
+            "{peer} is not a loopback address, so the servers need a --secret to authenticate each other"
         ))),
         _ => Ok(()),
     }
 }
 
 fn bind(address: SocketAddr) -> Result<TcpListener, Error> {
-    TcpListener::bind(address).map_err(Error::cannot(format!("listen at {address}")))
+    TcpListener::bind(address).map_err(Error::cannot(format!("listen on {address}")))
 }

@@ -16,7 +16,7 @@ pub(crate) fn set_folder(folder: &Path) {
     _ = FOLDER.set(absolute(folder));
 }
 
-/// Returns the command line with these arguments: a control command such as `kill 0`, or options to start with.
+/// Returns the command line with these arguments: a control command such as `kill 0`, or startup options.
 pub(crate) fn command(arguments: &str) -> String {
     let default = absolute(&folder("cluster"));
     let mut line = "cargo lab cluster".to_owned();
@@ -29,11 +29,11 @@ pub(crate) fn command(arguments: &str) -> String {
     line
 }
 
-/// Says what starts over with a new, empty cluster.
+/// Describes how to start over with a new, empty cluster.
 pub(crate) fn fresh() -> String {
     match FOLDER.get() {
         Some(_) => format!("`{}`", command("--fresh")),
-        // Somebody has started this server alone.
+        // This server was started without a supervisor.
         None => "an empty --data for every server".into(),
     }
 }
@@ -42,14 +42,14 @@ fn absolute(path: &Path) -> PathBuf {
     std::path::absolute(path).unwrap_or_else(|_| path.into())
 }
 
-/// Writes a path so that a shell reads it as one word.
+/// Quotes a path so that a shell reads it as one word.
 fn quoted(path: &Path) -> String {
     let bytes = path.as_os_str().as_bytes();
     let is_plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"/._-+=:,@%".contains(byte);
     match path.to_str() {
         Some(text) if bytes.iter().all(is_plain) => text.into(),
         Some(text) if !text.chars().any(char::is_control) => format!("'{}'", text.replace('\'', r"'\''")),
-        // Anything else would change the terminal, or could not be printed.
+        // Escape control characters, which would affect the terminal, and bytes that are not valid UTF-8.
         _ => {
             let mut text = "$'".to_owned();
             for byte in bytes {

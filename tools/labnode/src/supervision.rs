@@ -14,18 +14,18 @@ use crate::print::put;
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum SupervisorCommand {
-    /// Report your status. The answer is one line.
+    /// Report your status. The reply is one line.
     Report,
     /// From now on, exchange no messages with these servers.
     Cut(BTreeSet<usize>),
 }
 
-/// Asks the operating system to end this process when the thread that started it ends. A paused process cannot notice
-/// by itself that its supervisor is gone.
+/// Asks the operating system to kill this process when its parent thread exits. A paused process cannot detect on its
+/// own that its supervisor is gone.
 #[cfg(target_os = "linux")]
 pub(crate) fn end_with_supervisor() -> Result<(), Error> {
     let asked = rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL));
-    asked.map_err(Error::cannot("ask to end with the supervisor"))
+    asked.map_err(Error::cannot("set the parent-death signal"))
 }
 
 /// On other systems, a paused server notices when it is resumed.
@@ -34,20 +34,20 @@ pub(crate) fn end_with_supervisor() -> Result<(), Error> {
     Ok(())
 }
 
-/// Executes commands until the supervisor is gone, for whatever reason. Then the server ends too.
+/// Executes commands until the supervisor exits, for whatever reason, and then exits as well.
 pub(crate) fn serve_supervisor(node: &Node) {
     for line in std::io::stdin().lock().lines().map_while(Result::ok) {
         match serde_json::from_str(&line) {
             Ok(SupervisorCommand::Report) => {
                 let status = serde_json::to_string(&node.status()).expect("numbers can be written");
-                // Not even the supervisor learns what a crash could undo.
+                // Even the supervisor must not see state that a crash could undo.
                 node.network.durable.wait();
                 put(format_args!("{status}\n"));
             }
             Ok(SupervisorCommand::Cut(servers)) => {
                 *node.network.cut.lock() = servers;
             }
-            Err(error) => tracing::warn!(line, %error, "an order that makes no sense"),
+            Err(error) => tracing::warn!(line, %error, "invalid command from the supervisor"),
         }
     }
     process::exit(PASSED.into())

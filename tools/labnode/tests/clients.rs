@@ -1,4 +1,4 @@
-//! The replies that Redis clients get, and where they differ from those of Redis.
+//! The replies that Redis clients receive, and how they differ from real Redis.
 #![cfg(all(unix, feature = "solution"))]
 
 mod common;
@@ -33,8 +33,8 @@ fn the_store_answers_in_the_words_of_redis() {
         ("CONFIG GET appendonly", "[\"\\\"appendonly\\\"\", \"\\\"yes\\\"\"]"),
         ("CLIENT SETNAME me", "+OK"),
         ("COMMAND DOCS", "[]"),
-        // What the store cannot do is rejected, with a hint at what it can do.
-        ("SET a b PX 5 NX", "-ERR keys cannot expire, because no server keeps time; leave out PX"),
+        // Unsupported features are rejected, with a hint at what is supported.
+        ("SET a b PX 5 NX", "-ERR key expiry is not supported, because the store has no clock; omit PX"),
         ("EXISTS a b", "-ERR wrong number of arguments for 'EXISTS'; a command takes one key"),
         (&format!("GET {long_key}"), "-ERR a key can have at most 1024 bytes, not 1025"),
         ("HELLO 4", "-NOPROTO unsupported protocol version; use 2 or 3"),
@@ -114,7 +114,7 @@ fn changes_depend_on_the_value_and_answer_as_redis_does() {
         ("SET n 007", "+OK"),
         ("INCR n", NO_INTEGER),
         ("INCR", "-ERR wrong number of arguments for 'incr' command"),
-        // This one is the store's own.
+        // This command is specific to this store.
         ("LAB.SWAP s '' one", "nil"),
         ("LAB.SWAP s two three", "\"one\""),
         ("LAB.SWAP s one two", "\"one\""),
@@ -126,11 +126,11 @@ fn changes_depend_on_the_value_and_answer_as_redis_does() {
     client.send(request(&["APPEND", "long", &half]).repeat(2).as_bytes());
     assert_eq!(client.reply(), format!(":{}", half.len()));
     assert!(
-        client.reply().starts_with("-ERR the value would have 81920 bytes, and APPEND makes at most 65536")
+        client.reply().starts_with("-ERR the value would have 81920 bytes, and APPEND is limited to 65536")
     );
 }
 
-/// A server that loses the others and finds them again has its clients' changes sent more than once.
+/// When a server is partitioned and rejoins, its clients' changes are sent more than once.
 #[test]
 fn no_number_is_counted_twice() {
     let cluster = Cluster::start(&[]);
@@ -138,7 +138,7 @@ fn no_number_is_counted_twice() {
         (Mutex::new(BTreeSet::<usize>::new()), AtomicUsize::new(0), AtomicBool::new(false));
     let counts_on = || {
         let before = counted.lock().unwrap().len();
-        wait_until("the clients count on", || counted.lock().unwrap().len() >= before + 200);
+        wait_until("the clients keep counting", || counted.lock().unwrap().len() >= before + 200);
     };
     thread::scope(|scope| {
         for client in 0..24 {
@@ -176,10 +176,10 @@ fn request(words: &[&str]) -> String {
     format!("*{}\r\n{words}", words.matches('$').count())
 }
 
-/// Programs send a transaction as a whole. This is what the default pipeline of redis-py sends.
+/// Programs send a whole transaction without waiting, as the default pipeline of redis-py does.
 #[test]
 fn nothing_in_a_transaction_is_executed() {
-    const WHY: &str = "no transactions here, so nothing was executed; use a pipeline without MULTI";
+    const WHY: &str = "transactions are not supported, so nothing was executed; use a pipeline without MULTI";
     let cluster = Cluster::start(&["--nodes", "1"]);
     let mut client = cluster.connect(0);
     let transaction = [&["MULTI"][..], &["SET", "a", "one"], &["INCR", "a"], &["HELLO", "3"], &["GET", "a"]];
@@ -203,13 +203,13 @@ fn a_refused_greeting_changes_nothing() {
     let mut client = cluster.connect(0);
     for options in ["AUTH default secret", "SETNAME me AUTH default secret", "SETNAME", "NONSENSE"] {
         assert!(client.ask(&format!("HELLO 3 {options}")).starts_with("-ERR "), "{options}");
-        // In the third version, this would be another type.
+        // In RESP3, this reply would have a different type.
         assert_eq!(client.ask("GET nothing"), "nil", "{options}");
     }
     assert!(client.ask("HELLO 2 SETNAME me").contains("raftlab"));
 }
 
-/// Any web page can have the browser send such requests to this machine.
+/// Any web page can make the browser send such requests to this machine.
 #[test]
 fn a_web_page_cannot_write() {
     let cluster = Cluster::start(&["--nodes", "1"]);
@@ -223,7 +223,7 @@ fn a_web_page_cannot_write() {
     }
 }
 
-/// valkey-glide only uses a server that is a master, and asks for this section.
+/// valkey-glide connects only to a master, and requests this section.
 #[test]
 fn every_server_is_a_master_to_clients() {
     let cluster = Cluster::start(&[]);
@@ -256,13 +256,13 @@ fn requests_that_are_sent_together_take_effect_in_order() {
     }
 }
 
-/// Leaves server 0 without a majority, until the cluster heals.
+/// Isolates server 0 until the partition heals.
 fn take_the_majority(cluster: &Cluster) {
     cluster.obeyed(&["cut", "0", "1"]);
     cluster.obeyed(&["cut", "0", "2"]);
 }
 
-const UNKNOWN: &str = "-ERR no majority has answered; the outcome is unknown";
+const UNKNOWN: &str = "-ERR timed out waiting for a majority; the outcome is unknown";
 
 #[test]
 fn reads_that_are_sent_together_run_at_the_same_time() {
@@ -276,7 +276,7 @@ fn reads_that_are_sent_together_run_at_the_same_time() {
     cluster.obeyed(&["heal"]);
     for read in 1..20 {
         let reply = client.reply();
-        // One connection cannot start any number of threads.
+        // One connection cannot start an unbounded number of threads.
         let is_refused = reply.starts_with("-ERR too many operations are waiting for a majority");
         assert!(
             if read < 16 { reply == UNKNOWN } else { is_refused || reply == "\"one\"" },
@@ -296,16 +296,16 @@ fn no_write_follows_one_whose_outcome_is_unknown() {
     client.send(b"APPEND a 2\r\nLAB.APPEND a 3\r\nSET a 4\r\nINCR a\r\nPING\r\n");
     assert_eq!(client.reply(), UNKNOWN);
     for _ in 0..3 {
-        let why = "-ERR an earlier write may still happen, so this one was not started; retry later";
+        let why = "-ERR an earlier write may still take effect, so this one was not started; retry later";
         assert_eq!(client.reply(), why);
     }
     assert_eq!(client.reply(), "+PONG");
     cluster.obeyed(&["heal"]);
-    wait_until("the connection takes writes again", || client.ask("SET b 5") == "+OK");
+    wait_until("the connection accepts writes again", || client.ask("SET b 5") == "+OK");
     assert_eq!(client.ask("GET a"), "\"12\"");
 }
 
-/// A single connection appends numbers and reads them, without waiting for replies, while the majority comes and goes.
+/// A single connection pipelines appends and reads while its server repeatedly loses and regains the majority.
 #[test]
 fn a_connection_keeps_its_order_through_failures() {
     let cluster = Cluster::start(&["--batch"]);

@@ -1,4 +1,4 @@
-//! Servers that are killed or cut off, that find a folder of another server, or a full disk.
+//! Tests of servers that are killed or partitioned, or that start with another server's folder or a full disk.
 #![cfg(all(unix, feature = "solution"))]
 
 mod common;
@@ -9,7 +9,7 @@ use std::process::{Command, Output};
 
 use common::{Client, Cluster, LABNODE, wait_until};
 
-/// Runs a server until it ends on its own.
+/// Runs a server until it exits.
 fn node(folder: &Path, options: &[&str]) -> Output {
     let mut command = Command::new(LABNODE);
     command
@@ -33,7 +33,7 @@ fn nothing_is_lost_when_servers_are_killed() {
         assert_eq!(cluster.connect((killed + 1) % 3).ask("GET greeting"), "\"hello\"");
         cluster.obeyed(&["start", &killed.to_string()]);
     }
-    // All at once, and the supervisor with them.
+    // Kill all servers simultaneously, along with the supervisor.
     let processes = cluster.processes();
     let folder = cluster.kill();
     #[cfg(target_os = "linux")]
@@ -44,11 +44,11 @@ fn nothing_is_lost_when_servers_are_killed() {
     assert_eq!(cluster.connect(2).ask("GET greeting"), "\"hello\"");
 }
 
-/// Starts a cluster in a folder that an earlier release has written.
+/// Starts a cluster in a folder written by an earlier release.
 fn released(name: &str) -> Cluster {
     let packed = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../staff/released").join(name);
     let packed = fs::File::open(packed).expect("the kit has it");
-    let folder = tempfile::tempdir().expect("there is room");
+    let folder = tempfile::tempdir().expect("the disk has space");
     tar::Archive::new(flate2::read::GzDecoder::new(packed)).unpack(folder.path()).expect("it is an archive");
     Cluster::start_in(folder, &[])
 }
@@ -90,11 +90,11 @@ fn without_a_majority_the_outcome_is_unknown() {
     assert_eq!(client.ask("SET a one"), "+OK");
     cluster.obeyed(&["cut", "0", "1"]);
     cluster.obeyed(&["pause", "2"]);
-    assert_eq!(client.ask("SET a two"), "-ERR no majority has answered; the outcome is unknown");
+    assert_eq!(client.ask("SET a two"), "-ERR timed out waiting for a majority; the outcome is unknown");
     assert!(cluster.obeyed(&["status"]).contains("paused"));
     cluster.obeyed(&["heal"]);
     cluster.obeyed(&["resume", "2"]);
-    wait_until("the cluster answers again", || client.ask("GET a").starts_with('"'));
+    wait_until("the cluster responds again", || client.ask("GET a").starts_with('"'));
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn orders_that_make_no_sense_say_why() {
         said(&cluster.order(&["status"])).starts_with("no cluster is running in")
     });
     let larger = cluster.order(&["--nodes", "5"]);
-    assert!(said(&larger).contains("has 3 servers, and servers cannot join or leave"), "{larger:?}");
+    assert!(said(&larger).contains("has 3 servers, and membership changes are not supported"), "{larger:?}");
 }
 
 #[test]
@@ -145,17 +145,17 @@ fn a_folder_that_is_not_the_servers_is_refused() {
 
 #[test]
 fn beyond_this_machine_a_secret_is_needed() {
-    let folder = tempfile::tempdir().expect("there is room");
+    let folder = tempfile::tempdir().expect("the disk has space");
     let open = node(folder.path(), &["--id", "0", "--peers", "127.0.0.1:0,192.0.2.1:7150"]);
-    assert!(said(&open).contains("the servers need a --secret to recognize each other"), "{open:?}");
+    assert!(said(&open).contains("the servers need a --secret to authenticate each other"), "{open:?}");
     let secret = folder.path().join("secret");
     fs::write(&secret, "password\n").unwrap();
     let weak =
         node(folder.path(), &["--id", "0", "--peers", "127.0.0.1:0", "--secret", secret.to_str().unwrap()]);
-    assert!(said(&weak).contains("must hold 64 hexadecimal digits"), "{weak:?}");
+    assert!(said(&weak).contains("must contain 64 hexadecimal digits"), "{weak:?}");
 }
 
-/// Servers that were started individually. They end when this is dropped.
+/// Servers that were started individually. They are killed when this is dropped.
 struct ByHand(Vec<std::process::Child>);
 
 impl Drop for ByHand {
@@ -169,7 +169,7 @@ impl Drop for ByHand {
 
 #[test]
 fn servers_with_a_secret_hear_only_those_who_know_it() {
-    let folder = tempfile::tempdir().expect("there is room");
+    let folder = tempfile::tempdir().expect("the disk has space");
     let start = |id: usize, secret: char| {
         let file = folder.path().join(format!("secret-{id}"));
         fs::write(&file, secret.to_string().repeat(64)).unwrap();
@@ -183,7 +183,7 @@ fn servers_with_a_secret_hear_only_those_who_know_it() {
         ]);
         command.args(["--clients", &format!("127.0.0.1:796{id}"), "--secret"]).arg(file).arg("--data");
         command.arg(folder.path().join(id.to_string())).stdout(std::process::Stdio::piped());
-        // They log every stranger.
+        // They log every failed handshake.
         command.stderr(std::process::Stdio::null());
         let mut server = command.spawn().expect("the program starts");
         std::io::BufRead::lines(std::io::BufReader::new(server.stdout.take().expect("it is piped")))
@@ -193,15 +193,20 @@ fn servers_with_a_secret_hear_only_those_who_know_it() {
         server
     };
     let mut servers = ByHand(vec![start(0, 'a'), start(1, 'b')]);
-    // Neither finds a majority, because they do not understand each other.
-    assert_eq!(Client::connect(7960).ask("SET a b"), "-ERR no majority has answered; the outcome is unknown");
+    // Neither has a majority, because their secrets differ.
+    assert_eq!(
+        Client::connect(7960).ask("SET a b"),
+        "-ERR timed out waiting for a majority; the outcome is unknown"
+    );
     servers.0.push(start(2, 'a'));
-    wait_until("two who share a secret are a majority", || Client::connect(7962).ask("SET a b") == "+OK");
+    wait_until("two servers with one secret form a majority", || {
+        Client::connect(7962).ask("SET a b") == "+OK"
+    });
 }
 
 #[test]
 fn a_full_disk_stops_the_server_and_loses_nothing() {
-    let folder = tempfile::tempdir().expect("there is room");
+    let folder = tempfile::tempdir().expect("the disk has space");
     let options = "--id 0 --peers 127.0.0.1:7982 --clients 127.0.0.1:7981 --data";
     let start = |limit: &str| {
         // A limit on the size of files has the same effect as a full disk, once its signal is ignored.
@@ -241,9 +246,9 @@ fn a_full_disk_stops_the_server_and_loses_nothing() {
     server.0[0].kill().expect("it is ours");
 }
 
-/// Starts a cluster in a folder with one server that cannot start, and returns its supervisor's words on standard error.
+/// Starts a cluster in which one server cannot start. Also returns the supervisor's standard error.
 fn without_server(folder: tempfile::TempDir, missing: u16) -> (Cluster, String) {
-    let log = tempfile::NamedTempFile::new().expect("there is room");
+    let log = tempfile::NamedTempFile::new().expect("the disk has space");
     let cluster = Cluster::start_with(folder, &[], log.reopen().expect("it is there").into());
     let other = (missing + 1) % 3;
     assert_eq!(cluster.connect(other).ask("GET greeting"), "\"hello\"");
@@ -261,15 +266,15 @@ fn a_server_that_has_lost_its_data_stays_off_and_the_others_go_on() {
     let aside = cluster.folder.path().join("aside");
     fs::rename(&data, &aside).unwrap();
     let refused = cluster.order(&["start", "1"]);
-    assert!(said(&refused).contains("server 1 stays off: it has run before"), "{refused:?}");
+    assert!(said(&refused).contains("server 1 cannot restart: it has run before"), "{refused:?}");
     assert!(!data.exists(), "nothing is created in its place");
-    // And when the cluster starts the next time.
+    // It is also refused when the whole cluster restarts.
     let (cluster, words) = without_server(cluster.kill(), 1);
-    assert!(words.contains("server 1 stays off: it has run before"), "{words}");
-    // With its data, it is welcome.
+    assert!(words.contains("server 1 cannot restart: it has run before"), "{words}");
+    // With its data restored, it rejoins.
     fs::rename(&aside, &data).unwrap();
     cluster.obeyed(&["start", "1"]);
-    // A damaged file keeps one server off, too.
+    // A damaged file also prevents a server from starting.
     let folder = cluster.kill();
     let file = folder.path().join("2/saved.redb");
     wait_until("the file is free", || fs::File::open(&file).unwrap().try_lock().is_ok());
@@ -282,13 +287,13 @@ fn a_server_that_has_lost_its_data_stays_off_and_the_others_go_on() {
 
 #[test]
 fn printed_commands_reach_the_cluster_that_printed_them() {
-    let folder = tempfile::Builder::new().prefix("it's mine ").tempdir().expect("there is room");
+    let folder = tempfile::Builder::new().prefix("it's mine ").tempdir().expect("the disk has space");
     let cluster = Cluster::start_in(folder, &[]);
     let killed = cluster.obeyed(&["kill", "0"]);
     let command = killed.split('`').nth(1).expect("it says what to type next");
-    // `cargo lab` passes everything after its own name on.
-    let words = command.strip_prefix("cargo lab ").expect("it is an order to the cluster");
-    let elsewhere = tempfile::tempdir().expect("there is room");
+    // `cargo lab` forwards all of its arguments.
+    let words = command.strip_prefix("cargo lab ").expect("it is a cluster command");
+    let elsewhere = tempfile::tempdir().expect("the disk has space");
     let typed = Command::new("bash")
         .args(["-c", &format!("{LABNODE} {words}")])
         .current_dir(elsewhere.path())
@@ -302,18 +307,18 @@ fn printed_commands_reach_the_cluster_that_printed_them() {
 fn status_shows_cuts_and_notices_a_suspended_supervisor() {
     let cluster = Cluster::start(&[]);
     cluster.obeyed(&["cut", "2", "0"]);
-    assert!(cluster.obeyed(&["status"]).contains("servers 0 and 2 are cut off from each other"));
+    assert!(cluster.obeyed(&["status"]).contains("servers 0 and 2 are partitioned from each other"));
     cluster.obeyed(&["heal"]);
-    assert!(!cluster.obeyed(&["status"]).contains("cut off"));
+    assert!(!cluster.obeyed(&["status"]).contains("partitioned"));
     cluster.signal("STOP");
     let status = cluster.order(&["status"]);
     cluster.signal("CONT");
-    assert!(said(&status).contains("If Ctrl-Z has suspended it, type `fg`"), "{status:?}");
+    assert!(said(&status).contains("If you suspended it with Ctrl-Z, type `fg`"), "{status:?}");
 }
 
 #[test]
 fn a_full_store_refuses_more_and_can_be_emptied() {
-    let folder = tempfile::tempdir().expect("there is room");
+    let folder = tempfile::tempdir().expect("the disk has space");
     let mut command = Command::new(LABNODE);
     command.args(["node", "--id", "0", "--peers", "127.0.0.1:7985", "--clients", "127.0.0.1:7984"]);
     command.args(["--full-at", "20000", "--snapshot-at", "5000", "--data"]).arg(folder.path());
@@ -326,9 +331,9 @@ fn a_full_store_refuses_more_and_can_be_emptied() {
     let replies: Vec<String> = (0..60).map(|key| client.ask(&format!("SET {key} {value}"))).collect();
     let taken = replies.iter().take_while(|reply| *reply == "+OK").count();
     assert!((15..50).contains(&taken), "it takes {taken} values");
-    assert!(replies[taken].starts_with("-ERR this store is full: it holds "), "{}", replies[taken]);
-    assert_eq!(client.ask("STRLEN 0"), ":1000", "it still answers");
-    // Empty values make room, as soon as there is a new snapshot.
+    assert!(replies[taken].starts_with("-ERR this store is full: it contains "), "{}", replies[taken]);
+    assert_eq!(client.ask("STRLEN 0"), ":1000", "it still serves reads");
+    // Empty values free space once the next snapshot is taken.
     wait_until("there is room again", || {
         for key in 0..taken {
             client.send(

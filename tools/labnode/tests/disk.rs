@@ -1,4 +1,4 @@
-//! What a server has saved survives power failures, and damage to its file is noticed.
+//! Saved state survives power failures, and file corruption is detected.
 //!
 //! Killing a process cannot show whether its writes are durable, because the operating system keeps what was not
 //! synced. So these tests run the store on a simulated disk.
@@ -13,7 +13,7 @@ use labrpc::codec::{decode, encode};
 use labrpc::{Bytes, Content, Disk, DiskWrite, Purpose, Storage, Stream};
 use redb::StorageBackend;
 
-/// The unit that a disk writes completely or not at all.
+/// The unit that a disk writes atomically.
 const SECTOR: u64 = 512;
 
 /// The number of power failures, and of damaged files.
@@ -47,7 +47,7 @@ impl CachingDisk {
     }
 
     fn cache(&self) -> MutexGuard<'_, Cache> {
-        self.0.lock().expect("nobody panics")
+        self.0.lock().expect("no thread panics")
     }
 
     /// Counts an operation that changes something. After the power failure, all of them fail.
@@ -130,7 +130,7 @@ impl StorageBackend for CachingDisk {
     }
 }
 
-/// Draws a write like those of a server: usually a few new records, occasionally a snapshot that replaces old ones.
+/// Generates a typical server write: usually a few new records, occasionally a snapshot that replaces old ones.
 fn draw_write(random: &mut Stream, records: usize) -> DiskWrite {
     let mut bytes = |most| -> Bytes { (0..random.below(most)).map(|_| random.next_u64() as u8).collect() };
     let (header, append) = (bytes(20).to_vec(), vec![bytes(300), bytes(300)]);
@@ -144,8 +144,8 @@ fn draw_write(random: &mut Stream, records: usize) -> DiskWrite {
     DiskWrite { header, drop_front, drop_back, append, blob }
 }
 
-/// Writes to a store until the power fails or `most` writes are done. Returns what it should hold after the last write
-/// that has returned, and after the one that was in progress.
+/// Writes to a store until the power fails or `most` writes are done. Returns its expected content after the last
+/// completed write, and after the write that was in progress.
 fn write_on(store: &Store<CachingDisk>, model: &Disk, random: &mut Stream, most: usize) -> [Content; 2] {
     for _ in 0..most {
         let before = model.read();
@@ -159,7 +159,7 @@ fn write_on(store: &Store<CachingDisk>, model: &Disk, random: &mut Stream, most:
     [model.read(), model.read()]
 }
 
-/// Simulates a power failure at some moment. Returns whether all writes that had returned are there and intact.
+/// Simulates a power failure at a random point. Returns whether all completed writes survived intact.
 fn survives(seed: u64, is_synced: bool) -> bool {
     let random = &mut Stream::new(seed, Purpose::Disk, 0);
     let disk = CachingDisk::default();
@@ -204,7 +204,7 @@ fn a_damaged_file_is_refused_or_sound() {
     let disk = CachingDisk::default();
     let store = Store::create(disk.clone()).expect("an empty disk takes a store");
     let [expected, _] = write_on(&store, &Disk::in_memory(), random, 100);
-    // The file as a killed process leaves it, and after an orderly end.
+    // The file after a kill, and after a clean shutdown.
     let killed = disk.cache().now.clone();
     drop(store);
     let ended = disk.cache().now.clone();
@@ -226,7 +226,7 @@ fn a_damaged_file_is_refused_or_sound() {
     assert!(refused > CASES / 10, "only {refused} were refused: is the damage where the data is?");
 }
 
-/// A store as a real server writes to it. After a power failure, nothing is written any more.
+/// A store that is written to as by a real server. Writes stop after a power failure.
 #[derive(Clone)]
 struct Saving(Arc<Mutex<SavingTo>>);
 
@@ -234,9 +234,9 @@ struct Saving(Arc<Mutex<SavingTo>>);
 type SavingTo = (IncrementalStore<CachingDisk>, Result<(), StoreError>);
 
 impl Saving {
-    /// Goes on with a snapshot, as the server does between its writes. Returns true if there is more to do.
+    /// Continues writing a snapshot, as the server does between writes. Returns true if work remains.
     fn go_on(&self) -> bool {
-        let (store, result) = &mut *self.0.lock().expect("nobody panics");
+        let (store, result) = &mut *self.0.lock().expect("no thread panics");
         store.go_on().unwrap_or_else(|error| {
             *result = Err(error);
             false
@@ -244,23 +244,23 @@ impl Saving {
     }
 
     fn has_failed(&self) -> bool {
-        self.0.lock().expect("nobody panics").1.is_err()
+        self.0.lock().expect("no thread panics").1.is_err()
     }
 }
 
 impl Storage for Saving {
     fn write(&self, write: &DiskWrite) {
-        let (store, result) = &mut *self.0.lock().expect("nobody panics");
+        let (store, result) = &mut *self.0.lock().expect("no thread panics");
         if result.is_ok() {
             *result = store.write(std::slice::from_ref(write));
         }
     }
 }
 
-/// The commands that a server has saved: the number of those in its snapshot, all of them, and its term.
+/// A server's saved state: the number of commands in its snapshot, all of its commands, and its term.
 type Saved = (usize, Vec<u64>, u64);
 
-/// A snapshot of commands, with as many bytes beside them.
+/// A snapshot of commands, with `bytes` bytes of padding.
 fn snapshot_of(commands: &[u64], bytes: usize) -> Bytes {
     encode(&(commands, vec![7_u8; bytes])).into()
 }
@@ -275,8 +275,8 @@ fn saved_in(persister: &Persister) -> Saved {
     (last_included.index, commands, current_term)
 }
 
-/// Saves commands and snapshots until the power fails. Returns what was saved before the last change, and after it, and
-/// how often there was more to do after two steps.
+/// Saves commands and snapshots until the power fails. Returns the saved state before and after the last change, and
+/// how often work remained after two steps.
 fn serve_on(saving: &Saving, random: &mut Stream, bytes: usize) -> ([Saved; 2], usize) {
     let persister = Persister::new(Disk::real(Content::default(), saving.clone()));
     let (mut state, mut commands, mut overlaps) = (PersistentState::default(), Vec::new(), 0);
@@ -284,7 +284,7 @@ fn serve_on(saving: &Saving, random: &mut Stream, bytes: usize) -> ([Saved; 2], 
     for number in 0.. {
         let last = state.last_included.index;
         match random.below(12) {
-            // The service makes a snapshot.
+            // The service takes a snapshot.
             0 if !state.log.is_empty() => {
                 let covered = 1 + random.below(state.log.len() as u64) as usize;
                 let term = state.log[covered - 1].term;
@@ -292,7 +292,7 @@ fn serve_on(saving: &Saving, random: &mut Stream, bytes: usize) -> ([Saved; 2], 
                 state.last_included = EntryId { index: last + covered, term };
                 persister.save_with_snapshot(&state, snapshot_of(&commands[..last + covered], bytes));
             }
-            // A leader has sent one, of other commands than those in the log.
+            // A leader sends a snapshot whose commands differ from those in the log.
             1 => {
                 commands.truncate(last);
                 commands
@@ -328,7 +328,7 @@ fn serve_on(saving: &Saving, random: &mut Stream, bytes: usize) -> ([Saved; 2], 
 fn a_power_failure_during_a_large_snapshot_costs_nothing() {
     let mut overlaps = 0;
     for seed in 0..CASES {
-        // Only a few are so large that they take several steps.
+        // Only a few snapshots are large enough to take several steps.
         let bytes = if seed % 100 == 0 { 9 << 20 } else { 1000 };
         let random = &mut Stream::new(seed, Purpose::Disk, 0);
         let disk = CachingDisk::default();
@@ -360,7 +360,7 @@ fn snapshots_that_follow_each_other_closely_do_not_fill_the_disk() {
         state.log.clear();
         state.last_included = EntryId { index, term: 1 };
         persister.save_with_snapshot(&state, vec![7; BYTES].into());
-        // The next one comes when this one has been taken over, or before.
+        // The next snapshot arrives either before or after this one is fully written.
         (0..index % 4).for_each(|_| _ = saving.go_on());
     }
     let used = disk.len().expect("it has a length") as usize;

@@ -20,13 +20,13 @@ const INPUTS: u64 = 10_000;
 /// How much memory a server may use afterwards, in kilobytes.
 const MEMORY_MAX: u64 = 200_000;
 
-/// How long a normal client may wait for an answer in the meantime.
+/// How long a normal client may wait for a reply during the test.
 const WAIT_MAX: Duration = Duration::from_secs(5);
 
-/// Sends bytes and reads the reply, until the server closes the connection or stops answering.
+/// Sends bytes and reads the reply, until the server closes the connection or stops responding.
 fn send(port: u16, bytes: &[u8]) {
     let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).expect("the server accepts connections");
-    stream.set_read_timeout(Some(Duration::from_millis(200))).expect("it is a time");
+    stream.set_read_timeout(Some(Duration::from_millis(200))).expect("the timeout is valid");
     // The server may close the connection at the first wrong byte.
     _ = stream.write_all(bytes);
     _ = stream.shutdown(Shutdown::Write);
@@ -37,7 +37,7 @@ fn noise(random: &mut Stream, most: u64) -> Vec<u8> {
     (0..random.below(most)).map(|_| random.next_u64() as u8).collect()
 }
 
-/// Draws input from someone who does not speak the clients' protocol, or uses it to do harm.
+/// Generates input that violates or abuses the client protocol.
 fn for_clients_port(random: &mut Stream) -> Vec<u8> {
     let mut request = b"*3\r\n$3\r\nSET\r\n$8\r\nstranger\r\n$5\r\nvalue\r\n".to_vec();
     match random.below(10) {
@@ -49,7 +49,7 @@ fn for_clients_port(random: &mut Stream) -> Vec<u8> {
         5 => vec![b'x'; random.below(100_000) as usize],
         6 => b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n".to_vec(),
         7 => [b"SET \"\\x".to_vec(), noise(random, 100), b"\"\r\nSET a '\r\n".to_vec()].concat(),
-        // Nobody waits for these replies.
+        // These replies are never awaited.
         8 => b"GET stranger\r\n".repeat(random.below(50) as usize),
         _ => {
             for _ in 0..=random.below(3) {
@@ -69,7 +69,7 @@ fn request(kind: &str, body: &[u8]) -> Vec<u8> {
     frame(&[&[kind.len() as u8], kind.as_bytes(), body].concat())
 }
 
-/// Draws input for the peers' port. Some strangers know the name of the cluster, and send the greeting of a peer.
+/// Generates input for the peer port. Some inputs use the cluster's name and a valid peer greeting.
 fn for_peers_port(random: &mut Stream, cluster: &str) -> Vec<u8> {
     let greeting = frame(&encode(&(1_u32, cluster, 1_usize, 0_usize)));
     let endless = encode(&(u64::MAX / 2));

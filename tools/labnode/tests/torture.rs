@@ -1,4 +1,4 @@
-//! Torture of the reference, which has to pass, and whose scenes have to reach their end.
+//! Torture tests of the reference: it must pass, and every scenario must run to completion.
 #![cfg(all(unix, feature = "solution"))]
 
 mod common;
@@ -9,14 +9,14 @@ use std::process::Command;
 
 use common::LABNODE;
 
-/// Tortures a cluster, and returns the names of its scenes: all, and those that were played to the end.
+/// Runs a torture test, and returns the names of all its scenarios and of those that completed.
 fn torture(options: &str) -> [BTreeSet<String>; 2] {
     torture_and_listen(options).0
 }
 
-/// Like [`torture`], and returns the output, too.
+/// Like [`torture`], but also returns the output.
 fn torture_and_listen(options: &str) -> ([BTreeSet<String>; 2], String) {
-    let folder = tempfile::tempdir().expect("there is room");
+    let folder = tempfile::tempdir().expect("the disk has space");
     let mut command = Command::new(LABNODE);
     let output = command.arg("torture").args(options.split(' ')).arg("--out").arg(folder.path()).output();
     let output = output.expect("the program runs");
@@ -26,9 +26,9 @@ fn torture_and_listen(options: &str) -> ([BTreeSet<String>; 2], String) {
     assert_eq!(text.lines().find(is_too_long), None);
 
     let history = fs::read_to_string(folder.path().join("history.edn")).expect("there is a history");
-    let parts = history.split("  scene ").skip(1);
+    let parts = history.split("  scenario ").skip(1);
     let scenes = parts.map(|part| (part.split(':').next().unwrap_or_default().to_owned(), part));
-    let is_whole = |(_, part): &(String, &str)| !part.contains("the scene ends here");
+    let is_whole = |(_, part): &(String, &str)| !part.contains("the scenario ended early");
     let whole = scenes.clone().filter(is_whole);
     ([scenes.clone().map(|(name, _)| name).collect(), whole.map(|(name, _)| name).collect()], text.into())
 }
@@ -36,12 +36,12 @@ fn torture_and_listen(options: &str) -> ([BTreeSet<String>; 2], String) {
 #[test]
 fn only_the_guard_keeps_what_a_lock_protects() {
     let (_, text) = torture_and_listen("--seed 1 --locks --kills 2 --pauses 1 --cuts 1");
-    assert!(text.contains("ok    with the lock and its guard, none of "), "{text}");
+    assert!(text.contains("ok    with the lock and fencing, 0 of "), "{text}");
     let (_, without) =
-        text.split_once("without a guard, ").expect("the verdict says what is lost without it");
+        text.split_once("without fencing, ").expect("the verdict reports the updates lost without fencing");
     assert!(!without.starts_with("none"), "{text}");
     let (_, text) = torture_and_listen("--seed 1 --kills 1 --pauses 0 --cuts 0");
-    assert!(!text.contains("lock"), "nobody has asked for locks: {text}");
+    assert!(!text.contains("lock"), "--locks was not given: {text}");
 }
 
 #[test]
@@ -49,7 +49,7 @@ fn the_reference_passes_and_every_scene_reaches_its_end() {
     let [all, mut whole] = torture("--seed 1 --kills 18 --pauses 3 --cuts 9");
     assert!(all.len() >= 7, "{all:?}");
     for scene in &all {
-        // On a busy machine, a scene may have to be played again.
+        // On a busy machine, a scenario may need several attempts.
         for seed in 0..10 {
             if whole.contains(scene) {
                 break;
@@ -78,11 +78,11 @@ fn a_cluster_that_saves_each_write_alone_passes_too() {
 fn a_scene_that_cannot_be_played_is_refused() {
     for options in ["--nodes 1", "--cuts 0"] {
         let mut command = Command::new(LABNODE);
-        let folder = tempfile::tempdir().expect("there is room");
+        let folder = tempfile::tempdir().expect("the disk has space");
         command.args(["torture", "--scene", "figure-8", "--out"]).arg(folder.path()).args(options.split(' '));
         let output = command.output().expect("the program runs");
         let text = String::from_utf8_lossy(&output.stderr);
-        assert!(text.contains("too few servers or faults for the scene figure-8"), "{text}");
+        assert!(text.contains("too few servers or faults for the scenario figure-8"), "{text}");
         assert_eq!(output.status.code(), Some(2));
     }
 }

@@ -28,18 +28,18 @@ const ORDER_BYTES_MAX: u64 = 1000;
 /// How long a connection may take to send its command.
 const ORDER_TIME: Duration = Duration::from_secs(5);
 
-/// How often the supervisor sends a keepalive while it executes a command, and how long it may stay silent.
+/// The keepalive interval while the supervisor executes a command, and the timeout after which it is unresponsive.
 const SIGN_INTERVAL: Duration = Duration::from_millis(500);
 const SILENCE_TIME: Duration = Duration::from_secs(5);
 
-/// The port for commands, and the password that they need.
+/// The control port and its password.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Endpoint {
     port: u16,
     password: String,
 }
 
-/// A command, and the channel for the answer: what to print, or what went wrong.
+/// A command, and the channel for its reply: the output to print, or an error.
 pub(super) struct ControlRequest {
     pub(super) action: Action,
     pub(super) answer: Sender<Result<String, String>>,
@@ -49,25 +49,25 @@ pub(super) struct ControlRequest {
 pub(super) struct Control(PathBuf);
 
 impl Control {
-    /// Starts to accept commands at `listener`, and passes them to `commands`.
+    /// Starts accepting commands on `listener`, and forwards them to `requests`.
     pub(super) fn open<T: From<ControlRequest> + Send + 'static>(
         listener: TcpListener,
         folder: &Path,
         requests: Sender<T>,
     ) -> Result<Control, Error> {
         let address = listener.local_addr();
-        let port = address.map_err(Error::cannot("take orders"))?.port();
+        let port = address.map_err(Error::cannot("listen for control commands"))?.port();
         let endpoint =
             Endpoint { port, password: format!("{:016x}{:016x}", rng::next_u64(), rng::next_u64()) };
         let path = folder.join(FILE);
-        // A new file: nobody can have opened it before its permissions were set.
+        // Create a new file, so that no process can have opened it before its permissions were set.
         _ = fs::remove_file(&path);
         let text = serde_json::to_vec(&endpoint).expect("a port can be written");
         let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path);
         file.and_then(|mut file| file.write_all(&text))
             .map_err(|error| Error::file("write", &path, &error))?;
         accept_all("control", listener, 10, &[], move |stream| {
-            // If this fails, nobody is waiting for the answer.
+            // An error means that the caller has disconnected.
             _ = serve(&stream, &endpoint.password, &requests);
         });
         Ok(Control(path))
@@ -76,7 +76,7 @@ impl Control {
 
 impl Drop for Control {
     fn drop(&mut self) {
-        // A command that finds the port closed has the same result.
+        // A leftover file is harmless: commands then find the port closed.
         _ = fs::remove_file(&self.0);
     }
 }
@@ -98,7 +98,7 @@ fn serve<T: From<ControlRequest>>(
         return Ok(());
     }
     let answer = loop {
-        // Some commands take a while. White space before the answer shows that there will be one.
+        // Some commands are slow. Whitespace before the reply serves as a keepalive.
         stream.write_all(b" ")?;
         match answered.recv_timeout(SIGN_INTERVAL) {
             Ok(answer) => break answer,
@@ -110,11 +110,11 @@ fn serve<T: From<ControlRequest>>(
     Ok(())
 }
 
-/// Sends a command to the cluster in `folder`, and returns what to print.
+/// Sends a command to the cluster in `folder`, and returns the output to print.
 pub(super) fn send(folder: &Path, action: &Action) -> Result<String, Error> {
     let is_down = || {
         Error::usage(format!(
-            "no cluster is running in {}\nThis starts one:\n  {}",
+            "no cluster is running in {}\nTo start one:\n  {}",
             folder.display(),
             command("")
         ))
@@ -126,7 +126,7 @@ pub(super) fn send(folder: &Path, action: &Action) -> Result<String, Error> {
     };
     let endpoint: Endpoint = serde_json::from_slice(&text).map_err(|_| is_down())?;
     let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, endpoint.port)).map_err(|_| is_down())?;
-    let mut request = serde_json::to_vec(&(endpoint.password, action)).expect("an order can be written");
+    let mut request = serde_json::to_vec(&(endpoint.password, action)).expect("a command is serializable");
     request.push(b'\n');
     let mut answer = Vec::new();
     let mut ask = || {
@@ -136,12 +136,12 @@ pub(super) fn send(folder: &Path, action: &Action) -> Result<String, Error> {
     };
     ask().map_err(|error| match error.kind() {
         ErrorKind::WouldBlock | ErrorKind::TimedOut => Error::failed(format!(
-            "the cluster in {} does not answer. If Ctrl-Z has suspended it, type `fg` in its terminal.",
+            "the cluster in {} does not respond. If you suspended it with Ctrl-Z, type `fg` in its terminal.",
             folder.display()
         )),
-        _ => Error::failed(format!("the cluster does not answer: {error}")),
+        _ => Error::failed(format!("the cluster does not respond: {error}")),
     })?;
     let answer: Result<String, String> =
-        serde_json::from_slice(&answer).map_err(|_| Error::failed("the cluster ended before it answered"))?;
+        serde_json::from_slice(&answer).map_err(|_| Error::failed("the cluster exited before it replied"))?;
     answer.map_err(Error::usage)
 }

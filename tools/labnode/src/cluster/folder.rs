@@ -33,13 +33,13 @@ struct Description {
     name: String,
     /// The number of servers.
     servers: usize,
-    /// The servers that have run before, and may have voted. Earlier releases did not note them.
+    /// The servers that have run before and may have voted. Earlier releases did not record this.
     #[serde(default)]
     started: Option<BTreeSet<usize>>,
 }
 
 impl Folder {
-    /// Opens the folder of a cluster, or describes a new cluster of `servers` servers there if there is none.
+    /// Opens the folder of a cluster, or creates a cluster of `servers` servers there if there is none.
     pub(super) fn open(path: &Path, servers: Option<usize>) -> Result<Folder, Error> {
         create_folder(path).map_err(|error| Error::file("create", path, &error))?;
         let lock = lock(path)?;
@@ -47,7 +47,7 @@ impl Folder {
             Some(found) if servers.is_none_or(|servers| servers == found.servers) => found,
             Some(found) => {
                 return Err(Error::usage(format!(
-                    "the cluster in {} has {} servers, and servers cannot join or leave; --fresh starts a new one",
+                    "the cluster in {} has {} servers, and membership changes are not supported; --fresh starts a new one",
                     path.display(),
                     found.servers
                 )));
@@ -59,7 +59,7 @@ impl Folder {
             },
         };
         let folder = Folder { path: path.into(), description, _lock: lock };
-        // On a full disk, a cluster can still start.
+        // Avoid an unnecessary write, so that a cluster can start on a full disk.
         if !fs::metadata(path.join(DESCRIPTION)).is_ok_and(|file| file.len() > 0) {
             folder.write()?;
         }
@@ -84,8 +84,8 @@ impl Folder {
         self.path.join(server.to_string())
     }
 
-    /// Refuses a server that has run before and has lost what it had saved. With an empty disk, it could vote a second
-    /// time in a term, and elect a leader that lacks acknowledged writes.
+    /// Refuses to start a server that has run before and lost its persistent state. With an empty disk, it could vote
+    /// twice in a term and elect a leader that lacks acknowledged writes.
     pub(super) fn check(&self, server: usize) -> Result<(), Error> {
         let folder = self.of_server(server);
         let has_run = self.description.started.as_ref().is_some_and(|started| started.contains(&server));
@@ -93,15 +93,15 @@ impl Folder {
             return Ok(());
         }
         Err(Error::usage(format!(
-            "server {server} stays off: it has run before, and its data in\n  {}\nis gone. It has forgotten its votes, \
-             so the cluster could lose writes with it.\nPut back the folder as it was last, not an older copy. A new \
-             server cannot\njoin yet. To start over with a new, empty cluster:\n  {}",
+            "server {server} cannot restart: it has run before, but its data in\n  {}\nis missing. Without its votes \
+             and log, it could make the cluster lose writes.\nRestore the latest state of that folder, not an older \
+             copy. Replacing a server\nis not supported yet. To start over with a new, empty cluster:\n  {}",
             folder.display(),
             command("--fresh")
         )))
     }
 
-    /// Notes that a server has run.
+    /// Records that a server has run.
     pub(super) fn note_start(&mut self, server: usize) -> Result<(), Error> {
         let is_new = self.description.started.get_or_insert_default().insert(server);
         if is_new { self.write() } else { Ok(()) }
@@ -117,7 +117,7 @@ impl Folder {
 /// Removes the cluster in a folder with all of its data, and nothing else.
 pub(crate) fn remove(folder: &Path) -> Result<(), Error> {
     let path = folder.join(DESCRIPTION);
-    // A description that cannot be read must not be in the way of a new cluster.
+    // An unreadable description must not prevent creating a new cluster.
     if !path.exists() && from_servers(folder).is_none() {
         return Ok(());
     }
@@ -138,7 +138,7 @@ fn lock(folder: &Path) -> Result<File, Error> {
     let file = File::create(&path).map_err(|error| Error::file("create", &path, &error))?;
     match file.try_lock() {
         Err(TryLockError::WouldBlock) => Err(Error::usage(format!(
-            "the cluster in {} is running; `{}` ends it",
+            "the cluster in {} is running; `{}` stops it",
             folder.display(),
             command("stop")
         ))),
@@ -162,7 +162,7 @@ fn read(folder: &Path) -> Result<Option<Description>, Error> {
     }
     let mut found: Description = serde_json::from_slice(&text).map_err(|error| {
         Error::failed(format!(
-            "{} is damaged: {error}\nIf you delete this file, it is written anew from what the servers have saved.",
+            "{} is damaged: {error}\nIf you delete this file, it is rebuilt from the servers' data.",
             path.display()
         ))
     })?;
@@ -172,11 +172,11 @@ fn read(folder: &Path) -> Result<Option<Description>, Error> {
     Ok(Some(found))
 }
 
-/// Returns the description that the folders of the servers give; `None` if there is none.
+/// Reconstructs the description from the servers' folders; `None` if there are none.
 fn from_servers(folder: &Path) -> Option<Description> {
     let owner = |server: usize| disk::owner(&folder.join(server.to_string())).ok().flatten();
     let Owner { cluster, servers, .. } = (0..SERVERS_MAX).find_map(owner)?;
-    // Those whose folders are missing may have run, too.
+    // Servers whose folders are missing may also have run.
     Some(Description { name: cluster, servers, started: Some((0..servers).collect()) })
 }
 
@@ -186,19 +186,19 @@ mod tests {
 
     #[test]
     fn a_description_that_was_lost_is_written_anew() {
-        let folder = tempfile::tempdir().expect("there is room");
+        let folder = tempfile::tempdir().expect("the disk has space");
         let path = folder.path().join(DESCRIPTION);
-        // The first start met a full disk.
-        fs::write(&path, "").expect("there is room");
+        // The disk was full at the first start.
+        fs::write(&path, "").expect("the disk has space");
         let first = Folder::open(folder.path(), Some(5)).expect("there is no cluster yet").description;
         assert_eq!((first.servers, first.started), (5, Some(BTreeSet::new())));
         let owner = format!(r#"{{"cluster":"{}","server":1,"servers":5}}"#, first.name);
-        fs::create_dir(folder.path().join("1")).expect("there is room");
-        fs::write(folder.path().join("1/server.json"), owner).expect("there is room");
-        fs::write(&path, "").expect("there is room");
+        fs::create_dir(folder.path().join("1")).expect("the disk has space");
+        fs::write(folder.path().join("1/server.json"), owner).expect("the disk has space");
+        fs::write(&path, "").expect("the disk has space");
         let second = Folder::open(folder.path(), None).expect("a server knows the cluster").description;
         assert_eq!((second.name, second.servers), (first.name, 5));
-        fs::write(&path, "{").expect("there is room");
+        fs::write(&path, "{").expect("the disk has space");
         assert!(Folder::open(folder.path(), None).is_err());
         remove(folder.path()).expect("a damaged description is no obstacle");
         assert!(!path.exists() && !folder.path().join("1").exists());

@@ -1,8 +1,8 @@
-//! `cargo lab cluster`: several servers on this machine, each a process of its own.
+//! `cargo lab cluster`: a local cluster with one process per server.
 //!
-//! `server.rs` represents one of these processes to its supervisor. This file has the whole cluster and what can be
-//! done to it. `supervisor.rs` is the command that starts a cluster and shows its status. `control.rs` passes on
-//! commands from a second terminal.
+//! This file defines the cluster and the actions on it. `server.rs` is the supervisor's handle to one process.
+//! `supervisor.rs` implements the command that starts a cluster and shows its status. `control.rs` forwards commands
+//! from a second terminal.
 
 mod control;
 mod folder;
@@ -30,11 +30,11 @@ pub(crate) use self::supervisor::{ClusterArguments, run};
 const FIRST_PORT: u16 = 7100;
 const PORT_STEP: u16 = 100;
 
-/// The offsets of the first port for peers and of the supervisor's port from the first port for clients.
+/// The offsets of the first peer port and of the supervisor's port from the first client port.
 const PEERS_ABOVE: u16 = 50;
 const SUPERVISOR_ABOVE: u16 = 99;
 
-/// A cluster and the processes of its servers. They end when this is dropped, and when this process ends.
+/// A cluster and its server processes. They are killed when this is dropped or this process exits.
 pub(crate) struct Cluster {
     folder: Folder,
     ports: Ports,
@@ -48,51 +48,51 @@ pub(crate) struct Cluster {
 #[derive(Clone, Copy, Debug)]
 struct Ports(u16);
 
-/// What can be done to a cluster.
+/// An action on a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, Subcommand)]
 pub(crate) enum Action {
     /// Show the status of the servers.
     Status,
     /// Kill a server, as `kill -9` does.
     Kill {
-        /// The server's number.
+        /// The server's ID.
         server: usize,
     },
     /// Start a server that is down.
     Start {
-        /// The server's number.
+        /// The server's ID.
         server: usize,
     },
-    /// Pause a server: it stops responding, and the others cannot tell why.
+    /// Pause a server: it stops responding, but its process stays alive.
     Pause {
-        /// The server's number.
+        /// The server's ID.
         server: usize,
     },
     /// Resume a paused server.
     Resume {
-        /// The server's number.
+        /// The server's ID.
         server: usize,
     },
-    /// Cut the connection between two servers.
+    /// Cut the link between two servers.
     Cut {
         /// One of the servers.
         one: usize,
         /// The other server.
         other: usize,
     },
-    /// Restore all connections.
+    /// Heal all partitions.
     Heal,
     /// Stop the cluster. Its data is kept.
     Stop,
 }
 
 impl Cluster {
-    /// Starts the cluster in `folder`, or a new one of `servers` servers if there is none. With a `port`, the ports for
-    /// clients begin there. Each server gets `options`. What it writes to standard error goes to `said`.
+    /// Starts the cluster in `folder`, or a new one of `servers` servers if there is none. Client ports begin at
+    /// `port`, if given. `options` are passed to each server, and its standard error is sent to `said`.
     ///
     /// # Errors
     ///
-    /// If not all of the servers start.
+    /// If any server fails to start.
     pub(crate) fn start(
         folder: &Path,
         servers: Option<usize>,
@@ -105,12 +105,12 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Starts as many servers as possible, like [`Cluster::start`]. Returns the cluster, and what keeps the others from
-    /// starting.
+    /// Like [`Cluster::start`], but starts as many servers as possible. Returns the cluster, and the errors of the
+    /// servers that failed to start.
     ///
     /// # Errors
     ///
-    /// If no majority starts. The last line says so, and the others why.
+    /// If no majority starts. The message lists each server's error, followed by a summary.
     fn start_most(
         folder: &Path,
         servers: Option<usize>,
@@ -128,7 +128,10 @@ impl Cluster {
         let mut text: Vec<String> = troubles.iter().map(ToString::to_string).collect();
         if cluster.len() > 1 {
             let up = cluster.len() - troubles.len();
-            text.push(format!("{up} of {} servers start, and a cluster needs a majority", cluster.len()));
+            text.push(format!(
+                "only {up} of {} servers started, but a cluster needs a majority",
+                cluster.len()
+            ));
         }
         Err(Error::failed(text.join("\n")))
     }
@@ -182,7 +185,7 @@ impl Cluster {
         self.folder.name()
     }
 
-    /// The addresses at which the servers listen for each other, as the option `--peers` takes them.
+    /// The servers' peer addresses, in the format of `--peers`.
     pub(crate) fn peers(&self) -> String {
         let peers = (0..self.len()).map(|server| self.ports.for_peers(server).to_string());
         peers.collect::<Vec<_>>().join(",")
@@ -190,19 +193,19 @@ impl Cluster {
 
     /// Returns a listener on the supervisor's port.
     fn listener(&self) -> Result<TcpListener, Error> {
-        self.claim.try_clone().map_err(Error::cannot("take orders"))
+        self.claim.try_clone().map_err(Error::cannot("listen for control commands"))
     }
 
-    /// The address at which a server answers clients.
+    /// The address on which a server listens for clients.
     pub(crate) fn address(&self, server: usize) -> SocketAddr {
         self.ports.for_clients(server)
     }
 
-    /// Does something to the cluster.
+    /// Performs an action on the cluster.
     ///
     /// # Errors
     ///
-    /// If there is no such server, or if its current state does not allow that.
+    /// If there is no such server, or if its current state does not allow the action.
     pub(crate) fn act(&mut self, action: &Action) -> Result<(), Error> {
         match *action {
             Action::Kill { server } => match self.server(server)?.kill() {
@@ -221,7 +224,7 @@ impl Cluster {
             Action::Resume { server } => self.server(server)?.set_paused(false),
             Action::Cut { one, other } => {
                 if one == other {
-                    return Err(Error::usage("a server cannot be cut off from itself"));
+                    return Err(Error::usage("a server cannot be partitioned from itself"));
                 }
                 for (from, to) in [(one, other), (other, one)] {
                     self.server(to)?;
@@ -239,13 +242,13 @@ impl Cluster {
         }
     }
 
-    /// Returns the pairs of servers that are cut off from each other.
+    /// Returns the pairs of servers that are partitioned from each other.
     fn cuts(&self) -> Vec<(usize, usize)> {
         let of = |one: usize| self.servers[one].cut().iter().map(move |&other| (one, other));
         (0..self.len()).flat_map(of).filter(|(one, other)| one < other).collect()
     }
 
-    /// Returns what is known about each server, and requests new reports.
+    /// Returns the last known state of each server, and requests new reports.
     pub(crate) fn states(&mut self) -> Vec<State> {
         let states = self.servers.iter_mut().map(Server::state).collect();
         self.servers.iter_mut().for_each(Server::ask);
@@ -260,15 +263,15 @@ impl Cluster {
 }
 
 impl Ports {
-    /// Finds ports for a cluster: those from `port` on, or else the first that are free. They stay reserved as long as
-    /// the supervisor's port is in use.
+    /// Finds ports for a cluster: the range that starts at `port`, or else the first free range. It stays reserved
+    /// while the supervisor's port is in use.
     fn find(port: Option<u16>, servers: usize) -> Result<(Ports, TcpListener), Error> {
         let claim = |ports: Ports| {
             let claim =
                 TcpListener::bind((Ipv4Addr::LOCALHOST, ports.0.checked_add(SUPERVISOR_ABOVE)?)).ok()?;
             let mut all =
                 (0..servers).flat_map(|server| [ports.for_clients(server), ports.for_peers(server)]);
-            // Each of these is released at once.
+            // Each of these ports is released immediately.
             all.all(|address| TcpListener::bind(address).is_ok()).then_some((ports, claim))
         };
         if let Some(port) = port {
@@ -277,7 +280,7 @@ impl Ports {
                 Error::failed(format!("ports {port} to {last} are not all free; choose another --port"))
             });
         }
-        // The operating system hands out ports from 32768 on, and could do so while a server is down.
+        // The operating system assigns ephemeral ports from 32768 up, and could take one while its server is down.
         let mut all = (FIRST_PORT..32_000).step_by(PORT_STEP.into()).map(Ports);
         all.find_map(claim).ok_or_else(|| Error::failed("there are no free ports"))
     }

@@ -16,10 +16,10 @@ use crate::error::Error;
 use crate::node::NodeStatus;
 use crate::supervision::SupervisorCommand;
 
-/// How long a server may take to start. It reads and verifies everything that it has saved.
+/// The startup timeout. A starting server reads and verifies all of its data.
 const START_TIME: Duration = Duration::from_secs(300);
 
-/// A line that a server wrote to standard error, and the server's number.
+/// A server's ID, and a line that it wrote to standard error.
 pub(crate) type LogLine = (usize, String);
 
 /// A server.
@@ -29,7 +29,7 @@ pub(crate) struct Server {
     words: Vec<OsString>,
     process: Option<Process>,
     is_paused: bool,
-    /// The servers from which it is cut off.
+    /// The servers from which it is partitioned.
     cut: BTreeSet<usize>,
 }
 
@@ -47,7 +47,7 @@ struct Reports {
     before: Option<(NodeStatus, Instant)>,
 }
 
-/// What a supervisor knows about a server.
+/// A server's state, as seen by the supervisor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum State {
     Down,
@@ -71,7 +71,7 @@ impl Server {
         Server { id, words, process: None, is_paused: false, cut: BTreeSet::new() }
     }
 
-    /// Starts the server, and waits until it is ready. What it writes to standard error goes to `said`.
+    /// Starts the server, and waits until it is ready. Its standard error is sent to `said`.
     pub(crate) fn start(&mut self, said: &Sender<LogLine>) -> Result<(), Error> {
         let id = self.id;
         if self.is_up() {
@@ -102,7 +102,7 @@ impl Server {
         self.process = Some(Process { child, commands, reports });
         self.is_paused = false;
         self.wait_until_ready(&is_ready).inspect_err(|_| {
-            // Pass on what the server itself has said first.
+            // Forward the server's own output first.
             _ = speaker.join();
         })
     }
@@ -130,25 +130,25 @@ impl Server {
         Ok(())
     }
 
-    /// Cuts the server off from these others, and from no one else.
+    /// Partitions the server from exactly these peers.
     pub(crate) fn cut_off(&mut self, others: BTreeSet<usize>) {
         self.cut = others;
         self.send(&SupervisorCommand::Cut(self.cut.clone()));
     }
 
-    /// The servers from which it is cut off.
+    /// The servers from which it is partitioned.
     pub(crate) fn cut(&self) -> &BTreeSet<usize> {
         &self.cut
     }
 
-    /// Asks the server for a report. Once it arrives, [`Server::state`] includes it.
+    /// Requests a status report. Once it arrives, [`Server::state`] reflects it.
     pub(crate) fn ask(&mut self) {
         if !self.is_paused {
             self.send(&SupervisorCommand::Report);
         }
     }
 
-    /// Returns what is known about the server, and checks whether its process has ended.
+    /// Checks whether the process has exited, and returns the server's last known state.
     pub(crate) fn state(&mut self) -> State {
         if !self.is_up() {
             return State::Down;
@@ -177,9 +177,9 @@ impl Server {
     }
 
     fn send(&mut self, command: &SupervisorCommand) {
-        let line = serde_json::to_string(command).expect("an order can be written");
+        let line = serde_json::to_string(command).expect("a command is serializable");
         if let Some(process) = &mut self.process {
-            // If it has ended, `is_up` will notice.
+            // If the process has exited, `is_up` will notice.
             _ = writeln!(process.commands, "{line}");
         }
     }
@@ -187,7 +187,7 @@ impl Server {
     fn signal(&self, signal: Signal) {
         let pid = self.process.as_ref().and_then(|process| Pid::from_raw(process.child.id() as i32));
         if let Some(pid) = pid {
-            // If it has ended, `is_up` will notice.
+            // If the process has exited, `is_up` will notice.
             _ = kill_process(pid, signal);
         }
     }
@@ -195,13 +195,13 @@ impl Server {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // It may have ended on its own.
+        // The process may already have exited.
         _ = self.child.kill();
         _ = self.child.wait();
     }
 }
 
-/// Reads the standard output of a server: a line that says that it is ready, and then its reports.
+/// Reads a server's standard output: one line that signals readiness, followed by status reports.
 fn listen(output: impl Read, ready: &Sender<()>, reports: &Mutex<Reports>) {
     let mut lines = BufReader::new(output).lines().map_while(Result::ok);
     if lines.next().is_none() || ready.send(()).is_err() {

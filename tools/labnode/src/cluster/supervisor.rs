@@ -18,28 +18,28 @@ use crate::node::NodeStatus;
 use crate::print::{put, warn};
 use crate::suggest::{command, set_folder};
 
-/// How often the servers are asked for a report.
+/// How often the servers are polled for their status.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The options of `cargo lab cluster`.
 #[derive(Args, Debug)]
 pub(crate) struct ClusterArguments {
-    /// The number of servers of a new cluster; 3 by default.
+    /// The number of servers in a new cluster; 3 by default.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=SERVERS_MAX as i64))]
     nodes: Option<u8>,
-    /// The first port for clients; the others follow it. By default, the first ones that are free.
+    /// The first client port; the others follow it. By default, the first free ports are used.
     #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1024..65000))]
     port: Option<u16>,
-    /// Delete what an earlier cluster has saved, and start a new one.
+    /// Delete the existing cluster's data, and start a new cluster.
     #[arg(long)]
     fresh: bool,
-    /// Make each write durable on its own: less throughput, with the same guarantees.
+    /// Sync each write individually: lower throughput, with the same guarantees.
     #[arg(long)]
     no_batch: bool,
-    /// Make many writes durable at once, which is the default.
+    /// Sync writes in batches (group commit). This is the default.
     #[arg(long, hide = true, overrides_with = "no_batch")]
     batch: bool,
-    /// The folder for everything that the servers save.
+    /// The folder for the servers' data.
     #[arg(long, value_name = "DIR", global = true)]
     data: Option<PathBuf>,
     #[command(subcommand)]
@@ -67,7 +67,7 @@ pub(crate) fn run(arguments: &ClusterArguments) -> Result<u8, Error> {
     if let Some(action) = &arguments.action {
         let ClusterArguments { nodes, port, fresh, no_batch, batch, .. } = arguments;
         if nodes.is_some() || port.is_some() || *fresh || *no_batch || *batch {
-            return Err(Error::usage("orders to a running cluster take no option but --data"));
+            return Err(Error::usage("commands to a running cluster accept no options except --data"));
         }
         put(control::send(&folder, action)?);
         return Ok(PASSED);
@@ -98,7 +98,7 @@ fn watch_for_signals(events: Sender<Event>) -> Result<(), Error> {
     Ok(())
 }
 
-/// Returns a channel that passes what servers say on to `events`.
+/// Returns a channel that forwards the servers' output to `events`.
 fn forward(events: Sender<Event>) -> Sender<LogLine> {
     let (said, heard) = mpsc::channel();
     thread::spawn(move || heard.into_iter().try_for_each(|line| events.send(Event::LogLine(line))));
@@ -118,13 +118,13 @@ fn greeting(cluster: &mut Cluster) -> String {
     let up: Vec<usize> = (0..cluster.len()).filter(|&server| up[server]).collect();
     let (first, second) = (up[0], up[1 % up.len()]);
     let servers = match (up.len(), cluster.len()) {
-        (1, 1) => "1 server is up. It saves its data in".to_owned(),
-        (up, all) if up == all => format!("{all} servers are up. They save their data in"),
+        (1, 1) => "1 server is up. It stores its data in".to_owned(),
+        (up, all) if up == all => format!("{all} servers are up. They store their data in"),
         (up, all) => {
-            format!("{up} of {all} servers are up, and go on without the others. They save their data in")
+            format!("{up} of {all} servers are up, and run without the others. They store their data in")
         }
     };
-    // Without a majority, the next thing to learn would be that nothing answers.
+    // Do not suggest a kill that would leave the cluster without a majority.
     let order = if (up.len() - 1) * 2 > cluster.len() { format!("kill {first}") } else { "status".into() };
     format!(
         "{servers}\n  {}\n\n\
@@ -132,7 +132,7 @@ fn greeting(cluster: &mut Cluster) -> String {
          redis-cli -p {} set greeting hello\n  \
          redis-cli -p {} get greeting\n  \
          {}\n\n\
-         The other orders are start, pause, resume, cut, heal, status and stop.\n\
+         The other commands are start, pause, resume, cut, heal, status and stop.\n\
          Ctrl-C stops the cluster.\n\n",
         cluster.folder().display(),
         cluster.address(first).port(),
@@ -141,7 +141,7 @@ fn greeting(cluster: &mut Cluster) -> String {
     )
 }
 
-/// Shows the status of the servers and executes commands until the cluster is told to stop.
+/// Shows the status of the servers and executes commands until the cluster is stopped.
 fn supervise(cluster: &mut Cluster, happened: &Receiver<Event>) {
     let mut screen = Screen { is_terminal: std::io::stdout().is_terminal(), shown: Vec::new() };
     let mut next_look = Instant::now();
@@ -158,7 +158,7 @@ fn supervise(cluster: &mut Cluster, happened: &Receiver<Event>) {
                     Ok(()) => Ok(describe(cluster, &action)),
                     Err(error) => Err(error.to_string()),
                 };
-                // Whoever asked may be gone.
+                // The caller may have disconnected.
                 _ = answer.send(done);
                 if action == Action::Stop {
                     return;
@@ -170,7 +170,7 @@ fn supervise(cluster: &mut Cluster, happened: &Receiver<Event>) {
     }
 }
 
-/// Returns what the other terminal shows after a command.
+/// Returns the output of a control command.
 fn describe(cluster: &mut Cluster, action: &Action) -> String {
     match action {
         Action::Status => {
@@ -180,14 +180,14 @@ fn describe(cluster: &mut Cluster, action: &Action) -> String {
         Action::Kill { server } => {
             format!("server {server} is down; `{}` starts it\n", command(&format!("start {server}")))
         }
-        Action::Start { server } => format!("server {server} is up again, with the data that it had saved\n"),
+        Action::Start { server } => format!("server {server} restarted from its saved state\n"),
         Action::Pause { server } => {
             format!("server {server} is paused; `{}` resumes it\n", command(&format!("resume {server}")))
         }
         Action::Resume { server } => format!("server {server} is running again\n"),
         Action::Cut { one, other } => {
             format!(
-                "servers {one} and {other} are cut off from each other; this reconnects them:\n  {}\n",
+                "servers {one} and {other} are partitioned from each other; to reconnect them:\n  {}\n",
                 command("heal")
             )
         }
@@ -236,11 +236,11 @@ impl Screen {
     }
 }
 
-/// Describes a server in a line for a pipe, with only what changes rarely.
+/// Describes a server in one line, for piped output. Omits the fields that change often.
 fn news(server: usize, state: &State) -> String {
     match state {
         State::Up { process, status: NodeStatus { term, leads, .. }, .. } => {
-            format!("server {server} (process {process}) {} in term {term}", role(*leads))
+            format!("server {server} (process {process}) is {} in term {term}", role(*leads))
         }
         State::Starting { process } => format!("server {server} (process {process}) is starting"),
         State::Paused { process } => format!("server {server} (process {process}) is paused"),
@@ -249,7 +249,7 @@ fn news(server: usize, state: &State) -> String {
 }
 
 fn role(leads: bool) -> &'static str {
-    if leads { "leads" } else { "follows" }
+    if leads { "leader" } else { "follower" }
 }
 
 /// Returns a table with a line for each server.
@@ -261,7 +261,8 @@ fn table(cluster: &Cluster, states: &[State]) -> String {
     for (server, state) in states.iter().enumerate() {
         let address = cluster.address(server).to_string();
         let mut row = |process: &str, rest: &str| {
-            writeln!(text, "{server:<7}{address:<16}{process:<9}{rest}").expect("a String takes any text");
+            writeln!(text, "{server:<7}{address:<16}{process:<9}{rest}")
+                .expect("writing to a String cannot fail");
         };
         match state {
             State::Up { process, status, operations_per_second } => {
@@ -278,8 +279,8 @@ fn table(cluster: &Cluster, states: &[State]) -> String {
         }
     }
     for (one, other) in cluster.cuts() {
-        writeln!(text, "servers {one} and {other} are cut off from each other")
-            .expect("a String takes any text");
+        writeln!(text, "servers {one} and {other} are partitioned from each other")
+            .expect("writing to a String cannot fail");
     }
     text
 }

@@ -12,11 +12,10 @@ use std::sync::Arc;
 
 use redb::StorageBackend;
 
-/// The number of bytes before the database. The mark takes up the first sixteen, which a disk writes completely or not
-/// at all.
+/// The number of bytes before the database. The marker occupies the first sixteen, which a disk writes atomically.
 const ROOM: u64 = 4096;
 
-/// A file with a mark at its beginning, followed by a database.
+/// A file that starts with a commit marker, followed by a database.
 #[derive(Debug)]
 pub(super) struct MarkedFile<B>(Arc<B>);
 
@@ -30,7 +29,7 @@ impl<B: StorageBackend> MarkedFile<B> {
         Ok(self.len()? == 0)
     }
 
-    /// The number in the mark; `None` if it is missing or damaged.
+    /// The sequence number in the marker; `None` if the marker is missing or corrupt.
     pub(super) fn last(&self) -> io::Result<Option<u64>> {
         if self.0.len()? < ROOM {
             return Ok(None);
@@ -42,7 +41,7 @@ impl<B: StorageBackend> MarkedFile<B> {
         Ok((check == !number).then_some(number))
     }
 
-    /// Records that the write with this number has returned.
+    /// Records that the write with this sequence number has completed.
     pub(super) fn note(&self, number: u64) -> io::Result<()> {
         let bytes = u128::from(number) | u128::from(!number) << 64;
         self.0.write(0, &bytes.to_le_bytes())

@@ -1,9 +1,9 @@
 //! Group commit: makes many writes durable with one sync.
 //!
-//! A server that saves one command after the other, and waits for the disk each time, is as slow as the disk. With
-//! this, a write returns at once, but no message leaves the server until everything that it has saved by then is
-//! durable. So nobody can ever rely on a write that a crash undoes: to everybody else, the server crashed just before
-//! that write. This is known as output commit, or external synchrony (Nightingale and others, OSDI 2006).
+//! A server that waits for the disk after every command is as slow as the disk. With group commit, a write returns
+//! immediately, but no message leaves the server until all earlier writes are durable. No other process can therefore
+//! depend on a write that a crash undoes: from the outside, the server appears to have crashed just before that
+//! write. This is known as output commit, or external synchrony (Nightingale et al., OSDI 2006).
 
 use std::sync::{Arc, OnceLock};
 use std::thread;
@@ -14,7 +14,7 @@ use parking_lot::{Condvar, Mutex};
 
 use super::{LARGE_BYTES, OnDisk};
 
-/// How long a write to the disk usually takes at most.
+/// The longest that a disk write normally takes.
 const WRITE_TIME: Duration = Duration::from_millis(20);
 
 /// Writes that are not durable yet, and the thread that writes them.
@@ -28,12 +28,12 @@ pub(super) struct Batch {
 #[derive(Default)]
 struct Queue {
     writes: Vec<DiskWrite>,
-    /// Set once the latest write is durable. Each batch has its own, and so wakes only the threads that wait for it, all
-    /// at once.
+    /// Set once the latest write is durable. Each batch has its own, so it wakes all of its waiters together and no
+    /// others.
     written: Option<Arc<OnceLock<()>>>,
     /// The number of writes since the start.
     made: u64,
-    /// The last write with a large snapshot, and the last one after which nothing was left to do.
+    /// The last write with a large snapshot, and the last write after which no background work remained.
     large: u64,
     settled: u64,
 }
@@ -66,7 +66,7 @@ impl Batch {
             let (writes, made) = (std::mem::take(&mut queue.writes), queue.made);
             let written = queue.written.clone();
             drop(queue);
-            // No message leaves the server in the meantime, so its timeouts have to wait as well.
+            // No message leaves the server during the write, so its timeouts must be suspended as well.
             let _still = ClockStop::after(WRITE_TIME);
             if let Some(written) = written.filter(|_| !writes.is_empty()) {
                 disk.write(&writes);
@@ -107,8 +107,8 @@ impl Storage for ToBatch {
 
     fn reported_bytes(&self, sizes: &Sizes) -> usize {
         let queue = self.batch.queue.lock();
-        // A service that catches up would otherwise make a large snapshot with each command, until it has executed most
-        // of a long log.
+        // Otherwise, a service that is catching up would take a large snapshot after every command, until it has
+        // applied most of a long log.
         if queue.large > queue.settled { 0 } else { super::log_bytes(sizes) }
     }
 }

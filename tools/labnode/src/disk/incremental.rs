@@ -12,32 +12,33 @@ use redb::StorageBackend;
 
 use super::store::{Store, StoreError};
 
-/// A store, and the snapshot that it is taking over.
+/// A store, and the snapshot that it is writing in the background.
 pub struct IncrementalStore<B> {
     store: Store<B>,
-    /// The size from which snapshots are taken over bit by bit.
+    /// The minimum size of a snapshot that is written incrementally.
     large: usize,
-    /// The header as the server has saved it.
+    /// The header as the server last saved it.
     header: Vec<u8>,
     coming: Option<PendingSnapshot>,
 }
 
-/// A snapshot of which not everything is on the disk yet.
+/// A snapshot that is not fully written yet.
 struct PendingSnapshot {
     snapshot: Bytes,
     /// The number of records that it replaces.
     covered: usize,
-    /// The end of the snapshot that still counts on the disk.
+    /// The last entry of the snapshot that is still current on disk.
     last_included: EntryId,
 }
 
 impl<B: StorageBackend> IncrementalStore<B> {
-    /// Takes a store whose content has this header, and the size in bytes from which a snapshot is large.
+    /// Wraps a store whose content has this header. Snapshots of at least `large` bytes are written incrementally.
     pub fn new(store: Store<B>, header: Vec<u8>, large: usize) -> IncrementalStore<B> {
         IncrementalStore { store, large, header, coming: None }
     }
 
-    /// Executes writes in order, and returns once they are durable, except for a large snapshot that says nothing new.
+    /// Executes writes in order, and returns once they are durable. A large snapshot that adds no information is
+    /// deferred.
     ///
     /// # Errors
     ///
@@ -50,7 +51,7 @@ impl<B: StorageBackend> IncrementalStore<B> {
                 now.extend(self.rest());
             }
             if is_large {
-                // Whether it can wait depends on the records, so they have to be there.
+                // Whether the snapshot can be deferred depends on the records, so write those first.
                 self.write_now(&std::mem::take(&mut now))?;
                 self.coming = self.put_off(write)?;
             }
@@ -72,7 +73,7 @@ impl<B: StorageBackend> IncrementalStore<B> {
         if writes.is_empty() { Ok(()) } else { self.store.write(writes) }
     }
 
-    /// Goes on for a moment with the snapshot, or with removing the one before it. Returns true if there is more to do.
+    /// Writes another part of the snapshot, or removes a part of the previous one. Returns true if work remains.
     ///
     /// # Errors
     ///
@@ -93,7 +94,8 @@ impl<B: StorageBackend> IncrementalStore<B> {
         Some(DiskWrite { header, drop_front: covered, blob: Some(snapshot), ..DiskWrite::default() })
     }
 
-    /// Returns the snapshot of a write if it can wait, because it only sums up records that it drops.
+    /// Returns the snapshot of a write if it can be deferred, because it only replaces the records that the write
+    /// drops.
     fn put_off(&self, write: &DiskWrite) -> Result<Option<PendingSnapshot>, StoreError> {
         let Some(snapshot) = write.blob.clone() else { return Ok(None) };
         let covered = write.drop_front;
@@ -104,7 +106,7 @@ impl<B: StorageBackend> IncrementalStore<B> {
         if changes_more || old.index + covered != new.index {
             return Ok(None);
         }
-        // If the last entry is the same, so are all before it (Log Matching Property).
+        // If the last entry matches, so do all preceding entries (Log Matching Property).
         let last = self.store.record(covered - 1)?.and_then(|record| decode::<Entry>(&record).ok());
         let is_same = last.is_some_and(|entry| entry.term == new.term);
         Ok(is_same.then_some(PendingSnapshot { snapshot, covered, last_included: old }))
@@ -112,14 +114,14 @@ impl<B: StorageBackend> IncrementalStore<B> {
 }
 
 impl PendingSnapshot {
-    /// Returns a header with the snapshot that still counts.
+    /// Returns a header that refers to the snapshot that is still current on disk.
     fn header(&self, header: &[u8]) -> Vec<u8> {
         let (term, vote, _): Header = decode(header).expect("it was decoded before");
         encode(&(term, vote, self.last_included))
     }
 }
 
-/// The end of the snapshot that belongs to a header; `None` for a header that is not a Raft server's.
+/// The last entry of a header's snapshot; `None` if this is not a Raft server's header.
 fn last_included(header: &[u8]) -> Option<EntryId> {
     if header.is_empty() {
         return Some(EntryId::default());

@@ -1,9 +1,9 @@
 //! A server's disk: a folder that belongs to one server of one cluster.
 //!
-//! `store.rs` keeps what the server has saved in a file, and `records.rs` arranges the log there.
-//! `commit_marker.rs` distinguishes damage from an interrupted write. Next to that file, `server.json` names the
-//! server that it belongs to. `incremental.rs` writes large snapshots incrementally, and `group_commit.rs` makes
-//! many writes durable at once.
+//! `store.rs` keeps the server's persistent state in a file, and `records.rs` lays out the log in it.
+//! `commit_marker.rs` distinguishes corruption from a torn write. Next to that file, `server.json` identifies the
+//! server that owns it. `incremental.rs` writes large snapshots incrementally, and `group_commit.rs` makes many
+//! writes durable with one sync.
 
 mod commit_marker;
 mod group_commit;
@@ -38,19 +38,19 @@ pub use self::store::{Store, StoreError};
 /// The file that names the owner of a folder. It is written last, so a folder that contains it is complete.
 const OWNER: &str = "server.json";
 
-/// The file with everything that the server has saved.
+/// The file with the server's persistent state.
 const STORE: &str = "saved.redb";
 
-/// The size from which a snapshot is not written at once.
+/// The minimum size of a snapshot that is written incrementally.
 const LARGE_BYTES: usize = 4 << 20;
 
-/// The size of snapshots that logs must not lead beyond. They have to fit into a message between servers.
+/// The snapshot size that log growth must not push a snapshot past. A snapshot has to fit into one message.
 const SNAPSHOT_BYTES_MAX: usize = 960 << 20;
 
-/// How much larger than half of the last snapshot a log may become before it counts. It is in memory twice.
+/// How far a log may grow beyond half the size of the last snapshot before it counts. The log is in memory twice.
 const LOG_BYTES_MORE: usize = 32 << 20;
 
-/// The number of records from which a log is long.
+/// The number of records at which a log counts as long.
 const RECORDS_MAX: usize = 1 << 15;
 
 /// How long a killed process may take to release its files, and how often to check.
@@ -62,7 +62,7 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 pub(crate) struct Owner {
     /// The name of the cluster.
     pub(crate) cluster: String,
-    /// The server's number.
+    /// The server's ID.
     pub(crate) server: usize,
     /// The number of servers in the cluster.
     pub(crate) servers: usize,
@@ -78,8 +78,8 @@ impl Durable {
         Durable(None)
     }
 
-    /// Waits until everything that the server has saved so far is durable. Returns at once if writes are durable when
-    /// they return.
+    /// Waits until everything that the server has saved so far is durable. Returns immediately if writes are
+    /// synchronous.
     pub(crate) fn wait(&self) {
         if let Some(batch) = &self.0 {
             batch.wait();
@@ -87,8 +87,8 @@ impl Durable {
     }
 }
 
-/// Opens the disk in `folder`, or creates it if there is none. Replaces the panic hook in the meantime. With `returns_early`,
-/// writes return before they are durable.
+/// Opens the disk in `folder`, or creates it if there is none. Temporarily replaces the panic hook. With
+/// `returns_early`, writes return before they are durable.
 ///
 /// # Errors
 ///
@@ -100,7 +100,7 @@ pub(crate) fn open(folder: &Path, owner: &Owner, returns_early: bool) -> Result<
     let file = claim(&path)?.map_err(refuse)?;
     let (store, content) = match self::owner(folder)? {
         Some(found) if found == *owner => {
-            // Damage gets a message of its own, even if the database panics.
+            // Report corruption with our own message, even if the database panics.
             panic::set_hook(Box::new(|_| {}));
             let opened = Store::open(file);
             _ = panic::take_hook();
@@ -136,14 +136,15 @@ fn claim(path: &Path) -> Result<Result<FileBackend, StoreError>, Error> {
 
 fn refusal(path: &Path, error: &StoreError) -> String {
     let next = match error {
-        StoreError::InUse => "End that process first.".into(),
+        StoreError::InUse => "Stop that process first.".into(),
         StoreError::NoLock(_) => {
-            "Network folders often cannot. Choose a folder on a disk of this machine\nwith --data.".into()
+            "Network file systems often do not. Use --data to choose a folder on a\nlocal disk.".into()
         }
-        // With an empty disk, it could vote a second time in a term, and elect a leader that lacks what it had stored.
+        // With an empty disk, the server could vote twice in a term and elect a leader that lacks entries it had
+        // stored.
         StoreError::Damaged(_) => format!(
-            "Leave this server off; the others work without it. A server that has\nforgotten its votes must not come \
-             back. To start over with a new, empty\ncluster, use {}.",
+            "Keep this server down; the others work without it. A server that has\nlost its votes must not \
+             rejoin. To start over with a new, empty\ncluster, use {}.",
             fresh()
         ),
         StoreError::Io(_) => "The disk may be full.".into(),
@@ -182,7 +183,7 @@ fn write_owner(folder: &Path, owner: &Owner) -> Result<(), Error> {
     write_whole(&path, &text).map_err(|error| Error::file("write", &path, &error))
 }
 
-/// A store whose owner cannot continue without it.
+/// A store whose errors are fatal to the server.
 struct OnDisk {
     store: IncrementalStore<FileBackend>,
     path: PathBuf,
@@ -199,19 +200,20 @@ impl OnDisk {
 
     fn stop(&self, error: &StoreError) -> ! {
         stop(&Error::failed(format!(
-            "this server stops, because it cannot save to {}: {error}\nNo acknowledged write is lost. When the disk \
-             works and has room, start the server again.",
+            "this server is stopping because it cannot save to {}: {error}\nNo acknowledged write is lost. Fix the \
+             disk or free some space, then restart the server.",
             self.path.display()
         )))
     }
 }
 
-/// Returns the size of the log, as a service compares it with its limit.
+/// Returns the log size that the service compares with its snapshot threshold.
 ///
-/// A snapshot costs as much as the whole state, and with a fixed limit, each operation costs more the more data there
-/// is. So a log counts for nothing until it is as large as the last snapshot. Then the snapshots together write no more
-/// bytes than the log. A large store makes do with less, to save memory. But long logs cost time too, because Raft
-/// compares the whole log with the saved one: one of many entries counts in full.
+/// The cost of a snapshot is proportional to the whole state, so with a fixed threshold, the cost per operation grows
+/// with the data. The log is therefore reported as empty until it is as large as the last snapshot. That way,
+/// snapshots write no more bytes in total than the log does. A large store gets a smaller allowance, to save memory.
+/// Long logs also cost time, because Raft compares the whole log with the saved one, so a log with many entries
+/// counts in full.
 fn log_bytes(sizes: &Sizes) -> usize {
     let Sizes { records, without_blob, blob } = *sizes;
     let is_long = records >= RECORDS_MAX;
@@ -237,7 +239,7 @@ mod tests {
 
     #[test]
     fn a_wait_ends_only_when_all_earlier_writes_are_durable() {
-        let folder = tempfile::tempdir().expect("there is room");
+        let folder = tempfile::tempdir().expect("the disk has space");
         let (persister, durable) = batched(folder.path());
         let file = File::open(folder.path().join(STORE)).expect("it was created");
         let mut state = PersistentState::default();
@@ -248,7 +250,7 @@ mod tests {
                 persister.save(&state);
             }
             durable.wait();
-            // The mark at the beginning of the file counts the writes that have been synced.
+            // The commit marker counts the writes that have been synced.
             let mut mark = [0; 8];
             file.read_exact_at(&mut mark, 0).expect("it has a mark");
             assert_eq!(u64::from_le_bytes(mark), state.current_term);
@@ -257,14 +259,14 @@ mod tests {
 
     #[test]
     fn a_service_that_catches_up_makes_few_large_snapshots() {
-        let folder = tempfile::tempdir().expect("there is room");
+        let folder = tempfile::tempdir().expect("the disk has space");
         let (persister, _durable) = batched(folder.path());
         let entry = |_| Entry { term: 1, command: Command(vec![7; 64 << 10].into()) };
         let mut state = PersistentState { log: (0..200).map(entry).collect(), ..PersistentState::default() };
         persister.save(&state);
         let mut snapshots = 0;
         for index in 1..=200 {
-            // What every service does after each command.
+            // Every service does this after each command.
             if persister.log_bytes() >= 128 << 10 {
                 state.log.drain(..index - state.last_included.index);
                 state.last_included = EntryId { index, term: 1 };

@@ -1,8 +1,8 @@
 //! The log in a store's database.
 //!
-//! The database gives a large value pages of its own: four kilobytes, or twice, four times, eight times as much. Alone,
-//! a record with a value of 4 kB would take up eight. So records that become durable together share the value of a
-//! group, as many as fill its pages well.
+//! The database allocates dedicated pages for a large value: 4 kB times a power of two. Stored individually, a record
+//! with a 4 kB value would occupy 8 kB. Records that become durable together are therefore packed into groups, each
+//! stored as one value and sized to fill its pages well.
 
 use std::ops::Range;
 
@@ -11,26 +11,25 @@ use redb::{ReadableTable, Table};
 
 use super::store::{HEAD, StoreError, damaged};
 
-/// A group has this key, plus the number of its first record. Earlier releases saved each record by itself, with its
-/// number as the key. A file can hold both, and the order of the keys is still that of the records.
+/// A group's key is this constant plus the number of its first record. Earlier releases stored each record
+/// individually, keyed by its number. A file can contain both, and key order still matches record order.
 const GROUP: u64 = 1 << 63;
 
-/// The size of the smallest page, and what the database adds to a value that has a page of its own.
+/// The size of the smallest page, and the database's overhead for a value that has its own page.
 const PAGE_BYTES: usize = 4096;
 const PAGE_HEAD_BYTES: usize = 16;
 
-/// The size of a record's length, which comes before it.
+/// The size of a record's length prefix.
 const LENGTH_BYTES: usize = 8;
 
-/// The size of the largest pages with more than one record. If only some of its records are dropped, a group is written
-/// again.
+/// The maximum size of a group of several records. Dropping only some of a group's records rewrites the group.
 const GROUP_BYTES_MAX: usize = 256 << 10;
 
-/// What several writes do to the log, taken together.
+/// The combined effect of several writes on the log.
 pub(super) struct LogChange<'a> {
     /// The numbers of the records in the file.
     old: Range<u64>,
-    /// Those that stay.
+    /// The numbers of the records that are kept.
     kept: Range<u64>,
     /// The records that follow them.
     new: Vec<&'a [u8]>,
@@ -57,7 +56,7 @@ impl<'a> LogChange<'a> {
         self.new.extend(append.iter().map(|record| &**record));
     }
 
-    /// Makes the change. Returns the numbers of the records after it.
+    /// Applies the change. Returns the resulting range of record numbers.
     pub(super) fn make(self, table: &mut Table<'_, u64, &'static [u8]>) -> Result<Range<u64>, StoreError> {
         let LogChange { old, kept, new } = self;
         remove(table, old.start..kept.start)?;
@@ -116,7 +115,7 @@ fn remove(table: &mut Table<'_, u64, &'static [u8]>, gone: Range<u64>) -> Result
     Ok(())
 }
 
-/// Makes sure that no group goes on beyond the beginning of this record.
+/// Splits a group if necessary, so that none spans the start of this record.
 fn split(table: &mut Table<'_, u64, &'static [u8]>, number: u64) -> Result<(), StoreError> {
     let Some((first, group)) = group_before(table, number)? else { return Ok(()) };
     let records = records_in(&group)?;
@@ -139,7 +138,7 @@ fn group_before(
     Ok(last.map(|(key, group)| (key.value() - GROUP, group.value().to_vec())))
 }
 
-/// Inserts records, of which the first one gets this number.
+/// Inserts records, numbered from `number`.
 fn insert(
     table: &mut Table<'_, u64, &'static [u8]>,
     mut number: u64,
@@ -159,7 +158,7 @@ fn insert(
     Ok(())
 }
 
-/// Returns how many records the next group gets. Together they should leave no more than a quarter of its pages empty.
+/// Returns the number of records for the next group, aiming to leave at most a quarter of its pages empty.
 fn next_group(records: &[&[u8]]) -> usize {
     let ends = records.iter().scan(PAGE_HEAD_BYTES, |end, record| {
         *end += LENGTH_BYTES + record.len();
@@ -208,7 +207,7 @@ mod tests {
         (0..count).map(|_| vec![random.below(256) as u8; random.below(most) as usize].into()).collect()
     }
 
-    /// Draws a write, and carries it out on the records that are `expected` after it.
+    /// Generates a random write, and applies it to `expected`.
     fn draw_write(random: &mut Stream, expected: &mut Vec<Bytes>) -> DiskWrite {
         let held = expected.len() as u64 + 1;
         let (drop_front, drop_back) = match random.below(4) {
@@ -231,7 +230,7 @@ mod tests {
             let mut expected = draw_records(random, seed);
             with_table(|table| {
                 let mut numbers = 7..7 + seed;
-                // Earlier releases saved each record by itself.
+                // Earlier releases stored each record individually.
                 for (number, record) in numbers.clone().zip(&expected) {
                     table.insert(number, &**record).expect("there is memory");
                 }

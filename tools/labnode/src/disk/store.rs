@@ -1,4 +1,4 @@
-//! What a server has saved, in a single-file database.
+//! A server's persistent state, in a single-file database.
 //!
 //! Writes are transactions, and durable when they return. When a store is opened, the whole file is verified and read
 //! into memory, where [`labrpc::Disk`] keeps a copy.
@@ -18,27 +18,27 @@ use redb::{
 use super::commit_marker::MarkedFile;
 use super::records::{self, LogChange};
 
-/// The records, as `records.rs` arranges them. The [`HEAD`] follows the last one, so that most small writes change a
+/// The records, as laid out by `records.rs`. The [`HEAD`] follows the last one, so that most small writes change a
 /// single page.
 const RECORDS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("records");
 
-/// The number of the last write, from 1, in eight bytes, and then the header.
+/// The key of the head: the sequence number of the last write (eight bytes, counted from 1), followed by the header.
 pub(super) const HEAD: u64 = u64::MAX;
 
-/// The pieces of blobs, by the blob's number and their own. A large value takes up twice its size, and can only be
-/// written at once.
+/// The pieces of blobs, keyed by blob number and piece number. A single large value would occupy twice its size, and
+/// could not be written incrementally.
 const PIECES: TableDefinition<'_, (u64, u64), &[u8]> = TableDefinition::new("pieces");
 
-/// The blob that counts: its number, and the number of its pieces.
+/// The current blob: its number, and how many pieces it has.
 const CURRENT: TableDefinition<'_, (), (u64, u64)> = TableDefinition::new("current blob");
 
-/// The blob as earlier releases saved it, in one piece. It counts until there is a newer one.
+/// The blob as earlier releases stored it, in one piece. It is current until a newer one is written.
 const OLD_BLOB: TableDefinition<'_, (), &[u8]> = TableDefinition::new("blob");
 
-/// The size of a piece. With what the database adds, it fills a page of a megabyte.
+/// The size of a piece. Including the database's overhead, it fills a one-megabyte page.
 const PIECE_BYTES: usize = (1 << 20) - 512;
 
-/// How many pieces [`Store::prepare`] writes at once. Other writes have to wait for that long.
+/// How many pieces [`Store::prepare`] writes per call. Other writes are blocked for that long.
 const PIECES_AT_ONCE: usize = 4;
 
 /// The database only reads what it needs for writing. Everything else is in memory anyway.
@@ -55,11 +55,11 @@ pub struct Store<B> {
 /// The position of a store.
 #[derive(Clone, Default)]
 struct Position {
-    /// The number of the last write.
+    /// The sequence number of the last write.
     number: u64,
-    /// The numbers of the records that it holds.
+    /// The numbers of the stored records.
     records: Range<u64>,
-    /// The number of the blob, and the number of its pieces.
+    /// The blob's number, and how many pieces it has.
     blob: (u64, u64),
     /// The next blob, and how many of its pieces have been written.
     prepared: Option<(Bytes, u64)>,
@@ -70,18 +70,18 @@ struct Position {
 /// The reason why a store cannot be used or written to.
 #[derive(Debug)]
 pub enum StoreError {
-    /// Another process uses it.
+    /// Another process is using it.
     InUse,
     /// The file system cannot lock it, so nothing would keep other processes out.
     NoLock(std::io::Error),
-    /// Its content is not what was written. The text says what is wrong.
+    /// It is corrupt. The text describes how.
     Damaged(String),
-    /// The operating system refused an operation.
+    /// An I/O operation failed.
     Io(std::io::Error),
 }
 
 impl<B: StorageBackend> Store<B> {
-    /// Creates a store in an empty file, or in one in which nothing was ever written.
+    /// Creates a store in a file that is empty, or that has never received a write.
     ///
     /// # Errors
     ///
@@ -90,7 +90,7 @@ impl<B: StorageBackend> Store<B> {
         let mark = MarkedFile::new(file);
         if !mark.is_empty()? && mark.last()?.is_none_or(|number| number > 0) {
             return Err(StoreError::Damaged(
-                "it holds data, but nothing says which server it belongs to".into(),
+                "it contains data, but the file that identifies its server is missing".into(),
             ));
         }
         mark.set_len(0)?;
@@ -109,27 +109,27 @@ impl<B: StorageBackend> Store<B> {
     pub fn open(file: B) -> Result<(Store<B>, Content), StoreError> {
         let mark = MarkedFile::new(file);
         let Some(noted) = mark.last()?.filter(|_| mark.is_empty().is_ok_and(|is_empty| !is_empty)) else {
-            return Err(StoreError::Damaged("its beginning is missing".into()));
+            return Err(StoreError::Damaged("the start of the file is missing".into()));
         };
-        // The database panics on some kinds of damage. Nothing of it is used after that.
+        // The database panics on some kinds of corruption. It is not used after a panic.
         let opened = panic::catch_unwind(AssertUnwindSafe(|| open_sound(mark.clone())));
         let (database, place, content) =
             opened.unwrap_or_else(|_| Err(StoreError::Damaged("its header is invalid".into())))?;
         if place.number < noted {
-            return Err(StoreError::Damaged(format!("write {noted} was complete and is missing")));
+            return Err(StoreError::Damaged(format!("write {noted} had completed but is missing")));
         }
         let store = Store { database, mark, durability: Durability::Immediate, place: Mutex::new(place) };
         Ok((store, content))
     }
 
-    /// Makes writes return before they are durable. This is for the test that shows that the others would notice.
+    /// Makes writes return before they are durable. A test uses this to show that the durability tests can fail.
     #[doc(hidden)]
     pub fn without_syncing(self) -> Store<B> {
         Store { durability: Durability::None, ..self }
     }
 
-    /// Executes writes in order, and returns once they are durable. After a crash, either all of them are there or
-    /// none.
+    /// Executes writes in order, and returns once they are durable. They are atomic: a crash preserves all or none of
+    /// them.
     ///
     /// # Errors
     ///
@@ -162,8 +162,8 @@ impl<B: StorageBackend> Store<B> {
         Ok(())
     }
 
-    /// Writes a part of a blob in advance, so that the write that brings it takes little time. Returns true once all of
-    /// the blob is there. It does not count before that write.
+    /// Writes part of a blob in advance, so that the write that installs it is fast. Returns true once the whole blob
+    /// is written. The blob does not become current until that write.
     ///
     /// # Errors
     ///
@@ -181,7 +181,7 @@ impl<B: StorageBackend> Store<B> {
         Ok(now < PIECES_AT_ONCE as u64)
     }
 
-    /// Removes some of what earlier blobs have left. Returns true if there is more.
+    /// Removes some pieces of earlier blobs. Returns true if more remain.
     ///
     /// # Errors
     ///
@@ -200,7 +200,7 @@ impl<B: StorageBackend> Store<B> {
         Ok(!place.unused.is_empty())
     }
 
-    /// Returns a record, counted from the oldest; `None` if there are not so many.
+    /// Returns the record at `position`, counted from the oldest; `None` if it is out of range.
     ///
     /// # Errors
     ///
@@ -214,13 +214,13 @@ impl<B: StorageBackend> Store<B> {
 }
 
 impl Position {
-    /// The number of pieces of the next blob that have been written, if it is this one.
+    /// The number of pieces of `blob` that have been written in advance.
     fn written_of(&self, blob: &Bytes) -> u64 {
         self.prepared.as_ref().filter(|(next, _)| Arc::ptr_eq(next, blob)).map_or(0, |(_, written)| *written)
     }
 }
 
-/// Replaces the blob. Only those pieces are written that have not been prepared.
+/// Replaces the blob. Writes only the pieces that have not been prepared.
 fn replace_blob(
     transaction: &WriteTransaction,
     place: &mut Position,
@@ -230,7 +230,7 @@ fn replace_blob(
     let written = place.written_of(blob);
     let now = write_pieces(transaction, next, blob, written, usize::MAX)?;
     let count = written + now;
-    // Those of the old blob, and what is left of one that was never finished.
+    // The pieces of the old blob, and leftovers from a blob that was never finished.
     let left = pieces_in(&transaction.open_table(PIECES).map_err(damaged)?, (next, count)..(next + 1, 0))?;
     place.unused.extend((0..old.1).map(|piece| (old.0, piece)).chain(left));
     (place.blob, place.prepared) = ((next, count), None);
@@ -239,8 +239,8 @@ fn replace_blob(
     remove_unused(transaction, place, now)
 }
 
-/// Removes some of the unused pieces, and at least as many as were `written`: otherwise, blobs that follow each other
-/// closely would fill the disk. Those of a small blob are gone at once.
+/// Removes some unused pieces, at least as many as were `written`: otherwise, blobs written in quick succession would
+/// fill the disk. A small blob is removed completely.
 fn remove_unused(
     transaction: &WriteTransaction,
     place: &mut Position,
@@ -254,7 +254,7 @@ fn remove_unused(
     Ok(())
 }
 
-/// Returns the places of the pieces in a range.
+/// Returns the keys of the pieces in a range.
 fn pieces_in(
     pieces: &impl ReadableTable<(u64, u64), &'static [u8]>,
     range: Range<(u64, u64)>,
@@ -263,7 +263,7 @@ fn pieces_in(
     entries.map(|entry| entry.map(|(place, _)| place.value()).map_err(damaged)).collect()
 }
 
-/// Writes at most `most` pieces of a blob, from the one with the number `from` on. Returns how many there were.
+/// Writes at most `most` pieces of a blob, starting at piece `from`. Returns the number written.
 fn write_pieces(
     transaction: &WriteTransaction,
     number: u64,
@@ -283,8 +283,8 @@ fn write_pieces(
 /// Opens a database, verifies it completely, and reads it.
 fn open_sound<B: StorageBackend>(file: MarkedFile<B>) -> Result<(Database, Position, Content), StoreError> {
     let mut database = database_in(file)?;
-    // If a checksum is wrong, this returns to the previous transaction, which the number of the last write reveals. It
-    // also repairs the list of free pages, which may be outdated after a power failure.
+    // If a checksum is wrong, this rolls back to the previous transaction, which shows in the sequence number of the
+    // last write. It also repairs the free page list, which may be stale after a power failure.
     database.check_integrity().map_err(damaged)?;
     let (place, content) = read(&database)?;
     Ok((database, place, content))
@@ -294,7 +294,7 @@ fn database_in<B: StorageBackend>(file: MarkedFile<B>) -> Result<Database, Store
     Database::builder().set_cache_size(CACHE_BYTES).create_with_backend(file).map_err(damaged)
 }
 
-/// A blob with its number and the number of its pieces, and the unused pieces of earlier ones.
+/// A blob's number and piece count, its content, and the unused pieces of earlier blobs.
 type Found = ((u64, u64), Bytes, Vec<(u64, u64)>);
 
 fn read_blob(transaction: &ReadTransaction) -> Result<Found, StoreError> {
@@ -353,7 +353,7 @@ impl StoreError {
     }
 }
 
-/// Distinguishes damage from errors of the operating system.
+/// Distinguishes corruption from I/O errors.
 pub(super) fn damaged(error: impl Into<redb::Error>) -> StoreError {
     match error.into() {
         redb::Error::Io(error) if error.kind() != std::io::ErrorKind::UnexpectedEof => StoreError::Io(error),
@@ -372,7 +372,7 @@ impl Display for StoreError {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             StoreError::InUse => f.write_str("another process is using it"),
-            StoreError::NoLock(error) => write!(f, "its folder cannot lock files: {error}"),
+            StoreError::NoLock(error) => write!(f, "its file system does not support locks: {error}"),
             StoreError::Damaged(why) => write!(f, "it is damaged: {why}"),
             StoreError::Io(error) => write!(f, "{error}"),
         }
@@ -385,7 +385,7 @@ mod tests {
 
     #[test]
     fn a_file_system_without_locks_is_not_another_process() {
-        // What a network folder answers whose server has no locks.
+        // The error from a network file system whose server does not support locks.
         let error = std::io::Error::from_raw_os_error(37);
         let error = StoreError::of_lock(DatabaseError::Storage(StorageError::Io(error)));
         assert!(matches!(error, StoreError::NoLock(_)), "{error}");

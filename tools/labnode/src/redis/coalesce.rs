@@ -15,7 +15,7 @@ use super::reply::Reply;
 use crate::clients::Clients;
 use crate::optional_ops::Unimplemented;
 
-/// The changes that wait, by their keys. A key is here as long as somebody is changing its value.
+/// The pending changes, by key. A key is present while a change to its value is in progress.
 #[derive(Default)]
 pub(super) struct Coalescer(Mutex<HashMap<String, Vec<Waiting>>>);
 
@@ -24,15 +24,15 @@ struct Waiting {
     told: Sender<Wakeup>,
 }
 
-/// What somebody who waits is told.
+/// The reason why a waiting thread is woken.
 enum Wakeup {
     Done(Result<Reply, Unimplemented>),
-    /// It is your turn to execute all that wait.
+    /// This thread must execute all pending changes.
     YourTurn,
 }
 
 impl Coalescer {
-    /// Changes a value, however long it takes.
+    /// Changes a value, without a timeout.
     pub(super) fn change(
         &self,
         clients: &Clients,
@@ -51,23 +51,23 @@ impl Coalescer {
             if is_my_turn {
                 self.change_all(clients, client, key);
             }
-            match heard.recv().expect("nobody is left out") {
+            match heard.recv().expect("every waiter is woken") {
                 Wakeup::Done(reply) => return reply,
                 Wakeup::YourTurn => is_my_turn = true,
             }
         }
     }
 
-    /// Executes the changes that wait, and tells the first one of those that have come meanwhile to go on.
+    /// Executes the pending changes, then hands over to the first waiter that arrived in the meantime.
     fn change_all(&self, clients: &Clients, client: &Client, key: &str) {
-        // Later ones must not share the value that is read now: it may be older than they are.
+        // Later changes must not use the value that is read now: the read may precede their invocation.
         let all = self.0.lock().get_mut(key).map(mem::take).unwrap_or_default();
         let replies = match swap(clients, client, key, &all) {
             Ok(replies) => replies.into_iter().map(Ok).collect(),
             Err(missing) => vec![Err(missing); all.len()],
         };
         for (change, reply) in all.iter().zip(replies) {
-            // It is waiting, or it is this one.
+            // The receiver is either waiting or is this thread.
             _ = change.told.send(Wakeup::Done(reply));
         }
         let mut waiting = self.0.lock();
@@ -78,7 +78,7 @@ impl Coalescer {
     }
 }
 
-/// Executes changes one after the other, as a single swap, and returns their replies.
+/// Applies changes in order as a single swap, and returns their replies.
 fn swap(clients: &Clients, client: &Client, key: &str, all: &[Waiting]) -> Result<Vec<Reply>, Unimplemented> {
     let mut old = client.get(key);
     loop {

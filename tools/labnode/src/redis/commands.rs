@@ -5,10 +5,11 @@
 //!
 //! - A key with an empty value counts as missing: `GET` returns nil, and `EXISTS` returns 0.
 //! - Keys and values are UTF-8.
-//! - No key expires, because no server keeps time.
+//! - Keys never expire, because the replicated state has no clock.
 //! - There are no transactions. Everything from `MULTI` to `EXEC` is rejected.
 //!
-//! `LAB.APPEND` is the store's own append: it does not return the new length, which `APPEND` needs a swap to find out.
+//! `LAB.APPEND` is the store's native append. Unlike `APPEND`, it does not return the new length, so it needs no
+//! swap.
 
 use std::sync::Arc;
 
@@ -22,7 +23,7 @@ use crate::clients::Refusal;
 use crate::node::Node;
 use crate::optional_ops::Unimplemented;
 
-/// The commands that the error for an unknown one lists.
+/// The commands listed in the "unknown command" error.
 const COMMANDS: &str = "GET, SET, APPEND, STRLEN, EXISTS, SETNX, GETSET, GETDEL, INCR, INCRBY, DECR, DECRBY, LAB.APPEND, \
      LAB.SWAP, PING, ECHO, INFO, HELLO, CLIENT, COMMAND, CONFIG, SELECT and QUIT";
 
@@ -30,13 +31,14 @@ const COMMANDS: &str = "GET, SET, APPEND, STRLEN, EXISTS, SETNX, GETSET, GETDEL,
 pub(super) const TOO_MANY: &str = "too many operations are waiting for a majority; this one was not started";
 
 /// Why nothing between `MULTI` and `EXEC` is executed.
-const NO_TRANSACTIONS: &str = "no transactions here, so nothing was executed; use a pipeline without MULTI";
+const NO_TRANSACTIONS: &str =
+    "transactions are not supported, so nothing was executed; use a pipeline without MULTI";
 
-/// What a command needs.
+/// The next step in executing a command.
 pub(super) enum Step {
-    /// Nothing more: this is the reply.
+    /// Send this reply.
     Reply(Reply),
-    /// The store.
+    /// Run an operation on the store.
     Operate(Operation),
 }
 
@@ -47,7 +49,7 @@ pub(super) struct Operation {
 }
 
 enum Action {
-    /// Makes the reply from the value.
+    /// A get, with a function that builds the reply from the value.
     Get(fn(String) -> Reply),
     Put(String),
     Append(String),
@@ -58,7 +60,7 @@ enum Action {
     Change(Change),
 }
 
-/// The state of a client's connection that its commands need.
+/// The per-connection state that commands need.
 pub(super) struct Session {
     node: Arc<Node>,
     pub(super) version: Version,
@@ -68,7 +70,7 @@ pub(super) struct Session {
 }
 
 impl Operation {
-    /// Returns the operation that a command stands for; `None` if it is another command.
+    /// Returns the store operation for a command; `None` if the command does not use the store.
     fn of(name: &str, arguments: &[&str]) -> Result<Option<Operation>, Reply> {
         let value = |value: &str| limited("value", value, VALUE_BYTES_MAX);
         let (key, action) = match (name, arguments) {
@@ -101,7 +103,7 @@ impl Operation {
         }
     }
 
-    /// Executes the operation, however long it takes.
+    /// Executes the operation, without a timeout.
     pub(super) fn execute(&self, node: &Node, coalescer: &Coalescer) -> Reply {
         let (clients, key) = (&node.clients, &*self.key);
         let done = clients.execute(|client| {
@@ -126,7 +128,7 @@ impl Operation {
             }
             Err(Refusal::TooMany) => Reply::error(TOO_MANY),
             Err(Refusal::Unimplemented(Unimplemented(what))) => {
-                Reply::error(format!("this command needs code that is not written yet: {what}"))
+                Reply::error(format!("this command needs code that is not implemented yet: {what}"))
             }
         }
     }
@@ -142,7 +144,7 @@ impl Session {
         self.try_begin(command).unwrap_or_else(Step::Reply)
     }
 
-    /// Returns the operation of a command that only reads.
+    /// Returns the operation for a read-only command.
     pub(super) fn read(&self, command: &[Vec<u8>]) -> Option<Operation> {
         let (name, arguments) = describe(command).ok()?;
         let operation = Operation::of(&name, &arguments).ok()?;
@@ -165,13 +167,13 @@ impl Session {
         }
     }
 
-    /// Answers a command that does not need the store.
+    /// Replies to a command that does not use the store.
     fn answer(&mut self, name: &str, arguments: &[&str]) -> Result<Reply, Reply> {
         Ok(match (name, arguments) {
             ("PING", []) => Reply::Word("PONG"),
             ("PING" | "ECHO", [text]) => Reply::text(*text),
-            // Many libraries send a whole transaction without waiting for a reply. If only `MULTI` were refused, the
-            // store would execute the rest, and the program would be told that nothing has happened.
+            // Many libraries send a whole transaction without waiting for a reply. If only `MULTI` were rejected, the
+            // store would execute the rest, while the program would see a failed transaction.
             ("MULTI", []) => {
                 self.is_in_transaction = true;
                 Reply::OK
@@ -193,7 +195,9 @@ impl Session {
             // Interactive clients use this for completion. They work without it.
             ("COMMAND", _) => Reply::List(Vec::new()),
             ("CONFIG", [get, setting]) if get.eq_ignore_ascii_case("GET") => configuration(setting),
-            ("CONFIG", _) => Reply::error("only CONFIG GET works; settings are options of the server"),
+            ("CONFIG", _) => {
+                Reply::error("only CONFIG GET is supported; use the server's command-line options")
+            }
             ("QUIT", _) => {
                 self.is_over = true;
                 Reply::OK
@@ -212,7 +216,7 @@ impl Session {
         })
     }
 
-    /// Describes the server, and changes the version of the protocol if the client asks for it.
+    /// Describes the server, and switches the protocol version if the client requests it.
     fn hello(&mut self, arguments: &[&str]) -> Result<Reply, Reply> {
         let version = match arguments.first() {
             None => self.version,
@@ -230,7 +234,7 @@ impl Session {
                 _ => return Err(Reply::error(format!("HELLO has no option '{option:.40}'"))),
             };
         }
-        // A client that is refused goes on in the version that it knows.
+        // Switch only now: a client whose HELLO is rejected keeps using its previous version.
         self.version = version;
         Ok(Reply::Map(vec![
             ("server", Reply::text("raftlab")),
@@ -245,7 +249,7 @@ impl Session {
     }
 }
 
-/// Returns the name of a command in capitals, and its arguments.
+/// Returns a command's name in upper case, and its arguments.
 fn describe(command: &[Vec<u8>]) -> Result<(String, Vec<&str>), Reply> {
     let words: Result<Vec<&str>, _> = command.iter().map(|word| std::str::from_utf8(word)).collect();
     let mut words =
@@ -253,7 +257,7 @@ fn describe(command: &[Vec<u8>]) -> Result<(String, Vec<&str>), Reply> {
     Ok((words.remove(0).to_uppercase(), words))
 }
 
-/// The reply to whoever asks for a value.
+/// The reply for a value: nil if it is empty.
 pub(super) fn text_or_nothing(value: String) -> Reply {
     if value.is_empty() { Reply::Nothing } else { Reply::Text(value) }
 }
@@ -267,7 +271,7 @@ pub(super) fn limited(what: &str, text: &str, most: usize) -> Result<String, Rep
     }
 }
 
-/// Returns the sections of the text of `INFO` that a client asks for: all if it names none.
+/// Returns the requested sections of `INFO`, or all of them if none is named.
 fn choose(info: &str, names: &[&str]) -> String {
     let is_chosen = |section: &&str| {
         let title = section.lines().next().unwrap_or_default().trim_start_matches("# ");
@@ -280,7 +284,7 @@ fn choose(info: &str, names: &[&str]) -> String {
     info.split_inclusive("\r\n\r\n").filter(is_chosen).collect()
 }
 
-/// The settings that benchmarks ask for, as Redis reports them.
+/// The settings that benchmarks query, in Redis's format.
 fn configuration(setting: &str) -> Reply {
     Reply::Map(match setting {
         "appendonly" => vec![("appendonly", Reply::text("yes"))],

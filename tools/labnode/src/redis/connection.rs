@@ -1,16 +1,16 @@
-//! A client's connection: which of its requests may overlap, and the order of everything else.
+//! A client connection, and the ordering of its pipelined requests.
 //!
-//! Some programs have a single connection, and send requests without waiting for replies. A student's client executes
-//! one operation at a time, so several of them have to work for such a connection:
+//! Some programs use a single connection, and send requests without waiting for replies. A student's client executes
+//! one operation at a time, so such a connection needs several clients:
 //!
-//! - Reads that are sent one after the other run at the same time, as if they came from different connections.
-//! - A write starts when everything before it has ended, and what follows starts when the write has ended. So a read sees
-//!   the writes before it, and none after it. Two writes cannot overlap: nobody outside a student's code could tell which
-//!   one comes first in the log, and if a leader failed, only the second one could survive.
-//! - If the outcome of a write is unknown, it may still be executed at any time. Until the student's client has returned,
-//!   the connection rejects other writes, which could otherwise be executed before it. Reads remain possible, since they
-//!   are the only way to find out.
-//! - Replies have the order of the requests.
+//! - Consecutive reads run concurrently, as if they came from different connections.
+//! - A write starts after all earlier requests have completed, and later requests start after the write has
+//!   completed. A read therefore sees all earlier writes and no later ones. Two writes cannot overlap: their order in
+//!   the log is not visible outside the student's code, and after a leader failure only the second one might survive.
+//! - A write with an unknown outcome may still be executed at any time. Until the student's client returns, the
+//!   connection rejects other writes, which could otherwise be executed before it. Reads are still allowed, since
+//!   they are the only way to learn the outcome.
+//! - Replies are sent in request order.
 
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -23,11 +23,11 @@ use super::reply::Reply;
 use super::request::{Request, read_request};
 use crate::accept::Permit;
 
-/// The maximum number of operations of one connection that have not returned, including those whose outcome was reported
-/// as unknown. Each takes a thread.
+/// The maximum number of pending operations per connection, including those whose outcome was reported as unknown.
+/// Each occupies a thread.
 const OPERATIONS_MAX: usize = 16;
 
-/// While the whole server executes this many operations, requests of one connection do not overlap.
+/// While the server has this many pending operations, the requests of a connection do not overlap.
 const BUSY: usize = 64;
 
 /// A connection. It belongs to one thread at a time.
@@ -40,7 +40,7 @@ pub(super) struct Connection {
     parking: Arc<Parking>,
     /// The number of groups of operations so far.
     groups: u64,
-    /// Each operation holds one of these until it returns, and each write holds one of the others, too.
+    /// Reference counts of pending operations and pending writes. Each holds a clone until it returns.
     operations: Arc<()>,
     writes: Arc<()>,
     _permit: Permit,
@@ -75,8 +75,8 @@ impl Connection {
         })
     }
 
-    /// Serves the connection, beginning with the replies to earlier requests. Returns when it has ended, or when another
-    /// thread goes on with it.
+    /// Serves the connection, starting with the replies to earlier requests. Returns when the connection closes, or
+    /// when another thread takes it over.
     pub(super) fn serve(self, replies: Vec<Reply>) {
         let mut next = Some((self, replies));
         while let Some((mut connection, replies)) = next {
@@ -84,7 +84,7 @@ impl Connection {
                 Ok(operations) if operations.is_empty() => return,
                 Ok(operations) => operations,
                 Err(error) => {
-                    tracing::info!(from = %connection.from, %error, "a client is gone");
+                    tracing::info!(from = %connection.from, %error, "a client disconnected");
                     return;
                 }
             };
@@ -92,8 +92,8 @@ impl Connection {
         }
     }
 
-    /// Sends the replies, and answers requests until one needs the store. Returns its operation, and others that may
-    /// overlap with it; none if the connection has ended.
+    /// Sends the replies, then handles requests until one needs the store. Returns its operation and any that may
+    /// overlap with it, or none if the connection has closed.
     fn advance(&mut self, replies: &[Reply]) -> io::Result<Vec<Operation>> {
         replies.iter().try_for_each(|reply| reply.write(&mut self.writer, self.session.version))?;
         while !self.session.is_over {
@@ -119,7 +119,7 @@ impl Connection {
                 Step::Operate(operation) => match self.refusal(&operation) {
                     Some(why) => Reply::error(why),
                     None => {
-                        // The operation may take long.
+                        // The operation may be slow.
                         self.writer.flush()?;
                         return Ok(self.with_others(operation));
                     }
@@ -132,10 +132,10 @@ impl Connection {
         Ok(Vec::new())
     }
 
-    /// Returns why an operation cannot start, if so.
+    /// Returns the reason for rejecting an operation, if there is one.
     fn refusal(&self, operation: &Operation) -> Option<&'static str> {
         if operation.is_write() && Arc::strong_count(&self.writes) > 1 {
-            return Some("an earlier write may still happen, so this one was not started; retry later");
+            return Some("an earlier write may still take effect, so this one was not started; retry later");
         }
         (self.room() == 0).then_some(TOO_MANY)
     }
@@ -163,8 +163,8 @@ impl Connection {
         operations
     }
 
-    /// Executes operations, the first of them on this thread. Returns the connection and the replies if this thread goes
-    /// on with it.
+    /// Executes operations, the first of them on this thread. Returns the connection and the replies if this thread
+    /// keeps serving it.
     fn execute(mut self, operations: Vec<Operation>) -> Option<(Connection, Vec<Reply>)> {
         self.groups += 1;
         let job = |(number, operation): (usize, Operation)| Job {
@@ -194,13 +194,13 @@ impl Job {
     fn run(self) -> Option<(Connection, Vec<Reply>)> {
         let Job { service, parking, group, number, operation, held } = self;
         let reply = operation.execute(&service.node, &service.coalescer);
-        // The connection counts those that have not returned.
+        // The connection counts pending operations by these references.
         drop(held);
         parking.end(group, number, reply)
     }
 }
 
-/// Takes the next request, if it has been received as a whole and `choose` accepts it.
+/// Consumes the next request if it has been fully received and `choose` accepts it.
 fn take_received<T>(
     reader: &mut BufReader<TcpStream>,
     choose: impl FnOnce(Request) -> Option<T>,

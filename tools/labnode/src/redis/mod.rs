@@ -39,7 +39,7 @@ struct Service {
     places: Mutex<Vec<Weak<Parking>>>,
 }
 
-/// Serves clients. Returns at once.
+/// Starts serving clients in the background.
 pub(crate) fn listen(listener: TcpListener, node: Arc<Node>) {
     let service = Arc::new(Service {
         node,
@@ -54,11 +54,11 @@ pub(crate) fn listen(listener: TcpListener, node: Arc<Node>) {
         });
     };
     thread::Builder::new().name("waiting clients".into()).spawn(watch).expect("a thread can be started");
-    let full = b"-ERR this server cannot take any more connections\r\n";
+    let full = b"-ERR this server cannot accept any more connections\r\n";
     accept_each("client", listener, CONNECTIONS_MAX, full, move |stream, permit| {
         match Connection::new(&service, stream, permit) {
             Ok(connection) => connection.serve(Vec::new()),
-            Err(error) => tracing::info!(%error, "a client is gone"),
+            Err(error) => tracing::info!(%error, "a client disconnected"),
         }
     });
 }

@@ -1,9 +1,9 @@
-//! Where a connection waits for its operations.
+//! Parks a connection while its operations run, and times them out.
 //!
-//! An operation runs on the thread that has read its request, and while there is no majority, it does not return. So the
-//! thread leaves the connection here, where others can find it. Whoever ends the last operation goes on with the
-//! connection. Usually that is the same thread, and no other is involved. If time is up first, the connection goes on
-//! with a new thread, and says that the outcome is unknown.
+//! An operation runs on the thread that read its request, and blocks while no majority is available. The thread
+//! therefore parks the connection here, where other threads can reach it. The thread that completes the last
+//! operation resumes the connection; usually that is the thread that parked it. If the timeout expires first, a new
+//! thread resumes the connection and reports that the outcome is unknown.
 
 use std::sync::Weak;
 use std::thread;
@@ -14,10 +14,10 @@ use parking_lot::Mutex;
 use super::connection::Connection;
 use super::reply::Reply;
 
-/// How long a connection waits for an operation. An election takes about a second when a server has just died.
+/// How long a connection waits for an operation. An election takes about a second after a server crashes.
 const OPERATION_TIME: Duration = Duration::from_secs(5);
 
-/// A place for one connection.
+/// A slot for one connection.
 #[derive(Default)]
 pub(super) struct Parking(Mutex<Option<Parked>>);
 
@@ -26,24 +26,24 @@ struct Parked {
     connection: Connection,
     group: u64,
     since: Instant,
-    /// The replies to the operations, in the order of their requests. Until one has ended, its outcome is unknown.
+    /// The replies, in request order. Each reports an unknown outcome until its operation completes.
     replies: Vec<Reply>,
     running: usize,
 }
 
 impl Parking {
-    /// Leaves the connection here until `operations` operations have ended, or until time is up.
+    /// Parks the connection until `operations` operations have completed or the timeout expires.
     pub(super) fn park(&self, connection: Connection, group: u64, operations: usize) {
-        let unknown = Reply::error("no majority has answered; the outcome is unknown");
+        let unknown = Reply::error("timed out waiting for a majority; the outcome is unknown");
         let (replies, since) = (vec![unknown; operations], Instant::now());
         *self.0.lock() = Some(Parked { connection, group, since, replies, running: operations });
     }
 
-    /// Notes the reply to an operation. After the last one of its group, this returns the connection and all replies,
-    /// and the caller goes on with them.
+    /// Records the reply to an operation. After the last operation of its group, returns the connection and all
+    /// replies, and the caller must resume the connection.
     pub(super) fn end(&self, group: u64, operation: usize, reply: Reply) -> Option<(Connection, Vec<Reply>)> {
         let mut place = self.0.lock();
-        // The connection may have gone on without this operation.
+        // The connection may have timed out and resumed without this operation.
         let parked = place.as_mut().filter(|parked| parked.group == group)?;
         parked.replies[operation] = reply;
         parked.running -= 1;
@@ -54,11 +54,11 @@ impl Parking {
     }
 }
 
-/// Runs `go_on` for each connection that has waited too long, with the replies that it has. Never returns.
+/// Calls `go_on` for each connection that times out, with the replies it has so far. Never returns.
 pub(super) fn watch(places: &Mutex<Vec<Weak<Parking>>>, go_on: impl Fn(Connection, Vec<Reply>)) {
     loop {
         let now = Instant::now();
-        // What starts from now on has time until then.
+        // An operation that starts from now on cannot time out any earlier.
         let mut next = now + OPERATION_TIME;
         let mut late = Vec::new();
         places.lock().retain(|place| {

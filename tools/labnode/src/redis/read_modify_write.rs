@@ -1,6 +1,6 @@
 //! The read-modify-write commands, such as `INCR`. They need `swap` (3D).
 //!
-//! Replies and errors are those of Redis, except that a key with an empty value counts as missing.
+//! Replies and errors match Redis, except that a key with an empty value counts as missing.
 
 use std::sync::Arc;
 
@@ -10,13 +10,13 @@ use super::request::VALUE_BYTES_MAX;
 
 const NO_INTEGER: &str = "value is not an integer or out of range";
 
-/// The options of `SET` that would have a key expire.
+/// The options of `SET` that concern key expiry.
 const TIMES: [&str; 5] = ["EX", "PX", "EXAT", "PXAT", "KEEPTTL"];
 
-/// Makes a reply from the value that a key has, and a new value; `None` to leave it.
+/// Maps a key's current value to a reply and a new value, or `None` to leave the value unchanged.
 pub(super) type Rule = Arc<dyn Fn(&str) -> (Reply, Option<String>) + Send + Sync>;
 
-/// A change of one value.
+/// A change to one value.
 pub(super) struct Change {
     pub(super) rule: Rule,
     /// Whether the store may be larger afterwards.
@@ -24,7 +24,7 @@ pub(super) struct Change {
 }
 
 impl Change {
-    /// Returns the key and the change that a command stands for; `None` if it is another command.
+    /// Returns the key and the change for a command; `None` if it is not a read-modify-write command.
     pub(super) fn of<'a>(name: &str, arguments: &[&'a str]) -> Result<Option<(&'a str, Change)>, Reply> {
         let (key, rule): (&str, Rule) = match (name, arguments) {
             ("SET", [key, new, options @ ..]) if !options.is_empty() => (key, set(new, options)?),
@@ -57,7 +57,7 @@ fn set(new: &str, options: &[&str]) -> Result<Rule, Reply> {
     let options: Vec<String> = options.iter().map(|option| option.to_uppercase()).collect();
     if let Some(time) = options.iter().find(|option| TIMES.contains(&&***option)) {
         return Err(Reply::error(format!(
-            "keys cannot expire, because no server keeps time; leave out {time}"
+            "key expiry is not supported, because the store has no clock; omit {time}"
         )));
     }
     let has = |name: &str| options.iter().any(|option| option == name);
@@ -82,7 +82,7 @@ fn append(more: String) -> Rule {
     Arc::new(move |old| match old.len() + more.len() {
         length if length > VALUE_BYTES_MAX => {
             let why = format!(
-                "the value would have {length} bytes, and APPEND makes at most {VALUE_BYTES_MAX}; LAB.APPEND has no limit"
+                "the value would have {length} bytes, and APPEND is limited to {VALUE_BYTES_MAX}; LAB.APPEND has no limit"
             );
             (Reply::error(why), None)
         }
@@ -90,7 +90,7 @@ fn append(more: String) -> Rule {
     })
 }
 
-/// `INCRBY`, and all that are like it.
+/// `INCRBY` and its relatives.
 fn add(by: i64) -> Rule {
     let sum = move |old: &str| {
         let old = if old.is_empty() { 0 } else { integer(old)? };

@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-/// The version of the protocol that a client speaks: initially the second, and the third on request.
+/// The protocol version that a client speaks: RESP2 initially, RESP3 on request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Version {
     Two,
@@ -12,7 +12,7 @@ pub(super) enum Version {
 /// A reply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Reply {
-    /// A word, such as `OK`.
+    /// A simple string, such as `OK`.
     Word(&'static str),
     /// An error: its code, and what went wrong.
     Error(&'static str, String),
@@ -21,7 +21,7 @@ pub(super) enum Reply {
     /// No value.
     Nothing,
     List(Vec<Reply>),
-    /// Pairs. In the second version, these are sent as a list.
+    /// Key-value pairs. RESP2 sends them as a flat list.
     Map(Vec<(&'static str, Reply)>),
 }
 

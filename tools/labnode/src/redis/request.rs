@@ -1,8 +1,7 @@
-//! Reads requests: lists of byte strings, as in the Redis protocol, or lines of words, as people type them.
+//! Parses requests: RESP arrays of bulk strings, or inline commands as people type them.
 //!
-//! Libraries for this protocol read anything that a *server* may send into memory, including lists nested to any depth.
-//! Requests are simpler, and their senders are not trusted, so this code accepts nothing else, and keeps no more than
-//! can be of use.
+//! RESP libraries read anything that a *server* may send into memory, including arbitrarily nested arrays. Requests
+//! are simpler and their senders are untrusted, so this parser accepts nothing else and buffers only what it can use.
 
 use std::io::{self, BufRead, ErrorKind, Read};
 
@@ -15,12 +14,11 @@ pub(super) const VALUE_BYTES_MAX: usize = 64 << 10;
 /// The maximum length of a line, in bytes.
 const LINE_BYTES_MAX: u64 = 4 << 10;
 
-/// The maximum number of arguments of a request, and how many of them are kept: enough to say what is wrong with the
-/// rest.
+/// The maximum number of arguments in a request, and how many are kept: enough to report why the request is invalid.
 const ARGUMENTS_MAX: u64 = 1 << 20;
 const KEPT_MAX: usize = 8;
 
-/// What a client has sent.
+/// A request from a client.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Request {
     /// A command and its first arguments.
@@ -29,7 +27,7 @@ pub(super) enum Request {
     Empty,
     /// A request that is too large. The next one can still be read.
     Refused(String),
-    /// Something else. It is unclear where the next request begins.
+    /// Invalid input, after which the start of the next request is unknown.
     Malformed(&'static str),
     /// The client has closed the connection.
     End,
@@ -42,15 +40,15 @@ pub(super) fn read_request(reader: &mut impl BufRead) -> io::Result<Request> {
             Ok(Request::Malformed("this is a database, not a website"))
         }
         Err(error) if error.kind() == ErrorKind::InvalidData => {
-            Ok(Request::Malformed("send a list of strings, or a line of words"))
+            Ok(Request::Malformed("expected an array of bulk strings or an inline command"))
         }
         Err(error) if error.kind() == ErrorKind::UnexpectedEof => Ok(Request::End),
         request => request,
     }
 }
 
-/// Returns true for the words that begin the first or second line of what a browser sends. Any web page can have it
-/// send lines of the page's choice to this machine, and among them could be commands. Redis looks for the same words.
+/// Returns true for the words that begin the first or second line of an HTTP request. Any web page can make a browser
+/// send arbitrary lines to this machine, including commands. Redis checks for the same words.
 fn is_from_browser(word: &[u8]) -> bool {
     [&b"POST"[..], b"Host:"].iter().any(|first| word.eq_ignore_ascii_case(first))
 }
@@ -95,9 +93,10 @@ fn read_parts(reader: &mut impl BufRead) -> io::Result<Request> {
     })
 }
 
-/// Reads the words of a line that somebody has typed. As in Redis, quotes hold a word with spaces together.
+/// Parses an inline command. As in Redis, quotes group words that contain spaces.
 fn typed(mut line: &[u8]) -> io::Result<Request> {
-    // Nobody types these, but every encrypted connection begins with some, and a web page can choose what follows.
+    // Users do not type control characters, but every TLS connection starts with some, and a web page controls what
+    // follows.
     if line.iter().any(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace()) {
         return Err(ErrorKind::InvalidData.into());
     }
@@ -109,12 +108,12 @@ fn typed(mut line: &[u8]) -> io::Result<Request> {
         }
         match take_word(&mut line) {
             Some(word) => words.push(word),
-            None => return Ok(Request::Malformed("unbalanced quotes in a line of words")),
+            None => return Ok(Request::Malformed("unbalanced quotes in an inline command")),
         }
     }
 }
 
-/// Takes the first word off a line; `None` if a quote is not closed, or not at the end of its word.
+/// Consumes the first word of a line; `None` if a quote is unclosed or closes in the middle of a word.
 fn take_word(line: &mut &[u8]) -> Option<Vec<u8>> {
     let mut word = Vec::new();
     let mut quote = None;
@@ -137,7 +136,7 @@ fn take_word(line: &mut &[u8]) -> Option<Vec<u8>> {
     quote.is_none().then_some(word)
 }
 
-/// Takes what follows a backslash between double quotes.
+/// Consumes the escape sequence after a backslash in double quotes.
 fn take_escaped(line: &mut &[u8]) -> Option<u8> {
     let digit = |at: usize| char::from(*line.get(at)?).to_digit(16);
     if let (Some(b'x'), Some(high), Some(low)) = (line.first(), digit(1), digit(2)) {

@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use labrpc::channel::{self, Receiver, Sender};
 
-/// How long a thread waits for more work before it ends.
+/// How long an idle thread waits for work before it exits.
 const IDLE_TIME: Duration = Duration::from_secs(10);
 
 type Task = Box<dyn FnOnce() + Send>;
 
-/// Threads that are started when they are needed, and used again.
+/// Threads that are spawned on demand and reused.
 pub(super) struct ThreadPool {
-    /// A channel without a buffer: a task can only be sent to a thread that is waiting for one.
+    /// A rendezvous channel: a task can only be sent to a thread that is waiting for one.
     tasks: Sender<Task>,
     waiting: Receiver<Task>,
 }

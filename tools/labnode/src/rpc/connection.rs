@@ -1,8 +1,8 @@
 //! A connection between two servers: frames of bytes over TCP, with or without encryption.
 //!
-//! A frame consists of its length in four bytes, followed by its content. With a secret, the content is encrypted with
-//! the Noise protocol, in messages of at most 64 kB. Both sides begin with a greeting, so that a server only
-//! communicates with servers of its own cluster. Input from a stranger never uses more memory than its own size.
+//! A frame is a four-byte length followed by the content. With a secret, the content is encrypted with the Noise
+//! protocol, in messages of at most 64 kB. Both sides begin with a greeting, so that a server only communicates with
+//! servers of its own cluster. Untrusted input never uses more memory than its own size.
 
 use std::io::{self, BufReader, ErrorKind, Read, Write};
 use std::net::TcpStream;
@@ -18,14 +18,14 @@ use super::Secret;
 /// The largest frame: a snapshot of the service has to fit.
 pub(super) const FRAME_BYTES_MAX: usize = 1 << 30;
 
-/// The size from which a frame is large: it takes more than a moment.
+/// The size at which a frame counts as large: transferring it takes noticeable time.
 pub(super) const LARGE_BYTES: usize = 4 << 20;
 
-/// The frame that comes before a large one: a request without a name. Before anything of a snapshot can be sent, it has to
-/// be encoded, and the receiver must not take that time for the death of its leader.
+/// The frame that precedes a large one: a request with an empty name. A snapshot must be encoded before any of it can
+/// be sent, and the receiver must not mistake that delay for a leader failure.
 pub(super) const ANNOUNCEMENT: [u8; 1] = [0];
 
-/// The size of the parts in which a frame is read, and how long one may take before the sender counts as stuck.
+/// The size of the chunks in which a frame is read, and how long a chunk may take before the sender counts as stuck.
 const PART_BYTES: usize = 1 << 20;
 const PART_TIME: Duration = Duration::from_secs(1);
 
@@ -38,18 +38,18 @@ const GREETING_TIME: Duration = Duration::from_secs(5);
 /// How much memory is reserved for a frame before it arrives.
 const ROOM_AT_ONCE: usize = 16 << 10;
 
-/// The largest message of the Noise protocol, what it adds to the content, and how much is left for that.
+/// The maximum size of a Noise message, the size of its authentication tag, and the space left for content.
 const NOISE_BYTES_MAX: usize = 65_535;
 const TAG_BYTES: usize = 16;
 const CONTENT_BYTES_MAX: usize = NOISE_BYTES_MAX - TAG_BYTES;
 
-/// Both sides know the secret in advance, and nothing else about each other.
+/// Both sides have the pre-shared secret, and know nothing else about each other.
 const NOISE: &str = "Noise_NNpsk0_25519_ChaChaPoly_BLAKE2s";
 
 /// The first message of each side.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Greeting {
-    /// The version of the frames.
+    /// The protocol version.
     pub(super) version: u32,
     /// The name of the cluster.
     pub(super) cluster: String,
@@ -57,19 +57,19 @@ pub(super) struct Greeting {
     pub(super) to: usize,
 }
 
-/// A connection. One side sends requests, and the other answers them.
+/// A connection. One side sends requests, and the other replies.
 pub(super) struct Connection {
     /// Buffered, so that a small frame needs only one system call.
     stream: BufReader<TcpStream>,
     noise: Option<Box<TransportState>>,
-    /// How long the other side may be silent.
+    /// The read and write timeout.
     limit: Option<Duration>,
     /// Stops the clock of this server while a large frame arrives.
     still: Option<ClockStop>,
 }
 
 impl Connection {
-    /// Opens the conversation with the server at the other end.
+    /// Performs the handshake with the server at the other end.
     pub(super) fn greet(
         stream: TcpStream,
         secret: Option<&Secret>,
@@ -112,9 +112,9 @@ impl Connection {
         Ok(Connection { stream: BufReader::new(stream), noise: None, limit: None, still: None })
     }
 
-    /// Limits how long the other side may be silent. `None` means no limit.
+    /// Sets the read and write timeout. `None` disables it.
     pub(super) fn set_limit(&mut self, limit: Option<Duration>) -> io::Result<()> {
-        // Most calls have the same limit as the one before.
+        // Most calls use the same timeout as the previous one.
         if self.limit != limit {
             self.stream.get_ref().set_read_timeout(limit)?;
             self.stream.get_ref().set_write_timeout(limit)?;
@@ -129,7 +129,7 @@ impl Connection {
         let as_bytes = |length: usize| u32::try_from(length).map(u32::to_le_bytes).map_err(refused);
         let stream = self.stream.get_mut();
         let Some(noise) = &mut self.noise else {
-            // A small frame is sent at once, and a large one is not copied.
+            // A small frame is sent in one write, and a large one is not copied.
             let mut beginning = as_bytes(length)?.to_vec();
             let mut parts = parts.iter();
             let large = parts.find(|part| {
@@ -142,7 +142,7 @@ impl Connection {
             stream.write_all(&beginning)?;
             return large.into_iter().chain(parts).try_for_each(|part| stream.write_all(part));
         };
-        // The length is encrypted too, so that nobody can truncate a frame.
+        // The length is also encrypted, so that an attacker cannot truncate a frame.
         let inner = as_bytes(length)?;
         let length = inner.len() + length;
         let mut frame = as_bytes(length + length.div_ceil(CONTENT_BYTES_MAX) * TAG_BYTES)?.to_vec();
@@ -169,18 +169,18 @@ impl Connection {
         if content.is_empty() { Ok(()) } else { write(&mut content) }
     }
 
-    /// Stops the clock of this server for a large frame, until [`Connection::settle`]: its leader sends nothing else in the
-    /// meantime.
+    /// Stops this server's clock until [`Connection::settle`], because the leader sends nothing else during a large
+    /// frame.
     pub(super) fn expect_large(&mut self) {
         self.still.get_or_insert_with(|| ClockStop::after(Duration::ZERO));
     }
 
-    /// Lets the clock go on within `limit`, even if a large frame is still being handled: its handler may sleep.
+    /// Restarts the clock within `limit`, even if a large frame is still being handled: the handler may sleep.
     pub(super) fn settle_within(&self, limit: Duration) {
         self.still.iter().for_each(|still| still.end_within(limit));
     }
 
-    /// Lets the clock go on, after a frame has been handled.
+    /// Restarts the clock after a frame has been handled.
     pub(super) fn settle(&mut self) {
         self.still = None;
     }
@@ -191,19 +191,19 @@ impl Connection {
         self.stream.read_exact(&mut length)?;
         let length = length_of(&length);
         if length > limit {
-            return Err(refused(format!("a frame of {length} bytes, where {limit} are allowed")));
+            return Err(refused(format!("a frame of {length} bytes exceeds the limit of {limit}")));
         }
         if length >= LARGE_BYTES {
             self.expect_large();
         }
-        // Beyond the first bytes, it grows with the data received, not with the announced length.
+        // Beyond its initial capacity, the buffer grows with the data received, not with the announced length.
         let mut content = Vec::with_capacity(length.min(ROOM_AT_ONCE));
         let mut left = length;
         while left > 0 {
             let begun = Instant::now();
             left -= self.receive_part(left, &mut content)?;
             if begun.elapsed() > PART_TIME {
-                // Who sends so slowly must not keep this server from electing a leader.
+                // A sender this slow must not prevent this server from starting an election.
                 self.settle();
             }
         }
@@ -215,7 +215,7 @@ impl Connection {
         Ok(content)
     }
 
-    /// Waits for the next part of a frame that has `left` more bytes. Returns how many of them it took.
+    /// Receives the next chunk of a frame that has `left` bytes remaining. Returns the number of bytes consumed.
     fn receive_part(&mut self, left: usize, content: &mut Vec<u8>) -> io::Result<usize> {
         let Some(noise) = &mut self.noise else {
             let length = left.min(PART_BYTES);
@@ -240,7 +240,7 @@ fn handshake(secret: &Secret) -> io::Result<snow::Builder<'_>> {
     snow::Builder::new(pattern).psk(0, &secret.0).map_err(refused)
 }
 
-/// True if the other side was silent for too long.
+/// True if the error is a timeout.
 pub(super) fn is_timeout(error: &io::Error) -> bool {
     // The operating system has two error codes for it.
     matches!(error.kind(), ErrorKind::TimedOut | ErrorKind::WouldBlock)
@@ -265,7 +265,7 @@ mod tests {
             let listener = TcpListener::bind("127.0.0.1:0").expect("there is a port");
             let stream = TcpStream::connect(listener.local_addr().expect("it has one")).expect("it listens");
             let (accepted, _) = listener.accept().expect("there is a connection");
-            // With their length, some of these fill the messages of the Noise protocol exactly.
+            // Including the length prefix, some of these sizes fill a Noise message exactly.
             let full = CONTENT_BYTES_MAX - 4;
             let sizes =
                 [0, 1, ROOM_AT_ONCE + 1, full - 1, full, full + 1, 3 * CONTENT_BYTES_MAX - 4, LARGE_BYTES];

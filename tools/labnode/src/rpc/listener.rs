@@ -1,4 +1,4 @@
-//! The receiving side of a call.
+//! The server side of an RPC.
 
 use std::io::{self, ErrorKind};
 use std::net::{TcpListener, TcpStream};
@@ -20,17 +20,17 @@ const IDLE_TIME: Duration = Duration::from_secs(60);
 /// How long a peer may take to encode a large request that it has announced.
 const LARGE_TIME: Duration = Duration::from_secs(30);
 
-/// How long the clock may stand still while a large request is decoded and handled. A caller waits longer.
+/// How long the clock may be stopped while a large request is decoded and handled. The caller's timeout is longer.
 const HANDLING_TIME: Duration = Duration::from_secs(1);
 
-/// Answers calls from peers, each connection on its own thread. Returns at once.
+/// Starts serving RPCs from peers in the background, with one thread per connection.
 pub(crate) fn listen(listener: TcpListener, network: Arc<Network>, handlers: Arc<Handlers>) {
     accept_all("peer", listener, CONNECTIONS_MAX, &[], move |stream| {
         let from = stream.peer_addr();
         match serve(stream, &network, &handlers) {
             // The other server has closed the connection, or was killed.
             Err(error) if matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset) => {}
-            Err(error) => tracing::warn!(?from, %error, "closed a connection to the port for peers"),
+            Err(error) => tracing::warn!(?from, %error, "closed a connection on the peer port"),
             Ok(()) => {}
         }
     });
@@ -39,7 +39,7 @@ pub(crate) fn listen(listener: TcpListener, network: Arc<Network>, handlers: Arc
 fn serve(stream: TcpStream, network: &Network, handlers: &Handlers) -> io::Result<()> {
     let (mut connection, greeting) = Connection::accept(stream, network.secret.as_ref())?;
     if greeting != (Greeting { from: greeting.from, ..network.greeting(network.me) }) {
-        return Err(refused("it looks for another cluster, another server or another version"));
+        return Err(refused("the caller expects a different cluster, server or version"));
     }
     loop {
         let Some(mut frame) = next_frame(&mut connection, IDLE_TIME)? else { return Ok(()) };
@@ -58,7 +58,7 @@ fn serve(stream: TcpStream, network: &Network, handlers: &Handlers) -> io::Resul
         connection.settle_within(HANDLING_TIME);
         let led = Network::led();
         let reply = handlers.dispatch(kind, request);
-        let reply = reply.ok_or_else(|| refused(format!("no request of the kind {kind:?}")))?;
+        let reply = reply.ok_or_else(|| refused(format!("unknown request kind {kind:?}")))?;
         Network::answers(kind, request, &reply, led);
         drop(frame);
         connection.settle();
@@ -69,7 +69,7 @@ fn serve(stream: TcpStream, network: &Network, handlers: &Handlers) -> io::Resul
     }
 }
 
-/// Waits for the next frame; `None` if the connection has been idle for too long, which happens after every busy time.
+/// Waits for the next frame; `None` if the connection has been idle for too long, which is normal after a burst.
 fn next_frame(connection: &mut Connection, idle: Duration) -> io::Result<Option<Vec<u8>>> {
     connection.set_limit(Some(idle))?;
     match connection.receive(FRAME_BYTES_MAX) {
@@ -105,7 +105,7 @@ mod tests {
         let (mut connection, _) = Connection::accept(accepted, None).expect("it is greeted");
         let _open = caller.join().expect("it does not panic").expect("the other side listens");
         let next = |connection: &mut Connection| {
-            next_frame(connection, Duration::from_millis(10)).expect("nothing is wrong")
+            next_frame(connection, Duration::from_millis(10)).expect("the connection works")
         };
         assert_eq!(next(&mut connection), Some(b"request".to_vec()));
         assert_eq!(next(&mut connection), None);

@@ -1,8 +1,8 @@
-//! Calls between the servers of a cluster, over TCP.
+//! RPCs between the servers of a cluster, over TCP.
 //!
-//! `connection.rs` implements the frames, `peer.rs` the caller, and `listener.rs` the side that answers. A connection
-//! carries one call at a time, and is reused for the next one. So a slow call does not delay any other, and the thread
-//! that reads a request can also run its handler.
+//! `connection.rs` implements framing, `peer.rs` the caller, and `listener.rs` the callee. A connection carries one
+//! call at a time and is then reused. A slow call therefore delays no other, and the thread that reads a request can
+//! also run its handler.
 
 mod connection;
 mod listener;
@@ -27,10 +27,11 @@ use crate::optional_ops::TRY_SWAP;
 pub(crate) use self::listener::listen;
 pub(crate) use self::peer::{Loopback, Remote};
 
-/// The version of the frames. Servers with different versions do not communicate.
+/// The protocol version. Servers with different versions do not communicate.
 const VERSION: u32 = 1;
 
-/// How often this process has spoken as a leader may. It has one clock, and so one of these. Locked while that changes.
+/// Counts the requests that this process may have sent as leader. It is global, like the clock. Its lock is held
+/// while clock stops are enabled or disabled.
 static LED: Mutex<u64> = const_mutex(0);
 
 /// The state shared by a server's connections to its peers.
@@ -42,7 +43,7 @@ pub(crate) struct Network {
     pub(crate) cut: Mutex<BTreeSet<usize>>,
     /// The highest commit index that a leader has announced, including this server.
     pub(crate) commit: AtomicUsize,
-    /// Every message waits for this, because it must not reveal anything that a crash could undo.
+    /// Every outgoing message waits on this, because it must not reveal state that a crash could undo.
     pub(crate) durable: Durable,
 }
 
@@ -66,8 +67,8 @@ impl Network {
         }
     }
 
-    /// Notes that this server sends a request. A candidate's says that it does not lead, and a client's nothing: a follower
-    /// has clients, too. Any other may come from a leader.
+    /// Records that this server is sending a request. A vote request shows that it is not leader, and a client
+    /// request shows nothing, because followers also have clients. Any other request may come from a leader.
     fn speaks(kind: &str) {
         if ![RequestVoteArgs::KIND, GetArgs::KIND, PutAppendArgs::KIND, TRY_SWAP].contains(&kind) {
             let mut led = LED.lock();
@@ -76,13 +77,14 @@ impl Network {
         }
     }
 
-    /// How often this server has spoken as a leader may.
+    /// The number of requests that this server may have sent as leader.
     fn led() -> u64 {
         *LED.lock()
     }
 
-    /// Notes that this server has answered a request. If it is in the term of a heartbeat that it received, it follows
-    /// that leader, unless it has spoken as one itself since the request came: `led` says how often it had by then.
+    /// Records that this server has replied to a request. If that was a heartbeat of its current term, it is a
+    /// follower, unless it has sent a request as leader since the heartbeat arrived. `led` is the count of such
+    /// requests at arrival.
     fn answers(kind: &str, request: &[u8], reply: &[u8], led: u64) {
         let reply = || decode_foreign::<AppendEntriesReply>(reply).ok();
         if heartbeat(kind, request).is_some_and(|args| reply().is_some_and(|reply| reply.term == args.term)) {
@@ -99,7 +101,7 @@ impl Network {
     }
 }
 
-/// Decodes a heartbeat. For larger messages, that is not worth the time.
+/// Decodes a heartbeat. Larger messages are not worth the time to decode.
 fn heartbeat(kind: &str, request: &[u8]) -> Option<AppendEntriesArgs> {
     const HEARTBEAT_BYTES_MAX: usize = 64;
     let is_heartbeat = kind == AppendEntriesArgs::KIND && request.len() <= HEARTBEAT_BYTES_MAX;
@@ -117,7 +119,7 @@ impl Secret {
         let secret = bytes.filter(|_| text.trim().len() == 64).and_then(|bytes| bytes.try_into().ok());
         secret.map(Secret).ok_or_else(|| {
             Error::usage(format!(
-                "{} must hold 64 hexadecimal digits; `openssl rand -hex 32` prints some",
+                "{} must contain 64 hexadecimal digits; generate them with `openssl rand -hex 32`",
                 file.display()
             ))
         })

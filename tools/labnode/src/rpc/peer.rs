@@ -1,4 +1,4 @@
-//! The calling side of a call.
+//! The client side of an RPC.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,14 +13,14 @@ use parking_lot::{Condvar, Mutex};
 use super::Network;
 use super::connection::{ANNOUNCEMENT, Connection, FRAME_BYTES_MAX, LARGE_BYTES, is_timeout};
 
-/// How long a call may take. A live server answers within a few hundred milliseconds.
+/// The RPC timeout. A live server replies within a few hundred milliseconds.
 const CALL_TIME: Duration = Duration::from_secs(1);
 
-/// How much longer it may take for every `PART_BYTES` of a request, so that a snapshot gets through.
+/// The extra time for every `PART_BYTES` of a request, so that a snapshot gets through.
 const PART_TIME: Duration = Duration::from_secs(1);
 const PART_BYTES: usize = 1 << 20;
 
-/// How long a call to a server that is down takes. Code that retries at once must not keep the processor busy.
+/// How long a call to a server that is down takes, so that code that retries immediately does not spin.
 const DOWN_TIME: Duration = Duration::from_millis(50);
 
 /// The maximum number of idle connections that are kept.
@@ -33,13 +33,13 @@ pub(crate) struct Remote {
     address: SocketAddr,
     /// Connections that no call is using.
     idle: Mutex<Vec<Connection>>,
-    /// The kinds of the large requests that are on their way, and the connections on which they have been announced.
+    /// The kinds of the large requests in flight, and the connections on which they were announced.
     large: Mutex<BTreeMap<String, Option<Connection>>>,
-    /// Notified when one of them is over.
+    /// Notified when a large request completes.
     over: Condvar,
 }
 
-/// This server itself, for its own clients.
+/// The transport from this server's clients to the server itself.
 pub(crate) struct Loopback(pub(crate) Arc<Handlers>);
 
 impl Remote {
@@ -48,11 +48,11 @@ impl Remote {
         Remote { network, server, address, idle, large, over }
     }
 
-    /// Makes sure that a large request is the only one of its kind on its way. If it is not, this waits for the other one,
-    /// for as long as a call takes at most, and returns false.
+    /// Ensures that only one large request of each kind is in flight. If another is, waits for it for at most the RPC
+    /// timeout, and returns false.
     ///
-    /// Students' leaders repeat with every heartbeat what a follower has not acknowledged. A snapshot that takes longer
-    /// would be sent many times over, each copy slowing down the others, and would never arrive.
+    /// Students' leaders resend unacknowledged data with every heartbeat. A snapshot that takes longer than a
+    /// heartbeat interval would be sent many times, each copy slowing down the others, and would never arrive.
     fn is_first_of(&self, kind: &str) -> bool {
         let mut large = self.large.lock();
         if !large.contains_key(kind) {
@@ -86,11 +86,11 @@ impl Remote {
     /// Sends a request over the connection `opened`, over an idle one or, if there is none, over a new one.
     fn ask(&self, mut opened: Option<Connection>, frame: &[&[u8]], limit: Duration) -> io::Result<Vec<u8>> {
         loop {
-            // The lock must be free again before the call.
+            // Release the lock before the call.
             let Some(connection) = opened.take().or_else(|| self.idle.lock().pop()) else { break };
             match self.ask_over(connection, frame, limit) {
-                // The server has closed it or was restarted. It may still have received the request, but messages can
-                // be duplicated in any network.
+                // The server closed the connection or restarted. It may still have received the request, but any
+                // network can duplicate messages.
                 Err(error) if !is_timeout(&error) => {}
                 reply => return reply,
             }
@@ -131,7 +131,8 @@ impl Transport for Remote {
             return false;
         }
         if self.network.is_cut(self.server) {
-            // It gets lost, like every call. Until then, nobody needs to keep a copy of it.
+            // The request is lost, like any call across a partition. There is no need to keep a copy until the
+            // timeout.
             thread::sleep(CALL_TIME);
             drop(InFlightGuard(self, kind));
             return false;
@@ -156,7 +157,7 @@ impl Transport for Remote {
         let on_its_way = (request.len() >= LARGE_BYTES).then(|| InFlightGuard(self, kind));
         let opened = on_its_way.as_ref().and_then(|_| self.large.lock().get_mut(kind)?.take());
         if self.network.is_cut(self.server) {
-            // A cut cable does not report itself. There is simply no answer.
+            // A partition produces no error; the call simply times out.
             thread::sleep(limit);
             return None;
         }
@@ -168,7 +169,7 @@ impl Transport for Remote {
             Ok(reply) if !self.network.is_cut(self.server) => Some(reply),
             Ok(_) => None,
             Err(error) => {
-                tracing::debug!(server = self.server, kind, %error, "no answer");
+                tracing::debug!(server = self.server, kind, %error, "no reply");
                 if !is_timeout(&error) {
                     thread::sleep(DOWN_TIME);
                 }
@@ -219,16 +220,16 @@ mod tests {
         let (listener, address) = listener();
         let remote = Remote::new(network(0), 1, address);
         assert!(remote.announce("Snapshot", LARGE_BYTES));
-        assert!(!remote.announce("Snapshot", LARGE_BYTES), "the first one is on its way");
+        assert!(!remote.announce("Snapshot", LARGE_BYTES), "the first one is in flight");
         assert!(remote.announce("Snapshot", 10));
         assert!(remote.announce("Entries", LARGE_BYTES));
         drop(listener);
         assert_eq!(remote.call("Snapshot", &vec![0; LARGE_BYTES]), None);
-        assert!(!remote.announce("Snapshot", LARGE_BYTES), "nobody listens");
+        assert!(!remote.announce("Snapshot", LARGE_BYTES), "the listener is closed");
         assert_eq!(remote.large.lock().keys().collect::<Vec<_>>(), ["Entries"]);
     }
 
-    /// A large request. The reply says whether the clock stands still while it is handled.
+    /// A large request. The reply is true if the clock was stopped while it was handled.
     #[derive(Debug, Serialize, Deserialize)]
     struct Large(Vec<u8>);
 
@@ -242,7 +243,7 @@ mod tests {
         let _clock = CLOCK.lock();
         let (listener, address) = listener();
         let stands_still = |Large(_)| {
-            // The caller is in the same process, and speaks as a leader.
+            // The caller is in the same process, and its request counts as a leader's.
             ClockStop::allow(true);
             let (begun, real) = (Instant::now(), std::time::Instant::now());
             while real.elapsed() < Duration::from_millis(5) {
@@ -267,7 +268,8 @@ mod tests {
             true
         };
         listen(listener, network(1), Arc::new(Handlers::new().with(sleeps)));
-        // The caller is in the same process. A server that calls another one like this may lead, so its clock goes on.
+        // The caller is in the same process. A normal call would mark it as a possible leader, and keep the clock
+        // running.
         let remote = Remote::new(network(0), 1, address);
         let frame = [&[5], &b"Large"[..], &encode(&Large(vec![0; LARGE_BYTES]))];
         let reply = remote.ask(None, &frame, Duration::from_secs(5)).expect("the handler returns");
@@ -299,16 +301,16 @@ mod tests {
         assert!(goes_on(), "it may hold a lease");
         let answers = |term, led| Network::answers(AppendEntriesArgs::KIND, &heartbeat(term), &reply, led);
         answers(1, Network::led());
-        assert!(goes_on(), "it has refused an earlier leader");
+        assert!(goes_on(), "it rejected a stale leader");
         answers(2, Network::led() - 1);
         assert!(goes_on(), "it has won an election since it accepted the heartbeat");
         answers(2, Network::led());
         assert!(!goes_on(), "it follows another server");
         for kind in [GetArgs::KIND, PutAppendArgs::KIND] {
             Network::speaks(kind);
-            assert!(!goes_on(), "its client has asked the leader");
+            assert!(!goes_on(), "its client called the leader");
         }
         Network::speaks(RequestVoteArgs::KIND);
-        assert!(!goes_on(), "it stands for election");
+        assert!(!goes_on(), "it is a candidate");
     }
 }

@@ -1,4 +1,4 @@
-//! A Redis client with what torture needs. A library parses the replies, so that the server is tested against an
+//! A minimal Redis client for `torture`. A library parses the replies, so that the server is tested against an
 //! independent implementation.
 
 use std::io::{self, ErrorKind, Read, Write};
@@ -9,7 +9,7 @@ use redis_protocol::resp2::decode::decode;
 use redis_protocol::resp2::encode::encode;
 use redis_protocol::resp2::types::{OwnedFrame, Resp2Frame};
 
-/// How long a server may be silent. After that, the client tries another one.
+/// The timeout after which the client tries another server.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 /// A connection to a server.

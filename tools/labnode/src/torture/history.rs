@@ -23,7 +23,7 @@ struct Inside {
     file: BufWriter<File>,
 }
 
-/// How an operation ended for its client.
+/// The outcome of an operation, as seen by its client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
     /// It was executed. A get has a value.
@@ -39,7 +39,7 @@ impl History {
         Ok(History { begun: Instant::now(), inside: Mutex::new(inside) })
     }
 
-    /// How long the run has taken.
+    /// The time since the run started.
     pub(super) fn elapsed(&self) -> Duration {
         self.begun.elapsed()
     }
@@ -51,7 +51,7 @@ impl History {
         inside.history.invoke(client, key, input.clone())
     }
 
-    /// Records the outcome that the client has seen.
+    /// Records the outcome that the client observed.
     pub(super) fn end(&self, id: OpId, outcome: &Outcome) {
         let mut inside = self.inside();
         let Some(operation) = inside.history.get(id).cloned() else { return };
@@ -67,21 +67,21 @@ impl History {
         }
     }
 
-    /// Records what happens to the servers.
+    /// Records a fault or another event as a comment.
     pub(super) fn comment(&self, text: &str) {
         let seconds = self.begun.elapsed().as_secs_f64();
-        // The file is for people. The verdict depends on what is in memory.
+        // The file is only for humans. The verdict uses the in-memory history.
         _ = writeln!(self.inside().file, "; {seconds:.3} s  {text}");
     }
 
-    /// Ends the record.
+    /// Flushes the file and returns the history.
     pub(super) fn finish(self) -> Result<KvHistory, Error> {
         let Inside { history, mut file } = self.inside.into_inner();
         file.flush().map_err(Error::cannot("write the history"))?;
         Ok(history)
     }
 
-    /// Locks the record, and labels what follows with the current time.
+    /// Locks the history, and stamps subsequent events with the current time.
     fn inside(&self) -> MutexGuard<'_, Inside> {
         let mut inside = self.inside.lock();
         inside.history.stamp(format!("{:.3} s", self.begun.elapsed().as_secs_f64()));

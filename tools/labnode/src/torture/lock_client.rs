@@ -21,16 +21,17 @@ use crate::print::put;
 use crate::rpc::{Network, Remote};
 use crate::supervision::end_with_supervisor;
 
-/// How long a holder may be silent before another client takes the lock over. An election takes about as long.
+/// How long a holder may go without renewing before another client takes the lock over. An election takes about as
+/// long.
 const LEASE: Duration = Duration::from_secs(1);
 
-/// The average pause between two turns of a client.
+/// A client's average pause between releasing the lock and acquiring it again.
 const REST: Duration = Duration::from_millis(20);
 
 /// The options of `labnode holder`.
 #[derive(Args, Debug)]
 pub(crate) struct HolderArguments {
-    /// The addresses at which the servers listen for each other.
+    /// The peer addresses of the servers.
     #[arg(long, value_delimiter = ',', num_args = 1)]
     peers: Vec<SocketAddr>,
     /// The name of the cluster.
@@ -38,20 +39,20 @@ pub(crate) struct HolderArguments {
     cluster: String,
 }
 
-/// What a client says, one line of JSON each.
+/// A message from a client, sent as one line of JSON.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum ClientMessage {
-    /// It holds the lock with this token, and asks for the numbers.
+    /// It holds the lock with this fencing token, and reads the counters.
     Read(u64),
-    /// It writes them.
+    /// It writes the counters.
     Write(u64, Numbers),
-    /// It has ended, because this is not written yet.
+    /// It exited because this code is unimplemented.
     Unimplemented(String),
-    /// It has ended in a panic.
+    /// It exited with a panic.
     Panicked(String),
 }
 
-/// Takes the lock again and again, until whoever has started this process ends it.
+/// Acquires the lock repeatedly, until the parent process kills this one.
 pub(crate) fn run(arguments: &HolderArguments) -> Result<u8, Error> {
     end_with_supervisor()?;
     panic::set_hook(Box::new(|panic| {
@@ -63,17 +64,15 @@ pub(crate) fn run(arguments: &HolderArguments) -> Result<u8, Error> {
             end(&ClientMessage::Unimplemented("3E: the lock, in labkv/src/lock.rs".into()));
         }
         let place = panic.location().map_or_else(String::new, |at| format!("{}:{}", at.file(), at.line()));
-        let message = optional_ops::message(payload).unwrap_or("it does not say why");
-        end(&ClientMessage::Panicked(format!(
-            "a client with the lock panicked at {place}:\n      {message}"
-        )));
+        let message = optional_ops::message(payload).unwrap_or("(no panic message)");
+        end(&ClientMessage::Panicked(format!("a lock client panicked at {place}:\n      {message}")));
     }));
-    // A lease counts by the clock of its holder, which must not stand still.
+    // A lease is measured on its holder's clock, which must therefore never stop.
     ClockStop::allow(false);
     let peers = &arguments.peers;
     let network = Arc::new(Network {
         cluster: arguments.cluster.clone(),
-        // No server has this number, so none is ever cut off from this client.
+        // No server has this ID, so partitions never affect this client.
         me: peers.len(),
         secret: None,
         cut: Default::default(),
@@ -84,7 +83,7 @@ pub(crate) fn run(arguments: &HolderArguments) -> Result<u8, Error> {
         Arc::new(Remote::new(network.clone(), server, *address))
     };
     let servers = optional_ops::peers(peers.iter().enumerate().map(way));
-    // Without `swap`, the lock would wait for ever. This changes nothing.
+    // Without `swap`, the lock would wait forever. Probe with a no-op swap.
     if let Err(Unimplemented(what)) =
         Swaps::new(servers.clone()).swap(&Client::make(servers.clone()), "lock", "", "")
     {
@@ -98,7 +97,7 @@ pub(crate) fn run(arguments: &HolderArguments) -> Result<u8, Error> {
     };
     loop {
         let Token(token) = lock.acquire();
-        // Between this look and the write, any time can pass: that is what the guard is for.
+        // Any amount of time can pass between this check and the write; that is why the fencing check is needed.
         if lock.is_held() {
             let Some(Numbers { guarded, open }) = ask(&ClientMessage::Read(token)) else { return Ok(PASSED) };
             let new = Numbers { guarded: guarded.map(|number| number + 1), open: open + 1 };

@@ -19,16 +19,16 @@ use crate::error::Error;
 use crate::optional_ops::{self, Unimplemented};
 use crate::print::put;
 
-/// The number of clients with the lock.
+/// The number of lock clients.
 const HOLDERS: usize = 4;
 
-/// One of so many holders is paused.
+/// The holder is paused once in this many acquisitions.
 const TURNS: u64 = 10;
 
-/// How long a holder is paused at most. Usually somebody else has written long before.
+/// The maximum pause of a holder. Usually another client writes long before it expires.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
-/// The clients with the lock. They end when this is dropped.
+/// The lock clients. They are killed when this is dropped.
 pub(super) struct LockWorkload {
     holders: Vec<(Child, JoinHandle<()>)>,
     shared: Arc<Shared>,
@@ -44,10 +44,10 @@ struct Shared {
 #[derive(Default)]
 struct State {
     resources: Resources,
-    /// The number of times that somebody has held the lock.
+    /// The number of times that the lock has been held.
     turns: u64,
     is_paused: bool,
-    /// Set when nobody is to be paused any more.
+    /// Set when no more clients should be paused.
     is_over: bool,
     obstacle: Option<Obstacle>,
 }
@@ -61,18 +61,19 @@ impl LockWorkload {
             let mut command = Command::new(&program);
             command.args(["holder", "--cluster", cluster.name(), "--peers", &cluster.peers()]);
             let started = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn();
-            let mut holder = started.map_err(Error::cannot("start a client with a lock"))?;
+            let mut holder = started.map_err(Error::cannot("start a lock client"))?;
             let ways = (holder.stdin.take().expect("piped"), holder.stdout.take().expect("piped"));
             let process = Pid::from_child(&holder);
             let shared = locks.shared.clone();
             let served = thread::spawn(move || {
-                // The student's guard runs on this thread.
+                // The student's `Guard` runs on this thread.
                 let serve = || optional_ops::attempt("lock", || shared.serve(process, ways));
                 match panic::catch_unwind(AssertUnwindSafe(serve)) {
                     Ok(Ok(())) => {}
                     Ok(Err(Unimplemented(what))) => shared.note(Obstacle::Unimplemented(what)),
                     Err(_) => {
-                        shared.note(Obstacle::Panicked("the guard panicked; what it said is above".into()));
+                        shared
+                            .note(Obstacle::Panicked("your `Guard` panicked; see its message above".into()));
                     }
                 }
             });
@@ -81,18 +82,18 @@ impl LockWorkload {
         Ok(locks)
     }
 
-    /// Ends the clients, and returns what came of their work. If the cluster `is_whole`, they have to be able to go on.
+    /// Stops the clients, and returns their results. If the cluster `is_whole`, they must be able to make progress.
     pub(super) fn finish(self, is_whole: bool) -> Found {
         let Shared { state, changed } = &*self.shared;
         let mut state = state.lock();
         if is_whole {
-            // A short run shows what a pause does, too.
+            // Wait for a lost update, so that even a short run shows the effect of a pause.
             let is_early = |state: &mut State| state.obstacle.is_none() && state.resources.open.lost() == 0;
             changed.wait_while_for(&mut state, is_early, RECOVERY_TIME);
         }
         state.is_over = true;
         changed.notify_all();
-        // What was under way may still end without the lock.
+        // An update that was already in progress can complete without a new acquisition.
         let enough = state.resources.guarded.updates + 2;
         let is_waiting =
             |state: &mut State| state.obstacle.is_none() && state.resources.guarded.updates < enough;
@@ -109,9 +110,9 @@ impl Drop for LockWorkload {
         self.shared.state.lock().is_over = true;
         self.shared.changed.notify_all();
         for (mut holder, served) in self.holders.drain(..) {
-            // It may have ended on its own.
+            // The process may already have exited.
             _ = holder.kill();
-            // Until it is waited for, no other process gets its number, and so none of its signals.
+            // Join before reaping the process, so that its PID cannot be reused while the thread still sends signals.
             _ = served.join();
             _ = holder.wait();
         }
@@ -119,7 +120,7 @@ impl Drop for LockWorkload {
 }
 
 impl Shared {
-    /// Answers a client until it ends.
+    /// Serves a client until it exits.
     fn serve(&self, process: Pid, (mut answers, said): (ChildStdin, ChildStdout)) {
         for line in BufReader::new(said).lines().map_while(Result::ok) {
             let (numbers, is_paused) = match serde_json::from_str(&line) {
@@ -127,11 +128,11 @@ impl Shared {
                 Ok(ClientMessage::Write(token, new)) => (self.write(Token(token), new), false),
                 Ok(ClientMessage::Unimplemented(what)) => return self.note(Obstacle::Unimplemented(what)),
                 Ok(ClientMessage::Panicked(why)) => return self.note(Obstacle::Panicked(why)),
-                // The student's code prints something, too.
+                // The student's code may also print to standard output.
                 Err(_) => continue,
             };
             if is_paused {
-                // It finds the answer when it goes on.
+                // The client reads the reply when it resumes.
                 signal(process, Signal::STOP);
             }
             let answer = serde_json::to_string(&numbers).expect("numbers can be written");
@@ -144,7 +145,7 @@ impl Shared {
         }
     }
 
-    /// Answers whoever has the lock and reads, and decides whether to pause it.
+    /// Serves a read by the lock holder, and decides whether to pause it.
     fn read(&self, token: Token) -> (Numbers, bool) {
         let mut state = self.state.lock();
         state.turns += 1;
@@ -160,7 +161,7 @@ impl Shared {
         new
     }
 
-    /// Waits until another client has had the lock, and has written.
+    /// Waits until another client has acquired the lock and written.
     fn wait_for_another(&self) {
         let mut state = self.state.lock();
         let before = state.resources.open.updates;
@@ -169,12 +170,12 @@ impl Shared {
         state.is_paused = false;
     }
 
-    /// Notes why a client has ended. All of them run the same code, so the first one says it for all.
+    /// Records why a client exited. All clients run the same code, so only the first reason is kept.
     fn note(&self, obstacle: Obstacle) {
         let mut state = self.state.lock();
         if state.obstacle.is_none() {
             if let Obstacle::Unimplemented(what) = &obstacle {
-                put(format_args!("this run goes on without locks; not written yet is\n  {what}\n"));
+                put(format_args!("continuing without the lock workload; not implemented yet:\n  {what}\n"));
             }
             state.obstacle = Some(obstacle);
             self.changed.notify_all();
@@ -183,6 +184,6 @@ impl Shared {
 }
 
 fn signal(process: Pid, signal: Signal) {
-    // It may have ended.
+    // The process may have exited.
     _ = kill_process(process, signal);
 }

@@ -1,10 +1,10 @@
 //! `cargo lab torture`: injects faults into a cluster under load, and checks the clients' history.
 //!
-//! `plan.rs` draws the faults, some of them as scripted scenarios (`scenarios.rs`), and `nemesis.rs` injects them.
-//! `workload.rs` runs the clients, `history.rs` records their operations, and `verdict.rs` checks the result.
+//! `plan.rs` generates the faults, some of them as scripted scenarios (`scenarios.rs`), and `nemesis.rs` injects
+//! them. `workload.rs` runs the clients, `history.rs` records their operations, and `verdict.rs` checks the result.
 //!
-//! With `--locks`, more clients compete for the student's lock: `lock_client.rs` is one such client,
-//! `lock_workload.rs` pauses them, and `resource.rs` is what the lock protects.
+//! With `--locks`, additional clients compete for the student's lock: `lock_client.rs` is one such client,
+//! `lock_workload.rs` pauses them, and `resource.rs` is the protected resource.
 
 mod client;
 mod history;
@@ -41,40 +41,40 @@ use crate::cluster::{self, Cluster, LogLine, SERVERS_MAX};
 use crate::error::{Error, PASSED, UNDECIDED};
 use crate::print::put;
 
-/// The number of clients that read everything at the end.
+/// The number of clients that perform the final reads.
 const READERS: usize = 8;
 
 /// The options of `cargo lab torture`.
 #[derive(Args, Debug)]
 pub(crate) struct TortureArguments {
-    /// The number of times that a server is killed.
+    /// How many times to kill a server.
     #[arg(long, value_name = "N", default_value_t = 20)]
     kills: usize,
-    /// The number of times that a server is paused.
+    /// How many times to pause a server.
     #[arg(long, value_name = "N", default_value_t = 5)]
     pauses: usize,
-    /// The number of times that connections are cut.
+    /// How many times to partition the network.
     #[arg(long, value_name = "N", default_value_t = 5)]
     cuts: usize,
-    /// The number of clients; by default, the seed decides.
+    /// The number of clients; by default, it is derived from the seed.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=500))]
     clients: Option<u64>,
     /// The number of servers.
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=SERVERS_MAX as i64))]
     nodes: u8,
-    /// Run only this scenario, as often as the numbers of faults allow.
+    /// Run only this scenario, as often as the fault counts allow.
     #[arg(long, visible_alias = "scene", value_name = "NAME", value_parser = PossibleValuesParser::new(SCENARIOS.iter().map(|scenario| scenario.name)))]
     scenario: Option<String>,
-    /// Have more clients take turns with your lock (3E), and pause some of them while they hold it.
+    /// Add clients that compete for your lock (3E), and pause some of them while they hold it.
     #[arg(long)]
     locks: bool,
-    /// Make each write durable on its own.
+    /// Sync each write individually.
     #[arg(long)]
     no_batch: bool,
-    /// Make many writes durable at once, which is the default.
+    /// Sync writes in batches (group commit). This is the default.
     #[arg(long, hide = true, overrides_with = "no_batch")]
     batch: bool,
-    /// The seed of the plan; random by default.
+    /// The seed for the fault plan; random by default.
     #[arg(long, value_name = "S")]
     seed: Option<u64>,
     /// The folder for the plan, the history and the verdict.
@@ -82,7 +82,7 @@ pub(crate) struct TortureArguments {
     out: Option<PathBuf>,
 }
 
-/// Tortures a cluster. Returns the exit code for the verdict.
+/// Runs a torture test. Returns the exit code for the verdict.
 pub(crate) fn run(arguments: &TortureArguments) -> Result<u8, Error> {
     let TortureArguments { kills, pauses, cuts, nodes, .. } = *arguments;
     let seed = arguments.seed.unwrap_or_else(|| rng::range(0..1_000_000));
@@ -94,12 +94,12 @@ pub(crate) fn run(arguments: &TortureArguments) -> Result<u8, Error> {
         && !plan.parts.iter().any(|part| matches!(part, Part::Scenario(_)))
     {
         return Err(Error::usage(format!(
-            "there are too few servers or faults for the scene {scenario}; try it with\n  \
+            "there are too few servers or faults for the scenario {scenario}; try\n  \
              --nodes 3 --kills 20 --pauses 5 --cuts 5"
         )));
     }
     put(format_args!(
-        "seed {seed}: {kills} kills, {pauses} pauses and {cuts} cuts in some {} s, {} clients\n",
+        "seed {seed}: {kills} kills, {pauses} pauses and {cuts} partitions in about {} s, {} clients\n",
         plan.length().as_secs(),
         plan.clients
     ));
@@ -135,7 +135,7 @@ pub(crate) fn run(arguments: &TortureArguments) -> Result<u8, Error> {
     Ok(code)
 }
 
-/// Executes the plan while clients work, and reads everything at the end. Returns `None` if it was interrupted.
+/// Executes the plan under load, then reads all keys. Returns `None` if it was interrupted.
 fn inject_faults(
     cluster: &mut Cluster,
     plan: &Plan,
@@ -179,7 +179,7 @@ fn inject_faults(
     }
 }
 
-/// Executes the plan. At the end, all faults are over.
+/// Executes the plan. All faults are healed when it returns.
 fn execute(plan: &Plan, nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     for part in &plan.parts {
         let done = match part {
@@ -191,7 +191,7 @@ fn execute(plan: &Plan, nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
             }
         };
         if let Err(Exit::Unmet(why)) = &done {
-            nemesis.note(&format!("the scene ends here: {why}"));
+            nemesis.note(&format!("the scenario ended early: {why}"));
         }
         done.or_else(Exit::or_go_on)?;
         nemesis.restore()?;
@@ -199,14 +199,14 @@ fn execute(plan: &Plan, nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     Ok(())
 }
 
-/// Reads everything from each server as the leader, because a leader answers from its own data. Then it kills one: the
-/// others have to go on.
+/// Reads all keys with each server as leader in turn, because a leader replies from its own state. Then kills one
+/// server and checks that the others stay available.
 fn read_everything(nemesis: &mut Nemesis<'_>, load: &Workload, findings: &mut Findings) -> Result<(), Exit> {
     let append_logs = findings.append_log.iter().map(|entry| entry.key.clone());
     let keys: BTreeSet<String> = append_logs.chain(Workload::shared_keys()).collect();
     let keys: Vec<String> = keys.into_iter().collect();
     for server in nemesis.others(&[]) {
-        nemesis.note(&format!("server {server} is to lead, and everything is read"));
+        nemesis.note(&format!("making server {server} leader and reading all keys"));
         nemesis.lead(server).or_else(Exit::or_go_on)?;
         for (key, value) in read(load, &keys) {
             match value {
@@ -232,12 +232,12 @@ fn read_everything(nemesis: &mut Nemesis<'_>, load: &Workload, findings: &mut Fi
     Ok(())
 }
 
-/// Reads keys; `None` stands for the value of one that could not be read in time.
+/// Reads keys. The value is `None` if the read timed out.
 fn read(load: &Workload, keys: &[String]) -> Vec<(String, Option<String>)> {
     let is_silent = AtomicBool::new(false);
     let read = |keys: &[String]| -> Vec<(String, Option<String>)> {
         let mut client = Client::new(load, rng::next_u64(), 0);
-        // If nobody answers, trying the other keys would only take longer.
+        // If the cluster is unresponsive, trying the remaining keys would only waste time.
         let keys = keys.iter().take_while(|_| !is_silent.load(Ordering::Relaxed));
         let read = |key: &String| {
             let value = client.read(key);

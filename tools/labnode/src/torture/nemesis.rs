@@ -24,25 +24,26 @@ use crate::cluster::{Action, Cluster, LogLine, State};
 use crate::error::{Error, WRONG_USAGE};
 use crate::node::NodeStatus;
 
-/// How often to look at the servers while something is awaited, and otherwise. Each look costs them some time.
+/// How often to poll the servers while waiting for a condition, and at other times. Each poll costs them some time.
 const CLOSE_LOOK_INTERVAL: Duration = Duration::from_millis(15);
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
-/// How long a scenario waits for what a correct cluster does. An election takes about half a second.
+/// How long a scenario waits for the behaviour it expects of a correct cluster. An election takes about half a
+/// second.
 const PATIENCE: Duration = Duration::from_secs(4);
 
-/// How long to wait for another line of a server that has ended.
+/// How long to wait for more output from a server that has exited.
 const LAST_WORDS_TIME: Duration = Duration::from_millis(100);
 
-/// How many looks in a row have to show the same logs before nothing is taken to be under way.
+/// How many consecutive polls must show the same logs before the cluster counts as quiescent.
 const SAME_LOOKS: usize = 6;
 
-/// The size of a value that makes every server take a snapshot, in bytes, and the number of such values that are written
-/// at once. The size is more than `--snapshot-at`.
+/// The size of a value that makes every server take a snapshot, in bytes, and how many such values are written
+/// concurrently. The size exceeds `--snapshot-at`.
 const LONG_VALUE: usize = 12_000;
 const LONG_VALUES: usize = 8;
 
-/// A cluster, its clients, and whoever breaks it.
+/// Injects faults into a cluster, and coordinates them with its clients.
 pub(super) struct Nemesis<'a> {
     cluster: &'a mut Cluster,
     load: &'a Workload,
@@ -52,13 +53,13 @@ pub(super) struct Nemesis<'a> {
     /// The servers that were killed, and those that were paused.
     down: BTreeSet<usize>,
     paused: BTreeSet<usize>,
-    /// Servers that ended on their own, and what they said.
+    /// Servers that exited unexpectedly, with their output.
     ended: Vec<String>,
-    /// What scenarios have written. It is checked like the append logs of the clients.
+    /// The appends made by scenarios. They are checked like the clients' append logs.
     append_log: Vec<Entry>,
 }
 
-/// Something that happens to the cluster, and when, counted from the start of its part.
+/// An action on the cluster, and its time relative to the start of its part.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Step {
     pub(super) at: Duration,
@@ -68,18 +69,18 @@ pub(super) struct Step {
 /// Why a scenario, or the whole run, ends early.
 #[derive(Debug)]
 pub(super) enum Exit {
-    /// The cluster did not do what the scenario needs. The run goes on.
+    /// The cluster did not reach the state that the scenario needs. The run continues.
     Unmet(&'static str),
-    /// A server cannot be started any more.
+    /// A server can no longer be restarted.
     Broken,
     /// Ctrl-C, or another request to stop.
     Interrupted,
-    /// The machine failed, or the kit.
+    /// The machine or the kit failed.
     Error(Error),
 }
 
 impl Exit {
-    /// Lets the run go on if the cluster has only not done what was expected.
+    /// Lets the run continue if the only problem is an unmet expectation.
     pub(super) fn or_go_on(self) -> Result<(), Exit> {
         if matches!(self, Exit::Unmet(_)) { Ok(()) } else { Err(self) }
     }
@@ -95,14 +96,14 @@ pub(super) struct Leader {
     pub(super) server: usize,
 }
 
-/// As long as it exists, clients begin no operations.
+/// While this exists, clients start no operations.
 pub(super) struct PauseGuard<'a>(#[expect(dead_code, reason = "it is held")] RwLockWriteGuard<'a, ()>);
 
-/// Clients of one server that send their requests at the same time.
+/// Clients of one server that send their requests concurrently.
 pub(super) struct Burst<'a>(Vec<Client<'a>>);
 
 impl Burst<'_> {
-    /// Has the clients read the shared keys.
+    /// Sends a read of a shared key from each client.
     pub(super) fn read(&mut self) {
         for (client, key) in self.0.iter_mut().zip(Workload::shared_keys().collect::<Vec<_>>().iter().cycle())
         {
@@ -110,7 +111,7 @@ impl Burst<'_> {
         }
     }
 
-    /// Waits for the answers.
+    /// Waits for the replies.
     pub(super) fn hear(&mut self) {
         self.0.iter_mut().for_each(|client| _ = client.outcome());
     }
@@ -128,17 +129,17 @@ impl<'a> Nemesis<'a> {
         Nemesis { cluster, load, heard, is_interrupted, random, down, paused, ended, append_log }
     }
 
-    /// Returns the servers that ended on their own, with what they said.
+    /// Returns the servers that exited unexpectedly, with their output.
     pub(super) fn ended(self) -> Vec<String> {
         self.ended
     }
 
-    /// Returns what scenarios have written.
+    /// Returns the appends made by scenarios.
     pub(super) fn append_log(&mut self) -> Vec<Entry> {
         mem::take(&mut self.append_log)
     }
 
-    /// Executes steps at their times.
+    /// Executes each step at its scheduled time.
     pub(super) fn execute(&mut self, steps: &[Step]) -> Result<(), Exit> {
         let begun = Instant::now();
         for step in steps {
@@ -152,7 +153,7 @@ impl<'a> Nemesis<'a> {
         Ok(())
     }
 
-    /// Ends all faults.
+    /// Heals all faults.
     pub(super) fn restore(&mut self) -> Result<(), Exit> {
         for server in self.paused.clone() {
             self.resume(server)?;
@@ -169,7 +170,7 @@ impl<'a> Nemesis<'a> {
         self.act(Action::Start { server })
     }
 
-    /// Kills a server, and starts it again at once.
+    /// Kills a server and restarts it immediately.
     pub(super) fn restart(&mut self, server: usize) -> Result<(), Exit> {
         self.kill(server)?;
         self.start(server)
@@ -187,10 +188,10 @@ impl<'a> Nemesis<'a> {
         self.act(Action::Cut { one, other })
     }
 
-    /// Cuts a server off from all others that are up.
+    /// Partitions a server from all others that are up.
     pub(super) fn isolate(&mut self, server: usize) -> Result<(), Exit> {
         let mut others = self.others(&[server]);
-        // A call to a server that is down fails at once. With a cut connection, it would take as long as it may.
+        // A call to a server that is down fails fast, whereas a call across a partition waits for the timeout.
         others.retain(|other| !self.down.contains(other));
         others.into_iter().try_for_each(|other| self.cut(server, other))
     }
@@ -199,21 +200,21 @@ impl<'a> Nemesis<'a> {
         self.act(Action::Heal)
     }
 
-    /// Makes a server the leader: once it no longer hears from the present one, it asks the others for their votes.
-    /// While clients are at work, it would lack their last writes, and not be elected.
+    /// Makes a server leader by partitioning it from the current leader, so that it starts an election. Clients must
+    /// be idle: otherwise it would lack their latest writes and lose the election.
     pub(super) fn lead(&mut self, server: usize) -> Result<(), Exit> {
         let present = self.leader()?;
         if present.server != server && self.cluster.len() > 2 {
             self.cut(present.server, server)?;
             self.until(|statuses| leader(statuses).is_some_and(|leader| leader.server == server))?;
             self.heal()?;
-            // A call that still meets the cut would take a second.
+            // Let the heal take effect: a call that still hits the partition would take a second.
             self.look(CLOSE_LOOK_INTERVAL)?;
         }
         Ok(())
     }
 
-    /// Makes the servers take many snapshots in a row, and returns when they have begun.
+    /// Makes the servers take many snapshots in a row, and returns once they have started.
     pub(super) fn take_snapshots(&mut self, leader: usize) -> Result<(), Exit> {
         let long = "x".repeat(LONG_VALUE);
         let write = |_| {
@@ -225,9 +226,9 @@ impl<'a> Nemesis<'a> {
         written.map(drop).map_err(|_| Exit::Unmet("a long value could not be written"))
     }
 
-    /// Has the clients rest until the result is dropped, and waits until all servers have the same log.
+    /// Pauses the clients until the result is dropped, and waits until all servers have the same log.
     pub(super) fn quiet(&mut self) -> Result<PauseGuard<'a>, Exit> {
-        let quiet = self.load.quiet().ok_or(Exit::Unmet("the clients do not finish"))?;
+        let quiet = self.load.quiet().ok_or(Exit::Unmet("the clients did not finish their operations"))?;
         let (mut before, mut times) = (None, 0);
         let is_quiet = self.until(|statuses| {
             let log = |status: &Option<NodeStatus>| status.map(|NodeStatus { term, last, .. }| (term, last));
@@ -240,7 +241,7 @@ impl<'a> Nemesis<'a> {
         if is_quiet { Ok(PauseGuard(quiet)) } else { Err(Exit::Unmet("the servers' logs differ")) }
     }
 
-    /// Reads the shared keys from each server as the leader, because a leader answers from its own data.
+    /// Reads the shared keys with each server as leader in turn, because a leader replies from its own state.
     pub(super) fn compare(&mut self, _: &PauseGuard<'_>) -> Result<(), Exit> {
         for server in self.others(&[]) {
             self.lead(server)?;
@@ -250,7 +251,7 @@ impl<'a> Nemesis<'a> {
         Ok(())
     }
 
-    /// Returns a client for each server. It has read something there, so the server's own client knows who leads.
+    /// Returns one client per server. Each has completed a read, so the server's own client knows the leader.
     pub(super) fn clients(&mut self) -> Vec<Client<'a>> {
         let servers = 0..self.cluster.len();
         let client = |server| {
@@ -261,7 +262,7 @@ impl<'a> Nemesis<'a> {
         servers.map(client).collect()
     }
 
-    /// Returns so many clients of one server, which have read something there, too.
+    /// Returns `size` clients of one server, each of which has completed a read.
     pub(super) fn burst(&mut self, size: usize, server: usize) -> Burst<'a> {
         let mut burst = Burst((0..size).map(|_| Client::at(self.load, server)).collect());
         burst.read();
@@ -269,7 +270,7 @@ impl<'a> Nemesis<'a> {
         burst
     }
 
-    /// Has all clients write, executes `then` as soon as the first one has its answer, and waits for the others.
+    /// Sends a write from every client, runs `then` as soon as the first has its reply, and waits for the others.
     pub(super) fn amid_writes(
         &mut self,
         burst: &mut Burst<'_>,
@@ -293,14 +294,14 @@ impl<'a> Nemesis<'a> {
         done
     }
 
-    /// Has a leader that is cut off append an entry to its log.
+    /// Makes an isolated leader append an entry to its log.
     pub(super) fn leave_entry(&mut self, client: &mut Client<'_>, server: usize) -> Result<(), Exit> {
         let last = |statuses: &NodeStatuses| statuses[server].map(|status| status.last);
         let before = last(&self.look(CLOSE_LOOK_INTERVAL)?);
         client.send(&self.key(), &KvInput::Append(client.new_value()));
         match self.until(|statuses| last(statuses) > before)? {
             true => Ok(()),
-            false => Err(Exit::Unmet("a leader appends nothing")),
+            false => Err(Exit::Unmet("the leader did not append an entry")),
         }
     }
 
@@ -318,37 +319,37 @@ impl<'a> Nemesis<'a> {
         others
     }
 
-    /// Waits until a server leads, and returns the one of the latest term.
+    /// Waits for a leader, and returns the one with the highest term.
     pub(super) fn leader(&mut self) -> Result<Leader, Exit> {
         self.leader_after(0)
     }
 
-    /// Waits until a server leads in a later term than `term`.
+    /// Waits for a leader in a term higher than `term`.
     pub(super) fn leader_after(&mut self, term: Term) -> Result<Leader, Exit> {
         let mut found = None;
         self.until(|statuses| {
             found = leader(statuses).filter(|leader| leader.term > term);
             found.is_some()
         })?;
-        found.ok_or(Exit::Unmet("no server is elected"))
+        found.ok_or(Exit::Unmet("no leader was elected"))
     }
 
-    /// Waits until the cluster has executed that many more operations for its clients.
+    /// Waits until the cluster has applied `operations` more operations.
     pub(super) fn work(&mut self, operations: usize) -> Result<(), Exit> {
         let mut end = None;
         let is_done = self.until(|statuses| {
             let applied = statuses.iter().flatten().map(|status| status.applied).max().unwrap_or_default();
             applied >= *end.get_or_insert(applied + operations)
         })?;
-        if is_done { Ok(()) } else { Err(Exit::Unmet("the clients get no answers")) }
+        if is_done { Ok(()) } else { Err(Exit::Unmet("the clients received no replies")) }
     }
 
-    /// Waits until `is_so` is true of the servers' reports. Returns false if it is not in time.
+    /// Waits until the servers' reports satisfy `is_so`. Returns false on timeout.
     pub(super) fn until(&mut self, is_so: impl FnMut(&NodeStatuses) -> bool) -> Result<bool, Exit> {
         self.within(PATIENCE, is_so)
     }
 
-    /// Like [`Nemesis::until`], with a limit of its own.
+    /// Like [`Nemesis::until`], with a custom timeout.
     pub(super) fn within(
         &mut self,
         limit: Duration,
@@ -363,7 +364,7 @@ impl<'a> Nemesis<'a> {
         Ok(false)
     }
 
-    /// How long the run has taken.
+    /// The time since the run started.
     pub(super) fn elapsed(&self) -> Duration {
         self.load.record.elapsed()
     }
@@ -373,8 +374,8 @@ impl<'a> Nemesis<'a> {
         self.load.record.comment(text);
     }
 
-    /// Asks the servers for a report, and returns those that have arrived after `interval`. Servers that have ended on
-    /// their own are noted, and started again.
+    /// Requests a report from each server, and returns those that arrive within `interval`. Servers that have exited
+    /// unexpectedly are recorded and restarted.
     fn look(&mut self, interval: Duration) -> Result<Vec<Option<NodeStatus>>, Exit> {
         if self.is_interrupted.load(Ordering::Relaxed) {
             return Err(Exit::Interrupted);
@@ -390,29 +391,30 @@ impl<'a> Nemesis<'a> {
         Ok(states.into_iter().map(status).collect())
     }
 
-    /// Notes the servers that have ended on their own, and starts them again.
+    /// Records the servers that have exited unexpectedly, and restarts them.
     fn start_ended(&mut self, states: &[State]) -> Result<(), Exit> {
         for (server, state) in states.iter().enumerate() {
             if *state == State::Down && self.down.insert(server) {
-                self.note(&format!("server {server} ended on its own"));
-                self.ended.push(format!("server {server} ended on its own:{}", self.last_log_lines(server)));
+                self.note(&format!("server {server} exited unexpectedly"));
+                self.ended
+                    .push(format!("server {server} exited unexpectedly:{}", self.last_log_lines(server)));
                 self.start(server)?;
             }
         }
         Ok(())
     }
 
-    /// Returns what a server has written before it ended, without its log. There, each line begins with the date.
+    /// Returns a server's output before it exited, without log lines, which begin with the date.
     fn last_log_lines(&self, server: usize) -> String {
         let is_log = |line: &str| line.starts_with(|first: char| first.is_ascii_digit());
-        // The end of a process is sometimes known before its last lines have been read.
+        // The exit of a process is sometimes detected before its last lines have been read.
         let said = iter::from_fn(|| self.heard.recv_timeout(LAST_WORDS_TIME).ok());
         let said = said.filter(|(id, line)| *id == server && !is_log(line));
         said.map(|(_, line)| format!("\n      {line}")).collect()
     }
 
     fn act(&mut self, action: Action) -> Result<(), Exit> {
-        // A server that has just ended on its own must not pass for one that was killed.
+        // A server that has just exited unexpectedly must not be mistaken for one that was killed.
         let states = self.cluster.states();
         self.start_ended(&states)?;
         self.note(&describe(&action));
@@ -425,7 +427,7 @@ impl<'a> Nemesis<'a> {
             (Ok(()), Action::Pause { server }) => _ = self.paused.insert(server),
             (Ok(()), Action::Resume { server }) => _ = self.paused.remove(&server),
             (Ok(()), _) => {}
-            // It has just ended on its own. The next look finds that out.
+            // The server has just exited unexpectedly. The next poll detects that.
             (Err(error), _) if error.code == WRONG_USAGE => {}
             (Err(error), Action::Start { server }) => {
                 let said = self.last_log_lines(server);
@@ -433,7 +435,7 @@ impl<'a> Nemesis<'a> {
                 if !said.contains("panicked") {
                     return Err(Exit::Error(Error { text: format!("{error}{said}"), ..error }));
                 }
-                self.ended.push(format!("server {server} cannot be started again:{said}"));
+                self.ended.push(format!("server {server} failed to restart:{said}"));
                 return Err(Exit::Broken);
             }
             (Err(error), _) => return Err(Exit::Error(error)),
@@ -442,7 +444,7 @@ impl<'a> Nemesis<'a> {
     }
 }
 
-/// Returns the leader of the latest term. An earlier one may not know yet that it is deposed.
+/// Returns the leader with the highest term. A stale leader may not know yet that it was deposed.
 fn leader(statuses: &NodeStatuses) -> Option<Leader> {
     let leads = |(server, status): (usize, &Option<NodeStatus>)| {
         status.filter(|status| status.leads).map(|NodeStatus { term, .. }| Leader { term, server })
@@ -450,7 +452,7 @@ fn leader(statuses: &NodeStatuses) -> Option<Leader> {
     statuses.iter().enumerate().filter_map(leads).max()
 }
 
-/// Describes an action as `cargo lab cluster` takes it.
+/// Formats an action in the syntax of `cargo lab cluster`.
 pub(super) fn describe(action: &Action) -> String {
     match action {
         Action::Kill { server } => format!("kill {server}"),

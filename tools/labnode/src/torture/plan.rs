@@ -1,6 +1,7 @@
-//! What will happen to the servers, and how busy the clients are. A seed decides.
+//! The fault schedule and the client load, both derived from a seed.
 //!
-//! Some faults are random, in kind and time. The others make up scenarios, which lead to a certain situation.
+//! Some faults are random in kind and timing. The others form scenarios, which steer the cluster into a specific
+//! situation.
 
 use std::fmt::{self, Display};
 use std::ops::Range;
@@ -21,7 +22,7 @@ pub(super) struct Plan {
     pub(super) parts: Vec<Part>,
 }
 
-/// A part of a plan. Parts follow each other, and no fault outlasts its part.
+/// A part of a plan. Parts run in sequence, and no fault outlasts its part.
 pub(super) enum Part {
     Faults(Vec<Step>),
     Scenario(&'static Scenario),
@@ -34,12 +35,12 @@ enum Fault {
     Cut,
 }
 
-/// The numbers of clients, and their pauses, from which the seed picks. Some bugs need a busy cluster, others one that has
-/// time to fall behind.
+/// The client counts and pauses to choose from. Some bugs need a busy cluster, others one that has time to fall
+/// behind.
 const CLIENTS: [u64; 4] = [5, 8, 12, 20];
 const RESTS: [Duration; 3] = [Duration::from_millis(2), Duration::from_millis(5), Duration::from_millis(10)];
 
-/// The share of each kind of fault that scenarios may use: so many of so many.
+/// The fraction of each kind of fault that scenarios may use, as numerator and denominator.
 const SCENES_SHARE: (usize, usize) = (4, 5);
 
 /// How long a scenario takes, roughly.
@@ -48,19 +49,19 @@ const SCENE_TIME: Duration = Duration::from_secs(3);
 /// The time between two faults. Usually it is enough for an election and some work by clients.
 const GAP: Range<Duration> = Duration::from_millis(100)..Duration::from_millis(1400);
 
-/// How long a fault lasts. Some overlap, so occasionally there is no majority. After a short one, servers and clients
-/// still have to do with what was under way.
+/// How long a fault lasts. Some overlap, so occasionally there is no majority. After a short fault, servers and
+/// clients still have earlier requests in flight.
 const LASTS: Range<Duration> = Duration::from_millis(20)..Duration::from_millis(1200);
 const LASTS_SHORTLY: Range<Duration> = Duration::from_millis(0)..Duration::from_millis(100);
 
-/// How often a fault is short.
+/// The probability that a fault is short.
 const SHORT: f64 = 0.3;
 
-/// How often all servers are killed at once, as in a power failure.
+/// The probability that a kill hits all servers simultaneously, as in a power failure.
 const ALL_AT_ONCE: f64 = 0.1;
 
 impl Plan {
-    /// Draws a plan for a cluster of `servers` servers. With the name of a scenario, it has no others.
+    /// Generates a plan for a cluster of `servers` servers. If `scenario` is given, no other scenario is used.
     pub(super) fn draw(seed: u64, servers: usize, faults: Faults, scenario: Option<&str>) -> Plan {
         let mut random = Stream::new(seed, Purpose::Faults, 0);
         let clients = *random.pick(&CLIENTS).expect("there are some");
@@ -100,8 +101,8 @@ impl Plan {
     }
 }
 
-/// Draws some of these scenarios, and takes their faults from those that are `left`. They come in rounds, each with
-/// every scenario for which there are enough faults. After the first round, one with few scenarios is left out.
+/// Picks scenarios, and deducts their faults from `left`. They are picked in rounds, each containing every scenario
+/// for which enough faults remain. Except for the first, a round with few scenarios is dropped.
 fn draw_scenarios(
     random: &mut Stream,
     mut all: Vec<&'static Scenario>,
@@ -134,7 +135,7 @@ fn draw_scenarios(
     }
 }
 
-/// Draws when faults begin and end, and whom they hit. At the end, all are over.
+/// Picks the start, end and target of each fault. All faults are healed by the last step.
 fn draw_steps(random: &mut Stream, servers: usize, faults: &[Fault]) -> Vec<Step> {
     let mut steps = Vec::new();
     let mut now = Duration::ZERO;
@@ -166,7 +167,7 @@ fn draw_steps(random: &mut Stream, servers: usize, faults: &[Fault]) -> Vec<Step
                 free[server] = end;
             }
             Fault::Cut => {
-                // From one other server, or from all.
+                // Partition it from one other server, or from all.
                 let others: Vec<usize> = (0..servers).filter(|&other| other != server).collect();
                 let from = if random.chance(0.5) {
                     others
@@ -204,7 +205,7 @@ impl Display for Plan {
 mod tests {
     use super::*;
 
-    /// The faults of a plan. A scenario counts with what it may take.
+    /// The faults of a plan. A scenario counts as the most that it may use.
     fn faults_of(plan: &Plan, servers: usize) -> Faults {
         let mut all = Faults::default();
         for part in &plan.parts {
@@ -222,7 +223,7 @@ mod tests {
                         |is: fn(&Action) -> bool| steps.iter().filter(|step| is(&step.action)).count();
                     all.kills += count(|action| matches!(action, Action::Kill { .. }));
                     all.pauses += count(|action| matches!(action, Action::Pause { .. }));
-                    // Each cut is healed once, however many connections it takes.
+                    // Each partition is healed once, however many links it cuts.
                     all.cuts += count(|action| matches!(action, Action::Heal));
                 }
             }

@@ -1,7 +1,7 @@
 //! The resource that the lock protects: a counter outside the store. Each holder reads it and writes it back
 //! incremented, so two concurrent holders cause a lost update.
 //!
-//! There are two counters, and each client updates both. The student's guard checks the fencing token for one, and
+//! There are two counters, and each client updates both. The student's `Guard` checks the fencing token for one, and
 //! the other is unprotected. Their difference shows what fencing prevents.
 
 use labkv::{Guard, KvGuard, Token};
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::workload::RECOVERY_TIME;
 use crate::error::{FAILED, PASSED};
 
-/// Both numbers, with the guard of the first one.
+/// Both counters, and the fencing check for the first.
 #[derive(Default)]
 pub(super) struct Resources<G = Guard> {
     guard: G,
@@ -18,23 +18,23 @@ pub(super) struct Resources<G = Guard> {
     pub(super) open: Resource,
 }
 
-/// A number, and how often it was written.
+/// A counter, and how often it was written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Resource {
     number: u64,
     pub(super) updates: u64,
 }
 
-/// What a client reads or writes.
+/// The values that a client reads or writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Numbers {
-    /// `None` if the guard has refused the client.
+    /// `None` if the fencing check rejected the client.
     pub(super) guarded: Option<u64>,
     pub(super) open: u64,
 }
 
 impl Resource {
-    /// The number of updates that another one has undone.
+    /// The number of lost updates.
     pub(super) fn lost(&self) -> u64 {
         self.updates - self.number
     }
@@ -46,8 +46,8 @@ impl Resource {
 }
 
 impl<G: KvGuard> Resources<G> {
-    /// Answers a client that reads. The guard sees its token here, too: otherwise an earlier holder could still write
-    /// between this and the client's own write.
+    /// Serves a read. Reads also go through the fencing check: otherwise a stale lock holder could still write
+    /// between this read and the client's own write.
     pub(super) fn read(&mut self, token: Token) -> Numbers {
         let guarded = self.guard.admits(token).then_some(self.guarded.number);
         Numbers { guarded, open: self.open.number }
@@ -63,20 +63,20 @@ impl<G: KvGuard> Resources<G> {
     }
 }
 
-/// What came of the clients with the lock.
+/// The results of the lock workload.
 pub(super) struct Found {
     pub(super) guarded: Resource,
     pub(super) open: Resource,
     pub(super) obstacle: Option<Obstacle>,
 }
 
-/// Why clients with the lock did not go on.
+/// Why the lock clients stopped making progress.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Obstacle {
-    /// The student has not written this yet.
+    /// The student has not implemented this yet.
     Unimplemented(String),
     Panicked(String),
-    /// Nobody has changed the guarded number, although all faults were over.
+    /// No client updated the fenced counter, even after all faults were healed.
     Stuck,
 }
 
@@ -89,34 +89,36 @@ impl Found {
             Some(Obstacle::Unimplemented(what)) => {
                 return (
                     PASSED,
-                    format!("      no locks were tried, because this is not written yet:\n      {what}"),
+                    format!(
+                        "      the lock was not tested, because this is not implemented yet:\n      {what}"
+                    ),
                 );
             }
             Some(Obstacle::Panicked(why)) => format!("FAIL  {why}"),
             Some(Obstacle::Stuck) if open.updates > 0 && updates == 0 => {
-                "FAIL  the guard refuses everybody, even the client that holds the lock".into()
+                "FAIL  the fencing check rejects every client, even the current lock holder".into()
             }
             Some(Obstacle::Stuck) => format!(
-                "FAIL  all servers are up, but nobody gets the lock within {} s",
+                "FAIL  all servers are up, but no client acquired the lock within {} s",
                 RECOVERY_TIME.as_secs()
             ),
             None if lost > 0 => format!(
-                "FAIL  {lost} of {updates} updates are lost although a guard looks at each: it admitted a\n      \
-                 client that no longer had the lock, or two clients had the same token"
+                "FAIL  {lost} of {updates} updates were lost despite the fencing check: it accepted a\n      \
+                 stale lock holder, or two clients had the same fencing token"
             ),
             None => {
                 let without = match open.lost() {
-                    0 => "without a guard, none was lost this time either".into(),
+                    0 => "without fencing, none were lost in this run either".into(),
                     lost => format!(
-                        "without a guard, {lost} of {} were lost: a client was paused, lost the\n      \
-                         lock to another one, and wrote all the same when it woke up",
+                        "without fencing, {lost} of {} were lost: a client was paused, lost the\n      \
+                         lock to another client, and still wrote when it resumed",
                         open.updates
                     ),
                 };
                 return (
                     PASSED,
                     format!(
-                        "ok    with the lock and its guard, none of {updates} updates is lost\n      {without}"
+                        "ok    with the lock and fencing, 0 of {updates} updates were lost\n      {without}"
                     ),
                 );
             }
@@ -129,7 +131,7 @@ impl Found {
 mod tests {
     use super::*;
 
-    /// Admits the latest client that it has seen.
+    /// Accepts only the highest token that it has seen.
     #[derive(Default)]
     struct Latest(Token);
 
@@ -140,7 +142,7 @@ mod tests {
         }
     }
 
-    /// One client reads with token 1 and is paused. The next one has its whole turn. Then the first one writes.
+    /// One client reads with token 1 and is paused. The next one reads and writes. Then the first one writes.
     #[test]
     fn a_client_that_wakes_up_late_undoes_an_update_unless_the_guard_refuses_it() {
         let mut resources = Resources::<Latest>::default();
@@ -154,13 +156,10 @@ mod tests {
         let Resources { guarded, open, .. } = resources;
         let (code, text) = Found { guarded, open, obstacle: None }.judge();
         assert_eq!(code, PASSED);
-        assert!(
-            text.contains("none of 1 updates is lost\n      without a guard, 1 of 2 were lost"),
-            "{text}"
-        );
-        // If the guard had let it write:
+        assert!(text.contains("0 of 1 updates were lost\n      without fencing, 1 of 2 were lost"), "{text}");
+        // If the fencing check had accepted the write:
         let (code, text) = Found { guarded: open, open, obstacle: None }.judge();
         assert_eq!(code, FAILED);
-        assert!(text.starts_with("FAIL  1 of 2 updates are lost"), "{text}");
+        assert!(text.starts_with("FAIL  1 of 2 updates were lost"), "{text}");
     }
 }

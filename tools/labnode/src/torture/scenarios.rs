@@ -11,18 +11,18 @@ use super::nemesis::{Exit, Nemesis, NodeStatuses};
 
 /// A scenario.
 pub(super) struct Scenario {
-    /// Its name, as the option `--scenario` takes it.
+    /// Its name, for the option `--scenario`.
     pub(super) name: &'static str,
-    /// What happens in it.
+    /// A one-line description.
     pub(super) title: &'static str,
-    /// The smallest cluster that can play it.
+    /// The smallest cluster that can run it.
     pub(super) servers_min: usize,
-    /// How many faults it takes in a cluster of so many servers.
+    /// The faults that it uses, given the cluster size.
     pub(super) faults: fn(usize) -> Faults,
     pub(super) play: fn(&mut Nemesis<'_>) -> Result<(), Exit>,
 }
 
-/// The numbers of faults.
+/// The number of faults of each kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Faults {
     pub(super) kills: usize,
@@ -34,49 +34,49 @@ pub(super) struct Faults {
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "figure-8",
-        title: "a majority stores an entry, and it is still replaced",
+        title: "an entry stored on a majority is overwritten",
         servers_min: 3,
         faults: |_| Faults { kills: 3, pauses: 0, cuts: 2 },
         play: figure_8,
     },
     Scenario {
         name: "second-candidate",
-        title: "voters crash, and are asked to vote again",
+        title: "voters restart, then get another vote request",
         servers_min: 3,
         faults: |servers| Faults { kills: servers, pauses: 0, cuts: 1 },
         play: second_candidate,
     },
     Scenario {
         name: "lonely-leader",
-        title: "clients use a leader that is cut off and deposed",
+        title: "clients use an isolated, deposed leader",
         servers_min: 3,
         faults: |_| Faults { kills: 0, pauses: 0, cuts: 1 },
         play: lonely_leader,
     },
     Scenario {
         name: "sleeping-leader",
-        title: "a paused leader wakes up to requests",
+        title: "a paused leader resumes with requests pending",
         servers_min: 3,
         faults: |_| Faults { kills: 0, pauses: 1, cuts: 0 },
         play: sleeping_leader,
     },
     Scenario {
         name: "last-writes",
-        title: "all servers that know the last writes crash",
+        title: "all servers with the latest writes crash",
         servers_min: 3,
         faults: |servers| Faults { kills: servers / 2 + 1, pauses: 0, cuts: 1 },
         play: last_writes,
     },
     Scenario {
         name: "late-return",
-        title: "a server that was cut off needs a snapshot",
+        title: "a server rejoins and needs a snapshot",
         servers_min: 3,
         faults: |servers| Faults { kills: servers - 1, pauses: 0, cuts: 1 },
         play: late_return,
     },
     Scenario {
         name: "torn-snapshot",
-        title: "leaders crash while they take snapshots",
+        title: "leaders crash while taking snapshots",
         servers_min: 1,
         faults: |_| Faults { kills: 3, pauses: 0, cuts: 0 },
         play: torn_snapshot,
@@ -84,7 +84,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
 ];
 
 impl Faults {
-    /// Subtracts `others`, if there are as many.
+    /// Subtracts `others`; `None` if any count would become negative.
     pub(super) fn without(self, others: Faults) -> Option<Faults> {
         Some(Faults {
             kills: self.kills.checked_sub(others.kills)?,
@@ -96,22 +96,22 @@ impl Faults {
 
 impl Display for Scenario {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "scene {}: {}", self.name, self.title)
+        write!(f, "scenario {}: {}", self.name, self.title)
     }
 }
 
-/// How long to wait for what only a wrong server does.
+/// How long to wait for behaviour that only a buggy server shows.
 const TEMPTATION: Duration = Duration::from_millis(300);
 
-/// Numbers of clients that send their requests at once.
+/// Sizes of bursts of concurrent clients.
 const FEW: usize = 4;
 const MANY: usize = 12;
 
-/// The number of operations that are some work for clients.
+/// The number of operations to wait for when a scenario lets the clients work.
 const SOME: usize = 40;
 
-/// Two leaders in a row each leave an entry behind that nobody else has. The first one returns and copies its entry to a
-/// majority. That does not commit it (5.4.2): the second one returns, too, and replaces it.
+/// Two successive leaders each append an entry that no other server has. The first restarts and replicates its entry
+/// to a majority. That does not commit it (5.4.2): the second also restarts, and overwrites it.
 fn figure_8(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     let quiet = nemesis.quiet()?;
     let mut clients = nemesis.clients();
@@ -141,7 +141,8 @@ fn figure_8(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     nemesis.compare(&quiet)
 }
 
-/// A server misses an election. It stands in the same term, and asks voters that have crashed since they voted.
+/// A server misses an election. It then starts one in the same term, and requests votes from servers that have
+/// crashed since they voted.
 fn second_candidate(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     let quiet = nemesis.quiet()?;
     let old = nemesis.leader()?;
@@ -149,7 +150,7 @@ fn second_candidate(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     nemesis.kill(late)?;
     nemesis.restart(old.server)?;
     let elected = nemesis.leader_after(old.term)?;
-    // If the two heard of each other, there would be no second election in this term.
+    // If the two could communicate, there would be no second election in this term.
     nemesis.cut(elected.server, late)?;
     for voter in nemesis.others(&[elected.server, late]) {
         nemesis.restart(voter)?;
@@ -163,8 +164,8 @@ fn second_candidate(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     nemesis.compare(&quiet)
 }
 
-/// A leader is cut off and deposed, and does not know it. Clients ask it for what others have written since. Then it
-/// hears of the new leader, whose entries replace those that it has promised to execute.
+/// A leader is isolated and deposed without knowing it. Clients read keys from it that have since been overwritten.
+/// Then it learns of the new leader, whose entries replace those that it had accepted.
 fn lonely_leader(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     let old = nemesis.leader()?;
     let mut readers = nemesis.burst(FEW, old.server);
@@ -177,8 +178,8 @@ fn lonely_leader(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     nemesis.work(SOME)
 }
 
-/// A leader is paused, and deposed meanwhile. When it resumes, it finds requests of clients and old answers of its
-/// followers side by side.
+/// A leader is paused and deposed. When it resumes, client requests and stale replies from its followers are both
+/// waiting.
 fn sleeping_leader(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     let old = nemesis.leader()?;
     // More requests would take longer to reach the service.
@@ -192,8 +193,9 @@ fn sleeping_leader(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     Ok(())
 }
 
-/// Some followers miss the last writes. While these are acknowledged, the servers that have stored them crash one after the
-/// other, the leader last, and return without it. They have to know each write that they have helped to acknowledge.
+/// Some followers miss the latest writes. While these are being acknowledged, the servers that stored them crash one
+/// by one, the leader last, and all but the leader restart. They must have persisted every write that they helped to
+/// commit.
 fn last_writes(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     let leader = nemesis.leader()?;
     let mut writers = nemesis.burst(MANY, leader.server);
@@ -210,8 +212,8 @@ fn last_writes(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     nemesis.work(SOME)
 }
 
-/// A server is cut off while its clients write, so some of them miss the answer. The others take snapshots and restart.
-/// When the server returns, it needs such a snapshot, and its clients try again.
+/// A server is isolated while its clients write, so some of them miss the reply. The others take snapshots and
+/// restart. When the server rejoins, it needs a snapshot, and its clients retry.
 fn late_return(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     let leader = nemesis.leader()?;
     let late = nemesis.others(&[leader.server])[0];
@@ -230,7 +232,7 @@ fn late_return(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     nemesis.compare(&quiet)
 }
 
-/// Three times, a leader crashes while it takes one snapshot after the other.
+/// Three times, a leader crashes while taking a series of snapshots.
 fn torn_snapshot(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     for _ in 0..3 {
         let leader = nemesis.leader()?;

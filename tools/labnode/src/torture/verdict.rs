@@ -1,4 +1,4 @@
-//! Finds out what went wrong in a run, if anything.
+//! Checks a run for violations.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -17,17 +17,17 @@ const NAMED: usize = 5;
 pub(super) struct Findings {
     /// The append logs of all clients.
     pub(super) append_log: Vec<Entry>,
-    /// What each key held at the end: several values if the servers do not agree.
+    /// The final value of each key: several values if the servers disagree.
     pub(super) found: BTreeMap<String, BTreeSet<String>>,
-    /// The first read at the end that got no answer.
+    /// The first of the final reads that received no reply.
     pub(super) silence: Option<UnansweredRead>,
-    /// Servers that ended on their own, and what they said.
+    /// Servers that exited unexpectedly, with their output.
     pub(super) ended: Vec<String>,
-    /// What came of the lock, if clients used it.
+    /// The results of the lock workload, if it ran.
     pub(super) locks: Option<Found>,
 }
 
-/// A read that got no answer, although a majority was up and connected.
+/// A read that received no reply, although a majority was up and connected.
 pub(super) struct UnansweredRead {
     pub(super) key: String,
     /// The server that was down, if any.
@@ -37,7 +37,7 @@ pub(super) struct UnansweredRead {
 /// Checks a run. Returns the exit code and the report.
 pub(super) fn judge(history: &KvHistory, findings: &Findings) -> (u8, String) {
     let mut text = String::new();
-    let mut put = |line: &str| writeln!(text, "{line}").expect("a String takes any text");
+    let mut put = |line: &str| writeln!(text, "{line}").expect("writing to a String cannot fail");
     let mut code = PASSED;
     for ended in &findings.ended {
         put(&format!("FAIL  {ended}"));
@@ -46,10 +46,10 @@ pub(super) fn judge(history: &KvHistory, findings: &Findings) -> (u8, String) {
     if let Some(UnansweredRead { key, down }) = &findings.silence {
         let seconds = RECOVERY_TIME.as_secs();
         put(&match down {
-            None => format!("FAIL  all servers are up, but none answers a read of {key} within {seconds} s"),
-            Some(down) => format!(
-                "FAIL  only server {down} is down, but no other answers a read of {key} within {seconds} s"
-            ),
+            None => format!("FAIL  all servers are up, but a read of {key} timed out after {seconds} s"),
+            Some(down) => {
+                format!("FAIL  only server {down} is down, but a read of {key} timed out after {seconds} s")
+            }
         });
         code = FAILED;
     }
@@ -57,7 +57,7 @@ pub(super) fn judge(history: &KvHistory, findings: &Findings) -> (u8, String) {
         // The run ended early.
         Ok(0) if findings.found.is_empty() && !findings.append_log.is_empty() => {}
         Ok(entries) => {
-            put(&format!("ok    all {entries} acknowledged entries are in the ledgers, each exactly once"))
+            put(&format!("ok    all {entries} acknowledged appends to ledger keys are present exactly once"))
         }
         Err(wrong) => {
             wrong.iter().for_each(|wrong| put(&format!("FAIL  {wrong}")));
@@ -86,13 +86,12 @@ pub(super) fn judge(history: &KvHistory, findings: &Findings) -> (u8, String) {
     (code, text)
 }
 
-/// Looks for every acknowledged entry in the append logs. Returns their number if each is there exactly once, and
-/// otherwise what is wrong.
+/// Checks that every acknowledged entry is in its append log exactly once. Returns their number, or the violations.
 fn count(findings: &Findings) -> Result<usize, Vec<String>> {
     // Compare whole entries: 11.7; also ends with 1.7;
     let times =
         |entry: &Entry, value: &String| value.split_inclusive(';').filter(|part| *part == entry.text).count();
-    // The lowest and the highest number that some server had.
+    // The lowest and the highest count on any server.
     let read = findings.append_log.iter().filter_map(|entry| {
         let times = findings.found.get(&entry.key)?.iter().map(|value| times(entry, value));
         Some((entry, times.clone().min()?, times.max()?))
@@ -103,8 +102,8 @@ fn count(findings: &Findings) -> Result<usize, Vec<String>> {
     let doubled: Vec<_> = read.iter().filter(|(.., most)| *most > 1).collect();
     let mut wrong = Vec::new();
     for (what, entries) in [
-        (format!("{} of {acknowledged} acknowledged entries are lost", lost.len()), lost),
-        (format!("{} of {} entries are there more than once", doubled.len(), read.len()), doubled),
+        (format!("{} of {acknowledged} acknowledged appends were lost", lost.len()), lost),
+        (format!("{} of {} appends were applied more than once", doubled.len(), read.len()), doubled),
     ] {
         let names =
             entries.iter().take(NAMED).map(|(entry, ..)| format!("\n      {} in {}", entry.text, entry.key));
@@ -115,7 +114,7 @@ fn count(findings: &Findings) -> Result<usize, Vec<String>> {
     if wrong.is_empty() { Ok(acknowledged) } else { Err(wrong) }
 }
 
-/// Describes how much the clients have done.
+/// Summarizes the number of operations.
 pub(super) fn work_done(history: &KvHistory) -> String {
     let unknown = history.operations().filter(|operation| operation.outcome == KvOutcome::Unknown).count();
     format!("{} operations, {unknown} of them with an unknown outcome", history.len())
@@ -139,11 +138,11 @@ mod tests {
         let (code, text) = judge(&KvHistory::new(), &Findings { append_log, found, ..Findings::default() });
         assert_eq!(code, FAILED);
         assert!(
-            text.contains("FAIL  1 of 2 acknowledged entries are lost:\n      1.7; in ledger\n"),
+            text.contains("FAIL  1 of 2 acknowledged appends were lost:\n      1.7; in ledger\n"),
             "{text}"
         );
         assert!(
-            text.contains("FAIL  1 of 4 entries are there more than once:\n      1.9; in ledger\n"),
+            text.contains("FAIL  1 of 4 appends were applied more than once:\n      1.9; in ledger\n"),
             "{text}"
         );
     }

@@ -1,4 +1,4 @@
-//! The client workload. Each client runs one operation at a time, and fails over when a server does not answer.
+//! The client workload. Each client runs one operation at a time, and fails over when a server does not respond.
 //!
 //! Some keys are shared by all clients, and `labcheck` checks their history. Others form a single client's *append
 //! log*. At the end, every acknowledged append must be in its log exactly once.
@@ -19,8 +19,8 @@ use super::history::{History, Outcome};
 /// The number of keys that all clients share. The fewer there are, the more conflicts.
 const SHARED_KEYS: u64 = 4;
 
-/// The shares of operations: additions to the client's append log, gets among the others, and puts among the remaining
-/// writes.
+/// The operation mix: the share of appends to the client's append log, of gets among the rest, and of puts among the
+/// remaining writes.
 const APPEND_LOG_SHARE: f64 = 0.3;
 const GETS: f64 = 0.4;
 const PUTS: f64 = 0.2;
@@ -31,23 +31,23 @@ const ENTRIES: usize = 50;
 /// How long to wait before the next server is tried when one is down.
 const DOWN_TIME: Duration = Duration::from_millis(10);
 
-/// How long the cluster may take to answer when a majority is up and connected.
+/// How long the cluster may take to respond when a majority is up and connected.
 pub(super) const RECOVERY_TIME: Duration = Duration::from_secs(30);
 
-/// How long clients may take to finish what they have begun. It is longer than they wait for a server.
+/// How long clients may take to finish their pending operations. It is longer than their timeout.
 const QUIET_TIME: Duration = Duration::from_secs(5);
 
 /// The state that all clients share.
 pub(super) struct Workload {
     pub(super) servers: Vec<SocketAddr>,
     pub(super) record: History,
-    /// Set when the last fault is over.
+    /// Set once the last fault is healed.
     pub(super) stop: AtomicBool,
     /// The average pause between two operations of a client.
     rest: Duration,
-    /// Each client holds it during an operation, so whoever has it alone has the cluster alone.
+    /// Each client holds a read lock during an operation, so the write lock gives exclusive use of the cluster.
     turn: RwLock<()>,
-    /// Numbers the clients. No two have the same name.
+    /// Generates unique client IDs.
     names: AtomicU64,
     /// Numbers the written values, so that none is written twice.
     values: AtomicU64,
@@ -59,10 +59,10 @@ pub(super) struct Client<'a> {
     random: Stream,
     /// The server that it uses; any if there is none.
     home: Option<SocketAddr>,
-    /// The name under which it is recorded. It takes a new one after an operation with an unknown outcome.
+    /// Its ID in the history. It takes a new one after an operation with an unknown outcome.
     name: u64,
     connection: Option<Connection>,
-    /// The operation that was sent last, until its reply is there.
+    /// The operation that is waiting for a reply.
     under_way: Option<OpId>,
 }
 
@@ -79,8 +79,8 @@ impl Workload {
         Workload { servers, record, stop, rest, turn, names, values }
     }
 
-    /// Has the clients finish their operations, and begin no others until the guard is dropped. Returns `None` if they
-    /// do not finish in time.
+    /// Lets the clients finish their operations, and blocks new ones until the guard is dropped. Returns `None` on
+    /// timeout.
     pub(super) fn quiet(&self) -> Option<RwLockWriteGuard<'_, ()>> {
         self.turn.try_write_for(QUIET_TIME)
     }
@@ -96,7 +96,7 @@ impl Workload {
 }
 
 impl<'a> Client<'a> {
-    /// Creates a client that uses any server. The `seed` and its `number` decide what it does.
+    /// Creates a client that uses any server. `seed` and `number` determine its operations.
     pub(super) fn new(load: &'a Workload, seed: u64, number: u64) -> Client<'a> {
         let random = Stream::new(seed, Purpose::Workload, number);
         Client { load, random, home: None, name: load.new_name(), connection: None, under_way: None }
@@ -135,7 +135,7 @@ impl<'a> Client<'a> {
         append_log
     }
 
-    /// Reads a key although a server may just have died; `None` if none answers in time.
+    /// Reads a key, retrying in case a server has just crashed; `None` on timeout.
     pub(super) fn read(&mut self, key: &str) -> Option<String> {
         let end = Instant::now() + RECOVERY_TIME;
         while Instant::now() < end {
@@ -146,7 +146,7 @@ impl<'a> Client<'a> {
         None
     }
 
-    /// Returns a new value. No value is part of another one, so each can be recognized inside a longer one.
+    /// Returns a new value. No value is a substring of another, so each can be recognized inside a longer one.
     pub(super) fn new_value(&self) -> String {
         format!("{}.{};", self.name, self.load.values.fetch_add(1, Ordering::Relaxed))
     }

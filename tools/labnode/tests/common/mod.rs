@@ -1,4 +1,4 @@
-//! Runs clusters with the real program. Each test file uses a part of this.
+//! Runs clusters with the real binary. Each test file uses only some of these helpers.
 #![allow(dead_code)]
 
 use std::io::{BufRead, BufReader, Read, Write};
@@ -13,17 +13,17 @@ use tempfile::TempDir;
 /// The program.
 pub(crate) const LABNODE: &str = env!("CARGO_BIN_EXE_labnode");
 
-/// A running cluster. It ends when this is dropped.
+/// A running cluster. It is killed when this is dropped.
 pub(crate) struct Cluster {
     pub(crate) folder: TempDir,
     supervisor: Child,
-    /// The first port for clients. The ports for peers begin 50 above it.
+    /// The first client port. Peer ports start 50 above it.
     pub(crate) port: u16,
 }
 
 impl Cluster {
     pub(crate) fn start(options: &[&str]) -> Cluster {
-        Cluster::start_in(tempfile::tempdir().expect("there is room"), options)
+        Cluster::start_in(tempfile::tempdir().expect("the disk has space"), options)
     }
 
     /// Starts the cluster in a folder, which may already contain one.
@@ -31,7 +31,7 @@ impl Cluster {
         Cluster::start_with(folder, options, Stdio::inherit())
     }
 
-    /// Starts the cluster in a folder, with somewhere else to write errors to.
+    /// Starts the cluster in a folder, with standard error redirected to `errors`.
     pub(crate) fn start_with(folder: TempDir, options: &[&str], errors: Stdio) -> Cluster {
         let mut command = Command::new(LABNODE);
         command.arg("cluster").args(options).arg("--data").arg(folder.path());
@@ -52,14 +52,14 @@ impl Cluster {
         assert!(sent.expect("it is a program").success());
     }
 
-    /// Gives an order from a second process.
+    /// Runs a control command from a second process.
     pub(crate) fn order(&self, words: &[&str]) -> Output {
         let mut command = Command::new(LABNODE);
         command.arg("cluster").arg("--data").arg(self.folder.path()).args(words);
         command.output().expect("the program runs")
     }
 
-    /// Gives an order that must succeed, and returns its output.
+    /// Runs a control command that must succeed, and returns its output.
     pub(crate) fn obeyed(&self, words: &[&str]) -> String {
         let output = self.order(words);
         assert!(output.status.success(), "{words:?}: {output:?}");
@@ -78,7 +78,7 @@ impl Cluster {
 
     /// Kills the supervisor, as `kill -9` does, and returns the folder.
     pub(crate) fn kill(mut self) -> TempDir {
-        let folder = std::mem::replace(&mut self.folder, tempfile::tempdir().expect("there is room"));
+        let folder = std::mem::replace(&mut self.folder, tempfile::tempdir().expect("the disk has space"));
         drop(self);
         folder
     }
@@ -100,7 +100,7 @@ pub(crate) struct Client {
 impl Client {
     pub(crate) fn connect(port: u16) -> Client {
         let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).expect("the server listens");
-        stream.set_read_timeout(Some(Duration::from_secs(20))).expect("it is a time");
+        stream.set_read_timeout(Some(Duration::from_secs(20))).expect("the timeout is valid");
         Client { stream, received: Vec::new() }
     }
 
@@ -138,11 +138,11 @@ fn in_words(frame: &OwnedFrame) -> String {
     }
 }
 
-/// Waits until `is_so` returns true, for as long as a busy machine may need.
+/// Waits until `is_so` returns true. The timeout allows for a busy machine.
 pub(crate) fn wait_until(what: &str, mut is_so: impl FnMut() -> bool) {
     let begun = Instant::now();
     while !is_so() {
-        assert!(begun.elapsed() < Duration::from_secs(60), "{what}: not after a minute");
+        assert!(begun.elapsed() < Duration::from_secs(60), "{what}: timed out after a minute");
         std::thread::sleep(Duration::from_millis(20));
     }
 }
