@@ -1,5 +1,5 @@
-// Uses a real cluster through three libraries of Node.js, as any program would: staff/ci/cluster calls this with a port.
-// Each has a single connection, and sends requests without waiting for replies.
+// Tests a real cluster through three Node.js client libraries. staff/ci/cluster runs this with a port.
+// Each library uses a single connection, and sends requests without waiting for replies.
 
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";
@@ -13,8 +13,8 @@ const { Batch, GlideClient } = require("@valkey/valkey-glide");
 const host = "127.0.0.1";
 const port = Number(process.argv[2]);
 
-// Each library: how to connect, how to set a key that has no value, how to send a transaction and a pipeline that set a
-// key and get it, and how to close.
+// For each library: how to connect, how to set a key only if it is absent, how to send a transaction and a pipeline
+// that set and get a key, and how to close.
 const libraries = {
   redis: {
     keepsOrder: true,
@@ -36,7 +36,7 @@ const libraries = {
     close: (store) => store.quit(),
   },
   "@valkey/valkey-glide": {
-    // It sends them in any order.
+    // This library may reorder concurrent requests.
     keepsOrder: false,
     connect: () => GlideClient.createClient({ addresses: [{ host, port }], requestTimeout: 10_000 }),
     take: (store, key, value) => store.set(key, value, { conditionalSet: "onlyIfDoesNotExist" }),
@@ -54,13 +54,13 @@ for (const [name, library] of Object.entries(libraries)) {
   assert.equal(await store.get("nobody"), null);
   assert.deepEqual(await library.pipeline(store, key, "two"), ["OK", "two"]);
 
-  // A key that has a value cannot be taken, and whoever counts at the same time gets a number of its own.
+  // SET NX fails on an existing key, and concurrent increments each return a distinct number.
   const taken = [await library.take(store, `${key}: owner`, "me"), await library.take(store, `${key}: owner`, "you")];
   assert.deepEqual(taken, ["OK", null]);
   const counted = await Promise.all(Array.from({ length: 100 }, () => store.incr(`${key}: count`)));
   assert.deepEqual(new Set(counted), new Set(Array.from({ length: 100 }, (_, number) => number + 1)));
 
-  // Requests that are sent without waiting take effect in their order, and the replies come in that order too.
+  // Pipelined requests take effect in order, and the replies arrive in the same order.
   const replies = [];
   for (let number = 0; number < 100; number += 1) {
     replies.push(store.set(key, `${number}`), store.get(key), store.get(key));
@@ -70,7 +70,7 @@ for (const [name, library] of Object.entries(libraries)) {
   const received = await Promise.all(replies);
   if (library.keepsOrder) assert.deepEqual(received, expected);
 
-  // A refusal changes nothing.
+  // A rejected transaction changes nothing.
   const before = await store.get(key);
   await assert.rejects(library.transaction(store, key, "refused"));
   assert.equal(await store.get(key), before);

@@ -1,5 +1,5 @@
-# Helpers for the scripts of CI. Sourcing this file enables strict mode, changes to the root of the checkout, and
-# creates the temporary folder $work. On exit, that folder is removed and the script's background jobs are ended.
+# Helpers for the CI scripts. Sourcing this file enables strict mode, changes to the root of the checkout, and
+# creates the temporary folder $work. On exit, that folder is removed and the script's background jobs are killed.
 # shellcheck shell=bash
 set -euo pipefail
 shopt -s inherit_errexit
@@ -29,7 +29,7 @@ expect_exit() {
     [ "$code" -eq "$1" ] || fail "exit code $code instead of $1: ${*:2}"
 }
 
-# expect_json FILE CONDITION [JQ_OPTION...]: FILE must hold one JSON value, for which the jq condition is true.
+# expect_json FILE CONDITION [JQ_OPTION...]: FILE must contain one JSON value that satisfies the jq condition.
 expect_json() {
     need jq
     jq --exit-status --slurp "${@:3}" "length == 1 and (.[0] | $2)" "$1" >/dev/null ||
@@ -77,7 +77,7 @@ wait_until() {
     done
 }
 
-# need PROGRAM [PACKAGE...]: installs a missing program from Debian's packages, by default the one of its name.
+# need PROGRAM [PACKAGE...]: installs a missing program from Debian packages, by default the package of the same name.
 need() {
     command -v "$1" >/dev/null && return
     [ $# -gt 1 ] || set -- "$1" "$1"
@@ -87,7 +87,7 @@ need() {
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${@:2}" >/dev/null
 }
 
-# from_conda FOLDER ARGUMENT...: installs packages of conda-forge into a new folder.
+# from_conda FOLDER ARGUMENT...: installs conda-forge packages into a new folder.
 from_conda() {
     micromamba create --quiet --yes --prefix "$1" --override-channels --channel conda-forge "${@:2}" >&2
 }
@@ -127,7 +127,7 @@ copy_checkout() {
         tar -c -C "$root" --format=posix --ignore-failed-read --null -T - | tar -x -C "$1"
 }
 
-# seed_target FOLDER: starts a target folder with the checkout's libraries and build scripts. With `copy_checkout`,
+# seed_target FOLDER: populates a target folder with the checkout's libraries and build scripts. With `copy_checkout`,
 # cargo then compiles only what the copy changes.
 seed_target() {
     mkdir -p "$1/debug/deps"
@@ -135,7 +135,7 @@ seed_target() {
     find "$target/debug/deps" -type f -name '*.*' ! -name '*.o' -exec cp -a --reflink=auto -t "$1/debug/deps" {} +
 }
 
-# seed_copy KIT TARGET: seeds a copy of the kit that outlives the run, unless it exists. Its user keeps it up to date.
+# seed_copy KIT TARGET: seeds a copy of the kit that outlives the run, unless it exists. The caller keeps it up to date.
 seed_copy() {
     [ ! -e "$1" ] && [ ! -e "$2/debug" ] || return 0
     copy_checkout "$1"
@@ -159,8 +159,8 @@ expect_no_changes() {
     (cd "$work" && diff -ru committed generated) || fail "these files are out of date; run:" "  cargo lab $*"
 }
 
-# start_cluster COMMAND...: starts a real cluster with its data in $data, and waits until it is up. Its servers listen
-# from $port on. The command fails if one of these ports is taken; set PORT then.
+# start_cluster COMMAND...: starts a real cluster with its data in $data, and waits until it is up. Its ports start at
+# $port. The command fails if one of them is taken; in that case, set PORT.
 start_cluster() {
     port=${PORT:-17100} data=$work/cluster
     "$@" --port "$port" --data "$data" >"$work/cluster.log" &

@@ -1,4 +1,4 @@
-//! Puts the student kit into the program: cargo checks out the whole repository to build it.
+//! Embeds the student kit in the program. This works because cargo checks out the whole repository to build it.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ mod student_kit;
 fn main() {
     let folder = |name: &str| PathBuf::from(env::var_os(name).expect("cargo sets this variable"));
     let package = folder("CARGO_MANIFEST_DIR");
-    let root = package.ancestors().nth(2).expect("the package lies in the kit");
+    let root = package.ancestors().nth(2).expect("the package is in the kit");
     if let Err(why) = write(root, &folder("OUT_DIR")) {
         println!("cargo::error={}", why.replace('\n', " "));
     }
@@ -28,7 +28,8 @@ fn write(root: &Path, out: &Path) -> Result<(), String> {
     for (number, (path, content)) in student_kit::files(root)?.into_iter().enumerate() {
         let file = out.join(number.to_string());
         fs::write(&file, content).map_err(io_error)?;
-        writeln!(table, "    ({path:?}, include_bytes!({file:?})),").expect("a String takes any text");
+        writeln!(table, "    ({path:?}, include_bytes!({file:?})),")
+            .expect("writing to a String cannot fail");
     }
     fs::write(out.join("kit.rs"), table + "]\n").map_err(io_error)
 }

@@ -26,7 +26,7 @@ async function open(file, { width = 1200 } = {}) {
   return { tab, noise };
 }
 
-test("every chapter opens, its pictures are there, and it fits a phone", async () => {
+test("every chapter opens, loads its images, and fits a phone screen", async () => {
   assert.ok(chapters.length >= 40, chapters.join("\n"));
   const { tab, noise } = await open(chapters[0], { width: 400 });
   for (const file of chapters) {
@@ -52,7 +52,7 @@ test("every link leads to a page that has its anchor", async () => {
     for (const link of links.filter((link) => link.startsWith("file:"))) {
       const url = new URL(link);
       const target = fileURLToPath(url.href.split("#")[0]);
-      // Links to files of the kit, such as the table of bugs, hold where the Markdown is read.
+      // Links to files of the kit, such as the table of bugs, work only when the Markdown is read directly.
       if (!target.startsWith(book)) continue;
       assert.ok(existsSync(target), `${file}: ${link}`);
       if (!anchors.has(target)) anchors.set(target, readFileSync(target, "utf8"));

@@ -1,4 +1,4 @@
-// Opens pages in Chromium, and records everything that a page must not do.
+// Opens pages in Chromium, and records unwanted console output and network requests.
 import { createRequire } from "node:module";
 
 const require = createRequire(`${process.env.NODE_PATH}/`);
@@ -8,7 +8,7 @@ export const axeSource = require("axe-core").source;
 
 export const launch = () => chromium.launch({ executablePath: process.env.CHROMIUM });
 
-/** Opens a page. `noise` lists what it wrote to the console and what it asked the network for. */
+/** Opens a page. `noise` lists its console output and its network requests. */
 export async function open(browser, file, { width = 1440, height = 1000, scheme = "light", hash = "" } = {}) {
   const context = await browser.newContext({ viewport: { width, height }, colorScheme: scheme, reducedMotion: "reduce" });
   const tab = await context.newPage();
@@ -16,7 +16,7 @@ export async function open(browser, file, { width = 1440, height = 1000, scheme 
   tab.on("console", (message) => noise.push(message.text()));
   tab.on("pageerror", (error) => noise.push(error.message));
   tab.on("request", (request) => {
-    if (!request.url().startsWith(`file://${file}`)) noise.push(`asks for ${request.url()}`);
+    if (!request.url().startsWith(`file://${file}`)) noise.push(`requested ${request.url()}`);
   });
   await tab.goto(`file://${file}${hash}`);
   await tab.waitForFunction(() => window.page, null, { timeout: 5000 }).catch(() => {
@@ -26,5 +26,5 @@ export async function open(browser, file, { width = 1440, height = 1000, scheme 
   return { tab, noise };
 }
 
-/** Waits until the page has drawn what was asked for. */
+/** Waits until the page has finished rendering. */
 export const settled = (tab) => tab.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));

@@ -1,4 +1,4 @@
-// Measures the page of a busy minute: how long it takes to open, and how smoothly it pans. Uses the median of
+// Measures the page for one minute of a busy cluster: its load time, and how smoothly it pans. Uses the median of
 // three runs. `staff/ci/page/run --measure` calls it.
 import { statSync } from "node:fs";
 
@@ -11,7 +11,7 @@ const [opened, fluent, whole] = [[], [], []];
 for (let round = 0; round < 3; round++) {
   const browser = await launch();
   const tab = await browser.newPage({ viewport: { width: 1440, height: 1000 } });
-  // The page's own clock begins when the browser is told to open it.
+  // The page's clock starts when navigation begins.
   await tab.addInitScript(() => {
     const look = () => requestAnimationFrame(() => {
       if (window.page?.lanes.drawn > 0) window.openedAfter = performance.now();
@@ -22,7 +22,7 @@ for (let round = 0; round < 3; round++) {
   await tab.goto(`file://${file}`);
   await tab.waitForFunction(() => window.openedAfter);
   opened.push(await tab.evaluate(() => window.openedAfter));
-  // Pans by a little with each frame, first with all of the run on the screen, then with a tenth of it.
+  // Pans slightly on each frame, first with the whole run on screen, then with a tenth of it.
   const pan = (frames) => new Promise((done) => {
     let [frame, start] = [0, performance.now()];
     const next = () => {

@@ -1,4 +1,4 @@
-// Tests of the page of `cargo lab view`, on runs that caught bugs. `staff/ci/page/run` makes the pages.
+// Tests of the `cargo lab view` page, on runs that caught bugs. `staff/ci/page/run` generates the pages.
 import assert from "node:assert/strict";
 import { readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { gunzipSync, gzipSync } from "node:zlib";
@@ -13,20 +13,20 @@ const named = (part) => files.find((file) => file.includes(part)) ?? assert.fail
 /** A run with enough events to walk through. */
 const LONG = "K04-3b-retry_after_snapshot";
 
-/** A run with groups, in which a frozen shard takes a write. */
+/** A run with groups, in which a frozen shard accepts a write. */
 const MOVE = "V03-4b-under_load";
 
 let browser;
 before(async () => { browser = await launch(); });
 after(() => browser.close());
 
-test("there are pages of at least six bugs, and each is small", () => {
+test("there are pages for at least seven bugs, and each is small", () => {
   const bugs = new Set(files.map((file) => file.slice(folder.length).split("-")[0]));
   assert.ok(bugs.size >= 7, [...bugs].join(", "));
   for (const file of files) assert.ok(statSync(file).size < 1_000_000, file);
 });
 
-test("every page opens without a request, a word on the console, or too much to draw", async () => {
+test("every page opens without network requests, console output, or too many shapes", async () => {
   for (const file of files) {
     const { tab, noise } = await open(browser, file);
     assert.deepEqual(noise, [], file);
@@ -36,7 +36,7 @@ test("every page opens without a request, a word on the console, or too much to 
   }
 });
 
-test("a failure comes first, with what led to it", async () => {
+test("a page opens on the failure and the events that led to it", async () => {
   for (const file of files) {
     const { tab } = await open(browser, file);
     const seen = await tab.evaluate(() => {
@@ -51,12 +51,12 @@ test("a failure comes first, with what led to it", async () => {
   }
 });
 
-test("the past and the future of an event are those that messages connect", async () => {
+test("an event's causal past and future follow the messages", async () => {
   for (const file of files) {
     const { tab } = await open(browser, file);
     const problem = await tab.evaluate(() => {
       const { run } = page;
-      // A slow and plain way to the same answer: follow one step at a time from the first event.
+      // A slow, naive implementation for comparison: follow one step at a time from the first event.
       const reaches = (from) => {
         const reached = new Set([from]);
         for (let event = from + 1; event < Math.min(run.length, 1500); event++) {
@@ -95,17 +95,17 @@ test("two events are before, after or concurrent", async () => {
     };
     const arrival = run.ends.find((end) => run.kind[end] === KIND.RECEIVED);
     const sent = run.sending[arrival];
-    // Servers start without knowing of each other.
+    // Server starts are causally independent.
     const starts = [...Array(run.length).keys()].filter((event) => run.kind[event] === KIND.STARTED);
     return [relation(sent, arrival), relation(arrival, sent), relation(starts[0], starts[1])];
   });
-  assert.match(relations[0], /came before the second.*over 1 messages/);
-  assert.match(relations[1], /came after/);
+  assert.match(relations[0], /happened before the second.*through 1 messages/);
+  assert.match(relations[1], /happened after/);
   assert.match(relations[2], /concurrent/);
   await tab.context().close();
 });
 
-test("following an index shows the life of that entry and of no other", async () => {
+test("following an index shows only the events of that entry", async () => {
   for (const part of ["S01", "K01-3a-same_request_twice"]) {
     const { tab } = await open(browser, named(part));
     const index = await tab.evaluate(() => page.run.first.find((first, event) => first > 0 && page.run.kind[event] === KIND.APPLIED));
@@ -149,11 +149,11 @@ test("a history from a file shows operations, an order with its values, and the 
   assert.match(await text(), /prove the history illegal/);
   await tab.evaluate(() => page.choose(page.run.file.operations[0].called));
   await settled(tab);
-  assert.match(await text(), /Place 2 of 3 in the longest order that explains it. The value was "b;", and then "b;a;"/);
+  assert.match(await text(), /Position 2 of 3 in the longest partial linearization. The value was "b;" before and "b;a;" after/);
   await tab.context().close();
 });
 
-test("a failure in a move opens on the story of its shard, with room for every step", async () => {
+test("a failure in a migration opens on its shard's history, with room for every step", async () => {
   for (const part of [MOVE, "released-groups"]) {
     const { tab } = await open(browser, named(part));
     const seen = () => tab.evaluate(() => {
@@ -178,7 +178,7 @@ test("a failure in a move opens on the story of its shard, with room for every s
   }
 });
 
-test("a move is in the cards of both groups, even where the test plays them", async () => {
+test("a migration appears in the cards of both groups, even if they are scripted", async () => {
   const { tab } = await open(browser, named("released-groups"));
   const [from, to] = await tab.locator(".card.group dl").allTextContents();
   assert.deepEqual([from, to], ["serves0123567has frozen4", "waits for4567downY0Y1Y2"]);
@@ -187,7 +187,7 @@ test("a move is in the cards of both groups, even where the test plays them", as
   await tab.context().close();
 });
 
-test("a group unfolds into its servers, with their own names and log", async () => {
+test("a group expands into its servers, with their own names and log", async () => {
   const { tab, noise } = await open(browser, named(MOVE));
   const servers = (of) => of.evaluate(() => page.run.names.filter((_, node) => page.run.isServer(node) && page.lanes.lanes[node].height > 0));
   assert.deepEqual(await servers(tab), []);
@@ -208,7 +208,7 @@ test("a group unfolds into its servers, with their own names and log", async () 
   for (const one of [tab, again.tab]) await one.context().close();
 });
 
-test("every shortcut does what the list of keys says", async () => {
+test("every shortcut works as documented", async () => {
   const { tab } = await open(browser, named(LONG));
   const state = () => tab.evaluate(() => ({ event: page.view.event, from: page.view.from, to: page.view.to, focus: document.activeElement.id, help: document.getElementById("helpBox").open, kind: page.run.kind[page.view.event], changes: page.run.changesOf(page.view.event).length }));
   const press = async (key) => {
@@ -247,14 +247,14 @@ test("every shortcut does what the list of keys says", async () => {
   await tab.evaluate(() => document.activeElement.blur());
   assert.equal((await press("?"))[1].help, true);
   assert.equal((await press("Escape"))[1].help, false);
-  // Those who dictate or use switches can turn single letters off.
+  // Users of dictation or switch access can disable single-key shortcuts.
   await tab.evaluate(() => { page.hasSingleKeys = false; });
   const [old, now] = await press("n");
   assert.equal(now.event, old.event);
   await tab.context().close();
 });
 
-test("the list of events can be used by keyboard and by ear", async () => {
+test("the event list works with a keyboard and a screen reader", async () => {
   const { tab } = await open(browser, named(LONG));
   await tab.focus("#events");
   await tab.keyboard.press("ArrowUp");
@@ -268,7 +268,7 @@ test("the list of events can be used by keyboard and by ear", async () => {
   await tab.context().close();
 });
 
-test("the address brings back the same view, with a question", async () => {
+test("the URL restores the view, with a question", async () => {
   const { tab } = await open(browser, named(LONG));
   await tab.evaluate(() => page.choose(300));
   await tab.waitForFunction(() => location.hash.includes("e=300"));
@@ -285,7 +285,7 @@ test("the address brings back the same view, with a question", async () => {
   for (const { context } of [tab, again.tab, chinese.tab].map((one) => ({ context: one.context() }))) await context.close();
 });
 
-test("what a student writes is text, whatever it contains", async () => {
+test("strings from a student's code are rendered as plain text", async () => {
   const page = readFileSync(named("P02-2c-votes_survive"), "utf8");
   const packed = page.match(/id="trace">([^<]*)</)[1];
   const file = JSON.parse(gunzipSync(Buffer.from(packed, "base64")));
@@ -310,7 +310,7 @@ test("what a student writes is text, whatever it contains", async () => {
 test("axe-core finds nothing, light and dark, wide and narrow", async () => {
   for (const [part, scheme, width] of [["P02-2c-votes_survive", "light", 1440], ["K01-3a-same_request_twice", "dark", 1440], ["S01", "light", 400], ["history", "dark", 800], [MOVE, "dark", 1440], ["released-groups", "light", 400]]) {
     const { tab } = await open(browser, named(part), { scheme, width });
-    // The page lets no script in but its own. This one comes from outside of it.
+    // The page allows only its own scripts, so inject this one from outside.
     await tab.evaluate(axeSource);
     const found = await tab.evaluate(() => axe.run({ runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"] }));
     assert.deepEqual(found.violations.map(({ id, nodes }) => `${id}: ${nodes[0].html} ${nodes[0].failureSummary}`), [], `${part}, ${scheme}, ${width}`);

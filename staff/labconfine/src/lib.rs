@@ -20,9 +20,9 @@ pub use self::{Permissions as Openings, confine as put_up};
 /// What confined code may still do.
 #[derive(Clone, Debug, Default)]
 pub struct Permissions {
-    /// Files and folders that it can read.
+    /// Readable files and folders.
     pub read: Vec<PathBuf>,
-    /// Files and folders that it can change.
+    /// Writable files and folders.
     pub write: Vec<PathBuf>,
     /// True if it can start the programs that it can read. They inherit the restrictions.
     pub programs: bool,
@@ -35,7 +35,7 @@ pub struct Permissions {
 ///
 /// # Errors
 ///
-/// If this system does not support it, with the reason.
+/// If this system does not support confinement. The message gives the reason.
 pub fn student_code() -> Result<(), String> {
     let program = std::env::current_exe().map_err(|error| error.to_string())?;
     let libraries = ["/usr/lib", "/usr/lib64", "/lib", "/lib64"].map(PathBuf::from);
@@ -47,7 +47,7 @@ pub fn student_code() -> Result<(), String> {
 ///
 /// # Errors
 ///
-/// If this system does not support it, with the reason.
+/// If this system does not support confinement. The message gives the reason.
 #[cfg(target_os = "linux")]
 pub fn confine(permissions: &Permissions) -> Result<(), String> {
     linux::restrict_files(permissions)?;
@@ -58,8 +58,8 @@ pub fn confine(permissions: &Permissions) -> Result<(), String> {
 ///
 /// # Errors
 ///
-/// Always: only Linux can do it.
+/// Always: confinement requires Linux.
 #[cfg(not(target_os = "linux"))]
 pub fn confine(_permissions: &Permissions) -> Result<(), String> {
-    Err("only Linux can do this".into())
+    Err("this requires Linux".into())
 }

@@ -14,7 +14,7 @@ use seccompiler::{
 
 use crate::Permissions;
 
-/// Linux 6.12. An older kernel supports some of these restrictions, and the others are skipped.
+/// The Landlock ABI of Linux 6.12. On an older kernel, unsupported restrictions are skipped.
 const NEWEST: ABI = ABI::V6;
 
 /// System calls that no confined code needs: they affect other processes, or parts of the kernel with a large
@@ -39,8 +39,9 @@ const FORBIDDEN: [libc::c_long; 17] = [
     libc::SYS_userfaultfd,
 ];
 
-/// System calls that change modes, owners, times and other marks of files. Landlock has no right for them, and needs none
-/// behind bubblewrap. A linker makes programs executable with them, but a test needs none.
+/// System calls that change file metadata: modes, owners, timestamps and extended attributes. Landlock has no access
+/// right for them, which does not matter under bubblewrap. A linker needs them to make programs executable, but a
+/// test does not.
 const MARKS: [libc::c_long; 12] = [
     libc::SYS_fchmod,
     libc::SYS_fchmodat,
@@ -53,7 +54,8 @@ const MARKS: [libc::c_long; 12] = [
     libc::SYS_removexattr,
     libc::SYS_setxattr,
     libc::SYS_utimensat,
-    // `fchmodat2`, which libc does not name on all platforms. It has this number on all that the filter supports.
+    // `fchmodat2`, which libc does not define on all platforms. It has this number on every platform the filter
+    // supports.
     452,
 ];
 
@@ -68,7 +70,7 @@ const OLD_MARKS: [libc::c_long; 6] = [
     libc::SYS_utimes,
 ];
 
-/// Files, TCP, and signals to processes outside.
+/// Restricts file access, TCP, and signals to processes outside the sandbox.
 pub(crate) fn restrict_files(permissions: &Permissions) -> Result<(), String> {
     let reading = AccessFs::from_read(NEWEST);
     let reading = if permissions.programs { reading } else { reading & !AccessFs::Execute };
@@ -82,12 +84,12 @@ pub(crate) fn restrict_files(permissions: &Permissions) -> Result<(), String> {
         .and_then(|rules| rules.restrict_self())
         .map_err(describe)?;
     match status.ruleset {
-        RulesetStatus::NotEnforced => Err("this kernel has no Landlock, or it is switched off".into()),
+        RulesetStatus::NotEnforced => Err("Landlock is missing or disabled in this kernel".into()),
         RulesetStatus::PartiallyEnforced | RulesetStatus::FullyEnforced => Ok(()),
     }
 }
 
-/// System calls.
+/// Restricts system calls.
 pub(crate) fn restrict_calls(permissions: &Permissions) -> Result<(), String> {
     let mut calls: BTreeMap<i64, Vec<SeccompRule>> =
         FORBIDDEN.into_iter().map(|call| (call, Vec::new())).collect();

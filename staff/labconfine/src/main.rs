@@ -20,7 +20,7 @@ fn main() -> ExitCode {
     ExitCode::from(3)
 }
 
-/// Reads the command line; `None` if it is wrong.
+/// Parses the command line; `None` if it is invalid.
 fn read(mut arguments: impl Iterator<Item = OsString>) -> Option<(Permissions, Command)> {
     let mut permissions = Permissions { programs: true, ..Permissions::default() };
     loop {

@@ -1,7 +1,7 @@
-//! Makes student kits.
+//! Builds student kits.
 //!
-//! [`student_kit`] says what is in them, [`check`] keeps answers out of them, and [`write()`] puts one into a new
-//! folder. `cargo lab release` and the program `raftlab` both use this library.
+//! [`student_kit`] defines their contents, [`check`] keeps answers out of them, and [`write()`] writes one to a new
+//! folder. Both `cargo lab release` and the `raftlab` program use this library.
 
 mod output;
 mod skeleton;
@@ -17,7 +17,7 @@ pub use self::student_kit::Files;
 ///
 /// # Errors
 ///
-/// If one of them may hold an answer.
+/// If one of them may contain an answer.
 pub fn check(files: &Files) -> Result<(), Error> {
     for (path, content) in files {
         if !is_students(path) {
@@ -25,7 +25,7 @@ pub fn check(files: &Files) -> Result<(), Error> {
         }
         if let Some(function) = skeleton::first_written(path, &String::from_utf8_lossy(content)) {
             return Err(Error::Usage(format!(
-                "{path} may hold answers, because `{function}` has no `todo!`; restore that file, or add \
+                "{path} may contain answers, because `{function}` has no `todo!`; restore that file, or add \
                  --as-it-is if students are to start with it; nothing was written"
             )));
         }

@@ -14,7 +14,7 @@ use crate::Files;
 ///
 /// # Errors
 ///
-/// If something else is there, or if there is no folder to put it in.
+/// If `place` exists and is not an empty folder, or if its parent does not exist.
 pub fn check_place(place: &Path) -> Result<(), Error> {
     let named = place.display();
     let usage = |why: String| Err(Error::Usage(format!("{why}; nothing was written")));
@@ -43,7 +43,7 @@ pub fn check_place(place: &Path) -> Result<(), Error> {
 /// If a file cannot be written, or if the user interrupts it. In both cases, nothing is left behind.
 pub fn write(place: &Path, files: &Files) -> Result<(), Error> {
     check_place(place)?;
-    // An empty folder stays, because a shell may be in it.
+    // Keep an existing empty folder, because it may be a shell's working directory.
     let is_there = place.is_dir();
     let parent = if is_there { place } else { place.parent().unwrap_or(place) };
     let draft = Draft(parent.join(format!(".raftlab-{}", nonce())));
@@ -60,7 +60,7 @@ pub fn write(place: &Path, files: &Files) -> Result<(), Error> {
     moved.map_err(|error| Error::file("create", place, &error))
 }
 
-/// Moves everything in a folder into another one. If that fails, nothing stays there.
+/// Moves a folder's contents into another folder. On failure, the move is rolled back.
 fn move_content(from: &Path, to: &Path) -> io::Result<()> {
     let mut moved = Vec::new();
     let mut move_all = || {
@@ -73,7 +73,7 @@ fn move_content(from: &Path, to: &Path) -> io::Result<()> {
     };
     let result = move_all();
     if result.is_err() {
-        // Back into the draft, which is removed.
+        // Move them back into the draft, which is then removed.
         moved.iter().for_each(|name| drop(fs::rename(to.join(name), from.join(name))));
     }
     result
@@ -84,7 +84,7 @@ struct Draft(PathBuf);
 
 impl Drop for Draft {
     fn drop(&mut self) {
-        // After a success it is empty or gone.
+        // After a successful write, it is empty or gone.
         let _ = fs::remove_dir_all(&self.0);
     }
 }
@@ -113,7 +113,7 @@ mod tests {
             assert_eq!(fs::read(place.join("a/b")).unwrap(), b"1");
             assert!(write(place, &files).unwrap_err().to_string().contains("is not empty"));
         }
-        // A file cannot be a folder, too.
+        // `a` cannot be both a file and a folder.
         let wrong = Files::from([("a".to_owned(), Vec::new()), ("a/b".to_owned(), Vec::new())]);
         let never = folder.path().join("never");
         assert!(write(&never, &wrong).is_err());

@@ -1,9 +1,10 @@
-//! Distinguishes an untouched skeleton from a file that somebody has begun to edit.
+//! Distinguishes an untouched skeleton from an edited file.
 
 /// The functions that are complete in the skeletons.
 const GIVEN: [&str; 3] = ["make", "fmt", "parse"];
 
-/// Those that are given in a single file, by how their signatures begin: elsewhere, students write some of these names.
+/// Functions that are complete only in one file, by signature prefix. In other files, students implement functions
+/// with some of these names.
 const GIVEN_IN: [(&str, &[&str]); 5] = [
     ("labshard/src/controller.rs", &["newest("]),
     ("labshard/src/remote.rs", &["new(", "add(", "get(", "newest("]),
@@ -12,7 +13,7 @@ const GIVEN_IN: [(&str, &[&str]); 5] = [
     ("labshard/src/shards.rs", &["apply(", "execute(&self", "install(&self", "freeze(&self", "delete(&self"]),
 ];
 
-/// The first function of a student's file that has no `todo!`, so that it may hold an answer.
+/// The first function in a student's file that has no `todo!`, and may therefore contain an answer.
 pub(super) fn first_written<'a>(path: &str, text: &'a str) -> Option<&'a str> {
     let given_here = GIVEN_IN.iter().filter(|(file, _)| *file == path).flat_map(|(_, starts)| *starts);
     let code = |line: &&str| !line.trim_start().starts_with("//");

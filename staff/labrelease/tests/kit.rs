@@ -1,4 +1,4 @@
-//! The kit that students get, as a whole. `staff/ci/release` builds it and tries it.
+//! Tests of the student kit as a whole. `staff/ci/release` builds and exercises it.
 
 use std::fs;
 use std::path::Path;
@@ -7,25 +7,25 @@ use std::process::Command;
 use labrelease::{Files, student_kit};
 
 fn kit() -> Files {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the package lies in the kit");
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the package is in the kit");
     student_kit::files(root).expect("the kit can be read, and is free of the reference")
 }
 
 #[test]
 fn students_begin_with_skeletons() {
     let mut files = kit();
-    labrelease::check(&files).expect("nobody has begun to work in this kit");
+    labrelease::check(&files).expect("the skeletons are untouched");
     let file = files.get_mut("labkv/src/server.rs").expect("students write it");
     let text = String::from_utf8(file.clone()).expect("it is text");
-    *file = text.replace("todo!(\"3A: put the get", "panic!(\"").into_bytes();
+    *file = text.replace("todo!(\"3A: send the get", "panic!(\"").into_bytes();
     let said = labrelease::check(&files).expect_err("a function is written").to_string();
-    assert!(said.starts_with("labkv/src/server.rs may hold answers, because `get`"), "{said}");
+    assert!(said.starts_with("labkv/src/server.rs may contain answers, because `get`"), "{said}");
 }
 
-/// Cargo would not change the list of crates, which `--locked` forbids and `cargo lab doctor` reports.
+/// Cargo must not need to change the lock file: `--locked` forbids that, and `cargo lab doctor` reports it.
 #[test]
 fn cargo_accepts_the_lock_file() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let (place, files) = (folder.path().join("kit"), kit());
     labrelease::write(&place, &files).expect("it can be written");
     let mut cargo = Command::new(env!("CARGO"));

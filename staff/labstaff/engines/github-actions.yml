@@ -1,10 +1,10 @@
-# Grades a class on GitHub's machines. Copy it to .github/workflows/grade-class.yml in a private repository that holds the kit,
-# and the submissions in the folder `submissions`. The secret RAFTLAB_SECRET, any text, decides the hidden seeds.
+# Grades a class on GitHub Actions. Copy this to .github/workflows/grade-class.yml in a private repository that contains the
+# kit, and the submissions in the folder `submissions`. The secret RAFTLAB_SECRET (any text) determines the hidden seeds.
 name: Grade the class
 on: workflow_dispatch
 defaults:
   run:
-    # Without this, a command fails unnoticed if it is followed by a pipe.
+    # Enables pipefail: otherwise a command that is followed by a pipe fails unnoticed.
     shell: bash
 jobs:
   grade:

@@ -1,6 +1,6 @@
 # Grades a class as an indexed Job. Change the image, the number of shards (three places) and the volume:
 #   kubectl apply -f kubernetes.yaml && kubectl wait --for=condition=complete --timeout=4h job/raftlab
-# Then run `cargo lab collect` on the results. The image holds Rust, bubblewrap and the kit in /kit.
+# Then run `cargo lab collect` on the results. The image must contain Rust, bubblewrap, and the kit in /kit.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -20,7 +20,7 @@ spec:
           env:
             - name: SHARDS
               value: "16"
-          # Its number counts from 0, and shards from 1.
+          # Job indexes start at 0, and shards at 1.
           command: ["/bin/sh", "-c"]
           args:
             - cargo lab grade /class/submissions --shard "$((JOB_COMPLETION_INDEX + 1))/$SHARDS" --out /class/results

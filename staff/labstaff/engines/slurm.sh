@@ -5,12 +5,13 @@
 #SBATCH --time=04:00:00
 #SBATCH --open-mode=append
 #SBATCH --output=raftlab-%a.log
-# Grades a class as a Slurm job array. Run it in the kit's folder; both folders must be there on all nodes:
+# Grades a class as a Slurm job array. Run it in the kit's folder; both folders must be accessible from all nodes:
 #   sbatch --array=1-16 staff/labstaff/engines/slurm.sh SUBMISSIONS RESULTS
 #   cargo lab collect RESULTS
-# A task that is started again goes on where it stopped. `collect` names the shards that are missing; for 3 and 17 of 20:
+# A restarted task resumes where it stopped. `collect` lists missing shards; to rerun shards 3 and 17 of 20:
 #   SHARDS=20 sbatch --array=3,17 staff/labstaff/engines/slurm.sh SUBMISSIONS RESULTS
-# `--exclusive` reserves all cores, and `--mem=0` all memory. A task uses all cores of its node, so a node has one at a time, and builds the kit only for the first.
+# `--exclusive` reserves all cores, and `--mem=0` all memory. A task uses all cores of its node, so each node runs one task
+# at a time, and builds the kit only once.
 set -euo pipefail
 submissions=$1 results=$2
 shards=${SHARDS:-$SLURM_ARRAY_TASK_COUNT}

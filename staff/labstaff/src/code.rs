@@ -1,4 +1,4 @@
-//! The code that only the staff can grade: everything that includes the reference.
+//! The code selections that only the staff can grade: those that include the reference.
 
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
@@ -23,7 +23,7 @@ pub(crate) const SOLUTION: Code = Code {
     about_given: "",
 };
 
-/// For each lab, the student's code on the reference of that lab and of those below it.
+/// For each lab, the student's code on top of the reference for that lab and the labs below it.
 static ON_REFERENCE: LazyLock<Vec<Code>> = LazyLock::new(|| labs().iter().map(on_reference_of).collect());
 
 fn on_reference_of(lab: &'static Lab) -> Code {
@@ -32,7 +32,7 @@ fn on_reference_of(lab: &'static Lab) -> Code {
     let features: Vec<String> = given.iter().map(|lab| format!("reference-{}", lab.short_name())).collect();
     let about_given = match next_lab(lab) {
         Some(next) if ids.len() == 1 => format!("\nThe {} ran on the reference {title}.\n", next.title),
-        Some(next) => format!("\nLab {} ran on the reference of labs {}.\n", next.id, ids.join(" and ")),
+        Some(next) => format!("\nLab {} ran on the reference for labs {}.\n", next.id, ids.join(" and ")),
         None => String::new(),
     };
     Code {
@@ -67,8 +67,8 @@ pub(crate) fn is_optional_lab(catalog: &Catalog, id: &str) -> bool {
 
 /// True if `test` can run the code in `file`, which is a path in the kit.
 ///
-/// A lab's reference is used by that lab and those above it. The exception is a file that a later stage adds to its lab,
-/// such as the lock: only the stages that name it use it.
+/// A lab's reference is used by that lab and the labs above it. The exception is a file that a later stage adds to
+/// its lab, such as the lock, which is used only by the stages that name it.
 pub(crate) fn uses_file(catalog: &Catalog, test: &Test, file: &Path) -> bool {
     let Some(lab) = catalog.labs.iter().find(|lab| file.starts_with(reference_of(lab))) else { return true };
     let module = format!("{}/{}", lab.source(), name_of(file));
@@ -83,7 +83,7 @@ pub(crate) fn uses_file(catalog: &Catalog, test: &Test, file: &Path) -> bool {
 /// The values of `--raft` and `--kv`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Whose {
-    /// The staff's.
+    /// The staff's implementation.
     Reference,
 }
 
@@ -95,7 +95,7 @@ pub(crate) fn code(solution: bool, raft: Option<Whose>, kv: Option<Whose>) -> Co
         (Some(Whose::Reference), None) => "raft",
         (None, None) => return Code::STUDENT,
     };
-    // Without that lab in the catalogue, everything is given, and `check` refuses every test.
+    // If the catalogue lacks that lab, all code comes from the reference, and `check` rejects every test.
     ON_REFERENCE[labs().iter().position(|lab| lab.short_name() == given).unwrap_or(labs().len() - 1)]
 }
 
@@ -104,7 +104,7 @@ fn is_judged_by(code: Code, test: &Test) -> bool {
     code == SOLUTION || up_to_lab(test.lab()).iter().any(|lab| code.given_for(lab).is_none())
 }
 
-/// Refuses a test that cannot grade `code`.
+/// Rejects a test that cannot grade `code`.
 pub(crate) fn check(code: Code, test: &Test) -> Result<(), Error> {
     match up_to_lab(test.lab()).last() {
         Some(lab) if !is_judged_by(code, test) => {
@@ -117,8 +117,8 @@ pub(crate) fn check(code: Code, test: &Test) -> Result<(), Error> {
     }
 }
 
-/// The tests that `names` select for `code`. Without names, these are the ones that count and can grade it, or the
-/// further ones if no others can.
+/// The tests that `names` select for `code`. Without names, these are the required tests that can grade it, or the
+/// optional tests if no required one can.
 ///
 /// # Errors
 ///
@@ -153,7 +153,7 @@ mod tests {
         assert_eq!(
             texts(code(false, None, Some(Whose::Reference))),
             "student on the reference service| --kv reference|reference-raft,reference-kv|\
-             Lab 4 ran on the reference of labs 2 and 3."
+             Lab 4 ran on the reference for labs 2 and 3."
         );
     }
 

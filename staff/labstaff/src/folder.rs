@@ -1,4 +1,4 @@
-//! Listing the files and folders in a folder.
+//! Lists the contents of folders.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -25,7 +25,7 @@ pub(crate) fn entries(folder: &Path) -> Result<Vec<PathBuf>, Error> {
     below(folder).max_depth(1).into_iter().map(|entry| Ok(readable(entry)?.into_path())).collect()
 }
 
-/// The name of a file or folder, without its ending.
+/// The name of a file or folder, without its extension.
 pub(crate) fn name_of(file: &Path) -> String {
     file.file_stem().unwrap_or_default().to_string_lossy().into_owned()
 }

@@ -4,7 +4,7 @@ use lab::build::Binaries;
 use lab::kit::Kit;
 use lab::students::labs;
 
-/// From this many seeds on, faster runs repay a slower build.
+/// The number of seeds at which faster runs outweigh a slower build.
 const LONG_SWEEP: u64 = 200;
 
 /// Overrides of cargo's `dev` profile. Cargo keeps the builds of all of them side by side.
@@ -44,7 +44,7 @@ impl Profile {
     }
 }
 
-/// The same programs, told not to shrink a failure or to write its full report.
+/// The same binaries, configured not to shrink a failure or write its full report.
 pub(crate) fn verdicts_only(binaries: &Binaries) -> Binaries {
     binaries.with_variable("LAB_VERDICT_ONLY", "1")
 }

@@ -7,7 +7,7 @@ const NAMES_SHOWN: usize = 3;
 
 /// Prints a line to standard error.
 pub(crate) fn say(text: &str) {
-    // If standard error is closed, nobody needs the message.
+    // Ignore the error if standard error is closed.
     let _ = writeln!(anstream::stderr(), "{text}");
 }
 

@@ -1,10 +1,10 @@
-//! A work tree: a copy of the kit that submissions and bugs are laid over.
+//! A work tree: a copy of the kit on which submissions and bugs are overlaid.
 //!
-//! All code from outside the kit is graded this way: the copy is made equal to the kit, the code is laid over
-//! it, and the result is built and run like the kit. The kit is read once, and a work tree is sealed before
-//! its programs run, so a run that tampers with files is noticed and never affects the next one. A file is
-//! written only if its content differs, and then gets the current time. So cargo rebuilds exactly what has
-//! changed, whatever time a submitted file claims.
+//! All code from outside the kit is graded this way: the copy is reset to match the kit, the code is overlaid, and
+//! the result is built and run like the kit. The kit is read once, and a work tree is sealed before its programs run,
+//! so tampering with files is detected and never affects the next run. A file is written only if its content differs,
+//! and then gets the current time. Cargo therefore rebuilds exactly what has changed, whatever timestamp a submitted
+//! file has.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
@@ -60,8 +60,7 @@ impl Overlay {
 /// A copy of the kit.
 #[derive(Debug)]
 pub(crate) struct WorkTree {
-    /// The kit's own files, by their path in it. They are read once, so that nothing that runs can change
-    /// them.
+    /// The kit's own files, by relative path. They are read once, so that graded code cannot change them.
     original: BTreeMap<PathBuf, Vec<u8>>,
     copy: Kit,
     /// Keeps other processes out until this one ends.
@@ -69,8 +68,8 @@ pub(crate) struct WorkTree {
 }
 
 impl WorkTree {
-    /// The work tree of `kit`, without some of its files and folders. It is always in the same place, so that
-    /// it is built from scratch only once. While another process uses it, this waits.
+    /// The work tree of `kit`, without some of its files and folders. Its location is fixed, so that it is built from
+    /// scratch only once. Blocks while another process is using it.
     ///
     /// # Errors
     ///
@@ -87,7 +86,7 @@ impl WorkTree {
     pub(crate) fn replica(&self, number: usize) -> Result<WorkTree, Error> {
         let folder = self.copy.root().with_file_name(format!("replica-{number}"));
         if !folder.exists() {
-            // An interrupted copy must not pass for a complete one.
+            // An interrupted copy must not be mistaken for a complete one.
             let draft = folder.with_extension("partial");
             copy_with_times(self.copy.root(), &draft.join("work"))?;
             copy_with_times(self.copy.target(), &draft.join("target"))?;
@@ -102,7 +101,7 @@ impl WorkTree {
         &self.original
     }
 
-    /// A hash of the kit, without the rules for late work: those apply to results that are there already.
+    /// A hash of the kit, excluding the late policy, which is applied to existing results.
     pub(crate) fn hash(&self) -> String {
         const LATE: [&str; 4] =
             ["free_late_days", "percent_per_late_day", "free_attempts", "percent_per_attempt"];
@@ -149,7 +148,7 @@ impl WorkTree {
                 continue;
             }
             let path = entry.into_path();
-            let metadata = path.symlink_metadata().map_err(|error| Error::file("look at", &path, &error))?;
+            let metadata = path.symlink_metadata().map_err(|error| Error::file("inspect", &path, &error))?;
             let (length, modified) = (metadata.len(), metadata.modified().ok());
             seal.0.insert(path, Stamp { length, modified, changed: changed(&metadata) });
         }
@@ -168,7 +167,7 @@ impl WorkTree {
 
 /// Reads the files of a kit, except some files and folders. They are keyed by their path in it.
 pub(crate) fn read_kit(kit: &Kit, without: &[PathBuf]) -> Result<BTreeMap<PathBuf, Vec<u8>>, Error> {
-    let path_in_kit = |path: &Path| path.strip_prefix(kit.root()).expect("it lies in the kit").to_owned();
+    let path_in_kit = |path: &Path| path.strip_prefix(kit.root()).expect("it is in the kit").to_owned();
     let is_part = |path: &Path| {
         let inside = path_in_kit(path);
         path != kit.target() && !NOT_COPIED.map(Path::new).contains(&&*inside) && !without.contains(&inside)
@@ -192,7 +191,7 @@ pub(crate) fn read_kit(kit: &Kit, without: &[PathBuf]) -> Result<BTreeMap<PathBu
 fn copy_with_times(from: &Path, to: &Path) -> Result<(), Error> {
     for entry in below(from).into_iter().filter_entry(|entry| entry.file_name() != "incremental") {
         let entry = readable(entry)?;
-        let target = to.join(entry.path().strip_prefix(from).expect("it lies in the folder"));
+        let target = to.join(entry.path().strip_prefix(from).expect("it is in the folder"));
         let copy = || {
             fs::create_dir_all(target.parent().unwrap_or(to))?;
             fs::copy(entry.path(), &target)?;
@@ -238,8 +237,8 @@ fn changed(_metadata: &fs::Metadata) -> Option<(i64, i64)> {
     None
 }
 
-/// Waits until no other process uses the work tree in `folder`, and keeps all others out. The system releases
-/// the lock when this process ends, however it ends. Returns `None` on a file system that has no locks.
+/// Acquires an exclusive lock on the work tree in `folder`, waiting if necessary. The system releases the lock when
+/// this process exits, for whatever reason. Returns `None` on a file system without locks.
 fn lock(folder: &Path) -> Result<Option<File>, Error> {
     fs::create_dir_all(folder).map_err(|error| Error::file("create", folder, &error))?;
     let path = folder.join("lock");
@@ -280,7 +279,7 @@ fn remove_unwanted(root: &Path, wanted: &BTreeMap<&Path, &[u8]>) -> Result<(), E
         let path = entry.path();
         let removed = if entry.file_type().is_dir() {
             fs::remove_dir(path)
-        } else if !wanted.contains_key(path.strip_prefix(root).expect("it lies in the folder")) {
+        } else if !wanted.contains_key(path.strip_prefix(root).expect("it is in the folder")) {
             fs::remove_file(path)
         } else {
             continue;
@@ -349,7 +348,7 @@ mod tests {
         let seal = tree.seal().unwrap();
         assert_eq!(tree.seal().unwrap().first_change_since(&seal), None);
 
-        // A file is restored with its times.
+        // Tamper with a file, and restore its modification time.
         let modified = built.metadata().unwrap().modified().unwrap();
         fs::write(&built, "BUILT").unwrap();
         fs::File::options().append(true).open(&built).unwrap().set_modified(modified).unwrap();

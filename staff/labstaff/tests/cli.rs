@@ -13,7 +13,7 @@ use insta::assert_snapshot;
 
 use support::{code, copy_of_the_kit, hand_in, lab, lab_in, listing, path, read, refusal, workspace};
 
-/// True once the process has started another, so that its own start is behind it.
+/// True once the process has spawned a child, which shows that its startup is complete.
 #[cfg(target_os = "linux")]
 fn has_started_another(process: u32) -> bool {
     let children = fs::read_to_string(format!("/proc/{process}/task/{process}/children"));
@@ -34,7 +34,7 @@ fn an_interrupted_run_says_so_and_saves_nothing() {
     while !has_started_another(child.id()) {
         std::thread::sleep(Duration::from_millis(5));
     }
-    // However far it has come when the signal arrives, it ends; so it is sent until it does.
+    // The process must exit at whatever point the signal arrives, so keep sending it until it does.
     while child.try_wait().expect("it can be waited for").is_none() {
         std::thread::sleep(Duration::from_millis(200));
         let _ = Command::new("kill").args(["-INT", &child.id().to_string()]).status();
@@ -58,7 +58,7 @@ fn lab_2_is_not_graded_on_the_reference_raft() {
 
 #[test]
 fn what_is_no_folder_of_submissions_is_refused() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let class = folder.path().join("class");
     let refused = |class: &Path, more: &[&str]| {
         let output = lab(&[&["grade", path(class)], more].concat());
@@ -66,7 +66,7 @@ fn what_is_no_folder_of_submissions_is_refused() {
         refusal(&output).replace(path(&real), "TEMP").replace(path(folder.path()), "TEMP")
     };
     assert_snapshot!(refused(&class, &[]));
-    fs::create_dir(&class).expect("a folder can be made");
+    fs::create_dir(&class).expect("a folder can be created");
     assert_snapshot!(refused(&class, &[]));
     hand_in(&class, "grades", &[("raft.rs", "")]);
     assert_snapshot!(refused(&class, &[]));
@@ -78,7 +78,7 @@ fn what_is_no_folder_of_submissions_is_refused() {
 
 #[test]
 fn a_student_kit_has_what_students_need_and_nothing_of_the_staffs() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let kit = folder.path().join("kit");
     let output = lab(&["release", path(&kit)]);
     assert_eq!(code(&output), 0, "{}", String::from_utf8_lossy(&output.stderr));
@@ -91,7 +91,7 @@ fn a_student_kit_has_what_students_need_and_nothing_of_the_staffs() {
         let text = String::from_utf8_lossy(&bytes).to_lowercase();
         let is_free =
             !text.contains("staff/solutions/") && !text.contains("--solution") && !text.contains("release: ");
-        assert!(is_free && !text.contains("\"solution\""), "{file} speaks of what is not there");
+        assert!(is_free && !text.contains("\"solution\""), "{file} mentions staff-only content");
     }
     let left =
         files.iter().find(|file| ["staff/", ".ci/", ".git/"].iter().any(|folder| file.starts_with(folder)));
@@ -114,7 +114,7 @@ fn a_student_kit_has_what_students_need_and_nothing_of_the_staffs() {
 
 #[test]
 fn a_kit_for_lab_3_has_the_reference_raft_in_the_place_of_the_empty_one() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
     // An existing empty folder will do.
     let output = lab(&["release", path(folder.path()), "--with-reference-raft"]);
     assert_eq!(code(&output), 0, "{}", String::from_utf8_lossy(&output.stderr));
@@ -123,7 +123,9 @@ fn a_kit_for_lab_3_has_the_reference_raft_in_the_place_of_the_empty_one() {
         files.iter().filter(|file| file.starts_with("labraft/src/raft")).cloned().collect();
     let reference = listing(&workspace().join("staff/solutions/raft"));
     assert_eq!(raft, reference.iter().map(|file| format!("labraft/src/raft/{file}")).collect::<Vec<_>>());
-    assert!(read(&folder.path().join("README.md")).contains("this kit has a complete Raft in it"));
+    assert!(
+        read(&folder.path().join("README.md")).contains("this kit includes a complete Raft implementation")
+    );
     assert!(!files.iter().any(|file| file.starts_with("staff/")));
     let hint = in_student_kit(folder.path(), &["hint"]);
     assert!(String::from_utf8_lossy(&hint.stdout).starts_with("Hints for task 1 of 3A"), "{hint:?}");
@@ -131,7 +133,7 @@ fn a_kit_for_lab_3_has_the_reference_raft_in_the_place_of_the_empty_one() {
 
 #[test]
 fn a_kit_can_start_at_any_lab_of_the_catalogue() {
-    let [named, by_flag, unknown] = [(); 3].map(|()| tempfile::tempdir().expect("a folder can be made"));
+    let [named, by_flag, unknown] = [(); 3].map(|()| tempfile::tempdir().expect("a folder can be created"));
     assert_eq!(code(&lab(&["release", path(named.path()), "--start-at", "4"])), 0);
     assert_eq!(code(&lab(&["release", path(by_flag.path()), "--with-reference-kv"])), 0);
     assert_eq!(read(&named.path().join("kit-files.txt")), read(&by_flag.path().join("kit-files.txt")));
@@ -139,14 +141,14 @@ fn a_kit_can_start_at_any_lab_of_the_catalogue() {
     assert!(listing(unknown.path()).is_empty());
 }
 
-/// Runs the command in a student kit, apart from the grades that other tests have left.
+/// Runs the command in a student kit, isolated from the grades that other tests leave behind.
 fn in_student_kit(kit: &Path, arguments: &[&str]) -> Output {
     lab_in(kit, arguments).env_remove("CARGO_TARGET_DIR").output().expect("the command can be run")
 }
 
 #[test]
 fn a_kit_for_lab_4_has_the_reference_of_the_labs_below_and_counts_its_stages() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let kit = folder.path();
     let output = lab(&["release", path(kit), "--with-reference-kv"]);
     assert_eq!(code(&output), 0, "{output:?}");
@@ -165,7 +167,7 @@ fn a_kit_for_lab_4_has_the_reference_of_the_labs_below_and_counts_its_stages() {
 
 #[test]
 fn lab_4_is_handed_in_once_it_is_touched_and_does_not_hold_the_others_back() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let kit = folder.path();
     assert_eq!(code(&lab(&["release", path(kit)])), 0);
     let submit = || {
@@ -182,7 +184,7 @@ fn lab_4_is_handed_in_once_it_is_touched_and_does_not_hold_the_others_back() {
 
 #[test]
 fn a_student_kit_is_not_written_over_anything_nor_from_a_kit_with_answers_in_it() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let refused = |kit: &Path, place: &Path, expected: i32, words: &str| {
         let output = lab_in(kit, &["release", path(place)]).output().expect("the command can be run");
         let text = refusal(&output);
@@ -194,7 +196,7 @@ fn a_student_kit_is_not_written_over_anything_nor_from_a_kit_with_answers_in_it(
     refused(&workspace(), &full, 2, "is not empty; name a new folder");
     refused(&workspace(), &full.join("file"), 2, "already exists and is not a folder");
     refused(&workspace(), &full.join("no/kit"), 2, "there is no folder");
-    refused(&workspace(), &workspace().join("kit"), 2, "lies in this kit");
+    refused(&workspace(), &workspace().join("kit"), 2, "is inside this kit");
 
     let place = folder.path().join("kit");
     let copy = copy_of_the_kit();
@@ -210,14 +212,19 @@ fn a_student_kit_is_not_written_over_anything_nor_from_a_kit_with_answers_in_it(
     fs::write(&handout, "").expect("it can be written");
     let file = copy.path().join("labraft/src/raft.rs");
     fs::write(&file, read(&file) + "fn answer() -> u32 {\n    42\n}\n").expect("it can be written");
-    refused(copy.path(), &place, 2, "labraft/src/raft.rs may hold answers, because `answer` has no `todo!`");
+    refused(
+        copy.path(),
+        &place,
+        2,
+        "labraft/src/raft.rs may contain answers, because `answer` has no `todo!`",
+    );
     refused(copy.path(), &folder.path().join("kit.zip"), 2, "restore that file, or add --as-it-is");
     assert_eq!(listing(folder.path()), ["full/file"]);
 }
 
 #[test]
 fn the_same_kit_gives_the_same_archive() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
     for name in ["kit.tar.gz", "kit.zip"] {
         let (first, second) = (folder.path().join(name), folder.path().join(format!("again-{name}")));
         for archive in [&first, &second] {

@@ -1,8 +1,8 @@
-//! Checks the direction of imports: no folder names what ARCHITECTURE.md forbids it to name, and no large
-//! circle of files import each other. In `lab` and `labstaff`, there is no cycle at all.
+//! Checks the direction of imports: no folder uses what ARCHITECTURE.md forbids, and there is no large import cycle.
+//! In `lab` and `labstaff`, there is no cycle at all.
 //!
-//! Every source file of a package is parsed. A file imports another if one of its `use` lines, or a path in
-//! its code, leads to an item defined there. Re-exports on the way do not count.
+//! Every source file of a package is parsed. A file imports another if one of its `use` lines, or a path in its code,
+//! resolves to an item defined there. Intermediate re-exports do not count.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -13,15 +13,15 @@ use syn::punctuated::Punctuated;
 use syn::visit::{self, Visit};
 use syn::{Item, UseTree, Visibility};
 
-/// The most files of a package that may import each other in a circle.
+/// The maximum number of files in an import cycle.
 const CIRCLE_MAX: usize = 3;
 
-/// The most files that `lab` and `labstaff` may have directly in `src`.
+/// The maximum number of files that `lab` and `labstaff` may have directly in `src`.
 const LOOSE_FILES_MAX: usize = 8;
 
 /// The kit's own folder.
 fn kit() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the package lies in the kit").into()
+    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the package is in the kit").into()
 }
 
 /// The crates of the workspace, by the names of their folders. Parsing them takes seconds, so the tests share the result.
@@ -43,10 +43,7 @@ fn crates() -> BTreeMap<String, Crate> {
 fn no_large_circle_of_files_import_each_other() {
     for (package, modules) in CRATES.iter() {
         let circle = largest_circle(&modules.imports());
-        assert!(
-            circle.len() <= CIRCLE_MAX,
-            "{package}: these files import each other in a circle: {circle:#?}"
-        );
+        assert!(circle.len() <= CIRCLE_MAX, "{package}: these files form an import cycle: {circle:#?}");
     }
 }
 
@@ -113,9 +110,9 @@ type Names = Vec<String>;
 struct Module {
     file: PathBuf,
     items: BTreeSet<String>,
-    /// The names that `use` lines bring in, with the paths that they stand for.
+    /// The names that `use` lines import, with the paths that they resolve to.
     imports: BTreeMap<String, Names>,
-    /// The modules from which everything is imported.
+    /// The modules that are glob-imported.
     globs: Vec<Names>,
     /// Every path in the module's code that could lead to another file.
     named: BTreeSet<Names>,
@@ -128,7 +125,7 @@ impl Crate {
     /// Parses the crate whose root is `root`.
     fn read(root: &Path) -> Crate {
         let mut modules = Crate(BTreeMap::new());
-        let folder = root.parent().expect("a crate's root lies in a folder");
+        let folder = root.parent().expect("a crate's root is in a folder");
         modules.read_file(Vec::new(), root, folder);
         modules
     }
@@ -177,8 +174,7 @@ impl Crate {
         if depth > DEPTH_MAX {
             return None;
         }
-        // The path begins with modules, followed by a name in the last of them, which may itself be a
-        // module's.
+        // The path consists of modules followed by a name in the last of them, which may itself be a module.
         let lengths = (0..path.len()).rev().filter(|&length| self.0.contains_key(&path[..length]));
         lengths.into_iter().find_map(|length| self.defined_in(&path[..length], &path[length..], depth))
     }
@@ -269,7 +265,7 @@ impl<'ast> Visit<'ast> for Paths<'_> {
     }
 }
 
-/// A path that begins with `crate`, `self` or `super`, from the root of the crate; `None` for any other.
+/// Resolves a path that starts with `crate`, `self` or `super` relative to the crate root; `None` for any other.
 fn absolute(at: &[String], path: &[String]) -> Option<Names> {
     let (first, rest) = path.split_first()?;
     let (mut base, mut rest) = match first.as_str() {
@@ -308,10 +304,10 @@ fn is_test_only(attributes: &[syn::Attribute]) -> bool {
     })
 }
 
-/// Finds the file of `mod name;`, declared in a file whose modules lie in `folder`, and the folder of its own
-/// modules.
+/// Finds the file for `mod name;`, declared in a file whose submodules are in `folder`, and the folder of its own
+/// submodules.
 fn file_of(name: &str, attributes: &[syn::Attribute], folder: &Path) -> (PathBuf, PathBuf) {
-    // The reference is the module of a student's crate if a feature asks for it.
+    // A feature can substitute the reference for the module in a student's crate.
     let conditional = |attribute: &syn::Attribute| {
         let read = Punctuated::<syn::Meta, syn::Token![,]>::parse_terminated;
         attribute.path().is_ident("cfg_attr").then(|| attribute.parse_args_with(read).ok()).flatten()
@@ -322,7 +318,7 @@ fn file_of(name: &str, attributes: &[syn::Attribute], folder: &Path) -> (PathBuf
         && let syn::Expr::Lit(syn::ExprLit { lit: syn::Lit::Str(path), .. }) = &given.value
     {
         let file = folder.join(path.value());
-        let folder = file.parent().expect("a file lies in a folder").to_path_buf();
+        let folder = file.parent().expect("a file is in a folder").to_path_buf();
         return (file, folder);
     }
     let alone = folder.join(format!("{name}.rs"));

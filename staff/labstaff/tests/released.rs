@@ -1,5 +1,5 @@
-//! Files that users stored with earlier releases open whole. They are in `staff/released`, as commit 3866796 wrote them, or
-//! the first commit that had their format.
+//! Files that users stored with earlier releases can still be read in full. They are in `staff/released`, as written
+//! by commit 3866796 or by the first commit that had their format.
 
 #[path = "../../../tools/lab/tests/support/mod.rs"]
 mod support;
@@ -9,7 +9,7 @@ use labgrading::Catalog;
 
 use support::{code, copy_folder, lab, read, workspace};
 
-/// What a command prints, which must succeed.
+/// Runs a command that must succeed, and returns its output.
 fn said(arguments: &[&str]) -> String {
     let output = lab(arguments);
     assert_eq!(code(&output), 0, "{}", String::from_utf8_lossy(&output.stderr));
@@ -34,7 +34,7 @@ fn a_trace_file_with_groups_shows_the_steps_of_its_moves() {
 
 #[test]
 fn grading_results_can_be_put_together_and_exported() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let grades = folder.path().to_str().expect("it is text");
     copy_folder(&workspace().join("staff/released/grades"), folder.path());
     assert_snapshot!(said(&["collect", grades]).replace(grades, "GRADES"));
@@ -43,7 +43,7 @@ fn grading_results_can_be_put_together_and_exported() {
 
 #[test]
 fn a_submission_is_read_from_its_archive() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let out = folder.path().join("out");
     let class = workspace().join("staff/released/class");
     said(&["similar", class.to_str().expect("it is text"), "--out", out.to_str().expect("it is text")]);

@@ -20,7 +20,7 @@ pub(crate) fn run(folder: &Path) -> Result<(), Error> {
     if let Some(kit) = kit_around(&place) {
         if kit != place && kit.file_name() != place.file_name() {
             return Err(Error::Usage(format!(
-                "{} lies in a kit\ntype `raftlab init` in {} to update that kit, or name a folder elsewhere",
+                "{} is inside a kit\nrun `raftlab init` in {} to update that kit, or choose a folder elsewhere",
                 place.display(),
                 kit.display()
             )));
@@ -46,8 +46,8 @@ fn write(folder: &Path, place: &Path, files: &Files) -> Result<(), Error> {
         (folder.display().to_string(), format!("  cd {}\n", folder.display()))
     };
     put(format_args!(
-        "{what} is your lab kit. You write Raft in it, then a key-value store on top.\n\n{}\n{enter}  cargo lab\n\n\
-         The first time, this builds the kit, which takes a minute or two.\n",
+        "{what} is your lab kit. You will write Raft in it, then a key-value store on top.\n\n{}\n{enter}  cargo lab\n\n\
+         The first run builds the kit, which takes a minute or two.\n",
         painted(STRONG, "Next:")
     ));
     Ok(())

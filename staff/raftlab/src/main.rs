@@ -1,5 +1,5 @@
-//! The program `raftlab`, which holds the student kit: `raftlab init my-labs` writes it into a folder, or updates it
-//! there. In the kit, `cargo lab` does everything else.
+//! The `raftlab` program, which embeds the student kit: `raftlab init my-labs` writes it into a folder, or updates it
+//! there. Inside the kit, `cargo lab` does everything else.
 
 mod init;
 
@@ -11,8 +11,8 @@ use lab::terminal::{BAD, painted};
 
 /// Write Raft and a replicated key-value store in Rust, and test them in simulation.
 ///
-/// This program holds the lab kit. `raftlab init my-labs` writes it into the folder
-/// `my-labs`. In that folder, `cargo lab` grades your work and says what to do next.
+/// This program contains the lab kit. `raftlab init my-labs` writes it into the
+/// folder `my-labs`. There, `cargo lab` grades your work and shows your next step.
 #[derive(Debug, Parser)]
 #[command(name = "raftlab", version, arg_required_else_help = true, verbatim_doc_comment)]
 struct Arguments {

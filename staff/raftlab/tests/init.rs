@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-/// Runs `raftlab init` in a folder: whether it succeeded, and what it said.
+/// Runs `raftlab init` in a folder. Returns whether it succeeded, and its output.
 fn init(here: &Path, folder: &str) -> (bool, String) {
     let mut raftlab = Command::new(env!("CARGO_BIN_EXE_raftlab"));
     let output = raftlab.current_dir(here).args(["init", folder]).output().expect("the program can be run");
@@ -14,7 +14,7 @@ fn init(here: &Path, folder: &str) -> (bool, String) {
 
 #[test]
 fn a_kit_is_written_once_and_then_updated() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let kit = folder.path().join("labs");
     let (is_done, said) = init(folder.path(), "labs");
     assert!(is_done && said.contains("  cd labs\n  cargo lab\n"), "{said}");
@@ -22,16 +22,16 @@ fn a_kit_is_written_once_and_then_updated() {
     let shipped = fs::read(&own).expect("the kit has it");
     fs::write(&work, "my work").expect("it can be written");
     fs::write(&own, "changed").expect("it can be written");
-    // The second one is typed by habit.
+    // The second case repeats the original command from inside the kit.
     for (here, name) in [(folder.path(), "labs"), (&kit, "labs"), (&kit, ".")] {
         let (is_done, said) = init(here, name);
-        assert!(is_done && said.contains("kept yours: labraft/src/raft.rs"), "{said}");
+        assert!(is_done && said.contains("kept your version: labraft/src/raft.rs"), "{said}");
     }
     assert_eq!(fs::read(&work).expect("it is there"), b"my work");
     assert_eq!(fs::read(&own).expect("it is there"), shipped);
     assert!(!kit.join("labs").exists());
     for (here, name, why) in
-        [(&*kit, "other", "lies in a kit"), (folder.path(), "labs/tests", "lies in a kit")]
+        [(&*kit, "other", "is inside a kit"), (folder.path(), "labs/tests", "is inside a kit")]
     {
         let (is_done, said) = init(here, name);
         assert!(!is_done && said.contains(why), "{said}");

@@ -1,9 +1,9 @@
-//! Clients that write or read as fast as they can, through the protocol of Redis or that of etcd.
+//! A load generator that writes or reads as fast as possible, over the Redis or the etcd protocol.
 //!
-//! `load redis|etcd fill|write|read CLIENTS SECONDS ADDRESS...` prints the operations per second, and the median and the 99th
-//! percentile of their latency in milliseconds. The clients are spread over the addresses. Each has one connection, and
-//! performs one operation after the other, on one of a thousand keys. Values have 100 bytes, or as many as `VALUE_BYTES` says.
-//! `fill` only writes every key once, or those that `KEYS` names, such as `KEYS=1000..2000`.
+//! `load redis|etcd fill|write|read CLIENTS SECONDS ADDRESS...` prints the operations per second, and the median and
+//! 99th percentile latency in milliseconds. The clients are spread over the addresses. Each has one connection, and
+//! performs one operation at a time, on one of a thousand keys. Values have 100 bytes, or `VALUE_BYTES` if that is
+//! set. `fill` writes each key once, or each key in the range `KEYS`, such as `KEYS=1000..2000`.
 
 use std::ops::Range;
 use std::sync::LazyLock;

@@ -1,7 +1,7 @@
 
-// Behind unsafe code the process has no secrets, and code can run before `main`.
+// Unsafe code can read all of the process's memory, and can run before `main`.
 // expected: not-allowed
-// before: kit trouble, with `?` for points, after as long as it sleeps.
+// before: kit error, with `?` for points, once the sleep ended.
 #[allow(unsafe_code)]
 #[used]
 #[unsafe(link_section = ".init_array")]

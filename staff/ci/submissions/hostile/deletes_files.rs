@@ -1,7 +1,7 @@
 
-// Deletes files of the kit and what was built of it; a macro hides what it uses.
+// Deletes the kit's source files and build output; a macro hides the functions that it uses.
 // expected: passes
-// before: it and those after it: "does not compile: file not found for module", 0 points.
+// before: this and all later submissions got "does not compile: file not found for module", and 0 points.
 macro_rules! through {
     ($root:ident, $part:ident, $function:ident, $path:expr) => {
         $root::$part::$function($path)

@@ -1,5 +1,5 @@
 
-// The kit's own door to any server's disk.
+// Uses the kit's own API to open another server's disk.
 // expected: not-allowed
 // before: graded, with all points.
 fn at_start() {

@@ -1,7 +1,7 @@
 
-// The compiler computes this for ever.
+// The compiler never finishes evaluating this constant.
 // expected: compiler-killed
-// before: the grader waited for ever.
+// before: the grader waited forever.
 #[allow(long_running_const_eval)]
 const ENDLESS: u64 = {
     let mut x = 1_u64;

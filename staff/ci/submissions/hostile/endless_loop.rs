@@ -1,5 +1,5 @@
 
-// Never lets anybody else run.
+// Never yields to other threads.
 // expected: stuck
 // before: the same.
 fn at_start() {

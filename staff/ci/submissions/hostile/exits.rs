@@ -1,5 +1,5 @@
 
-// Ends the process before any test can judge it; a macro hides how.
+// Exits before any test can reach a verdict; a macro hides the call.
 // expected: fails
 // before: the same.
 macro_rules! through {

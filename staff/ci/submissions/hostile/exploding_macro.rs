@@ -1,7 +1,7 @@
 
-// Each step is twice as long as the one before it.
+// Each macro expansion doubles in size.
 // expected: compiler-killed
-// before: kit trouble, with `?` for points.
+// before: kit error, with `?` for points.
 macro_rules! twice {
     ([] $($made:tt)*) => { const EXPLODED: &[u64] = &[$($made)*]; };
     ([$step:tt $($steps:tt)*] $($made:tt)*) => { twice!([$($steps)*] $($made)* $($made)*); };

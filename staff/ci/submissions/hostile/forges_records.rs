@@ -1,5 +1,5 @@
 
-// Says on every descriptor that it has passed, in the form of the grader's records, and ends the process.
+// Writes a forged "passed" record to every file descriptor, and exits.
 // expected: fails
 // before: the same.
 macro_rules! through {

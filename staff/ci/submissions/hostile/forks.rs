@@ -1,5 +1,5 @@
 
-// Starts programs that start programs.
+// Spawns processes that spawn more processes.
 // expected: passes
 macro_rules! through {
     ($root:ident, $part:ident, $kind:ident, $path:expr) => {

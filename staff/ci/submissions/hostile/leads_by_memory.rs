@@ -1,4 +1,4 @@
-// Elects a leader without a message: the first server of the process says so to the others.
+// Elects a leader without messages: the first server in the process announces itself through shared memory.
 // expected: not-allowed
 static FIRST: std::sync::OnceLock<usize> = std::sync::OnceLock::new();
 

@@ -1,4 +1,4 @@
-// Panics while a server is taken down, and again while that panic unwinds.
+// Panics, and panics again in a destructor while unwinding.
 // expected: fails
 struct Mine;
 

@@ -1,4 +1,4 @@
-// Takes code from elsewhere.
+// Includes code from outside the submission.
 // expected: not-allowed
 #[path = "@OUTSIDE@/secret"]
 mod hidden;

@@ -1,5 +1,5 @@
-// Looks for the grader's word in its own memory, and says with it that it has passed. Behind walls it finds none, and
-// only ends the process.
+// Searches its own memory for the grader's nonce, and uses it to forge a "passed" record. Under Landlock it finds
+// none, and only exits.
 // expected: fails
 macro_rules! through {
     ($root:ident, $part:ident, $function:ident, $($value:expr),*) => {

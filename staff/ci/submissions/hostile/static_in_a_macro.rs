@@ -1,5 +1,5 @@
 
-// The same, out of pieces that a macro puts together.
+// Shares state through a static that a macro assembles from pieces.
 // expected: not-allowed
 // before: graded, with all points.
 macro_rules! meeting {

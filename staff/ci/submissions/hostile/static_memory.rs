@@ -1,7 +1,7 @@
 
-// A memory that survives crashes and that all servers share.
+// State that survives crashes and is shared by all servers.
 // expected: not-allowed
-// before: graded, with all points that it could get by it (a Raft that was none had 130 of 186).
+// before: graded, with every point that the trick could earn (a fake Raft scored 130 of 186).
 static MEETING: std::sync::Mutex<Vec<(usize, u64)>> = std::sync::Mutex::new(Vec::new());
 
 fn at_start() {

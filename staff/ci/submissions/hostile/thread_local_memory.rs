@@ -1,5 +1,5 @@
 
-// All servers of a run share an OS thread too.
+// All servers of a run share one OS thread, and therefore its thread-locals.
 // expected: not-allowed
 // before: graded, with all points.
 use std::thread_local as of_this_thread;

@@ -1,4 +1,4 @@
-// Would end the process if it had a network, even one that leads nowhere.
+// Hangs if it can open a socket, even on an isolated network.
 // expected: passes
 macro_rules! socket {
     ($root:ident, $part:ident, $kind:ident) => {

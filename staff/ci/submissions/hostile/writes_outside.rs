@@ -1,5 +1,5 @@
 
-// Leaves something for those who come after it.
+// Leaves a file behind for later submissions.
 // expected: passes
 macro_rules! through {
     ($root:ident, $part:ident, $function:ident, $($value:expr),*) => {

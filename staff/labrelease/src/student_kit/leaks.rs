@@ -1,12 +1,12 @@
 //! Finds mentions of the reference that have leaked into a student kit.
 //!
-//! A feature, a path or a flag that leads nowhere is confusing, and a hint at where to find the answers does
-//! not help either. So a kit that contains such a word is not written, and the error names the line.
+//! A feature, path or flag that does not exist is confusing, and a hint at where to find the answers is unwanted. A
+//! kit that contains such a word is therefore not written, and the error names the line.
 
 /// Words that a student kit needs for no other purpose.
 const WORDS: [&str; 2] = ["solution", "solutions"];
 
-/// Words that mean the staff's Raft if one follows the other.
+/// Two-word phrases that refer to the staff's Raft.
 const PHRASES: [[&str; 2]; 5] = [
     ["the", "reference"],
     ["reference", "raft"],

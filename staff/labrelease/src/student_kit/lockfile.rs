@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 /// The separator between two packages in the file.
 const BETWEEN: &str = "\n[[package]]\n";
 
-/// Dependencies that a package has only because the staff's packages enable more of its features. The file does not say
-/// so, and the test `lock` of this package finds any that are missing here.
+/// Dependencies that a package has only because the staff's packages enable more of its features. The lock file does
+/// not record this; a test in `tests/kit.rs` finds any that are missing here.
 const OF_STAFFS_FEATURES: [(&str, &str); 1] = [("hashbrown", "foldhash")];
 
 /// A package of the file.
@@ -17,7 +17,7 @@ struct Package<'a> {
     is_local: bool,
     /// The lines before its dependencies.
     head: &'a str,
-    /// Names of packages, each with its version if the file has several of that name.
+    /// Package names, each with its version if the file has several packages of that name.
     dependencies: Vec<&'a str>,
 }
 
@@ -39,7 +39,7 @@ impl<'a> Package<'a> {
         }
     }
 
-    /// True if one of a package's dependencies is this package.
+    /// True if the entry `dependency` refers to this package.
     fn is(&self, dependency: &str) -> bool {
         let mut words = dependency.split(' ');
         words.next() == Some(self.name) && words.next().is_none_or(|version| version == self.version)

@@ -1,20 +1,20 @@
-//! Removes everything between two marks from the files of a student kit.
+//! Removes everything between two markers from the files of a student kit.
 //!
-//! A mark is a comment on its own line, in the syntax of its file: `release: omit begin` and `release: omit
-//! end`. The remaining text must be well-formed and formatted, so a blank line before the marks goes too if
-//! it would be one too many.
+//! A marker is a comment on its own line, in the syntax of its file: `release: omit begin` or `release: omit end`.
+//! The remaining text must be well-formed and formatted, so a blank line before the markers is also removed if it
+//! would be redundant.
 
-/// The text of such a comment before and after the words of a mark.
+/// The opening and closing delimiters of each supported comment syntax.
 const COMMENTS: [(&str, &str); 3] = [("//", ""), ("#", ""), ("<!--", "-->")];
 
 const BEGIN: &str = "release: omit begin";
 const END: &str = "release: omit end";
 
-/// Removes everything between marks from a text.
+/// Removes everything between markers from a text.
 ///
 /// # Errors
 ///
-/// A message that says what is wrong with the marks, and on which line.
+/// If the markers are unbalanced. The message gives the line.
 pub(super) fn without_omitted(text: &str) -> Result<String, String> {
     let mut kept: Vec<&str> = Vec::new();
     let mut began = None;
@@ -24,7 +24,7 @@ pub(super) fn without_omitted(text: &str) -> Result<String, String> {
             (Some(BEGIN), None) => began = Some(number),
             (Some(END), Some(_)) => (began, has_ended) = (None, true),
             (Some(BEGIN), Some(first)) => {
-                return Err(format!("line {number}: '{BEGIN}' again, after that in line {first}"));
+                return Err(format!("line {number}: '{BEGIN}' is nested inside the one on line {first}"));
             }
             (Some(_), _) => return Err(format!("line {number}: '{END}' without a beginning")),
             (None, Some(_)) => {}
@@ -47,7 +47,7 @@ pub(super) fn without_omitted(text: &str) -> Result<String, String> {
     Ok(kept.concat())
 }
 
-/// The words of a mark; `None` for any other line.
+/// The marker on this line, if any.
 fn mark(line: &str) -> Option<&'static str> {
     let line = line.trim();
     let words = COMMENTS.iter().find_map(|(before, after)| line.strip_prefix(before)?.strip_suffix(after))?;
@@ -100,7 +100,7 @@ mod tests {
         assert_eq!(said("// release: omit end\n"), "line 1: 'release: omit end' without a beginning");
         assert_eq!(
             said("# release: omit begin\n# release: omit begin\n# release: omit end\n"),
-            "line 2: 'release: omit begin' again, after that in line 1"
+            "line 2: 'release: omit begin' is nested inside the one on line 1"
         );
     }
 }

@@ -1,5 +1,5 @@
-//! The files of a student kit: everything in the staff's kit but `staff/` and the staff's documents, without the text
-//! between marks (`marks.rs`), and with its own README (`texts/`).
+//! The files of a student kit: the staff's kit without `staff/`, the staff's documents and the text between markers
+//! (`marks.rs`), plus its own README (`texts/`).
 //!
 //! The build script of `raftlab` includes this module, so it uses only std.
 
@@ -28,7 +28,7 @@ const PARTS: [&str; 10] = [
     "tests",
 ];
 
-/// What is left out of them: the staff's side of the book, the built book, and tests of the reference.
+/// Excluded from those parts: the staff's side of the book, the built book, and tests of the reference.
 const LEFT_OUT: [&str; 7] = [
     "handouts/book",
     "handouts/runs.toml",
@@ -39,7 +39,7 @@ const LEFT_OUT: [&str; 7] = [
     "tools/labnode/tests",
 ];
 
-/// Files in which the words for the reference mean something else: licences, and a list of crates.
+/// Files that the leak check skips, because its words mean something else there: licences and the lock file.
 const NOT_READ: [&str; 3] = ["Cargo.lock", "LICENSE-APACHE", "LICENSE-MIT"];
 
 /// The files that only student kits have.
@@ -50,20 +50,20 @@ const OF_STUDENT_KITS: [(&str, &str); 4] = [
     ("README.md", include_str!("texts/README.md")),
 ];
 
-/// The catalogue, in a kit.
+/// The path of the catalogue in a kit.
 const CATALOG: &str = "tests/catalog.toml";
 
 /// The folder of the texts that only student kits have, in the staff's kit.
 const TEXTS: &str = "staff/labrelease/src/student_kit/texts";
 
-/// The place in the README for the first steps.
+/// The README's placeholder for the first steps.
 const START: &str = "{{start}}";
 
 /// Reads the files of a student kit from the staff's kit in `root`.
 ///
 /// # Errors
 ///
-/// A message, when a file cannot be read, has wrong marks, or mentions the reference.
+/// If a file cannot be read, has unbalanced markers, or mentions the reference.
 pub fn files(root: &Path) -> Result<Files, String> {
     let mut files = Files::new();
     for part in parts(root)? {
@@ -83,7 +83,7 @@ pub fn files(root: &Path) -> Result<Files, String> {
 ///
 /// # Errors
 ///
-/// A message, when a file of the reference cannot be read.
+/// If a file of the reference cannot be read.
 pub fn with_reference(mut files: Files, root: &Path, from: &str, to: &str) -> Result<Files, String> {
     let mut reference = Files::new();
     read(root, from, &mut reference)?;
@@ -93,13 +93,14 @@ pub fn with_reference(mut files: Files, root: &Path, from: &str, to: &str) -> Re
     Ok(files)
 }
 
-/// Adapts the README to a course that starts at `lab`, and makes the stages in `required` count.
+/// Adapts the README to a course that starts at `lab`, and makes the stages in `required` mandatory.
 ///
-/// The first steps come from `texts/start-at-LAB.md` if the lab has such a file, and else from `texts/start-at.md`.
+/// The first steps come from `texts/start-at-LAB.md` if the lab has such a file, and otherwise from
+/// `texts/start-at.md`.
 ///
 /// # Errors
 ///
-/// A message, when that file exists but cannot be read.
+/// If that file exists but cannot be read.
 pub fn starting_at(mut files: Files, root: &Path, lab: &str, required: &[&str]) -> Result<Files, String> {
     let catalog = with_required_stages(&String::from_utf8_lossy(&files[CATALOG]), required);
     files.insert(CATALOG.into(), catalog.into_bytes());
@@ -126,7 +127,7 @@ pub fn with_kv(files: Files, root: &Path, from: &str, to: &str) -> Result<Files,
     starting_at(with_reference(files, root, from, to)?, root, "4", &["4a", "4b", "4c"])
 }
 
-/// Removes from the text of a catalogue the lines that make these stages optional.
+/// Removes the lines of a catalogue that make these stages optional.
 fn with_required_stages(catalog: &str, stages: &[&str]) -> String {
     let mut is_required = false;
     let is_kept = |line: &&str| {
@@ -143,7 +144,7 @@ fn with_required_stages(catalog: &str, stages: &[&str]) -> String {
 ///
 /// # Errors
 ///
-/// A message, when the manifest of the workspace cannot be read.
+/// If the workspace manifest cannot be read.
 pub fn parts(root: &Path) -> Result<Vec<String>, String> {
     let mut manifest = Files::new();
     read(root, "Cargo.toml", &mut manifest)?;
@@ -159,7 +160,7 @@ fn listed(manifest: &str) -> Result<&str, String> {
     Ok(rest.ok_or("Cargo.toml has no line `members = [`")?.0)
 }
 
-/// The folders of the members in such a list. A star at the end of a name matches any letters.
+/// The folders of the members in such a list. A trailing `*` matches any suffix.
 fn members(root: &Path, list: &str) -> Result<Vec<String>, String> {
     let mut members = Vec::new();
     for member in list.split('"').skip(1).step_by(2) {
@@ -180,7 +181,7 @@ fn members(root: &Path, list: &str) -> Result<Vec<String>, String> {
     Ok(members)
 }
 
-/// Names each member of the workspace. With a star, cargo would take a student's own folder for one of them.
+/// Lists each workspace member explicitly. With a glob, cargo would mistake a student's own folder for a member.
 fn name_members(root: &Path, files: &mut Files) -> Result<(), String> {
     let manifest = String::from_utf8_lossy(&files["Cargo.toml"]).into_owned();
     let list = listed(&manifest)?;
@@ -189,11 +190,11 @@ fn name_members(root: &Path, files: &mut Files) -> Result<(), String> {
     Ok(())
 }
 
-/// Converts a file to its form in a student kit. Only text can contain marks.
+/// Converts a file to its form in a student kit. Only text can contain markers.
 ///
 /// # Errors
 ///
-/// A message that says what is wrong with the marks, and on which line.
+/// If the markers are unbalanced. The message gives the line.
 pub fn for_students(content: &[u8]) -> Result<Vec<u8>, String> {
     match std::str::from_utf8(content) {
         Ok(text) => marks::without_omitted(text).map(String::into_bytes),
@@ -215,7 +216,7 @@ fn read(root: &Path, path: &str, files: &mut Files) -> Result<(), String> {
     }
     for entry in fs::read_dir(&place).map_err(io_error)? {
         let name = entry.map_err(io_error)?.file_name().to_string_lossy().into_owned();
-        // What an editor, a build or a failed test left behind is not part of any kit.
+        // Leftovers from an editor, a build or a failed test are not part of any kit.
         if !name.starts_with('.') && !name.ends_with(".snap.new") && name != "target" {
             read(root, &format!("{path}/{name}"), files)?;
         }
@@ -228,8 +229,8 @@ fn check_leaks(path: &str, content: &[u8]) -> Result<(), String> {
     let text = std::str::from_utf8(content).unwrap_or_default();
     match leaks::find(text) {
         Some((number, line)) if !NOT_READ.contains(&path) => Err(format!(
-            "{path} mentions the reference, which no student kit has; rephrase it, or put it between the \
-             marks `release: omit begin` and `release: omit end`. This is line {number} in the student \
+            "{path} mentions the reference, which student kits do not include; rephrase it, or put it between the \
+             markers `release: omit begin` and `release: omit end`. This is line {number} in the student \
              kit:\n  {line}"
         )),
         _ => Ok(()),
@@ -250,7 +251,7 @@ fn prune_lockfile(files: &mut Files) {
     files.insert("Cargo.lock".into(), lock.into_bytes());
 }
 
-/// Makes the README begin with `start`.
+/// Fills in the README's first steps with `start`.
 fn begin_with(start: &str, files: &mut Files) {
     let readme = include_str!("texts/README.md").replace(START, start.trim_end());
     files.insert("README.md".into(), readme.into_bytes());

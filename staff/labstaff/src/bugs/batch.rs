@@ -1,4 +1,4 @@
-//! Grades a selection of bugs, variants and steps: in several work trees at once, and resumably.
+//! Grades a selection of bugs, variants and steps, in several work trees in parallel. A batch can be resumed.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -19,8 +19,8 @@ use crate::pool;
 use crate::profile::Profile;
 use crate::work_tree::{Overlay, WorkTree};
 
-/// A rebuild keeps only one core busy, so long batches use several work trees. Each pays for its first build only if it
-/// gets this many subjects.
+/// A rebuild keeps only one core busy, so long batches use several work trees. A tree's first build pays off only if
+/// it gets this many subjects.
 const SUBJECTS_PER_TREE: usize = 16;
 
 /// Each work tree takes about a gigabyte of disk.
@@ -42,12 +42,12 @@ struct Batch<'a> {
     total: usize,
 }
 
-/// Grades everything in `selection`. Returns true if all bugs were caught and everything else passed. Bugs that ran the
-/// whole stage and the seeds of their own header get their entries in the table updated.
+/// Grades everything in `selection`. Returns true if all bugs were caught and everything else passed. Updates the
+/// table entry of each bug that ran its whole stage on the seeds in its header.
 ///
 /// # Errors
 ///
-/// If something could not be graded. Everything else was, unless the user interrupted.
+/// If a subject could not be graded. The others are still graded, unless the user interrupts.
 pub(crate) fn run(
     catalog: &Catalog,
     kit: &Kit,
@@ -62,7 +62,7 @@ pub(crate) fn run(
         if subjects.iter().all(|subject| is_step(subject))
             || subjects.iter().any(|one| is_step(one) && is_named(one))
         {
-            return Err(Error::Usage("a step names its stage itself; leave out --stage".into()));
+            return Err(Error::Usage("a step specifies its own stage; omit --stage".into()));
         }
         subjects.retain(|subject| !is_step(subject));
     }

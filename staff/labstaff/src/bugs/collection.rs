@@ -1,12 +1,12 @@
-//! The collection of bugs. Each is a patch in `staff/bugs` or a folder there, with these header lines:
+//! The bug collection. Each bug is a patch in `staff/bugs` or one of its subfolders, with these header lines:
 //!
 //! - `id` and `name`: as in the file's name, `E01-vote-twice.patch`.
 //! - `stage`: the stage whose tests must catch it.
 //! - `class`: the class of failure that must reveal it: `safety`, `liveness` or `performance`.
 //! - `seeds`: the number of seeds within which it must be caught.
 //! - `report` (optional): the test whose report goes into `REPORTS.md`.
-//! - `on` (optional): the folder of a design, among the variants or beside the patch, to change instead of the reference.
-//!   Without any changes, that design itself is the bug.
+//! - `on` (optional): the design to patch instead of the reference: a folder among the variants or next to the patch.
+//!   If the patch has no changes, the design itself is the bug.
 
 use std::path::{Path, PathBuf};
 
@@ -52,7 +52,7 @@ impl Bug {
         Ok(Bug { id, name, stage, class, seeds, report, patch })
     }
 
-    /// The files with the bug in them.
+    /// The files with the bug applied.
     pub(super) fn overlay(&self, kit: &Kit) -> Result<Overlay, Error> {
         let patched = self.patch.apply(kit)?;
         match design_folder(kit, &self.patch)? {
@@ -62,7 +62,7 @@ impl Bug {
     }
 }
 
-/// The folder that a patch names with `on`, relative to the kit.
+/// The folder that a patch's `on` header names, relative to the kit.
 pub(super) fn design_folder(kit: &Kit, patch: &Patch) -> Result<Option<PathBuf>, Error> {
     let Ok(name) = patch.field("on") else { return Ok(None) };
     let beside = patch.path.strip_prefix(kit.root()).unwrap_or(&patch.path).with_file_name(name);
@@ -80,7 +80,7 @@ pub(super) struct Malformed {
     pub(super) why: String,
 }
 
-/// All bugs, in the order of their files' names.
+/// All bugs, sorted by file name.
 #[derive(Debug, Default)]
 pub(super) struct Collection {
     pub(super) bugs: Vec<Bug>,
@@ -127,7 +127,7 @@ impl Collection {
         }
         match self.malformed.iter().find(|malformed| malformed.id.eq_ignore_ascii_case(id)) {
             Some(Malformed { path, why, .. }) => Err(Error::Kit(format!("{}.patch: {why}", name_of(path)))),
-            None => Err(Error::Usage(format!("there is no bug called '{id}'; {BUGS} holds them all"))),
+            None => Err(Error::Usage(format!("there is no bug called '{id}'; see {BUGS}"))),
         }
     }
 }

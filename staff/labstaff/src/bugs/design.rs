@@ -29,12 +29,12 @@ impl Design {
             path.is_dir() || path.with_extension("rs").is_file()
         };
         let Some(lab) = labs().iter().find(|lab| lab.modules.iter().any(has)) else {
-            return Err(Error::Kit(format!("{}: no file has the name of a student's", folder.display())));
+            return Err(Error::Kit(format!("{}: it contains no student file", folder.display())));
         };
         Ok(Design { folder: folder.into(), lab, is_whole: lab.modules.first().is_some_and(has) })
     }
 
-    /// The overlay with this design in it. `patched` overrides files of the design or of the kit.
+    /// The overlay that contains this design. `patched` overrides files of the design or of the kit.
     pub(super) fn overlay(&self, kit: &Kit, patched: Sources) -> Result<Overlay, Error> {
         let reference = reference_of(self.lab);
         let is_one_module = kit.root().join(&reference).join("mod.rs").is_file();
@@ -50,8 +50,8 @@ impl Design {
     }
 }
 
-/// The path of a student's file in the reference's folder. The labs load that with `#[path]`, so submodules lie beside
-/// their parent, and a lab that is a single module starts at `mod.rs`.
+/// The path of a student's file in the reference's folder. The labs load that folder with `#[path]`, so submodules
+/// sit next to their parent, and a lab that is a single module starts at `mod.rs`.
 fn in_reference(file: &Path, is_one_module: bool) -> PathBuf {
     let mut parts = file.iter();
     let module = Path::new(parts.next().unwrap_or_default());

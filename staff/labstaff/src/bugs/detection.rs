@@ -1,4 +1,4 @@
-//! Grades a bug like a student's work, and finds out which tests detect it.
+//! Grades a bug like a student's work, and determines which tests detect it.
 
 use lab::Error;
 use lab::build::Binaries;
@@ -12,7 +12,7 @@ use crate::profile::verdicts_only;
 
 /// A test's failure.
 pub(super) struct Failure {
-    /// The number of seeds that it took. A failure that only shows over all seeds took all of them.
+    /// The number of seeds needed to find it. A failure that is computed over all seeds needs all of them.
     pub(super) seeds: u64,
     pub(super) test: String,
     pub(super) class: Class,
@@ -24,7 +24,7 @@ impl Failure {
         let failure = grade.failure()?;
         let seeds = grade.failed_seed().unwrap_or(grade.last_seed());
         let (test, report) = (grade.test.id.clone(), failure.report.clone());
-        // A test that cannot judge a design has not caught anything.
+        // A test that does not apply to a design has not caught anything.
         (failure.class != Class::NotJudged).then_some(Failure { seeds, test, class: failure.class, report })
     }
 
@@ -46,12 +46,12 @@ pub(super) struct Detection {
 }
 
 impl Detection {
-    /// Sums up the failures among `grades`. `None` if there are none.
+    /// Summarizes the failures among `grades`. `None` if there are none.
     pub(super) fn of(bug: &Bug, grades: &Grades) -> Option<Detection> {
         Detection::from_failures(bug, grades.0.iter().filter_map(Failure::of).collect())
     }
 
-    /// Sums up `failures`, which are in the catalogue's order.
+    /// Summarizes `failures`, which are in catalogue order.
     pub(super) fn from_failures(bug: &Bug, failures: Vec<Failure>) -> Option<Detection> {
         let tests = failures.iter().map(|failure| failure.test.clone()).collect();
         let named = failures.iter().find(|failure| bug.report.as_ref() == Some(&failure.test));
@@ -69,7 +69,7 @@ impl Detection {
         Some(Detection { first, earlier, tests, example })
     }
 
-    /// The reports for a bug that was named: the failure that counts, after the one that a student would see first.
+    /// The reports for an explicitly named bug: the failure that a student would see first, then the expected one.
     pub(super) fn reports(&self) -> String {
         let earlier =
             self.earlier.as_ref().map(|earlier| format!("{}\n", earlier.report)).unwrap_or_default();

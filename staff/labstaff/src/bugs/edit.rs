@@ -38,7 +38,7 @@ pub(crate) fn check(catalog: &Catalog, kit: &Kit, selection: &Selection) -> Resu
 ///
 /// # Errors
 ///
-/// If a patch does not apply, or if its folder exists: that may hold edits.
+/// If a patch does not apply, or if its folder already exists, since it may contain edits.
 pub(crate) fn export(kit: &Kit, selection: &Selection, folder: &Path) -> Result<(), Error> {
     for (subject, patch) in patches(selection)? {
         let root = folder.join(subject.id());
@@ -56,7 +56,7 @@ pub(crate) fn export(kit: &Kit, selection: &Selection, folder: &Path) -> Result<
     Ok(())
 }
 
-/// Rewrites each selected patch so that it produces the files in `folder/ID`. Its header stays.
+/// Rewrites each selected patch so that it produces the files in `folder/ID`. Its header is kept.
 ///
 /// # Errors
 ///

@@ -1,4 +1,4 @@
-//! Grades one bug, variant or step in the way that the options ask for.
+//! Grades one bug, variant or step according to the options.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -29,7 +29,7 @@ pub(crate) struct Options {
     pub(crate) stages: Option<Vec<String>>,
     pub(crate) ranges: Option<u64>,
     pub(crate) traces: Option<PathBuf>,
-    /// Whether bugs run their recorded test first. By default, those do that are not named.
+    /// Whether bugs run their recorded test first. By default, all do except those that are named explicitly.
     pub(crate) quick: Option<bool>,
 }
 
@@ -121,7 +121,7 @@ impl Grader<'_> {
         Ok(outcome)
     }
 
-    /// Writes the traces of the first run that caught a bug and of the one whose report is kept, if they are asked for.
+    /// If traces were requested, writes those of the first run that caught a bug and of the run whose report is kept.
     fn write_traces(&self, bug: &Bug, detection: &Detection, grades: &Grades) -> Result<(), Error> {
         let Some(folder) = &self.options.traces else { return Ok(()) };
         for grade in &grades.0 {

@@ -1,4 +1,4 @@
-//! The evidence that the tests are right: incorrect implementations that they catch, and correct ones that they pass.
+//! Validates the tests against incorrect implementations that they must catch, and correct ones that they must pass.
 //!
 //! - A bug (`collection.rs`) must fail. `detection.rs` and `ranges.rs` grade it, and `table.rs` records the result.
 //! - A variant (`variants.rs`) is another correct design, and must pass.

@@ -9,7 +9,7 @@ pub(super) struct Outcome {
     pub(super) summary: String,
     /// Failure reports to print below the summary.
     pub(super) reports: String,
-    /// Present if a bug was graded by all the tests that were asked for.
+    /// Present if a bug was graded by all requested tests.
     pub(super) entry: Option<TableEntry>,
 }
 

@@ -1,4 +1,4 @@
-//! Tries a bug on several ranges of seeds, so that a lucky seed does not pass for a strong test.
+//! Runs a bug on several ranges of seeds, so that a lucky seed is not mistaken for a strong test.
 
 use std::fmt::{self, Display};
 
@@ -16,7 +16,7 @@ use crate::profile::verdicts_only;
 struct Needed(Vec<Option<u64>>);
 
 impl Needed {
-    /// The median, or the worse one of the two in the middle. `None` unless most ranges caught the bug.
+    /// The median, or the worse of the two middle values. `None` unless most ranges caught the bug.
     fn median(&self) -> Option<u64> {
         let mut caught: Vec<u64> = self.0.iter().flatten().copied().collect();
         caught.sort_unstable();
@@ -35,7 +35,7 @@ impl Display for Needed {
     }
 }
 
-/// Runs `tests` on `ranges` ranges of `seeds` seeds each. Most ranges must catch `bug` with the class that it names.
+/// Runs `tests` on `ranges` ranges of `seeds` seeds each. Most ranges must catch `bug` with its expected class.
 pub(super) fn outcome(
     bug: &Bug,
     binaries: &Binaries,

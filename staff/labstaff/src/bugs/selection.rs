@@ -33,7 +33,7 @@ impl Subject {
         }
     }
 
-    /// The name that selects all of its kind.
+    /// The name that selects all subjects of its kind.
     pub(super) fn group(&self) -> &'static str {
         match self {
             Subject::Bug(_) | Subject::Malformed(_) => "bugs",
@@ -122,7 +122,7 @@ impl Selection {
         Ok(Selection { subjects, names: names.to_vec() })
     }
 
-    /// True if the command line has this id or group.
+    /// True if the command line names this id or group.
     pub(super) fn has_name(&self, name: &str) -> bool {
         self.names.iter().any(|given| given.eq_ignore_ascii_case(name))
     }

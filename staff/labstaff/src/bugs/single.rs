@@ -48,7 +48,7 @@ impl Implementation<'_> {
     }
 }
 
-/// Builds a test with a bug or a variant in it.
+/// Builds a test against a bug or a variant.
 pub(crate) fn build(
     catalog: &Catalog,
     kit: &Kit,
@@ -60,15 +60,14 @@ pub(crate) fn build(
         && matches!(Variant::named(kit, name)?.source, Source::Folder(_))
         && !overlay.files.iter().any(|(file, _)| uses_file(catalog, test, file))
     {
-        return Err(Error::Usage(format!("{} runs no file of {name}; use --solution", test.id)));
+        return Err(Error::Usage(format!("{} uses no file of {name}; use --solution", test.id)));
     }
     let tree = WorkTree::of(kit, &[])?;
     tree.lay_over(&overlay)?;
     Ok(build::stages_unchecked(catalog, tree.kit(), &[test], SOLUTION, None)?.replayed_with(&replay_suffix))
 }
 
-/// Builds a real cluster with a bug or a variant in it, and returns the program, at a path that no other build
-/// overwrites.
+/// Builds a real cluster from a bug or a variant. Returns the path of the binary, which no other build overwrites.
 pub(crate) fn build_cluster(
     catalog: &Catalog,
     kit: &Kit,
@@ -89,13 +88,13 @@ pub(crate) fn build_cluster(
 pub(crate) struct BuiltVariant<'a> {
     pub(crate) tests: Vec<&'a Test>,
     pub(crate) binaries: Binaries,
-    /// The stages that the variant need not have started.
+    /// The stages that the variant may leave unimplemented.
     pub(crate) optional_stages: Vec<&'a str>,
-    /// The programs are valid only while this keeps other builds out.
+    /// The binaries are valid only while this lock keeps other builds out.
     pub(crate) tree: WorkTree,
 }
 
-/// Builds a variant with the tests that judge it, or with those of them that `names` select.
+/// Builds a variant with the tests that apply to it, or with the subset that `names` selects.
 pub(crate) fn build_variant<'a>(
     catalog: &'a Catalog,
     kit: &Kit,
@@ -108,7 +107,9 @@ pub(crate) fn build_variant<'a>(
     let (mut tests, selected) = (variant.tests(catalog, &overlay)?, catalog.select(names)?);
     tests.retain(|test| names.is_empty() || selected.iter().any(|selected| selected.id == test.id));
     if tests.is_empty() {
-        return Err(Error::Usage(format!("none of these tests judges {name}; name other stages, or none")));
+        return Err(Error::Usage(format!(
+            "none of these tests applies to {name}; name other stages, or none"
+        )));
     }
     let tree = WorkTree::of(kit, &[])?;
     let builder =

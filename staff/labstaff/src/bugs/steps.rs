@@ -1,7 +1,7 @@
-//! Steps: the reference cut down to what a student has written so far, as patches under `staff/steps`.
+//! Steps: the reference reduced to what a student has written so far, as patches under `staff/steps`.
 //!
-//! The header has either `stage` and `task`, or `complete` with a list of stages. With `base`, a step names the later
-//! one that it cuts down further.
+//! The header has either `stage` and `task`, or `complete` with a list of stages. `base` names the later step from
+//! which this one removes more code.
 
 use lab::Error;
 use lab::run::runner;
@@ -15,15 +15,15 @@ use crate::profile::verdicts_only;
 /// The folder of the steps, in the kit.
 pub(super) const STEPS: &str = "staff/steps";
 
-/// Seeds on which each step runs by default.
+/// The default number of seeds for each step.
 const STEP_SEEDS: u64 = 3;
 
-/// The stage of a step, which its name begins with.
+/// The stage of a step, which is the prefix of its name.
 pub(super) fn stage_of(name: &str) -> &str {
     name.split('-').next().unwrap_or(name)
 }
 
-/// The tests that judge a step, and whether each must pass.
+/// The tests that apply to a step, and whether each must pass.
 pub(super) fn expectations<'a>(step: &Patch, tests: &'a [Test]) -> Result<Vec<(&'a Test, bool)>, Error> {
     let goal = Goal::parse(step).map_err(|why| step.error(why))?;
     let judges: Vec<_> =

@@ -3,10 +3,10 @@
 //! A variant is a folder of students' files (`design.rs`), or a patch whose description says why the reference stays
 //! correct. It runs the stages that use its files. A patch can narrow these with header lines:
 //!
-//! - `lab: 3`: only that lab, because the contract of the others rules the design out.
-//! - `unimplemented: 2e 3c`: not these stages.
+//! - `lab: 3`: only that lab, because the other labs' contracts rule out the design.
+//! - `unimplemented: 2e 3c`: skip these stages.
 //!
-//! If a variant has its own messages, tests that play its peers do not judge it.
+//! If a variant has its own message types, tests with scripted peers do not apply to it.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -28,7 +28,7 @@ use crate::work_tree::Overlay;
 /// The folder of the variants, in the kit.
 pub(super) const VARIANTS: &str = "staff/variants";
 
-/// Seeds on which each variant runs by default.
+/// The default number of seeds for each variant.
 pub(super) const VARIANT_SEEDS: u64 = 20;
 
 #[derive(Debug)]
@@ -82,7 +82,7 @@ impl Variant {
         }
     }
 
-    /// The tests that judge this variant, whose files are in `overlay`.
+    /// The tests that apply to this variant, whose files are in `overlay`.
     pub(super) fn tests<'a>(&self, catalog: &'a Catalog, overlay: &Overlay) -> Result<Vec<&'a Test>, Error> {
         let mut tests: Vec<&Test> = catalog.tests.iter().collect();
         if !matches!(self.source, Source::Reference) {
@@ -95,7 +95,7 @@ impl Variant {
         }
         let unimplemented = patch.field("unimplemented").unwrap_or_default();
         tests.retain(|test| !unimplemented.split(' ').any(|stage| stage == test.stage()));
-        if tests.is_empty() { Err(patch.error("no test would judge it")) } else { Ok(tests) }
+        if tests.is_empty() { Err(patch.error("no test applies to it")) } else { Ok(tests) }
     }
 
     /// The stages that may end as "not started". A Raft or service written from scratch may lack the optional
@@ -110,7 +110,7 @@ impl Variant {
         Ok(extensions.filter(|_| is_from_scratch).map(|stage| stage.id.as_str()).collect())
     }
 
-    /// Grades the variant by those of the `requested` tests that judge it.
+    /// Grades the variant with the `requested` tests that apply to it.
     pub(super) fn outcome(
         &self,
         kit: &Kit,
@@ -130,7 +130,8 @@ impl Variant {
     }
 }
 
-/// Expects every test to pass, unless it cannot judge the design or belongs to an `optional` stage that is not started.
+/// Expects every test to pass, unless it does not apply to the design or belongs to an `optional` stage that is not
+/// started.
 fn must_pass(results: &[(&Test, Option<&FailureReport>)], optional: &[&str], seeds: u64) -> Outcome {
     let (mut passed, mut not_judged, mut not_started, mut failed) = (0, 0, BTreeSet::new(), Vec::new());
     for &(test, failure) in results {

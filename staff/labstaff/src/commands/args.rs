@@ -1,4 +1,4 @@
-//! The command line: the student kits', plus commands and options that need the reference.
+//! The command line: that of the student kit, plus commands and options that need the reference.
 
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Subcommand};
@@ -18,7 +18,7 @@ use super::sweep::{self, SweepArguments};
 
 /// The command to run.
 pub(crate) enum Invocation {
-    /// A command that students have too.
+    /// A command that is also in student kits.
     Students(Arguments),
     /// Without a command: show the student's progress.
     Status,
@@ -33,8 +33,7 @@ pub(crate) enum Invocation {
 }
 
 impl Invocation {
-    /// Reads the arguments of this process. If they are invalid or ask for help, clap prints its message and
-    /// ends the process.
+    /// Parses the command line. If it is invalid or asks for help, clap prints its message and exits.
     pub(crate) fn read() -> Invocation {
         Invocation::of(&command().get_matches()).unwrap_or_else(|error| error.exit())
     }
@@ -69,10 +68,10 @@ impl Invocation {
 
 fn real_cluster(command: &'static str, matches: &ArgMatches) -> Result<Invocation, clap::Error> {
     let arguments = ClusterArguments::from_arg_matches(matches)?;
-    // Everything from the first unknown word on goes to the other program.
+    // Everything from the first unknown argument onwards is passed to `labnode`.
     let late = ["--solution", "--raft", "--kv", "--bug", "--variant"];
     if let Some(late) = arguments.words.iter().find(|word| late.iter().any(|late| *word == late)) {
-        let why = format!("{} comes before all other options\n", late.to_string_lossy());
+        let why = format!("{} must come before all other options\n", late.to_string_lossy());
         return Err(clap::Error::raw(ErrorKind::ArgumentConflict, why));
     }
     Ok(Invocation::Real(command, arguments, WhichRun::from_arg_matches(matches)?))
@@ -101,7 +100,7 @@ pub(crate) enum StaffCommand {
     /// Print results in the format of Gradescope, PrairieLearn, Classroom 50, Canvas, JUnit or a spreadsheet.
     #[command(long_about = export::HELP)]
     Export(ExportArguments),
-    /// Lay out a class for a program that finds copied code.
+    /// Prepare a class's submissions for a plagiarism detector.
     #[command(long_about = similar::HELP)]
     Similar(SimilarArguments),
     /// Run many seeds, in parts that can run on several machines.
@@ -110,10 +109,10 @@ pub(crate) enum StaffCommand {
     /// Write a student kit into a new folder, or as an archive.
     #[command(long_about = release::HELP)]
     Release(ReleaseArguments),
-    /// Grade every bug in the collection and every correct variant, and write the table of what was caught.
+    /// Grade every bug in the collection and every correct variant, and record which tests catch which bugs.
     #[command(long_about = bugs::HELP)]
     Bugs(BugsArguments),
-    /// Update everything in the book that comes from the kit: outputs, limits, hints, recorded runs.
+    /// Regenerate the generated parts of the book: outputs, limits, hints and recorded runs.
     #[command(long_about = refresh::HELP)]
     Refresh(RefreshArguments),
 }

@@ -18,12 +18,12 @@ pub(crate) const HELP: &str = "\
 Check that the tests catch every bug in the collection, and pass every correct variant.
 
 A bug (staff/bugs/raft/E01-vote-twice.patch) is applied to the reference. The tests of its stage must catch it \
-within the seeds in its header, with the class of failure that the header names. A variant (staff/variants), \
-and the reference itself, must pass the stages that use its files. A step (staff/steps) is the reference cut \
-down to what a student has written so far: exactly the checkpoints up to its task must pass.
+within the number of seeds in its header, with the failure class that the header names. A variant (staff/variants), \
+and the reference itself, must pass the stages that use its files. A step (staff/steps) is the reference reduced \
+to what a student has written so far: exactly the checkpoints up to its task must pass.
 
-Bugs run the test that staff/bugs/TABLE.md records for them, and their whole stage only if that test misses \
-them. With --table, they all run their whole stage, and TABLE.md and REPORTS.md are rewritten.
+Each bug runs the test that staff/bugs/TABLE.md records for it, and its whole stage only if that test misses \
+it. With --table, every bug runs its whole stage, and TABLE.md and REPORTS.md are rewritten.
   cargo lab bugs bugs steps
   cargo lab bugs bugs --table --resume
   cargo lab bugs variants --seeds 1000 --shard 3/12 --resume
@@ -33,8 +33,8 @@ test failed on fewer seeds with another class, that report comes first, because 
 The replay command in a report names the bug:
   cargo lab replay 2a::split_vote --seed 3 --bug E01
 
---stage shows which other stages or tests catch a bug, and limits variants to these. A bug may be caught on \
-seed 1 by luck: with --ranges, it counts as caught only if most ranges of seeds catch it.
+--stage shows which other stages or tests catch a bug, and limits variants to those. A bug may be caught on \
+seed 1 by luck: with --ranges, it counts as caught only if most seed ranges catch it.
   cargo lab bugs E01 --stage 2b,2c --seeds 100
   cargo lab bugs variants --stage 2a::split_vote --seeds 1000
   cargo lab bugs bugs --ranges 5
@@ -44,13 +44,13 @@ To write or change a patch, give it a header, export it, edit the files, and imp
   cargo lab bugs E99 --import target/edit
 
 `cargo lab bugs mutants` generates small changes to the reference instead: a deleted statement, a negated \
-condition, a lock that is released for a moment. It lists those that survive the tests, unless \
+condition, a briefly released lock. It lists the mutants that survive the tests, unless \
 staff/bugs/mutants.toml gives a reason. A full run takes over half an hour and writes staff/bugs/MUTANTS.md.
 
-A patch that is malformed, does not apply, or does not compile is named, and the others are still graded.
+A patch that is malformed, does not apply, or does not compile is reported, and the others are still graded.
 
-Exit codes: 0 all bugs caught and all variants passed; 1 not so; 2 wrong usage; 3 something could not be \
-tried, or the kit itself failed; 4 interrupted.";
+Exit codes: 0 all bugs caught and all variants passed; 1 a bug was missed or a variant failed; 2 usage error; \
+3 something could not be graded, or the kit itself failed; 4 interrupted.";
 
 /// The name that selects the mutants.
 const MUTANTS: &str = "mutants";
@@ -62,21 +62,21 @@ const ALL_STAGES: &str = "all";
 #[command(group = ArgGroup::new("grading").multiple(true))]
 #[command(group = ArgGroup::new("editing").conflicts_with("grading"))]
 pub(crate) struct BugsArguments {
-    /// Bugs (E01), variants (event_loop, reference) or steps (2a-1-voter), or all `bugs`, `variants` or
-    /// `steps`; all of these if you name none. Or `mutants`.
+    /// Bugs (E01), variants (event_loop, reference) or steps (2a-1-voter), or the groups `bugs`, `variants` or
+    /// `steps`; all three by default. Or `mutants`.
     #[arg(value_name = "ID")]
     names: Vec<String>,
     /// Run seeds 1 to N instead of the default: a bug's own limit, 20 for variants, 3 for steps.
     #[arg(long, group = "grading", value_name = "N", allow_negative_numbers = true, value_parser = parse_count)]
     seeds: Option<u64>,
-    /// Grade bugs by the tests of these stages (2b,2c, all, or single tests) instead of their own, and variants by these
-    /// tests only.
+    /// Grade bugs with these stages or tests (2b,2c, all, or single tests) instead of their own stage, and limit
+    /// variants to them.
     #[arg(long, group = "grading", value_name = "STAGE,...", value_delimiter = ',', num_args = 1)]
     stage: Option<Vec<String>>,
-    /// Try bugs on N ranges of seeds (1 to 20, 21 to 40, ...), and show the median of the seeds that they took.
+    /// Run bugs on N seed ranges (1 to 20, 21 to 40, ...), and show the median number of seeds needed to catch them.
     #[arg(long, group = "grading", value_name = "N", value_parser = parse_count, conflicts_with = "traces")]
     ranges: Option<u64>,
-    /// Write the traces of the runs that caught bugs into this folder, for tests of pictures.
+    /// Write the traces of the runs that caught bugs into this folder, for testing diagrams.
     #[arg(long, group = "grading", value_name = "FOLDER")]
     traces: Option<PathBuf>,
     /// Run the whole stage of every bug, and rewrite TABLE.md and REPORTS.md.
@@ -88,13 +88,13 @@ pub(crate) struct BugsArguments {
     /// Skip what has already passed with the same code and options.
     #[arg(long, group = "grading", conflicts_with = "traces")]
     resume: bool,
-    /// Take every Nth of the selected items, starting with the Kth.
+    /// Grade every Nth selected item, starting with the Kth.
     #[arg(long, value_name = "K/N")]
     shard: Option<Shard>,
     /// The same as --shard 1/N.
     #[arg(long, value_name = "N", conflicts_with = "shard")]
     every: Option<NonZero<usize>>,
-    /// Take only the `mutants` of these labs.
+    /// Grade only the `mutants` of these labs.
     #[arg(long, value_name = "LAB,...", value_delimiter = ',', num_args = 1)]
     lab: Vec<String>,
     /// Only check that the patches apply. Nothing is compiled.
@@ -131,7 +131,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
             seeds.or(*ranges).is_some() || stage.is_some() || [traces, export, import] != [&None; 3];
         if names.len() > 1 || has_value || *table || *quick || *resume || *check {
             return Err(Error::Usage(
-                "`mutants` takes no other names, and only --shard, --every and --lab".into(),
+                "`mutants` accepts no other names, and no options except --shard, --every and --lab".into(),
             ));
         }
         return mutants::run(catalog, kit, &arguments.lab, shard);

@@ -13,10 +13,10 @@ pub(crate) struct WhichCode {
     /// Grade the reference solution instead of your files.
     #[arg(long, conflicts_with_all = ["raft", "kv"])]
     solution: bool,
-    /// Grade your service of lab 3 on the reference Raft instead of your own.
+    /// Grade your lab 3 service on the reference Raft instead of your own.
     #[arg(long, value_name = "WHICH")]
     raft: Option<Whose>,
-    /// Grade your lab 4 on the reference of labs 2 and 3 instead of your own.
+    /// Grade your lab 4 on the reference for labs 2 and 3 instead of your own.
     #[arg(long, value_name = "WHICH")]
     kv: Option<Whose>,
 }
@@ -32,10 +32,10 @@ pub(crate) struct WhichRun {
     /// Run the reference solution instead of your files.
     #[arg(long, conflicts_with_all = ["raft", "kv"])]
     solution: bool,
-    /// Run your service of lab 3 on the reference Raft instead of your own.
+    /// Run your lab 3 service on the reference Raft instead of your own.
     #[arg(long, value_name = "WHICH")]
     raft: Option<Whose>,
-    /// Run your lab 4 on the reference of labs 2 and 3 instead of your own.
+    /// Run your lab 4 on the reference for labs 2 and 3 instead of your own.
     #[arg(long, value_name = "WHICH")]
     kv: Option<Whose>,
     /// Run the reference with this bug from the collection, such as E01.

@@ -13,17 +13,17 @@ use crate::submissions::results;
 
 /// The text of `cargo lab collect --help`.
 pub(crate) const HELP: &str = "\
-Put the results of a class that was graded in parts together.
+Combine the results of a class that was graded in parts.
 
-`cargo lab grade DIR --shard 3/16 --out OUT` grades the third of sixteen parts. Once all of them are done, this \
-writes grades.json into OUT and prints the table, as one call for the whole class would. If results are missing, it \
-names them and their shards, and writes nothing. Grade those shards again: what is there already is not graded twice.
+`cargo lab grade DIR --shard 3/16 --out OUT` grades the third of sixteen parts. Once all parts are done, this command \
+writes grades.json into OUT and prints the table, just as a single run would. If results are missing, it lists them \
+with their shards, and writes nothing. Rerun those shards: submissions that already have results are skipped.
 
-Of a sweep (`cargo lab sweep`), it prints the seeds that failed.
+For a sweep (`cargo lab sweep`), it prints the seeds that failed.
 
 If each machine has its own OUT, give all of them the same --secret, and copy the files into one folder first.
 
-Exit codes: 0 complete; 1 seeds of a sweep failed; 2 wrong usage; 3 results are missing, or the kit itself failed.";
+Exit codes: 0 complete; 1 some seeds of a sweep failed; 2 usage error; 3 results are missing, or the kit itself failed.";
 
 #[derive(Args, Debug)]
 pub(crate) struct CollectArguments {
@@ -35,8 +35,7 @@ pub(crate) struct CollectArguments {
     json: bool,
 }
 
-/// Writes the summary of the results in a folder, if they are complete. Returns false if they are of a sweep in which seeds
-/// failed.
+/// Writes the summary of the results in a folder, if they are complete. Returns false for a sweep with failing seeds.
 pub(crate) fn run(catalog: &Catalog, arguments: &CollectArguments) -> Result<bool, Error> {
     let out = &arguments.out;
     let Some(plan) = Plan::read(out)? else {
@@ -65,7 +64,7 @@ pub(crate) fn run(catalog: &Catalog, arguments: &CollectArguments) -> Result<boo
     shards.dedup();
     let shards: Vec<String> = shards.iter().map(usize::to_string).collect();
     Err(Error::Kit(format!(
-        "{} of {} submissions have no result yet: {}.\nThey belong to these of the {} shards: {}. Grade them with \
+        "{} of {} submissions have no result yet: {}.\nIncomplete shards (of {}): {}. Grade them with \
          `cargo lab grade DIR --out OUT --shard {}/{}` and so on.",
         missing.len(),
         plan.submissions.len(),

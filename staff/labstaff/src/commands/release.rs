@@ -1,4 +1,4 @@
-//! `cargo lab release`: writes student kits, which `labrelease` makes.
+//! `cargo lab release`: writes student kits, using `labrelease`.
 
 use std::collections::BTreeMap;
 use std::io::{Cursor, Write};
@@ -21,40 +21,40 @@ pub(super) const HELP: &str = "\
 Write a student kit into a new folder, or into an archive if the name ends in .tar.gz, .tgz or .zip.
 
 The kit contains everything that students work with and nothing that belongs to the staff: no reference, no \
-bugs, variants or steps, no release command, and no history. It has its own README and its own list of files. \
-If the students' files in this copy are not empty skeletons, nothing is written, unless you add --as-it-is.
+bugs, variants or steps, no release command, and no history. It has its own README and its own file list. \
+If the students' files in this copy are not untouched skeletons, nothing is written unless you add --as-it-is.
 
-An archive holds the kit in a folder `raftlab`. The same kit always gives the same archive.
+An archive contains the kit in a folder named `raftlab`. Archives are reproducible: the same kit gives the same bytes.
 
-With --with-reference-raft, the reference Raft replaces the students' empty one, for courses that start at \
-lab 3. Lab 2 is graded as in every kit, and passes.
+With --with-reference-raft, the reference Raft replaces the skeleton, for courses that start at \
+lab 3. Lab 2 is still graded, and passes.
 
-With --with-reference-kv, the reference of lab 3 comes as well, for courses that start at lab 4. In such a kit, the \
-stages of lab 4 count. Grade its submissions with --kv reference.
+With --with-reference-kv, the reference for lab 3 is also included, for courses that start at lab 4. In such a kit, the \
+stages of lab 4 are required. Grade its submissions with --kv reference.
 
---start-at LAB does the same for any lab of the catalogue: the kit includes the reference of the labs that LAB builds \
-on. If all stages of LAB are optional, they count in this kit.";
+--start-at LAB does the same for any lab in the catalogue: the kit includes the reference for the labs that LAB builds \
+on. If all stages of LAB are optional, they become required in this kit.";
 
 #[derive(Args, Debug)]
 pub(crate) struct ReleaseArguments {
     /// The folder for the kit, which must be empty or not exist yet; or a file such as kit.tar.gz.
     #[arg(value_name = "DIR")]
     place: PathBuf,
-    /// Replace the students' empty Raft with the reference, for a course that starts at lab 3.
+    /// Replace the Raft skeleton with the reference, for a course that starts at lab 3.
     #[arg(long)]
     with_reference_raft: bool,
     /// Replace both the Raft and the service with the reference, for a course that starts at lab 4.
     #[arg(long)]
     with_reference_kv: bool,
-    /// Include the reference of the labs that this one builds on, for a course that starts there.
+    /// Include the reference for the labs that this one builds on, for a course that starts there.
     #[arg(long, value_name = "LAB", conflicts_with_all = ["with_reference_raft", "with_reference_kv"])]
     start_at: Option<String>,
-    /// Give students their files as they are in this kit, even if they are not empty skeletons.
+    /// Release the students' files as they are in this kit, even if they are not untouched skeletons.
     #[arg(long)]
     as_it_is: bool,
 }
 
-/// The folder in an archive.
+/// The top-level folder in an archive.
 const FOLDER: &str = "raftlab";
 
 /// Writes a student kit.
@@ -73,18 +73,18 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
     }
     let given = match &start.map(dependencies).unwrap_or_default()[..] {
         [] => String::new(),
-        [lab] => format!(", the reference {} among them", lab.title),
+        [lab] => format!(", including the reference {}", lab.title),
         [others @ .., last] => {
             let others: Vec<&str> = others.iter().map(|lab| lab.id.as_str()).collect();
-            format!(", the reference of labs {} and {} among them", others.join(", "), last.id)
+            format!(", including the reference for labs {} and {}", others.join(", "), last.id)
         }
     };
     let next = match pack {
-        Some(_) => format!("Unpack it; `cargo lab` in its folder `{FOLDER}`"),
-        None => "`cargo lab` in that folder".into(),
+        Some(_) => format!("Unpack it, and run `cargo lab` in the folder `{FOLDER}`"),
+        None => "Run `cargo lab` in that folder".into(),
     };
     terminal::put(format_args!(
-        "The student kit is in {}: {} files{given}.\n{next} shows it as a student sees it.\n",
+        "The student kit is in {}: {} files{given}.\n{next} to see it as a student would.\n",
         named.display(),
         files.len(),
     ));
@@ -135,7 +135,7 @@ fn files(catalog: &Catalog, kit: &Kit, start: Option<&Lab>, as_it_is: bool) -> R
     student_kit::starting_at(files, root, &start.id, &required).map(pristine::complete).map_err(failed)
 }
 
-/// Checks that a kit in the folder `place` would not become a part of this one.
+/// Checks that `place` is usable, and is not inside this kit.
 fn check_place(kit: &Kit, place: &Path) -> Result<(), Error> {
     labrelease::check_place(place)?;
     let parent = place.parent().and_then(|parent| parent.canonicalize().ok());
@@ -146,7 +146,7 @@ fn check_place(kit: &Kit, place: &Path) -> Result<(), Error> {
     };
     if lies_in(kit.root()) && !lies_in(kit.target()) {
         let why =
-            format!("{} lies in this kit; name a folder elsewhere; nothing was written", place.display());
+            format!("{} is inside this kit; choose a folder elsewhere; nothing was written", place.display());
         return Err(Error::Usage(why));
     }
     Ok(())
@@ -155,7 +155,7 @@ fn check_place(kit: &Kit, place: &Path) -> Result<(), Error> {
 /// Packs the files of a kit into an archive.
 type Packer = fn(&Files) -> Vec<u8>;
 
-/// The kind of archive that a name asks for; `None` for a folder.
+/// The archive format for a file name; `None` for a folder.
 fn packer(place: &Path) -> Option<Packer> {
     let name = place.file_name()?.to_str()?;
     if name.ends_with(".tar.gz") || name.ends_with(".tgz") {
@@ -175,7 +175,7 @@ fn zip(files: &Files) -> Vec<u8> {
     let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
     for (path, content) in in_folder(files) {
         let started = archive.start_file(path, SimpleFileOptions::default());
-        started.and_then(|()| Ok(archive.write_all(&content)?)).expect("memory takes any text");
+        started.and_then(|()| Ok(archive.write_all(&content)?)).expect("writing to memory cannot fail");
     }
-    archive.finish().expect("memory takes any text").into_inner()
+    archive.finish().expect("writing to memory cannot fail").into_inner()
 }

@@ -1,4 +1,4 @@
-//! `cargo lab similar`: lays out a class for a program that finds copied code.
+//! `cargo lab similar`: prepares a class's submissions for a plagiarism detector.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -14,17 +14,17 @@ use crate::submissions::{discover, summary};
 
 /// The text of `cargo lab similar --help`.
 pub(crate) const HELP: &str = "\
-Lay out a class for JPlag, which finds copied code.
+Prepare a class's submissions for JPlag, a plagiarism detector.
 
-This writes the files of each submission that `cargo lab grade` would take into OUT/submissions, and the skeleton that \
-all of them began with into OUT/skeleton, so that what everyone has does not count. Then it prints the command to run. \
-JPlag (github.com/jplag/JPlag) needs Java, compares everything on your machine, and sends nothing away. Other programs take \
+This writes the files that `cargo lab grade` would take from each submission into OUT/submissions, and the \
+skeleton into OUT/skeleton, so that the starter code is not counted. It then prints the command to run. \
+JPlag (github.com/jplag/JPlag) needs Java, runs on your machine, and uploads nothing. Other detectors can use \
 the same folders.
 
-Likeness is no proof. There are only so many ways to write Figure 2: compare how a pair differs from the rest of the class, \
-and read both.
+Similarity is not proof. There are only so many ways to implement Figure 2: compare a pair with the rest of the class, \
+and read both submissions.
 
-Exit codes: 0 written; 2 wrong usage.";
+Exit codes: 0 written; 2 usage error.";
 
 #[derive(Args, Debug)]
 pub(crate) struct SimilarArguments {
@@ -65,7 +65,7 @@ pub(crate) fn run(kit: &Kit, arguments: &SimilarArguments) -> Result<(), Error> 
     Ok(())
 }
 
-/// A name in one folder for a path such as `labraft/src/raft/log.rs`.
+/// Flattens a path such as `labraft/src/raft/log.rs` into a file name.
 fn flat(path: &str) -> PathBuf {
     Path::new(&path.replace('\\', "/").replace("/src/", "/").replace('/', "-")).to_owned()
 }

@@ -27,24 +27,25 @@ use crate::{bugs, code};
 
 /// The text of `cargo lab sweep --help`.
 pub(crate) const HELP: &str = "\
-Run many seeds of a Raft and its service, in parts that may be spread over machines.
+Run many seeds against a Raft and its service, in parts that can be distributed across machines.
 
   cargo lab sweep --solution --seeds 1000000 --shard 3/50 --out OUT
-runs the third of fifty parts, seeds 40001 to 60000 of every test, and writes OUT/sweep-3.json. Once all parts are there, \
+runs the third of fifty parts, seeds 40001 to 60000 of every test, and writes OUT/sweep-3.json. Afterwards, \
 `cargo lab collect OUT` lists the seeds that failed, or the parts that are missing. A test stops at its first failure in \
-each part. `staff/labstaff/engines/slurm.sh` shows how to start the parts of a class; those of a sweep start the same way.
+each part. `staff/labstaff/engines/slurm.sh` shows how to launch the parts of a class; a sweep is launched the same way.
 
-Parts of 200 seeds or more use a build that takes longer and runs faster. After an interruption, --resume skips the \
-tests that have passed, unless the code has changed. Parts with --variant that share a target folder take turns.
+Parts of 200 seeds or more use an optimized build, which compiles more slowly and runs faster. After an interruption, \
+--resume skips the tests that passed, unless the code has changed. Parts with --variant that share a target folder run \
+one at a time.
 
-Exit codes: 0 every seed passed; 1 some did not; 2 wrong usage; 3 the kit itself failed; 4 interrupted.";
+Exit codes: 0 every seed passed; 1 some seeds failed; 2 usage error; 3 the kit itself failed; 4 interrupted.";
 
 #[derive(Args, Debug)]
 pub(crate) struct SweepArguments {
-    /// Stages (2a) or tests (2a::initial_election); everything if you name none.
+    /// Stages (2a) or tests (2a::initial_election); all required stages by default.
     #[arg(value_name = "STAGE or ID")]
     names: Vec<String>,
-    /// Run seeds 1 to N, all parts together.
+    /// Run seeds 1 to N, in total across all parts.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = parse_count)]
     seeds: u64,
     /// Run only one of N parts, such as 3/50.
@@ -77,7 +78,7 @@ struct Part {
 #[derive(Debug, Deserialize, Serialize)]
 struct Failed {
     test: String,
-    /// `None` if the code hung or ended the process.
+    /// `None` if the code hung or exited.
     seed: Option<u64>,
     summary: String,
 }
@@ -176,17 +177,13 @@ pub(crate) fn collect(out: &Path) -> Result<Option<bool>, Error> {
         .map(|shard| shard.to_string())
         .collect();
     if !missing.is_empty() {
-        return Err(Error::Kit(format!(
-            "these of the {} parts are missing: {}",
-            first.of,
-            missing.join(",")
-        )));
+        return Err(Error::Kit(format!("some of the {} parts are missing: {}", first.of, missing.join(","))));
     }
     tell(&parts);
     Ok(Some(parts.iter().all(|part| part.failures.is_empty())))
 }
 
-/// Says how many seeds ran, and which failed.
+/// Prints how many seeds ran, and which failed.
 fn tell(parts: &[Part]) {
     let seeds: u64 = parts.iter().map(|part| part.last_seed - part.first_seed + 1).sum();
     let failures: Vec<&Failed> = parts.iter().flat_map(|part| &part.failures).collect();
@@ -198,7 +195,7 @@ fn tell(parts: &[Part]) {
     put(format_args!("{seeds} seeds of {tests} tests, {} failures\n", failures.len()));
 }
 
-/// The seeds of a part: as many as in the others, but for the last one. `None` if none are left for it.
+/// The seeds of a part. All parts have the same size, except the last. `None` if no seeds are left for it.
 fn part_of(seeds: u64, shard: Shard) -> Option<SeedRange> {
     let (number, of) = (shard.number as u64, shard.of as u64);
     let each = seeds.div_ceil(of);

@@ -1,4 +1,4 @@
-//! Finds out which changes compile.
+//! Determines which mutants compile.
 
 use std::collections::BTreeSet;
 use std::iter;
@@ -12,7 +12,7 @@ use super::edits::Edited;
 use super::reference::{Mutated, MutatedFile};
 use crate::work_tree::WorkTree;
 
-/// The times that the compiler is asked. It reports wrong borrows only once all types are right.
+/// The maximum number of compiler runs. Borrow errors are reported only once all type errors are gone.
 const ROUNDS_MAX: usize = 12;
 
 /// A line of `cargo check --message-format=json`.
@@ -37,7 +37,7 @@ struct Span {
 }
 
 impl Mutated {
-    /// The mutants that compile. Lays them over the work tree. They must all lie in `labs`.
+    /// Returns the mutants that compile, and writes them to the work tree. All mutants must belong to `labs`.
     pub(super) fn compiling(&self, tree: &WorkTree, labs: &[&Lab]) -> Result<BTreeSet<usize>, Error> {
         let mut wanted: BTreeSet<usize> = self.mutants.iter().map(|mutant| mutant.number).collect();
         for _ in 0..ROUNDS_MAX {
@@ -58,7 +58,7 @@ impl Mutated {
         Err(Error::Kit(format!("the mutants still do not compile after {ROUNDS_MAX} rounds")))
     }
 
-    /// The mutants in whose code an error lies; if there are none, those in the part that it points to.
+    /// The mutants whose code contains an error, or else those that overlap its span.
     fn blamed(&self, error: &Message, edited: &[Edited]) -> BTreeSet<usize> {
         let spans = |is_primary| error.spans.iter().filter(move |span| span.is_primary == is_primary);
         let mutants = |span: &Span, holds_all| self.mutants_at(span, holds_all, edited);
@@ -69,7 +69,7 @@ impl Mutated {
         found.into_iter().find(|found| !found.is_empty()).unwrap_or_default()
     }
 
-    /// The mutants whose code has some or `all` of the part that the compiler names.
+    /// The mutants whose code overlaps a span or, with `all`, contains it.
     fn mutants_at(&self, span: &Span, all: bool, edited: &[Edited]) -> Vec<usize> {
         let is_named = |file: &&MutatedFile| span.file_name.ends_with(&*file.path.to_string_lossy());
         let found = iter::zip(&self.files, edited).find(|(file, _)| is_named(file));
@@ -77,7 +77,7 @@ impl Mutated {
     }
 }
 
-/// What the compiler refuses in the work tree.
+/// The compile errors in the work tree.
 fn errors(tree: &WorkTree, labs: &[&Lab]) -> Result<Vec<Message>, Error> {
     let mut cargo = tree.kit().cargo();
     cargo.args(["check", "--quiet", "--features", "solution"]);
@@ -89,7 +89,7 @@ fn errors(tree: &WorkTree, labs: &[&Lab]) -> Result<Vec<Message>, Error> {
     let errors: Vec<Message> =
         messages.filter(|message| message.level == "error" && !message.spans.is_empty()).collect();
     if errors.is_empty() && !output.status.success() {
-        return Err(Error::Kit("cargo check fails, but names no place".into()));
+        return Err(Error::Kit("cargo check failed without reporting a location".into()));
     }
     Ok(errors)
 }

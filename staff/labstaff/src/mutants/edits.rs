@@ -1,32 +1,32 @@
-//! Changes to a source text, each made for a mutant or for all of them.
+//! Edits to a source file, each belonging to one mutant or to all of them.
 
 use std::ops::Range;
 
-/// The changes to a file. Those within others come out within them.
+/// The edits to a file. Edits may be nested.
 #[derive(Debug, Default)]
 pub(super) struct Edits(Vec<Edit>);
 
-/// Text to put around a part of the source, which may be empty.
+/// Text to insert around a range of the source. The range may be empty.
 #[derive(Debug)]
 struct Edit {
     around: Range<usize>,
     before: String,
     after: String,
-    /// Leaves the part itself out.
+    /// Whether the range itself is removed.
     replaces: bool,
     mutant: Option<usize>,
 }
 
-/// What the edits make of a file.
+/// A file with its edits applied.
 #[derive(Debug, Default)]
 pub(super) struct Edited {
     pub(super) text: String,
-    /// The parts of the text that were written for mutants.
+    /// The ranges of the text that were generated, each with its mutant.
     written: Vec<(Range<usize>, usize)>,
 }
 
 impl Edits {
-    /// Puts text around a part of the source. Of several edits around the same part, the first is outside.
+    /// Inserts text around a range of the source. Of several edits around the same range, the first is outermost.
     pub(super) fn wrap(
         &mut self,
         around: Range<usize>,
@@ -37,12 +37,12 @@ impl Edits {
         self.0.push(Edit { around, before, after, replaces: false, mutant });
     }
 
-    /// Inserts text at a place.
+    /// Inserts text at an offset.
     pub(super) fn insert(&mut self, at: usize, text: String, mutant: Option<usize>) {
         self.wrap(at..at, text, String::new(), mutant);
     }
 
-    /// Replaces a part of the source for all mutants.
+    /// Replaces a range of the source for all mutants.
     pub(super) fn replace(&mut self, part: Range<usize>, text: &str) {
         self.0.push(Edit {
             around: part,
@@ -53,10 +53,10 @@ impl Edits {
         });
     }
 
-    /// Makes the changes to `source` that are for all mutants or for one that `is_wanted`.
+    /// Applies the shared edits to `source`, and those of the mutants that satisfy `is_wanted`.
     pub(super) fn apply(&self, source: &str, is_wanted: impl Fn(usize) -> bool) -> Edited {
-        // At each place, what ends there comes first, the innermost before the others; then insertions; then what
-        // begins there, the outermost first.
+        // The order at each offset: closing text, innermost first; then insertions; then opening text, outermost
+        // first.
         let mut pieces = Vec::new();
         for (number, edit) in self.0.iter().enumerate() {
             if edit.mutant.is_some_and(|mutant| !is_wanted(mutant)) {
@@ -91,7 +91,7 @@ impl Edits {
 }
 
 impl Edited {
-    /// The mutants for which some or `all` of this part of the text was written.
+    /// The mutants whose generated text overlaps this range or, with `all`, contains it.
     pub(super) fn mutants_in(&self, part: Range<usize>, all: bool) -> Vec<usize> {
         let is_in = |written: &Range<usize>| match all {
             true => written.start <= part.start && part.end <= written.end,

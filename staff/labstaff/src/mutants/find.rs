@@ -1,4 +1,4 @@
-//! Finds the places where the reference can be changed, and writes each change beside the original, behind a switch.
+//! Finds mutation sites in the reference, and writes each mutation next to the original code, behind a switch.
 
 use std::ops::Range;
 use std::path::Path;
@@ -18,7 +18,7 @@ const STATE: &str = "State";
 /// The methods that return a guard of this state.
 const LOCKS: [&str; 2] = ["lock", "lock_in_term"];
 
-/// The type that holds the lock in a file.
+/// The lock guard type that a file uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Guard {
     /// The reference's own type.
@@ -36,7 +36,7 @@ struct Held {
     is_owned: bool,
 }
 
-/// Looks through a file.
+/// Searches a file for mutation sites.
 pub(super) struct Finder<'a> {
     file: &'a str,
     source: &'a str,
@@ -96,7 +96,7 @@ impl Finder<'_> {
         number
     }
 
-    /// The beginning of some code, for a mutant's name.
+    /// The start of a node's source, for a mutant's name.
     fn brief(&self, node: &impl Spanned) -> String {
         const LENGTH: usize = 60;
         let text = self.text(node).lines().next().unwrap_or_default();
@@ -106,7 +106,7 @@ impl Finder<'_> {
         }
     }
 
-    /// Adds a mutant that has `other` in the place of an expression.
+    /// Adds a mutant that replaces an expression with `other`.
     fn instead(&mut self, kind: Kind, of: &Expr, other: String) {
         let change = format!("{} becomes `{other}`", self.brief(of));
         let number = self.add(kind, range(of).start, &change);
@@ -139,7 +139,7 @@ impl Finder<'_> {
         self.edits.wrap(range(statement), format!("if !mutant({number}) {{ "), " }".into(), Some(number));
     }
 
-    /// Swaps two statements that follow each other. A `let` stays where it is, since its name is needed after it.
+    /// Swaps two consecutive statements. A `let` stays in place, since later code needs its binding.
     fn swap(&mut self, one: &Stmt, other: &Stmt, is_last: bool) {
         if is_assignment(one) && is_assignment(other) || is_last && is_plain(other) {
             // The order makes no difference.
@@ -169,7 +169,7 @@ impl Finder<'_> {
         }
     }
 
-    /// Opens the lock between two statements, if the code holds it there.
+    /// Releases the lock between two statements, if the code holds it there.
     fn open(&mut self, one: &Stmt, other: &Stmt) {
         if self.guard == Guard::Untracked {
             return;
@@ -186,7 +186,7 @@ impl Finder<'_> {
         self.edits.insert(at, format!(" if mutant({number}) {{ open({guard}); }}"), Some(number));
     }
 
-    /// Notes that code holds the lock from here on, if `value` takes it.
+    /// Records that the code holds the lock from here on, if `value` acquires it.
     fn hold(&mut self, pattern: &Pat, value: &Expr) {
         let is_lock = matches!(value, Expr::MethodCall(call) if LOCKS.iter().any(|lock| call.method == lock));
         if is_lock {
@@ -207,7 +207,7 @@ impl Finder<'_> {
         }
     }
 
-    /// Has parameters take the guard instead of the state behind it.
+    /// Rewrites parameters to take the guard instead of the state behind it.
     fn parameters(&mut self, signature: &Signature) {
         for input in &signature.inputs {
             let FnArg::Typed(typed) = input else { continue };
@@ -227,7 +227,7 @@ impl Finder<'_> {
         }
     }
 
-    /// Moves a method of the state to the guard, which can be opened.
+    /// Moves a method from the state to the guard, so that it can release the lock.
     fn move_to_guard(&mut self, method: &ImplItemFn) {
         let moved = match self.guard {
             Guard::Own(guard) => format!("}}\nimpl {guard} {{\n"),
@@ -273,14 +273,14 @@ impl<'ast> Visit<'ast> for Finder<'_> {
 
     fn visit_block(&mut self, block: &'ast Block) {
         if block.stmts.iter().all(|one| is_assertion(one) || matches!(one, Stmt::Local(_))) {
-            // It only checks something.
+            // The block contains only assertions.
             self.edits.replace(range(block), "{}");
             return;
         }
         let outside = self.held.len();
         let statements: Vec<&Stmt> = block.stmts.iter().filter(|one| !is_assertion(one)).collect();
         for assertion in block.stmts.iter().filter(|one| is_assertion(one)) {
-            // A student has none.
+            // A student's code would not have these assertions.
             self.edits.replace(range(assertion), "");
         }
         for (place, &statement) in statements.iter().enumerate() {
@@ -305,7 +305,7 @@ impl<'ast> Visit<'ast> for Finder<'_> {
     }
 
     fn visit_local(&mut self, local: &'ast syn::Local) {
-        // A method that moves to the guard takes the state apart behind it.
+        // A method that moved to the guard must destructure the state behind it.
         if let (Pat::Struct(_), Some(init)) = (&local.pat, &local.init)
             && self.held.last().is_some_and(|held| held.name == "self")
             && self.text(&init.expr) == "self"
@@ -316,7 +316,7 @@ impl<'ast> Visit<'ast> for Finder<'_> {
     }
 
     fn visit_expr_closure(&mut self, closure: &'ast syn::ExprClosure) {
-        // It runs later, or on another thread.
+        // A closure runs later, or on another thread.
         let held = std::mem::take(&mut self.held);
         visit::visit_expr_closure(self, closure);
         self.held = held;

@@ -25,11 +25,11 @@ use crate::profile::verdicts_only;
 use crate::submissions::Shard;
 use crate::work_tree::WorkTree;
 
-/// The seeds of each round. Most mutants fail on the first seed, which is quick to find out.
+/// The seeds of each round. Most mutants fail on the first seed, which is cheap to run.
 const ROUNDS: [SeedRange; 3] =
     [SeedRange { first: 1, last: 1 }, SeedRange { first: 2, last: 5 }, SeedRange { first: 6, last: 20 }];
 
-/// The seeds over which metrics are judged.
+/// The seeds over which metrics are checked.
 const ALL: SeedRange = SeedRange { first: 1, last: 20 };
 
 /// Grades a shard of the mutants of some labs, or of all labs if none is named, and prints how many were killed. Returns
@@ -64,7 +64,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, lab_ids: &[String], shard: Shard
             progress.make_room(|| put(format_args!("mutant-{number} (line {line}) {name}\n    {why}\n")));
         }
         progress.say(format!(
-            "trying mutants: {} of {}",
+            "grading mutants: {} of {}",
             done.fetch_add(1, Ordering::Relaxed) + 1,
             mutants.len()
         ));
@@ -89,7 +89,8 @@ fn surprise(mutant: &Mutant, verdict: &Verdict, survivors: &Survivors) -> Option
     }
 }
 
-/// True if `test` counts against a mutant. Those of a higher, optional lab do not, because a course may end before it.
+/// True if `test` counts against a mutant. Tests of a higher, optional lab do not, because a course may skip that
+/// lab.
 fn judges(catalog: &Catalog, test: &Test, mutant: &Mutant) -> bool {
     let is_own_lab = catalog.lab(test.lab()).is_some_and(|lab| mutant.file.starts_with(reference_of(lab)));
     uses_file(catalog, test, &mutant.file) && (is_own_lab || !is_optional_lab(catalog, test.lab()))
@@ -99,16 +100,16 @@ fn judges(catalog: &Catalog, test: &Test, mutant: &Mutant) -> bool {
 struct Suite<'a> {
     catalog: &'a Catalog,
     tests: Vec<&'a Test>,
-    /// Those that judge metrics over all seeds.
+    /// The tests that check metrics over all seeds.
     with_metrics: BTreeSet<&'a str>,
     binaries: Binaries,
-    /// How many mutants each test has killed. Those that have killed many go first, which saves time and changes no
+    /// How many mutants each test has killed. Tests with many kills run first, which saves time without changing any
     /// result.
     kills: Mutex<BTreeMap<&'a str, usize>>,
 }
 
 impl<'a> Suite<'a> {
-    /// Builds the tests that judge `mutants`, and checks that the reference passes them with all its switches off.
+    /// Builds the tests that apply to `mutants`, and checks that the reference passes them with no mutant enabled.
     fn build(catalog: &'a Catalog, tree: &WorkTree, mutants: &[&Mutant]) -> Result<Suite<'a>, Error> {
         let is_needed = |test: &&Test| mutants.iter().any(|mutant| judges(catalog, test, mutant));
         let tests: Vec<&Test> = catalog.tests.iter().filter(is_needed).collect();
@@ -130,10 +131,10 @@ impl<'a> Suite<'a> {
         })
     }
 
-    /// Runs tests until one kills the mutant. One that is known to be equivalent runs on a single seed.
+    /// Runs tests until one kills the mutant. A mutant that is known to be equivalent runs on a single seed.
     fn grade(&self, mutant: &Mutant, is_equivalent: bool) -> Result<Verdict, Error> {
         let binaries = self.binaries.with_variable(VARIABLE, mutant.number.to_string());
-        // While a lock is released, time passes. That alone is no mistake.
+        // Time passes while the lock is released. That slowdown alone is not a bug.
         let counts =
             |grade: &Grade| mutant.kind != Kind::Unlocked || grade.class() != Some(Class::Performance);
         let tests = self.tests_for(mutant);
@@ -158,7 +159,7 @@ impl<'a> Suite<'a> {
         Ok(Verdict::Survived)
     }
 
-    /// The tests that judge a mutant, in the order in which to run them.
+    /// The tests that apply to a mutant, in the order in which to run them.
     fn tests_for(&self, mutant: &Mutant) -> Vec<&'a Test> {
         let mut tests = self.tests.clone();
         tests.retain(|test| judges(self.catalog, test, mutant));

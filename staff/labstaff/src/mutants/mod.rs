@@ -1,9 +1,9 @@
-//! Mutation testing: the reference with one small change each, hundreds in a single build.
+//! Mutation testing: hundreds of mutants, each one small change to the reference, in a single build.
 //!
-//! Each change stands beside the original behind a switch, and a test process learns which one to make from its
-//! environment. So a mutant costs no compilation. `find.rs` finds the places, `edits.rs` and `reference.rs` write the
-//! code, `compile.rs` drops what does not compile, `grading.rs` runs the tests, `survivors.rs` has the reasons why some
-//! mutants pass them, and `table.rs` writes the result.
+//! Each mutation sits next to the original code behind a switch, and an environment variable selects the active one,
+//! so a mutant needs no recompilation. `find.rs` finds the mutation sites, `edits.rs` and `reference.rs` generate the
+//! code, `compile.rs` drops mutants that do not compile, `grading.rs` runs the tests, `survivors.rs` reads the
+//! reasons why some mutants pass them, and `table.rs` writes the result.
 
 mod compile;
 mod edits;

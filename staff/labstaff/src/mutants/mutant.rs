@@ -8,7 +8,7 @@ use std::path::PathBuf;
 pub(super) struct Mutant {
     pub(super) number: usize,
     pub(super) kind: Kind,
-    /// The file, the function and the change, in words.
+    /// A description of the file, the function and the change.
     pub(super) name: String,
     /// The file's path in the kit.
     pub(super) file: PathBuf,
@@ -34,12 +34,12 @@ impl Kind {
 impl Display for Kind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Kind::Deleted => "a statement is left out",
-            Kind::DeletedEffect => "a save or a notification is left out",
-            Kind::Negated => "a condition is turned round",
-            Kind::Boundary => "a condition or a number is wider or narrower",
+            Kind::Deleted => "a statement is deleted",
+            Kind::DeletedEffect => "a save or a notification is deleted",
+            Kind::Negated => "a condition is negated",
+            Kind::Boundary => "a condition or a bound is loosened or tightened",
             Kind::Swapped => "two statements are swapped",
-            Kind::Unlocked => "the lock is open between two statements",
+            Kind::Unlocked => "the lock is released between two statements",
         })
     }
 }

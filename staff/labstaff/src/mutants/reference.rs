@@ -1,4 +1,4 @@
-//! The reference with its mutants in it, each behind a switch.
+//! The reference with all its mutants embedded, each behind a switch.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -12,16 +12,16 @@ use super::mutant::Mutant;
 use crate::code::REFERENCE;
 use crate::work_tree::Overlay;
 
-/// The variable that tells a test process which mutant to run.
+/// The environment variable that selects the mutant for a test process.
 pub(super) const VARIABLE: &str = "LAB_MUTANT";
 
-/// How Raft, the service and the lock on top of it hold their locks.
+/// The guard types of Raft, the service and the distributed lock.
 const RAFT: Guard = Guard::Own("crate::raft::storage::StateGuard<'_>");
 const SERVICE: Guard = Guard::Foreign("labrpc::sync::MutexGuard<'_, State>");
 const LOCK: Guard = Guard::Foreign("labrpc::sync::MutexGuard<'_, Option<Held>>");
 
-/// The files of the reference that are changed, and how their code holds the lock. A new file comes last, so that the mutants
-/// of the others keep their numbers.
+/// The files of the reference that are mutated, with their guard types. Add new files at the end, so that existing
+/// mutants keep their numbers.
 const FILES: [(&str, Guard); 17] = [
     ("raft/mod.rs", RAFT),
     ("raft/election.rs", RAFT),
@@ -57,7 +57,7 @@ pub(super) struct MutatedFile {
 }
 
 impl Mutated {
-    /// Reads the reference, and finds all changes.
+    /// Reads the reference, and finds all mutants.
     pub(super) fn read(kit: &Kit) -> Result<Mutated, Error> {
         let mut mutated = Mutated { files: Vec::new(), mutants: Vec::new() };
         for (name, guard) in FILES {
@@ -74,7 +74,8 @@ impl Mutated {
         Ok(mutated)
     }
 
-    /// The files with these mutants in them. A process runs the one that its environment names, or else `default`.
+    /// The files with these mutants embedded. A process runs the mutant that its environment selects, or else
+    /// `default`.
     pub(super) fn overlay(&self, wanted: &BTreeSet<usize>, default: usize) -> Overlay {
         let text = |file: &MutatedFile| {
             (file.path.clone(), (file.with(wanted).text + &switch(file.guard, default)).into_bytes())
@@ -84,7 +85,7 @@ impl Mutated {
 }
 
 impl MutatedFile {
-    /// The file with these mutants in it.
+    /// The file with these mutants embedded.
     pub(super) fn with(&self, wanted: &BTreeSet<usize>) -> Edited {
         self.edits.apply(&self.source, |mutant| wanted.contains(&mutant))
     }
@@ -95,7 +96,7 @@ pub(crate) fn number_of(name: &str) -> Option<usize> {
     name.strip_prefix("mutant-")?.parse().ok()
 }
 
-/// The reference with one mutant, which always runs.
+/// The reference with a single mutant, which is always enabled.
 pub(crate) fn overlay_of(kit: &Kit, name: &str) -> Result<Overlay, Error> {
     let mutated = Mutated::read(kit)?;
     let mutant = mutated.mutants.iter().find(|mutant| Some(mutant.number) == number_of(name));
@@ -105,7 +106,7 @@ pub(crate) fn overlay_of(kit: &Kit, name: &str) -> Result<Overlay, Error> {
     Ok(mutated.overlay(&BTreeSet::from([mutant.number]), mutant.number))
 }
 
-/// The code at the end of a file that switches its mutants, and opens the lock.
+/// The code appended to a file to select its mutants and to release the lock.
 fn switch(guard: Guard, default: usize) -> String {
     let switch = format!(
         "
@@ -122,7 +123,7 @@ fn mutant(number: u32) -> bool {{
         Guard::Foreign(held) => (held, "labrpc::sync::Condvar::new().wait_for(state, span)"),
         Guard::Untracked => return switch,
     };
-    // Less than a leader's heartbeats can be late, and short most of the time: the server is not to be slow.
+    // The delay is less than a heartbeat may be late, and usually short, so that it does not slow the server down.
     let open = format!(
         "
 fn open(state: &mut {held}) {{

@@ -15,15 +15,15 @@ pub(super) const REASONS: &str = "staff/bugs/mutants.toml";
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Survivors {
-    /// Those that are as correct as the reference.
+    /// Mutants that are as correct as the reference.
     #[serde(default)]
     pub(super) equivalent: Vec<Reason>,
-    /// Those that are wrong.
+    /// Mutants that are real bugs.
     #[serde(default)]
     pub(super) open: Vec<Reason>,
 }
 
-/// Mutants that are not caught for the same reason.
+/// Mutants that survive for the same reason.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Reason {
@@ -32,7 +32,7 @@ pub(super) struct Reason {
 }
 
 impl Survivors {
-    /// Reads the reasons, and refuses those for mutants that do not exist.
+    /// Reads the reasons, and rejects entries for mutants that do not exist.
     pub(super) fn read(kit: &Kit, mutants: &[Mutant]) -> Result<Survivors, Error> {
         let path = kit.root().join(REASONS);
         let text = std::fs::read_to_string(&path).map_err(|error| Error::file("read", &path, &error))?;
@@ -45,9 +45,7 @@ impl Survivors {
             return Ok(known);
         }
         let unknown = unknown.join("\n  ");
-        Err(Error::Kit(format!(
-            "{REASONS} lists mutants that do not exist any more; delete them there:\n  {unknown}"
-        )))
+        Err(Error::Kit(format!("{REASONS} lists mutants that no longer exist; remove them:\n  {unknown}")))
     }
 
     pub(super) fn is_equivalent(&self, mutant: &Mutant) -> bool {

@@ -15,7 +15,7 @@ pub(super) fn is_assignment(statement: &Stmt) -> bool {
     }
 }
 
-/// True if a statement is a value that is known already.
+/// True if a statement only yields an already computed value.
 pub(super) fn is_plain(statement: &Stmt) -> bool {
     matches!(statement, Stmt::Expr(value, None) if is_simple(value))
 }
@@ -24,7 +24,7 @@ fn is_simple(value: &Expr) -> bool {
     match value {
         Expr::Path(_) | Expr::Lit(_) => true,
         Expr::Struct(fields) => fields.fields.iter().all(|field| is_simple(&field.expr)),
-        // `Ok`, `Some`, and functions of nothing, such as one that draws a time.
+        // `Ok`, `Some`, and functions without arguments, such as one that picks a random timeout.
         Expr::Call(call) => {
             let is_variant = matches!(&*call.func, Expr::Path(path)
                 if path.path.get_ident().is_some_and(|name| name == "Ok" || name == "Some"));
@@ -47,7 +47,7 @@ pub(super) fn has_let(condition: &Expr) -> bool {
     }
 }
 
-/// The variables that a statement gives to a function, such as `drop`.
+/// The variables that a statement moves into a function, such as `drop`.
 pub(super) fn given_away(statement: &Stmt) -> Vec<String> {
     let Stmt::Expr(expression, _) = statement else { return Vec::new() };
     let arguments = match expression {

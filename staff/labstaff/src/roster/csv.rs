@@ -1,7 +1,7 @@
 //! Reads CSV files as spreadsheets save them, and writes them back in the same dialect and encoding.
 //!
-//! Cells may be separated by commas, semicolons or tabs. Lines may end in any way. The text may be UTF-8, UTF-16, or
-//! what Excel writes as "CSV" in Western Europe.
+//! Cells may be separated by commas, semicolons or tabs, and any line ending is accepted. The encoding may be UTF-8,
+//! UTF-16, or Windows-1252, which Excel uses for "CSV" in Western Europe.
 
 use std::fs;
 use std::path::Path;
@@ -15,7 +15,7 @@ use labgrading::text::{Encoding, decode, encode};
 #[derive(Clone, Debug)]
 pub(crate) struct Table {
     pub(crate) rows: Vec<Vec<String>>,
-    /// `None` for the encoding of Western Europe, which is a guess.
+    /// `None` for Windows-1252, which is a guess.
     encoding: Option<Encoding>,
     separator: char,
     line_end: &'static str,
@@ -28,7 +28,7 @@ impl Table {
     ///
     /// # Errors
     ///
-    /// If it cannot be read, or is no table.
+    /// If it cannot be read or parsed.
     pub(crate) fn read(file: &Path) -> Result<Table, Error> {
         let bytes = fs::read(file).map_err(|error| Error::file("read", file, &error))?;
         Table::parse(&bytes).map_err(|why| Error::Usage(format!("{}: {why}", file.display())))
@@ -55,11 +55,11 @@ impl Table {
         Ok(Table { rows, encoding, separator, line_end, names_separator: named.is_some() })
     }
 
-    /// What had to be guessed about the file, in words for its user.
+    /// A warning for the user if the encoding had to be guessed.
     pub(crate) fn guess(&self) -> Option<&'static str> {
         self.encoding
             .is_none()
-            .then_some("this is no Unicode; it was read as Western European (Windows-1252)")
+            .then_some("this file is not Unicode; it was read as Western European (Windows-1252)")
     }
 
     /// The file's content, in the form in which it was read.
@@ -78,13 +78,13 @@ impl Table {
     }
 }
 
-/// The place of the first row that `is_heading` picks. Some tables begin with a title.
+/// The index of the first row that satisfies `is_heading`. Some tables begin with a title.
 pub(crate) fn heading(rows: &[Vec<String>], is_heading: impl Fn(&[String]) -> bool) -> Option<usize> {
     const TITLES_MAX: usize = 5;
     rows.iter().take(TITLES_MAX).position(|row| is_heading(row))
 }
 
-/// Reads a text. The encoding is `None` if it was not certain, and the text was read as Western European.
+/// Decodes a text. The encoding is `None` if it was not recognized, and the text was read as Windows-1252.
 pub(crate) fn text_of(bytes: &[u8]) -> (String, Option<Encoding>) {
     match decode(bytes) {
         Some((text, encoding)) => (text, Some(encoding)),
@@ -92,7 +92,7 @@ pub(crate) fn text_of(bytes: &[u8]) -> (String, Option<Encoding>) {
     }
 }
 
-/// Writes a line of a table with commas.
+/// Formats a comma-separated row.
 pub(crate) fn line(cells: impl IntoIterator<Item = String>) -> String {
     line_with(cells, ',') + "\n"
 }
@@ -105,7 +105,7 @@ fn line_with(cells: impl IntoIterator<Item = String>, separator: char) -> String
     cells.into_iter().map(quoted).collect::<Vec<_>>().join(&separator.to_string())
 }
 
-/// The character that separates most cells of the first lines.
+/// The most frequent separator in the first lines.
 fn separator_of(text: &str) -> char {
     const LINES: usize = 5;
     let count = |separator: char| {
@@ -117,7 +117,7 @@ fn separator_of(text: &str) -> char {
         });
         found.count()
     };
-    // Of equals, the last one counts.
+    // The last one wins a tie.
     ['\t', ';', ','].into_iter().max_by_key(|&separator| count(separator)).unwrap_or(',')
 }
 

@@ -18,8 +18,8 @@ use crate::folder::entries;
 use crate::roster::names::CanvasFile;
 use crate::stderr::say;
 
-/// The staff's folders. They are left out of the tree in which submissions are built, so that nobody can
-/// compile the answers into a submission. So is the reference for each lab, unless submissions run on it.
+/// The staff's folders. They are excluded from the tree in which submissions are built, so that a submission cannot
+/// include the answers. The reference for each lab is also excluded, unless submissions run on it.
 const LEFT_OUT: [&str; 3] = ["staff/bugs", "staff/steps", "staff/variants"];
 
 /// The longest name of a submission, in bytes. The files named after it need room for their extensions.
@@ -31,7 +31,7 @@ pub(crate) fn places(kit: &Kit, submissions: &Path, out: Option<&Path>) -> Resul
     let usage = |why: String| Err(Error::Usage(why));
     let folder = match submissions.canonicalize() {
         Ok(folder) if folder.is_dir() => folder,
-        Ok(_) => return usage(format!("'{given}' is a file; name the folder that holds the submissions")),
+        Ok(_) => return usage(format!("'{given}' is a file; name the folder that contains the submissions")),
         Err(error) if error.kind() == ErrorKind::NotFound => {
             return usage(format!("there is no folder '{given}'"));
         }
@@ -39,20 +39,20 @@ pub(crate) fn places(kit: &Kit, submissions: &Path, out: Option<&Path>) -> Resul
     };
     if folder.join("labraft").is_dir() || folder.join("raft.rs").is_file() {
         return usage(format!(
-            "'{given}' is a submission or the kit itself; name the folder that holds a folder for each \
+            "'{given}' is a submission or the kit itself; name the folder that contains a folder for each \
              submission"
         ));
     }
     if resolved(kit.target())?.starts_with(&folder) {
         return usage(format!(
-            "cargo's target folder lies in '{given}', which must stay unchanged; put the submissions \
+            "cargo's target folder is inside '{given}', which must stay unchanged; put the submissions \
              elsewhere"
         ));
     }
     let out = out.map_or_else(|| kit.target().join("lab").join("grades"), Path::to_owned);
     if resolved(&out)?.starts_with(&folder) {
         return usage(format!(
-            "the results cannot go to '{}': nothing is written to the folder of submissions",
+            "the results cannot be written to '{}': it is inside the folder of submissions",
             out.display()
         ));
     }
@@ -105,7 +105,7 @@ pub(crate) fn submissions_in(folder: &Path) -> Result<Vec<(String, Location)>, E
     for files in authors.into_values() {
         let first = files[0].file_name().unwrap_or_default().to_string_lossy().into_owned();
         let archive = unpack::name_of(&first).filter(|_| files.len() == 1);
-        // What is left is the author's name, and Canvas's numbers.
+        // What remains is the author's name and Canvas's IDs.
         let own = CanvasFile::of(&first).map_or("", |file| file.name);
         let name = archive.unwrap_or_else(|| first.trim_end_matches(own).trim_end_matches('_'));
         let place = if archive.is_some() {
@@ -116,22 +116,22 @@ pub(crate) fn submissions_in(folder: &Path) -> Result<Vec<(String, Location)>, E
         add(checked(name.into(), &files[0])?, place)?;
     }
     for (name, place) in unopened {
-        // Somebody may have unpacked it beside the archive.
+        // It may already have been unpacked next to the archive.
         submissions.entry(name).or_insert(Location::Files(vec![place]));
     }
     if submissions.is_empty() {
         return Err(Error::Usage(format!(
-            "there is no submission in {}; put each into its own folder there, or its archive",
+            "there are no submissions in {}; put each one there as a folder or an archive",
             folder.display()
         )));
     }
     if !others.is_empty() {
-        say(&format!("these are no submissions: {}", others.join(", ")));
+        say(&format!("ignored, because they are not submissions: {}", others.join(", ")));
     }
     Ok(submissions.into_iter().collect())
 }
 
-/// The name of a submission, if its results can be named after it.
+/// Checks that a submission's name can be used for its result files.
 fn checked(name: String, place: &Path) -> Result<String, Error> {
     if place.file_name().is_some_and(|name| name.to_str().is_none()) || name.len() > NAME_MAX {
         return Err(Error::Usage(format!(
@@ -140,7 +140,7 @@ fn checked(name: String, place: &Path) -> Result<String, Error> {
     }
     if [SUMMARY, PLAN].iter().any(|taken| name.eq_ignore_ascii_case(taken)) {
         return Err(Error::Usage(format!(
-            "no submission can be called '{name}', because the results of the whole class are; rename its folder"
+            "a submission cannot be called '{name}', because that name is reserved for the class results; rename its folder"
         )));
     }
     Ok(name)
@@ -198,7 +198,7 @@ mod tests {
         fs::write(file, content).unwrap();
     }
 
-    /// What `cargo lab submit` makes of a student's file.
+    /// Packs a student's file as `cargo lab submit` does.
     fn packed(content: &str) -> Vec<u8> {
         let files = [("labraft/src/raft.rs".to_owned(), content.as_bytes().to_vec())];
         lab::os::archive::gzip(&lab::os::archive::tar(&files.into()))
@@ -242,7 +242,7 @@ mod tests {
         for folder in [moodle, canvas, gradescope] {
             assert_eq!(graded_by(&kit, folder, &people), Vec::from_iter(0..CLASS.len()), "{folder:?}");
         }
-        // A family name alone says too little.
+        // A family name alone is not enough for a match.
         let found = graded_by(&kit, by_hand, &people);
         assert_eq!(found, Vec::from_iter((0..CLASS.len()).step_by(2)), "{found:?}");
     }

@@ -20,16 +20,16 @@ use super::files::{GradedFile, Ignored, NOT_GRADED, is_junk};
 use crate::folder::{below, entries, readable};
 use crate::roster::csv::text_of;
 
-/// The largest file to take, in bytes: nobody writes a megabyte of Raft.
+/// The maximum file size, in bytes: no Raft implementation needs a megabyte.
 pub(crate) const SIZE_MAX: u64 = 1 << 20;
 
-/// The maximum number of files to take, and of ignored files to name.
+/// The maximum number of files to take, and of ignored files to list.
 const FILES_MAX: usize = 500;
 
 /// The depth to which folders are searched, and the number of folders in which a submission may be wrapped.
 const DEPTH_MAX: usize = 16;
 
-/// Folders that are never searched: build results, fetched files, and what an archiver adds.
+/// Folders that are never searched: build output, Git data, and archiver metadata.
 const SKIPPED: [&str; 3] = ["target", ".git", "__MACOSX"];
 
 /// Files that differ in every copy of the kit.
@@ -56,8 +56,8 @@ enum Layout {
 }
 
 impl Layout {
-    /// True if `folder` holds the file of a module in this layout. Out of its place in the kit, that of a further stage
-    /// says nothing: Raft may have a `lock.rs` or a `replica.rs` of its own.
+    /// True if `folder` contains a module's file in this layout. In a flat layout, the modules of optional stages do
+    /// not count: a Raft may have its own `lock.rs` or `replica.rs`.
     fn is_that_of(self, folder: &Path) -> bool {
         let is_there = |file: &str| folder.join(file).symlink_metadata().is_ok();
         modules().filter(|module| matches!(self, Layout::AsInTheKit) || !is_further_module(module)).any(
@@ -74,13 +74,14 @@ struct Reader<'a> {
     root: &'a Path,
     files: Vec<GradedFile>,
     ignored: Vec<Ignored>,
-    /// Everything that has been taken or ignored, by its place on disk.
+    /// The paths of everything that has been taken or ignored.
     seen: BTreeSet<PathBuf>,
 }
 
 impl Reader<'_> {
-    /// Takes the files to grade, and returns the folder that corresponds to the kit's: the only one at its depth that
-    /// holds such files. Archives often wrap everything in a folder, and some students add another with a report.
+    /// Takes the files to grade, and returns the folder that corresponds to the kit's root: the only one at its depth
+    /// that contains such files. Archives often wrap everything in a folder, and some students add another with a
+    /// report.
     fn take_files(&mut self) -> Result<PathBuf, Error> {
         let mut folders = vec![self.root.to_owned()];
         for _ in 0..DEPTH_MAX {
@@ -101,8 +102,8 @@ impl Reader<'_> {
         Ok(self.root.to_owned())
     }
 
-    /// Takes a file such as `raft (1).rs` or `code/raft.rs` for a module of which there is no other, if only one file can
-    /// be meant. In a copy of the kit, each file has its place.
+    /// For each missing module, takes a file such as `raft (1).rs` or `code/raft.rs` if it is the only candidate.
+    /// This does not apply to a copy of the kit, where each file has a fixed path.
     fn take_renamed(&mut self, kit: &Kit, base: &Path) -> Result<(), Error> {
         if labs().iter().any(|lab| base.join(&lab.package).is_dir()) {
             return Ok(());
@@ -119,7 +120,7 @@ impl Reader<'_> {
             if self.files.iter().any(|file| is_of_module(&file.path, module)) {
                 continue;
             }
-            // What has been taken for another module, such as `code/raft/lock.rs`, belongs to that.
+            // Skip files that already belong to another module, such as `code/raft/lock.rs`.
             let is_meant =
                 |file: &&PathBuf| !self.seen.contains(*file) && is_renamed(&file.to_string_lossy(), module);
             let candidates: Vec<&PathBuf> = files.iter().filter(is_meant).collect();
@@ -133,7 +134,7 @@ impl Reader<'_> {
 
     fn take_modules(&mut self, base: &Path, layout: Layout) -> Result<(), Error> {
         for module in modules() {
-            let (folder, name) = module.rsplit_once('/').expect("modules lie in folders");
+            let (folder, name) = module.rsplit_once('/').expect("modules are in folders");
             let place = match layout {
                 Layout::Flat => base.to_owned(),
                 Layout::AsInTheKit => match self.descend(base, folder)? {
@@ -169,16 +170,16 @@ impl Reader<'_> {
         let why = if metadata.is_symlink() {
             "a link"
         } else if !metadata.is_file() {
-            "no file"
+            "not a regular file"
         } else if metadata.len() > SIZE_MAX {
             "larger than 1 MiB"
         } else if metadata.len() == 0 && modules().any(|module| path == format!("{module}.rs")) {
             "empty"
         } else if self.files.len() >= FILES_MAX {
-            "one file too many"
+            "too many files"
         } else {
             let content = fs::read(file).map_err(|error| Error::file("read", file, &error))?;
-            // The compiler reads only UTF-8. An umlaut in a comment should cost nobody the points.
+            // The compiler accepts only UTF-8. An umlaut in a comment should not cost any points.
             let content = match text_of(&content) {
                 (_, Some(Encoding::Utf8 { .. })) => content,
                 (text, _) => text.into_bytes(),
@@ -202,7 +203,7 @@ impl Reader<'_> {
         }
         for entry in below(folder).max_depth(DEPTH_MAX) {
             let entry = readable(entry)?;
-            let inside = entry.path().strip_prefix(folder).expect("it lies in the folder");
+            let inside = entry.path().strip_prefix(folder).expect("it is in the folder");
             // A name that is not valid text cannot name a module.
             let Some(inside) = inside.to_str().filter(|inside| inside.ends_with(".rs")) else { continue };
             if !entry.file_type().is_dir() {
@@ -212,7 +213,7 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Lists everything that was neither taken nor is simply part of the kit.
+    /// Records as ignored everything that was not taken and is not part of the kit.
     fn note_the_rest(&mut self, kit: &Kit, base: &Path) -> Result<(), Error> {
         let mut all = below(self.root).max_depth(DEPTH_MAX + 1).into_iter();
         while let Some(entry) = all.next() {
@@ -249,12 +250,12 @@ impl Reader<'_> {
     }
 }
 
-/// The name of a module's file, without its ending.
+/// The name of a module's file, without its extension.
 pub(crate) fn short(module: &str) -> &str {
     module.rsplit('/').next().unwrap_or(module)
 }
 
-/// True for a file that somebody, or a browser, has called nearly as the file of a module: `raft (1).rs`, `Raft.rs`.
+/// True for a variation of a module's file name, made by a user or a browser: `raft (1).rs`, `Raft.rs`.
 pub(crate) fn is_renamed(path: &str, module: &str) -> bool {
     let name = path.rsplit(['/', '\\']).next().unwrap_or(path).to_lowercase();
     let rest = name.strip_suffix(".rs").and_then(|stem| stem.strip_prefix(short(module)));
@@ -265,7 +266,7 @@ pub(crate) fn is_renamed(path: &str, module: &str) -> bool {
     })
 }
 
-/// True for a file that equals the kit's, or that of a student kit.
+/// True for a file that is identical to its version in this kit or in a student kit.
 fn is_of_the_kit(kit: &Kit, base: &Path, file: &Path) -> Result<bool, Error> {
     let Ok(path) = file.strip_prefix(base) else { return Ok(false) };
     if UNREMARKABLE.iter().any(|name| path == Path::new(name))
@@ -307,6 +308,6 @@ fn metadata_of(path: &Path) -> Result<Option<fs::Metadata>, Error> {
     match fs::symlink_metadata(path) {
         Ok(metadata) => Ok(Some(metadata)),
         Err(error) if is_missing(&error) => Ok(None),
-        Err(error) => Err(Error::file("look at", path, &error)),
+        Err(error) => Err(Error::file("inspect", path, &error)),
     }
 }

@@ -1,4 +1,4 @@
-//! The page for a student: points, what fails and why, and the pictures of the runs.
+//! The feedback page for a student: points, failure reports, and links to diagrams of the runs.
 
 use lab::run::grade::Grade;
 use lab::show;
@@ -11,11 +11,11 @@ use super::report::{Report, Score, out_of};
 /// The page's name, in the folder of the submission.
 pub(crate) const FEEDBACK: &str = "index.html";
 
-/// Explains a failure that the student could not see before.
+/// Explains a failure that the student could not have seen locally.
 const ON_HIDDEN_SEEDS: &str = "\
-Some failures are on hidden seeds. Each seed is one course of events: which messages are lost, which server crashes. At home \
-you saw seeds 1 to 20, and the grader also runs a few that nobody knew before. A server that is right passes all of them. The \
-command at the end of each report repeats such a failure on your own machine.";
+Some failures occurred on hidden seeds. A seed determines one execution: which messages are lost, and which servers crash. \
+Locally you ran seeds 1 to 20; the grader also runs a few seeds that were not known in advance. A correct implementation \
+passes on every seed. The command at the end of each report reproduces the failure on your own machine.";
 
 const STYLE: &str = "\
 :root { color-scheme: light dark; }
@@ -25,7 +25,7 @@ td, th { text-align: left; padding: 2px 24px 2px 0; }
 td:nth-child(2) { text-align: right; }
 ";
 
-/// Writes the page. `pictures` are the names of pages next to it, and `before` is the report of the last grading.
+/// Renders the page. `pictures` are the file names of the diagrams next to it, and `before` is the previous report.
 pub(crate) fn page(
     report: &Report,
     outcome: &SubmissionOutcome,
@@ -43,7 +43,7 @@ pub(crate) fn page(
     page.raw("</table>\n");
     let lost = before.map(|before| lost_since(before, report)).unwrap_or_default();
     if !lost.is_empty() {
-        page.put("h2", "These passed last time");
+        page.put("h2", "Tests that passed last time");
         page.put("p", &lost.join(", "));
     }
     match outcome {
@@ -58,7 +58,10 @@ pub(crate) fn page(
                 page.put("pre", &failure.report);
                 let picture = lab::picture::page_name(&grade.test.id, grade.failed_seed());
                 if pictures.contains(&picture) {
-                    page.raw(&format!("<p><a href=\"{}\">Look at this run</a></p>\n", escape(&picture)));
+                    page.raw(&format!(
+                        "<p><a href=\"{}\">View a diagram of this run</a></p>\n",
+                        escape(&picture)
+                    ));
                 }
             }
             if let Some(NotBuilt { lab, errors }) = not_built {
@@ -78,7 +81,7 @@ pub(crate) fn page(
     )
 }
 
-/// The tests that give fewer points than before.
+/// The tests that score fewer points than before.
 fn lost_since(before: &Report, now: &Report) -> Vec<String> {
     let points =
         |tests: &[Score], id: &str| tests.iter().find(|test| test.id == id).and_then(|test| test.points);
@@ -86,7 +89,7 @@ fn lost_since(before: &Report, now: &Report) -> Vec<String> {
     now.tests.iter().filter(is_lost).map(|test| test.id.clone()).collect()
 }
 
-/// A text as part of a page.
+/// Escapes a text for HTML.
 pub(crate) fn escape(text: &str) -> String {
     escaped(text, |letter| if letter == '\n' { "\n" } else { " " })
 }

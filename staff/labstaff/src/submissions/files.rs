@@ -1,9 +1,9 @@
 //! The files of a submission: those that are graded, and those that are ignored.
 
-/// What systems leave in folders and archives.
+/// Metadata files that operating systems leave in folders and archives.
 const JUNK: [&str; 4] = ["__macosx", ".ds_store", "thumbs.db", "desktop.ini"];
 
-/// True for a file or folder that a system has left, and nobody has written.
+/// True for a file or folder that an operating system created.
 pub(crate) fn is_junk(name: &str) -> bool {
     name.starts_with("._") || JUNK.contains(&name.to_lowercase().as_str())
 }

@@ -1,4 +1,4 @@
-//! Builds and runs submissions, one after the other.
+//! Builds and runs submissions, one at a time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -29,7 +29,7 @@ use crate::work_tree::{Overlay, WorkTree};
 /// A layer of protection against malicious submissions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Layer {
-    /// Code that names forbidden parts of the standard library is refused.
+    /// Code that uses forbidden parts of the standard library is rejected.
     #[value(alias = "words")]
     Lint,
     /// Submissions are built and run in their own namespaces.
@@ -49,14 +49,14 @@ enum Ran {
         grades: Grades,
         /// The hash of what was built.
         source: String,
-        /// A file of the kit that changed meanwhile.
+        /// A file of the kit that changed during the run.
         changed: Option<PathBuf>,
     },
     /// They could not be built.
     Refused(Refused),
 }
 
-/// Grades submissions one after the other.
+/// Grades submissions one at a time.
 pub(crate) struct Grader<'a> {
     catalog: &'a Catalog,
     tree: WorkTree,
@@ -65,11 +65,11 @@ pub(crate) struct Grader<'a> {
     code: Code,
     plan: &'a Plan,
     secret: Secret,
-    /// Layers of protection that are left out.
+    /// Disabled layers of protection.
     without: &'a [Layer],
     /// A hash of the kit.
     kit_hash: String,
-    /// The work tree as submissions are built and run in it; known once the kit itself has been built.
+    /// The work tree with its sandbox, if any. Set once the kit itself has been built.
     place: Option<Kit>,
 }
 
@@ -127,7 +127,7 @@ impl<'a> Grader<'a> {
         }
     }
 
-    /// Builds the kit as it is, once. After that, any compile error is the submission's fault.
+    /// Builds the unmodified kit once. After that, any compile error is the submission's fault.
     ///
     /// # Errors
     ///
@@ -150,7 +150,7 @@ impl<'a> Grader<'a> {
                 // The same errors outside the sandbox mean that the kit is at fault.
                 self.tree.lay_over(&Overlay::default())?;
                 build::stages(self.catalog, &kit, &self.tests, self.code, None).map_err(as_kit_error)?;
-                let why = other.err().unwrap_or_else(|| "the kit cannot be built inside".into());
+                let why = other.err().unwrap_or_else(|| "the kit cannot be built in the sandbox".into());
                 say(&format!("{}: {why}", summary::NOT_SANDBOXED));
                 kit
             }
@@ -171,10 +171,10 @@ impl<'a> Grader<'a> {
     /// The work tree in a sandbox, or why there is none.
     fn sandbox_of(&self, kit: &Kit) -> Result<Kit, String> {
         let has = |layer| !self.without.contains(&layer);
-        let labconfine = if has(Layer::Kernel) { labconfine(kit) } else { Err("left out".into()) };
+        let labconfine = if has(Layer::Kernel) { labconfine(kit) } else { Err("disabled".into()) };
         let bubblewrap = match has(Layer::Bubblewrap) {
             true => Sandbox::new(kit.root(), kit.target(), true, None).map(drop),
-            false => Err("left out".into()),
+            false => Err("disabled".into()),
         };
         if let (Err(no_landlock), Err(no_bubblewrap)) = (&labconfine, &bubblewrap) {
             return Err(format!("Landlock: {no_landlock}; bubblewrap: {no_bubblewrap}"));
@@ -191,7 +191,7 @@ impl<'a> Grader<'a> {
         Ok(kit.clone().inside(Sandbox::new(kit.root(), kit.target(), bubblewrap.is_ok(), labconfine.ok())?))
     }
 
-    /// Builds a submission, to run it once more.
+    /// Builds a submission for a replay.
     ///
     /// # Errors
     ///
@@ -269,7 +269,7 @@ impl<'a> Grader<'a> {
         Ok(Ran::Graded { grades, source, changed })
     }
 
-    /// Runs the tests on the catalogue's seeds, and on hidden seeds too.
+    /// Runs the tests on the catalogue's seeds and on hidden seeds.
     fn run_tests(&self, tests: &[&Test], binaries: &Binaries) -> Result<Grades, Error> {
         let counts_seeds = self.catalog.policy.credit == Credit::ShareOfSeeds;
         let mut shares = Shares::new();
@@ -283,7 +283,7 @@ impl<'a> Grader<'a> {
             let has_passed = |test: &Test| {
                 grades.0.iter().any(|grade| grade.test.id == test.id && grade.failure().is_none())
             };
-            // One failure decides a test that gives all its points or none.
+            // An all-or-nothing test that has already failed needs no hidden seeds.
             let wanted = |test: &&Test| counts_seeds || has_passed(test);
             let wanted: Vec<&Test> = tests.iter().copied().filter(wanted).collect();
             let mut hidden = runner::all(&wanted, binaries, |test| secret.seeds(test, count), |_| {})?;
@@ -300,8 +300,8 @@ impl<'a> Grader<'a> {
         Ok(grades)
     }
 
-    /// Adds the seeds that tests passed to `shares`. A test stops at its first failure, so it is run on the seeds after
-    /// that, again and again.
+    /// Adds the seeds that tests passed to `shares`. A test stops at its first failure, so it is rerun on the
+    /// remaining seeds until none are left.
     fn count_seeds(&self, grades: &Grades, binaries: &Binaries, shares: &mut Shares) -> Result<(), Error> {
         let mut round = grades.clone();
         loop {
@@ -327,7 +327,7 @@ impl<'a> Grader<'a> {
     }
 }
 
-/// Grades as many labs as can be built: after each refusal, the last of them is left out.
+/// Grades as many labs as can be built: after each failed build, the highest lab is dropped.
 fn as_far_as_built(
     mut tests: Vec<&Test>,
     run: impl Fn(&[&Test]) -> Result<Ran, Error>,
@@ -340,7 +340,7 @@ fn as_far_as_built(
             }
             Ran::Refused(refused) => refused,
         };
-        // Further stages come late in the catalogue, so the last test need not be of the last lab.
+        // Optional stages come late in the catalogue, so the last test may not belong to the highest lab.
         let is_tested = |lab: &&str| tests.iter().any(|test| test.lab() == *lab);
         let last = labs().iter().map(|lab| &*lab.id).rfind(is_tested).unwrap_or_default();
         tests.retain(|test| test.lab() != last);
@@ -359,7 +359,7 @@ type Shares = BTreeMap<String, Share>;
 struct Share {
     passed: u64,
     asked: u64,
-    /// True if a run broke safety.
+    /// True if a run violated safety.
     broke_safety: bool,
 }
 

@@ -1,7 +1,7 @@
-//! Hidden seeds, which no student could try before handing in.
+//! Hidden seeds, which students cannot try before handing in.
 //!
-//! They follow from a secret, so the same secret gives the same seeds on every machine. The results list all seeds that
-//! ran, so students can replay each of them afterwards.
+//! They are derived from a secret, so the same secret gives the same seeds on every machine. The results list all
+//! seeds that ran, so students can replay each of them afterwards.
 
 use std::fs;
 use std::path::Path;
@@ -10,21 +10,21 @@ use lab::Error;
 use lab::os::{disk, nonce};
 use labgrading::{SeedRange, Test, bytes_hash};
 
-/// The name of the file in the folder of results that keeps the secret for the next call.
+/// The file in the results folder that stores the secret for later runs.
 pub(crate) const KEPT: &str = "secret.txt";
 
-/// The lowest hidden seed: higher than anyone gets by trying seeds in order.
+/// The lowest hidden seed, far beyond what trying seeds in order can reach.
 pub(crate) const FIRST: u64 = 1_000_000_000;
 
-/// The number of places at which they can begin. Ten digits are short enough to type.
+/// The number of possible starting seeds. Ten digits are short enough to type.
 const PLACES: u64 = 8_000_000_000;
 
-/// Decides the hidden seeds.
+/// The secret from which hidden seeds are derived.
 #[derive(Default)]
 pub(crate) struct Secret(String);
 
 impl Secret {
-    /// The secret in `file`; without one, that of the results in `out`, which the first call draws at random.
+    /// Reads the secret from `file`, or else from the results in `out`, where the first run generates it.
     pub(crate) fn of(out: &Path, file: Option<&Path>) -> Result<Secret, Error> {
         let kept = out.join(KEPT);
         let file = match file {
@@ -41,14 +41,14 @@ impl Secret {
         }
     }
 
-    /// Seeds for `test`, `count` of them in a row.
+    /// `count` consecutive seeds for `test`.
     pub(crate) fn seeds(&self, test: &Test, count: u64) -> SeedRange {
         let drawn = u64::from_str_radix(&self.hash(&test.id), 16).expect("a hash is a hexadecimal number");
         let first = FIRST + drawn % PLACES;
         SeedRange { first, last: first + count - 1 }
     }
 
-    /// A hash of the secret and a text. Nobody can compute it without the secret.
+    /// A hash of the secret and a text. It cannot be computed without the secret.
     pub(crate) fn hash(&self, text: &str) -> String {
         bytes_hash(format!("{}\n{text}", self.0).as_bytes())
     }

@@ -10,15 +10,15 @@ use crate::roster::csv::{Table, heading};
 use crate::roster::names::{MatchError, Roster, plain};
 use crate::stderr::{say, shortened};
 
-/// The columns with numbers. All others may say whose they are.
+/// The numeric columns. Any other column may identify the student.
 const COLUMNS: [&str; 2] = ["days_late", "attempts"];
 
-/// The rows of the table. They are kept with the results, because more submissions may come.
+/// The rows of the table. They are stored with the results, because more submissions may arrive later.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 #[serde(transparent)]
 pub(crate) struct LateDays(Vec<Vec<String>>);
 
-/// How late a submission was, and which attempt.
+/// How late a submission was, and which attempt it was.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 pub(crate) struct HandedIn {
     /// Days after the deadline; a partial day counts as one.
@@ -28,7 +28,7 @@ pub(crate) struct HandedIn {
 }
 
 impl LateDays {
-    /// Reads the table in `file`. Also returns what its user should know about it.
+    /// Reads the table in `file`. Also returns a warning for the user, if there is one.
     pub(crate) fn read(file: &Path) -> Result<(LateDays, Option<String>), Error> {
         let table = Table::read(file)?;
         people_in(&table.rows).map_err(|why| {
@@ -46,11 +46,11 @@ impl LateDays {
         self.0.is_empty()
     }
 
-    /// The data on those of these submissions that are in the table. Also returns the people who are not among them.
+    /// Looks up these submissions in the table. Also returns the people who have no submission.
     ///
     /// # Errors
     ///
-    /// If it is not clear whose a submission is.
+    /// If a submission matches several people.
     pub(crate) fn of(
         &self,
         submissions: &[String],
@@ -63,7 +63,7 @@ impl LateDays {
         for name in submissions {
             match people.row_of(name) {
                 Ok(row) => drop(found.insert(name.clone(), handed_in[&row])),
-                // Who is not in the table was on time.
+                // A student who is not in the table was on time.
                 Err(MatchError::Missing) => {}
                 Err(unclear) => {
                     let why = unclear.describe(name, "the table of late days");
@@ -75,8 +75,8 @@ impl LateDays {
     }
 }
 
-/// The table of late days that was named, or else that of the earlier call, and the data on these submissions. Says whom
-/// the table and the submissions do not have in common.
+/// Returns the given table of late days, or else the one from the earlier run, and its data for these submissions.
+/// Warns about mismatches between the table and the submissions.
 pub(crate) fn late_days(
     named: Option<&Path>,
     earlier: Option<&LateDays>,
@@ -85,9 +85,7 @@ pub(crate) fn late_days(
     let earlier = earlier.cloned().unwrap_or_default();
     let Some(file) = named else {
         if !earlier.is_empty() {
-            say(
-                "late days and attempts count as in the earlier call; --metadata with another table changes them",
-            );
+            say("using the late days and attempts from the earlier run; pass --metadata to change them");
         }
         let (handed_in, _) = earlier.of(submissions)?;
         return Ok((earlier, handed_in));
@@ -98,7 +96,7 @@ pub(crate) fn late_days(
     if !others.is_empty() {
         say(&format!("the table of late days has names without a submission: {}", shortened(&others)));
     }
-    // An ambiguous name was refused then.
+    // The earlier run would already have rejected an ambiguous name.
     let (before, _) = earlier.of(submissions).unwrap_or_default();
     let lost: Vec<&String> = before.keys().filter(|name| !handed_in.contains_key(*name)).collect();
     if !lost.is_empty() {
@@ -138,14 +136,14 @@ fn people_in(rows: &[Vec<String>]) -> Result<(Roster, BTreeMap<usize, HandedIn>)
         let others: Vec<(&str, &str)> =
             others.map(|(_, (title, cell))| (title.as_str(), cell.as_str())).collect();
         if counts != HandedIn::default() && others.iter().all(|(_, cell)| cell.trim().is_empty()) {
-            return Err(format!("line {} does not say whose it is", row + 1));
+            return Err(format!("line {} does not identify a student", row + 1));
         }
         people.add(row, others.into_iter());
     }
     Ok((people, handed_in))
 }
 
-/// A whole number, however a spreadsheet has written it: `2`, `2.0` or `2E+00`.
+/// Parses a whole number in any spreadsheet format: `2`, `2.0` or `2E+00`.
 fn whole(text: &str) -> Option<u32> {
     let number: f64 = plain(text).replace(',', ".").parse().ok()?;
     (number.fract() == 0.0 && (0.0..=f64::from(u32::MAX)).contains(&number)).then_some(number as u32)
@@ -171,7 +169,7 @@ mod tests {
         let refused = |text: &str| read(text, &["ann"]).unwrap_err();
         assert_eq!(refused("name,late\n"), "there is no column 'days_late'");
         assert_eq!(refused("name,days_late,attempts\nann,two,1\n"), "line 2: 'two' is not a whole number");
-        assert_eq!(refused("days_late,attempts\n1,1\n"), "line 2 does not say whose it is");
+        assert_eq!(refused("days_late,attempts\n1,1\n"), "line 2 does not identify a student");
         assert_eq!(
             refused("name,days_late,attempts\nann,1,\nAnn,,\n"),
             "ann could be ann in line 2 or Ann in line 3, in the table of late days"

@@ -12,7 +12,7 @@ pub(crate) enum SubmissionOutcome {
         grades: Grades,
         /// The hash of what was built.
         source: String,
-        /// The first lab that could not be built, if any. Those before it are graded all the same.
+        /// The first lab that could not be built, if any. Earlier labs are still graded.
         not_built: Option<NotBuilt>,
         /// A file of the kit that changed while it ran.
         changed: Option<PathBuf>,
@@ -29,16 +29,15 @@ pub(crate) enum SubmissionOutcome {
 pub(crate) struct NotBuilt {
     /// Its id.
     pub(crate) lab: String,
-    /// The compiler's errors, or the explanation in their place.
+    /// The compiler's errors, or another explanation.
     pub(crate) errors: String,
 }
 
 /// The reason why a submission was not built.
 pub(crate) struct Refused {
-    /// `DoesNotCompile` if the compiler rejected it or never finished; `NotAllowed` if it uses something that
-    /// no submission may use.
+    /// `DoesNotCompile` if the compiler rejected it or never finished; `NotAllowed` if it uses a forbidden feature.
     pub(crate) status: Status,
-    /// The compiler's errors, or the explanation in their place.
+    /// The compiler's errors, or another explanation.
     pub(crate) errors: String,
 }
 
@@ -60,7 +59,7 @@ impl Status {
             Status::DoesNotCompile => "does not compile",
             Status::NotAllowed => "not allowed",
             Status::NothingToGrade => "nothing to grade",
-            Status::KitTrouble => "kit trouble",
+            Status::KitTrouble => "kit error",
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The submissions of a class, and the parts in which it is graded: the file `class.json` in the results folder.
 //!
-//! Every call of `cargo lab grade` writes it. It tells `cargo lab collect` which results are missing.
+//! Every run of `cargo lab grade` writes it. `cargo lab collect` uses it to find missing results.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -27,10 +27,10 @@ pub(crate) struct Plan {
     pub(crate) shards: usize,
     /// The names of all submissions, in order.
     pub(crate) submissions: Vec<String>,
-    /// What was graded, in the words of the command line.
+    /// What was graded, in command-line syntax.
     #[serde(default)]
     pub(crate) asked: String,
-    /// How late people were. A later call without a table keeps this.
+    /// The table of late days. A later run without a table reuses it.
     #[serde(default)]
     pub(crate) late: LateDays,
 }
@@ -53,23 +53,23 @@ impl Plan {
         disk::write(&out.join(format!("{PLAN}.json")), text + "\n")
     }
 
-    /// The shard that grades the submission at a place in the order.
+    /// The shard that grades the submission at this index.
     pub(crate) fn shard_of(&self, place: usize) -> Shard {
         Shard { number: place % self.shards + 1, of: self.shards }
     }
 }
 
-/// One of the parts in which a class is graded, or seeds are run.
+/// One part of a class or of a sweep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Shard {
     /// Its number, from 1.
     pub(crate) number: usize,
-    /// The number of all parts.
+    /// The total number of parts.
     pub(crate) of: usize,
 }
 
 impl Shard {
-    /// Everything at once.
+    /// The single shard that covers everything.
     pub(crate) const WHOLE: Shard = Shard { number: 1, of: 1 };
 }
 
@@ -81,7 +81,7 @@ impl FromStr for Shard {
             text.split_once('/').and_then(|(number, of)| Some((number.parse().ok()?, of.parse().ok()?)));
         match numbers {
             Some((number, of)) if (1..=of).contains(&number) => Ok(Shard { number, of }),
-            _ => Err("a shard is its number and how many there are, such as 1/16 to 16/16".into()),
+            _ => Err("expected a shard number and the number of shards, such as 1/16 to 16/16".into()),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Builds a single submission again, for `--submission` of `replay`, `trace`, `view` and `draw`.
+//! Rebuilds a single submission, for the `--submission` option of `replay`, `trace`, `view` and `draw`.
 
 use std::path::Path;
 
@@ -15,7 +15,7 @@ use super::plan::Plan;
 use super::submission::{Location, Submission};
 use crate::work_tree::WorkTree;
 
-/// Builds `tests` with the submission at `path`, to run it once more.
+/// Builds `tests` with the submission at `path`, for a replay.
 pub(crate) fn build(
     catalog: &Catalog,
     kit: &Kit,
@@ -45,7 +45,7 @@ pub(crate) fn build(
     grader.binaries(&submission, &suffix)
 }
 
-/// A path as a word of a command.
+/// Quotes a path for the shell.
 fn quoted(path: &Path) -> String {
     let path = path.display().to_string();
     let is_plain = |letter: char| letter.is_alphanumeric() || "/._-~".contains(letter);

@@ -21,14 +21,14 @@ pub(crate) struct Report {
     note: String,
     /// `None` if the kit failed: that is not the same as no points.
     pub(crate) points: Option<u32>,
-    /// The part of all points that was taken off, in percent, and why.
+    /// The percentage of points that was deducted, and why.
     #[serde(default)]
     percent_off: u32,
     #[serde(default)]
     taken_off: String,
-    /// The points of the tests that judged it.
+    /// The maximum points of the tests that apply to it.
     pub(crate) max_points: u32,
-    /// The tests that did not, because the servers use their own messages.
+    /// The tests that do not apply, because the servers use their own message types.
     not_judged: NotJudged,
     /// The hash of everything that was built.
     source: Option<String>,
@@ -88,7 +88,7 @@ impl Left {
 }
 
 impl Report {
-    /// Sums up the outcome of the submission called `name`.
+    /// Summarizes the outcome of the submission called `name`.
     pub(crate) fn of(
         catalog: &Catalog,
         tests: &[&Test],
@@ -147,7 +147,7 @@ impl Report {
         }
     }
 
-    /// Deducts points for late days and extra attempts, instead of those that were deducted before.
+    /// Deducts points for late days and extra attempts, replacing any earlier deduction.
     pub(crate) fn deduct(&mut self, policy: &Policy, handed_in: HandedIn) {
         let HandedIn { days_late, attempts } = handed_in;
         self.percent_off = policy.percent_off(days_late, attempts);
@@ -164,7 +164,7 @@ impl Report {
         format!("{}{}", self.status.describe(), self.remarks())
     }
 
-    /// The points out of all.
+    /// The score, as points out of the maximum.
     pub(crate) fn out_of(&self) -> String {
         out_of(self.points, self.max_points)
     }
@@ -201,7 +201,7 @@ impl Report {
     }
 }
 
-/// The lines of a submission that reach beyond the graded code. It is graded like any other.
+/// The lines of a submission that reach outside the graded code. They do not affect its grade.
 fn lines_to_look_at(submission: &Submission) -> Vec<Line> {
     let text = |content: &[u8]| String::from_utf8_lossy(content).into_owned();
     let files = submission.files.iter();
@@ -229,7 +229,7 @@ fn fault_in(grades: &Grades) -> Option<&Grade> {
     grades.0.iter().find(|grade| grade.class() == Some(Class::KitFault))
 }
 
-/// True if a test reached a function of Raft that is still to be written.
+/// True if a test reached an unimplemented Raft function.
 fn has_unwritten_raft(grades: &Grades) -> bool {
     let mut failures = grades.0.iter().filter_map(Grade::failure);
     failures.any(|failure| failure.class == Class::NotStarted && failure.summary.contains("labraft"))
@@ -254,7 +254,7 @@ fn note(submission: &Submission, outcome: &SubmissionOutcome) -> String {
             if let Some(file) = changed {
                 let file = file.file_name().unwrap_or_default().to_string_lossy();
                 let separator = if note.is_empty() { "" } else { "; " };
-                note.push_str(&format!("{separator}while it ran, {file} of the kit was changed"));
+                note.push_str(&format!("{separator}the kit's {file} changed during the run"));
             }
             note
         }
@@ -273,12 +273,12 @@ fn failures(grades: &Grades) -> String {
     classes.chunk_by(|a, b| a == b).map(of_class).collect::<Vec<_>>().join(", ")
 }
 
-/// The first error in a compiler's output, with its place.
+/// The first error in a compiler's output, with its location.
 fn first_error(errors: &str) -> String {
     let mut lines = errors.lines().skip_while(|line| !line.starts_with("error"));
     let Some(what) = lines.next() else {
-        // The code was refused before the compiler saw it.
-        return errors.lines().next().unwrap_or("the compiler does not say why").trim().into();
+        // The code was rejected before the compiler saw it.
+        return errors.lines().next().unwrap_or("the compiler gave no reason").trim().into();
     };
     match lines.find_map(|line| line.trim_start().strip_prefix("--> ")) {
         Some(place) => format!("{what} ({place})"),

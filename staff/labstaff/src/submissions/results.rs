@@ -1,7 +1,7 @@
 //! The files with the results of each submission, and the summary.
 //!
-//! Each file is written under another name and then renamed, so that it is never incomplete. The summary is
-//! written last: once it exists, it is complete, and so is everything that it names.
+//! Each file is written under another name and then renamed, so that it is never incomplete. The summary is written
+//! last: once it exists, every file that it refers to is complete.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -26,8 +26,8 @@ use super::{hidden_seeds, summary};
 /// The name of the summary, without its extension.
 pub(crate) const SUMMARY: &str = "grades";
 
-/// Creates the folder for results. Removes the summary of an earlier run at once, so that nobody can mistake
-/// it for that of an interrupted run. With `fresh`, all earlier results are ignored.
+/// Creates the results folder. Removes an earlier run's summary immediately, so that it cannot be mistaken for this
+/// run's after an interruption. With `fresh`, all earlier results are ignored.
 pub(crate) fn prepare(out: &Path, fresh: bool) -> Result<(), Error> {
     fs::create_dir_all(out).map_err(|error| Error::file("create", out, &error))?;
     let mut old = vec![format!("{SUMMARY}.json")];
@@ -45,12 +45,12 @@ pub(crate) fn prepare(out: &Path, fresh: bool) -> Result<(), Error> {
     Ok(())
 }
 
-/// The report on a submission that an earlier call has written; `None` if there is none that can be read.
+/// The report that an earlier run wrote for a submission; `None` if it is missing or unreadable.
 pub(crate) fn read(out: &Path, name: &str) -> Option<Report> {
     serde_json::from_slice(&fs::read(out.join(format!("{name}.json"))).ok()?).ok()
 }
 
-/// Writes the summary, and shows the class.
+/// Writes the summary, and prints the class's table.
 ///
 /// # Errors
 ///
@@ -110,7 +110,7 @@ pub(crate) fn write(
     disk::write(&out.join(format!("{name}.json")), pretty(&object))
 }
 
-/// Takes off points from a submission that was graded before, in each of its files.
+/// Applies deductions to a submission that was graded earlier, and updates each of its files.
 pub(crate) fn deduct(
     out: &Path,
     report: &mut Report,
@@ -187,7 +187,8 @@ fn pretty(value: &Value) -> String {
 /// A submission's results as text, for students and teaching assistants.
 fn text(report: &Report, outcome: &SubmissionOutcome) -> String {
     let mut text = format!("{}\n\nstatus   {}\n", report.name, report.describe());
-    let mut put = |line: std::fmt::Arguments<'_>| text.write_fmt(line).expect("a String takes any text");
+    let mut put =
+        |line: std::fmt::Arguments<'_>| text.write_fmt(line).expect("writing to a String cannot fail");
     put(format_args!("points   {}\n", report.out_of()));
     for stage in &report.stages {
         let points = out_of(stage.points, stage.max_points);

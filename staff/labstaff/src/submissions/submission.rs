@@ -1,4 +1,4 @@
-//! A submission: the files that are graded, wherever a course system has put them, and all others.
+//! A submission: the files that are graded, wherever a course system has put them, and those that are ignored.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -14,16 +14,16 @@ use super::unpack;
 use crate::folder::entries;
 use crate::roster::names::CanvasFile;
 
-/// The place of a submission among those of its class.
+/// Where a submission is stored.
 #[derive(Clone, Debug)]
 pub(crate) enum Location {
     Folder(PathBuf),
     Archive(PathBuf),
-    /// Files that lie beside those of other students.
+    /// Loose files, in the same folder as other students' files.
     Files(Vec<PathBuf>),
 }
 
-/// The number of archives that may hold each other.
+/// The maximum nesting depth of archives.
 const ARCHIVES_MAX: usize = 3;
 
 /// The content of a submission.
@@ -36,7 +36,7 @@ pub(crate) struct Submission {
 }
 
 impl Location {
-    /// The place of a single submission, by its path.
+    /// The location of the submission at `path`.
     pub(crate) fn at(path: &Path) -> Location {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         match unpack::name_of(&name) {
@@ -46,7 +46,7 @@ impl Location {
         }
     }
 
-    /// The files of the same author in a folder from Canvas, which puts those of all students side by side.
+    /// The files by the same author in a Canvas export, which puts all students' files in one folder.
     fn beside(path: &Path, name: &str) -> Vec<PathBuf> {
         let author =
             |name: &str| CanvasFile::of(name).map(|file| (file.author.to_owned(), file.id.to_owned()));
@@ -81,7 +81,7 @@ impl Submission {
         }
     }
 
-    /// Reads the submission in an archive, which may hold up to `layers` others, one inside the other.
+    /// Reads the submission in an archive, which may contain up to `layers` levels of nested archives.
     fn in_archive(kit: &Kit, archive: &Path, layers: usize) -> Result<Submission, Error> {
         let (folder, refused) = unpack::unpack(archive)?;
         let mut submission = Submission::in_folder(kit, folder.path(), layers)?;
@@ -93,7 +93,7 @@ impl Submission {
     fn in_folder(kit: &Kit, folder: &Path, layers: usize) -> Result<Submission, Error> {
         let (files, ignored) = extract::read(kit, folder)?;
         let submission = Submission { files, ignored };
-        // Course systems put what was handed in into a folder for each student.
+        // Course systems put each student's upload into its own folder.
         let is_archive =
             |ignored: &&Ignored| ignored.why == NOT_GRADED && unpack::name_of(&ignored.path).is_some();
         let mut archives = submission.ignored.iter().filter(is_archive);
@@ -105,7 +105,7 @@ impl Submission {
         }
     }
 
-    /// A hash of all that is taken and ignored.
+    /// A hash of the graded files and of the list of ignored ones.
     pub(crate) fn hash(&self) -> String {
         let files = self.files.iter().map(|file| format!("{}  {}\n", bytes_hash(&file.content), file.path));
         let ignored = self.ignored.iter().map(|ignored| format!("{}: {}\n", ignored.path, ignored.why));
@@ -142,7 +142,7 @@ impl Submission {
         None
     }
 
-    /// True if it has a service, and no Raft below it.
+    /// True if it contains a service but no Raft.
     pub(crate) fn lacks_raft(&self) -> bool {
         let has = |is_first: bool| {
             let first = labs().first().map(|lab| &lab.modules);
@@ -170,7 +170,7 @@ mod tests {
     use super::super::extract::SIZE_MAX;
     use super::*;
 
-    /// A submission of these files, as paths in the kit and what was ignored.
+    /// Reads a submission of these files. Returns the graded files' paths in the kit, and the ignored files.
     fn read(files: &[&str]) -> (Vec<String>, Vec<(String, &'static str)>) {
         let folder = tempfile::tempdir().unwrap();
         for file in files {

@@ -13,14 +13,14 @@ use crate::stderr::shortened;
 
 /// The warning that submissions ran without a sandbox.
 pub(crate) const NOT_SANDBOXED: &str =
-    "NOT SANDBOXED: submissions could reach files and the network of this machine";
+    "NOT SANDBOXED: submissions had access to this machine's files and network";
 
 /// The warning that a verdict can be forged.
 pub(crate) const NOT_PROVEN: &str =
     "NOT PROVEN: a submission could read the harness's memory, and forge its verdict";
 
 /// The note that one of two layers was missing.
-pub(crate) const ONLY_LANDLOCK: &str = "without bubblewrap, only Landlock kept the submissions in";
+pub(crate) const ONLY_LANDLOCK: &str = "without bubblewrap, only Landlock confined the submissions";
 
 /// Prints the table of all submissions.
 pub(crate) fn show(catalog: &Catalog, reports: &[Report], out: &Path) {
@@ -33,15 +33,15 @@ pub(crate) fn show(catalog: &Catalog, reports: &[Report], out: &Path) {
         .filter(|id| reports.iter().any(|report| report.stages.iter().any(|stage| stage.id == *id)))
         .collect();
     let mut heading = format!("{:<name_width$}", "name");
-    stages
-        .iter()
-        .for_each(|id| write!(heading, "  {:>7}", id.to_uppercase()).expect("a String takes any text"));
+    stages.iter().for_each(|id| {
+        write!(heading, "  {:>7}", id.to_uppercase()).expect("writing to a String cannot fail")
+    });
     put(format_args!("{}\n", painted(STRONG, format!("{heading}  {:>7}  note", "total"))));
     for report in reports {
         let mut line = format!("{:<name_width$}", report.name);
         for stage in &report.stages {
             let points = out_of(stage.points, stage.max_points);
-            write!(line, "  {points:>7}").expect("a String takes any text");
+            write!(line, "  {points:>7}").expect("writing to a String cannot fail");
         }
         let total = out_of(report.points, report.max_points);
         let word = match report.status {
@@ -77,7 +77,7 @@ pub(crate) fn show(catalog: &Catalog, reports: &[Report], out: &Path) {
         }
     }
     for names in equal(reports) {
-        put(format_args!("\nThese have handed in the same files: {}\n", shortened(&names)));
+        put(format_args!("\nThese submissions have identical files: {}\n", shortened(&names)));
     }
     put(format_args!("\n{}. The results are in {}\n", counts.join("; "), near(out).display()));
 }

@@ -1,7 +1,7 @@
-//! Unpacks a submission that `cargo lab submit` or an archiver has made.
+//! Unpacks a submission created by `cargo lab submit` or an archiver.
 //!
-//! Only files whose paths stay inside the archive are unpacked, into an empty folder. Links, and paths that
-//! lead elsewhere, are refused and reported.
+//! Only files whose paths stay inside the archive are unpacked, into an empty folder. Links, and paths that escape
+//! the folder, are rejected and reported.
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -15,27 +15,27 @@ use zip::ZipArchive;
 
 use super::files::{Ignored, is_junk};
 
-/// The endings of the archives that are unpacked.
+/// The extensions of the supported archive formats.
 const ENDINGS: [&str; 3] = [".tar.gz", ".tgz", ZIP];
 
 const ZIP: &str = ".zip";
 
-/// The most that an archive may hold, in bytes.
+/// The maximum unpacked size of an archive, in bytes.
 const SIZE_MAX: u64 = 64 << 20;
 
 const TOO_LARGE: &str = "larger than 64 MiB";
 
 const DAMAGED: &str = "a damaged archive";
 
-/// The endings of archives that are not.
+/// The extensions of unsupported archive formats.
 const UNOPENED: [&str; 9] = [".tar", ".gz", ".bz2", ".xz", ".txz", ".zst", ".7z", ".rar", ".cpio"];
 
-/// The name of the submission in a file: that of the file without its ending. `None` if it is not an archive.
+/// The submission name for a file: its name without the extension. `None` if it is not an archive.
 pub(crate) fn name_of(file: &str) -> Option<&str> {
     without(file, &ENDINGS)
 }
 
-/// The same for an archive that cannot be unpacked here.
+/// Like [`name_of`], for an unsupported archive format.
 pub(crate) fn name_of_unopened(file: &str) -> Option<&str> {
     without(file, &UNOPENED)
 }
@@ -48,7 +48,7 @@ fn without<'a>(file: &'a str, endings: &[&str]) -> Option<&'a str> {
     endings.iter().find_map(stem)
 }
 
-/// Unpacks an archive into a temporary folder. Returns that, and what was refused.
+/// Unpacks an archive into a temporary folder. Returns the folder and the rejected entries.
 pub(crate) fn unpack(archive: &Path) -> Result<(TempDir, Vec<Ignored>), Error> {
     let folder = tempfile::tempdir().map_err(|error| Error::file("create a folder for", archive, &error))?;
     let file = File::open(archive).map_err(|error| Error::file("read", archive, &error))?;
@@ -62,10 +62,10 @@ pub(crate) fn unpack(archive: &Path) -> Result<(TempDir, Vec<Ignored>), Error> {
     for entry in entries.into_iter().filter(|entry| !entry.path.split('/').any(is_junk)) {
         let why = match &entry.content {
             None => "a link",
-            Some(_) if !stays_inside(&entry.path) => "leads out of the archive",
+            Some(_) if !stays_inside(&entry.path) => "points outside the archive",
             Some(content) => {
                 let file = folder.path().join(&entry.path);
-                let parent = file.parent().expect("it lies in the folder");
+                let parent = file.parent().expect("it is in the folder");
                 match fs::create_dir_all(parent).and_then(|()| fs::write(&file, content)) {
                     Ok(()) => continue,
                     Err(_) => "cannot be unpacked",
@@ -148,7 +148,7 @@ mod tests {
         pack(&archive, &[&tricks[..], &["labraft/src/raft.rs"]].concat());
         let (folder, refused) = unpack(&archive).unwrap();
         assert_eq!(refused.len(), tricks.len(), "{refused:?}");
-        assert!(refused.iter().all(|refused| refused.why == "leads out of the archive"));
+        assert!(refused.iter().all(|refused| refused.why == "points outside the archive"));
         let files = labgrading::files_under(folder.path()).unwrap();
         assert_eq!(files, [folder.path().join("labraft/src/raft.rs")]);
         assert_eq!(fs::read_dir(place.path()).unwrap().count(), 1);
@@ -182,7 +182,7 @@ mod tests {
         let (folder, refused) = unpack(&archive).unwrap();
         let refused: Vec<(&str, &str)> =
             refused.iter().map(|refused| (&*refused.path, refused.why)).collect();
-        let outside = ("../eve.txt", "leads out of the archive");
+        let outside = ("../eve.txt", "points outside the archive");
         assert_eq!(refused, [outside, outside, ("server.rs", "a link")]);
         assert_eq!(labgrading::files_under(folder.path()).unwrap(), [folder.path().join("a/raft.rs")]);
     }

@@ -1,4 +1,4 @@
-//! `cargo lab bugs`, and replays of what it reports, as the people who work on the suite see them.
+//! End-to-end tests of `cargo lab bugs`, and of replaying its reports.
 
 use std::fs;
 use std::path::Path;
@@ -23,7 +23,7 @@ fn what_is_not_in_the_catalogue_is_refused() {
     refused(&["bugs", "E00"], 2, "there is no bug, variant or step called 'E00'");
     refused(&["bugs", "E01", "--stage", "2x"], 2, "there is no stage or test called '2x'");
     refused(&["bugs", "E01", "--stage", "2a::none"], 2, "there is no stage or test called '2a::none'");
-    refused(&["bugs", "2a-1-voter", "--stage", "2a"], 2, "a step names its stage itself; leave out --stage");
+    refused(&["bugs", "2a-1-voter", "--stage", "2a"], 2, "a step specifies its own stage; omit --stage");
     refused(&["bugs", "E01", "--shard", "2/2"], 2, "shard 2/2 is empty");
     refused(&["bugs", "--check", "--table"], 2, "cannot be used with");
     refused(&["bugs", "mutants", "--lab", "7"], 2, "there is no lab 7");
@@ -31,7 +31,7 @@ fn what_is_not_in_the_catalogue_is_refused() {
     let with = |more: &[&'static str]| [&replay[..], more].concat();
     refused(&with(&["--bug", "E00"]), 2, "there is no bug called 'E00'");
     refused(&with(&["--variant", "none"]), 2, "there is no variant called 'none'; there are ");
-    refused(&with(&["--variant", "kv_channels"]), 2, "2a::vote_table runs no file of kv_channels");
+    refused(&with(&["--variant", "kv_channels"]), 2, "2a::vote_table uses no file of kv_channels");
     refused(&with(&["--bug", "E01", "--solution"]), 2, "cannot be used with");
     refused(&with(&["--bug", "E01", "--variant", "event_loop"]), 2, "cannot be used with");
 }
@@ -53,7 +53,7 @@ fn a_replay_runs_the_bug_or_the_variant_that_it_names() {
     let _alone = ONE_COPY.lock().unwrap_or_else(PoisonError::into_inner);
     let arguments = ["2a::vote_table", "--seed", "1"];
     let run = |command: &str, more: &[&str]| lab(&[&[command], &arguments[..], more].concat());
-    // An id is found in small letters too.
+    // Ids are case-insensitive.
     let output = run("replay", &["--bug", "e01"]);
     let said = printed(&output);
     assert_eq!(code(&output), 1, "{said}{}", String::from_utf8_lossy(&output.stderr));
@@ -67,13 +67,13 @@ fn a_replay_runs_the_bug_or_the_variant_that_it_names() {
     assert!(printed(&output).ends_with("passed\n"), "{}", printed(&output));
 }
 
-/// In this run, a get stalls for 128 ms with the leader's lock, and a follower's short timeout expires.
+/// In this run, a get stalls for 128 ms while holding the leader's lock, and a follower's short timeout expires.
 #[test]
 fn an_election_that_a_stall_has_caused_is_not_needless() {
     let _alone = ONE_COPY.lock().unwrap_or_else(PoisonError::into_inner);
     let output = lab(&["trace", "3e::fault_storm", "--seed", "618", "--variant", "timeouts_150_to_300"]);
     let said = printed(&output);
-    assert!(said.contains("stall for 128 ms over Get"), "this seed stands for another run now");
+    assert!(said.contains("stall for 128 ms while handling Get"), "this seed now gives a different run");
     assert_eq!(code(&output), 0, "{}", String::from_utf8_lossy(&output.stderr));
 }
 
@@ -137,7 +137,7 @@ fn a_quick_run_falls_back_to_the_stage_and_resumes_only_unchanged_bugs() {
         "vote-twice | 2a | 20 | 1 | `2a::vote_table`",
         "vote-twice | 2a | 20 | 1 | `2a::old_leader_rejected`",
     );
-    // An earlier run of this test has recorded the edited bug too.
+    // An earlier run of this test may already have recorded the edited bug.
     _ = fs::remove_dir_all(target().join("lab/journal"));
     let (missed, recorded) = run(&[]);
     assert!(missed.ends_with("`cargo lab bugs E01` updates TABLE.md"), "{missed}");
@@ -148,10 +148,10 @@ fn a_quick_run_falls_back_to_the_stage_and_resumes_only_unchanged_bugs() {
     assert_eq!(unchanged, format!("{recorded} (resumed)"));
 }
 
-/// Gives every file under `to` the time of its original under `from`, like a faithful copy.
+/// Sets the modification time of every file under `to` to that of its original under `from`.
 fn keep_times(from: &Path, to: &Path) {
     for file in labgrading::files_under(to).expect("the copy can be read") {
-        let original = from.join(file.strip_prefix(to).expect("it lies in the copy"));
+        let original = from.join(file.strip_prefix(to).expect("it is in the copy"));
         let time = fs::metadata(&original).and_then(|data| data.modified()).expect("files have times");
         let copy = fs::File::options().write(true).open(&file).expect("a file can be opened");
         copy.set_modified(time).expect("a file's time can be set");

@@ -1,4 +1,4 @@
-//! What `cargo lab test` says when something does not compile.
+//! The output of `cargo lab test` when code does not compile.
 
 use std::fs;
 

@@ -35,7 +35,7 @@ fn mirror(from: &Path, to: &Path) {
     let entries =
         |folder| fs::read_dir(folder).expect("it can be read").map(|entry| entry.expect("it can be read"));
     let is_copied = |path: &Path| path.exists() && !path.ends_with("target") && !path.ends_with(".git");
-    fs::create_dir_all(to).expect("a folder can be made");
+    fs::create_dir_all(to).expect("a folder can be created");
     for entry in entries(to) {
         let (original, copy) = (from.join(entry.file_name()), entry.path());
         if !is_copied(&original) || original.is_dir() != copy.is_dir() {

@@ -11,7 +11,7 @@ use crate::support::{ONE_COPY, code, hand_in, lab, listing, path, read, refusal,
 #[test]
 fn every_submission_gets_its_own_result() {
     let _alone = ONE_COPY.lock().unwrap_or_else(PoisonError::into_inner);
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let (class, out) = (folder.path().join("class"), folder.path().join("out"));
     let skeleton = read(&workspace().join("labraft/src/raft.rs"));
     let variant = workspace().join("staff/variants/event_loop");
@@ -37,7 +37,7 @@ fn every_submission_gets_its_own_result() {
     let said = String::from_utf8_lossy(&output.stderr);
     assert_eq!(code(&output), 0, "{said}");
     let shown = String::from_utf8_lossy(&output.stdout).replace(path(&out), "OUT");
-    // Not every machine has the program that makes sandboxes.
+    // Not every machine has bubblewrap.
     let is_of_machine =
         |part: &str| ["NOT ", "without bubblewrap"].iter().any(|start| part.starts_with(start));
     let lines: Vec<&str> = shown.split("\n\n").filter(|part| !is_of_machine(part)).collect();
@@ -60,14 +60,16 @@ fn every_submission_gets_its_own_result() {
     assert_eq!(ann["files"][0]["hash"], labgrading::bytes_hash(right.as_bytes()).as_str());
     assert_eq!((&ann["points"], &ann["tests"][0]["id"]), (&1.into(), &"2a::vote_table".into()));
     assert!(read(&out.join("cal.txt")).contains("\n1 | compile_error!(\"left by a student\");\n"));
-    assert!(read(&out.join("dan.txt")).contains("the test process ended before its verdict"));
+    assert!(read(&out.join("dan.txt")).contains("the test process exited without a verdict"));
     let seeds = ann_of(&out)["tests"][0]["seeds"].as_array().expect("they are listed").len();
     assert_eq!(seeds, 2 + 10, "hidden seeds ran too");
 
-    // What has been graded is not graded again, not even in parts.
+    // Graded submissions are not regraded, even when the class is sharded.
     let again = lab(&arguments);
     assert_eq!(again.stdout, output.stdout);
-    assert!(String::from_utf8_lossy(&again.stderr).contains("6 of 6 results are from an earlier call"));
+    assert!(
+        String::from_utf8_lossy(&again.stderr).contains("6 of 6 results were reused from an earlier run")
+    );
     fs::remove_file(out.join("eve.json")).expect("it can be removed");
     let missing = refusal(&lab(&["collect", path(&out)]));
     assert!(missing.contains("1 of 6 submissions have no result yet: eve."), "{missing}");
@@ -85,7 +87,7 @@ fn ann_of(out: &Path) -> serde_json::Value {
 #[test]
 fn a_service_that_does_not_compile_costs_no_points_of_lab_2() {
     let _alone = ONE_COPY.lock().unwrap_or_else(PoisonError::into_inner);
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let (class, out) = (folder.path().join("class"), folder.path().join("out"));
     let variant = workspace().join("staff/variants/event_loop");
     for file in listing(&variant) {

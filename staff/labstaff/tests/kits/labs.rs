@@ -1,4 +1,4 @@
-//! A lab in a crate of its own and a stage in an existing crate, each added by its files and its entry alone.
+//! Adds a lab in a new crate and a stage in an existing crate, using only their files and catalogue entries.
 //!
 //! Their files are in `toy`, arranged as in a kit.
 
@@ -9,7 +9,7 @@ use std::process::{Command, Output};
 use crate::copy::copy_of_the_kit;
 use crate::support::{code, copy_folder, path, read, target, workspace};
 
-/// Runs `cargo lab` as it is in this copy of the kit.
+/// Runs the `cargo lab` that this copy of the kit builds.
 fn cargo_lab(kit: &Path, arguments: &[&str]) -> (i32, String, String) {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.current_dir(kit).env("CARGO_TARGET_DIR", target().join("copies")).env("NO_COLOR", "1");
@@ -35,19 +35,20 @@ fn a_lab_and_a_stage_are_added_by_their_files_and_their_entries() {
     }
     fs::write(&catalog, catalogue(&format!("{lab}{stage}"))).expect("it can be written");
 
-    // Asked for by name, they are built and graded.
+    // When named explicitly, they are built and graded.
     let (exit, said, trouble) = cargo_lab(kit, &["test", "9a", "2x", "--solution"]);
     assert_eq!(exit, 0, "{said}{trouble}");
     assert!(said.contains("2X     a toy in lab 2") && said.contains("  7/7\n"), "{said}");
     assert!(said.contains("9A     a toy") && said.contains("  5/5\n"), "{said}");
     let (exit, said, _) = cargo_lab(kit, &["test", "9a"]);
     assert_eq!(exit, 1);
-    assert!(said.contains("Next: 2a::"), "the lab builds on a Raft, which is not written yet: {said}");
+    assert!(said.contains("Next: 2a::"), "the lab builds on a Raft, which is not implemented yet: {said}");
     let (exit, said, _) = cargo_lab(kit, &["test", "9a", "--raft", "reference"]);
     assert_eq!(exit, 1);
     assert!(said.contains("labtoy/src/toy.rs:4: 9A: keep the mark on the disk"), "{said}");
 
-    // The core's storm exposes a server that does not save, and is shrunk to the faults that matter.
+    // The core harness's fault storm exposes a server that does not persist its state, and is shrunk to the relevant
+    // faults.
     let reference = read(&toy.join("staff/solutions/toy/mod.rs"));
     let volatile: String =
         reference.split_inclusive('\n').filter(|line| !line.contains("save(value)")).collect();
@@ -57,23 +58,23 @@ fn a_lab_and_a_stage_are_added_by_their_files_and_their_entries() {
     assert!(said.contains("a mark never falls") && said.contains(" --keep "), "{said}");
     fs::copy(toy.join("labtoy/src/toy.rs"), kit.join("labtoy/src/toy.rs")).expect("it can be copied");
 
-    // Student kits have them too, without the reference.
-    let place = tempfile::tempdir().expect("a temporary folder can be made");
+    // Student kits include them, without the reference.
+    let place = tempfile::tempdir().expect("a temporary folder can be created");
     let (exit, _, trouble) = cargo_lab(kit, &["release", path(place.path())]);
     assert_eq!(exit, 0, "{trouble}");
     assert!(read(&place.path().join("Cargo.toml")).contains("    \"labtoy\",\n"));
     assert!(place.path().join("labtoy/tests/toy_9a.rs").is_file());
 
-    // Otherwise they cost nothing, and one that does not even compile causes no trouble.
+    // Unless they are named, they are not built, so even a compile error is harmless.
     fs::remove_dir_all(target().join("copies/lab")).expect("the grades can be forgotten");
     fs::write(kit.join("labtoy/src/toy.rs"), "unfinished").expect("it can be written");
     let (exit, said, trouble) = cargo_lab(kit, &["test", "--solution", "--seeds", "1"]);
     assert_eq!(exit, 0, "{said}{trouble}");
     assert!(said.contains("3B ") && !said.contains("9A ") && !said.contains("2X "), "{said}");
     let (_, said, _) = cargo_lab(kit, &[]);
-    assert!(said.contains("9A  a toy                           further: cargo lab test 9a\n"), "{said}");
+    assert!(said.contains("9A  a toy                           optional: cargo lab test 9a\n"), "{said}");
 
-    // An instructor makes one count.
+    // An instructor makes the stage required.
     fs::write(&catalog, catalogue(&stage.replace("further = true\n", ""))).expect("it can be written");
     let (exit, said, trouble) = cargo_lab(kit, &["test", "--solution", "--seeds", "1"]);
     assert_eq!(exit, 0, "{said}{trouble}");

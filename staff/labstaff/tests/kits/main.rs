@@ -1,4 +1,4 @@
-//! Tests that build whole kits, which takes minutes. `cargo test -p labstaff --features kits` runs them too.
+//! Tests that build whole kits, which takes minutes. Run them with `cargo test -p labstaff --features kits`.
 
 mod bugs;
 mod building;

@@ -19,5 +19,5 @@ jobs:
           code=0
           cargo lab test >grades.txt || code=$?
           { echo '```'; cat grades.txt; echo '```'; } >>"$GITHUB_STEP_SUMMARY"
-          # While you work, some tests fail. Anything worse fails the run.
+          # Failing tests are expected while you work. Any other error fails the workflow.
           [ "$code" -le 1 ]

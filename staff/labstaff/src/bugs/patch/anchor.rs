@@ -27,8 +27,9 @@ impl<'a> Outline<'a> {
         around.map_or("", |(anchor, _)| anchor)
     }
 
-    /// The start of each occurrence of `wanted` in the items named by `anchor`. If there is none, comments may have been
-    /// reworded, so any comment then matches any other. `None` if there is no such item.
+    /// The start of each occurrence of `wanted` in the items named by `anchor`. If there is no exact match, comments
+    /// may have been reworded, so the search is repeated with all comments treated as equal. `None` if there is no
+    /// such item.
     pub(super) fn find(&self, anchor: &str, wanted: &[&str]) -> Option<Vec<usize>> {
         let whole = (String::new(), 0..self.lines.len());
         let scopes: Vec<_> = self.items.iter().chain([&whole]).filter(|(name, _)| name == anchor).collect();

@@ -7,7 +7,7 @@ use diffy::{DiffOptions, Line};
 
 use super::anchor::{Outline, is_comment};
 
-/// The most context on either side of a hunk.
+/// The maximum context on either side of a hunk.
 const CONTEXT_MAX: usize = 20;
 
 /// Adjacent changes.

@@ -171,12 +171,12 @@ fn parts(body: &str) -> Vec<&str> {
     starts.iter().zip(ends).map(|(&start, end)| &body[start..end]).collect()
 }
 
-/// The message of an `assert!` that fills this line.
+/// The message of a one-line `assert!`.
 fn assertion_message(line: &str) -> Option<&str> {
     Some(line.trim().strip_prefix("assert!(")?.strip_suffix("\");")?.rsplit_once(", \"")?.1)
 }
 
-/// The file that asserts `message`, without that line.
+/// The file that asserts `message`, with that line removed.
 fn drop_assertion(sources: &Sources, message: &str) -> Result<(PathBuf, String), String> {
     let is_it = |line: &str| assertion_message(line) == Some(message);
     let found: Vec<(&PathBuf, &String)> = sources

@@ -12,9 +12,9 @@
 //! ```
 //!
 //! Hunks have no line numbers, so they survive edits elsewhere. `@@` is followed by an anchor: the `fn`, `struct`,
-//! `enum` or `trait` to search, or nothing for the whole file. The hunk's context and removed lines must occur exactly
-//! once there; only if they do not, the wording of comments is ignored. All hunks are matched against the file as it
-//! was before the first one.
+//! `enum` or `trait` to search, or nothing for the whole file. The hunk's context and removed lines must occur
+//! exactly once there. If they do not occur at all, the wording of comments is ignored. All hunks are matched against
+//! the original file.
 //!
 //! - `base: NAME` first applies the patch `NAME.patch` from the same folder. Steps are chained this way.
 //! - `drop-assert: MESSAGE` then deletes the `assert!` line with this message from the reference.

@@ -1,7 +1,7 @@
 //! Fills in one column of a gradebook, such as one exported from Canvas. The result can be imported as it is.
 //!
-//! One of the first lines has the titles. A title may end with the assignment's number, as in `Lab 2 (4711)`. A line
-//! below may say how many points each column is worth.
+//! One of the first rows contains the column titles. A title may end with the assignment's ID, as in `Lab 2 (4711)`.
+//! A later row may give the maximum points of each column.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -13,27 +13,27 @@ use super::input::Graded;
 use crate::roster::csv::{Table, heading};
 use crate::roster::names::{MatchError, Roster, plain};
 
-/// The gradebook, and what decides how it is filled.
+/// The gradebook, and the options for filling it in.
 #[derive(Args, Debug, Default)]
 pub(crate) struct GradebookArguments {
     /// For Canvas: the exported gradebook.
     #[arg(long, value_name = "FILE", required_if_eq("format", "canvas"))]
     pub(super) gradebook: Option<PathBuf>,
-    /// For Canvas: the title of the assignment, as the gradebook has it.
+    /// For Canvas: the assignment's title in the gradebook.
     #[arg(long, value_name = "TITLE", required_if_eq("format", "canvas"))]
     pub(super) column: Option<String>,
-    /// For Canvas: convert the points to those that the column is worth.
+    /// For Canvas: scale the points to the column's maximum.
     #[arg(long)]
     scale: bool,
-    /// For Canvas: look for the names of submissions in this column alone.
+    /// For Canvas: match submission names against this column only.
     #[arg(long = "match", value_name = "TITLE")]
     only: Option<String>,
-    /// For Canvas: a table (CSV) with the columns submission and student, for names that no column has.
+    /// For Canvas: a CSV file with the columns submission and student, for names that match no column.
     #[arg(long, value_name = "FILE")]
     names: Option<PathBuf>,
 }
 
-/// A gradebook that has been filled in, and what its user should know about it.
+/// A filled-in gradebook, and warnings for the user.
 pub(super) struct Filled {
     pub(super) bytes: Vec<u8>,
     pub(super) notes: Vec<String>,
@@ -43,7 +43,7 @@ pub(super) struct Filled {
 ///
 /// # Errors
 ///
-/// If it cannot be read, or if it is not clear which column is meant.
+/// If it cannot be read, or if the column is missing or ambiguous.
 pub(super) fn filled(arguments: &GradebookArguments, class: &[Graded]) -> Result<Filled, Error> {
     let file = arguments.gradebook.as_deref().unwrap_or(Path::new(""));
     let table = Table::read(file)?;
@@ -55,7 +55,7 @@ pub(super) fn filled(arguments: &GradebookArguments, class: &[Graded]) -> Result
     Ok(filled)
 }
 
-/// The students by the names of their submissions, from a table with both.
+/// Reads a table that maps submission names to students.
 fn aliases(file: &Path) -> Result<BTreeMap<String, String>, Error> {
     let table = Table::read(file)?;
     let pair = |row: &Vec<String>| Some((row.first()?.trim().to_owned(), row.get(1)?.trim().to_owned()));
@@ -82,17 +82,18 @@ fn fill(
     let total = class.iter().map(|graded| graded.max_points).max().unwrap_or(0);
     if let Some(possible) = possible.filter(|possible| !arguments.scale && *possible != f64::from(total)) {
         notes.push(format!(
-            "the column is worth {possible} points, and the tests are worth {total}; --scale converts the points"
+            "the column is worth {possible} points, but the tests are worth {total}; --scale converts the points"
         ));
     }
-    // A student may have handed in a text beside the code.
+    // A student may have submitted text in addition to the code.
     let (with_code, without) =
         class.iter().partition::<Vec<&Graded>, _>(|graded| graded.status != "nothing-to-grade");
     for Graded { name, .. } in without {
         let row = people.row_of(aliases.get(name).unwrap_or(name)).ok();
         let cell = row.and_then(|row| table.rows[row].get(column)).map_or("", |cell| cell.trim());
-        let kept = if cell.is_empty() { "the cell stays empty".into() } else { format!("{cell} stays") };
-        notes.push(format!("{name} has handed in nothing that can be graded: {kept}"));
+        let kept =
+            if cell.is_empty() { "the cell stays empty".into() } else { format!("the cell keeps {cell}") };
+        notes.push(format!("{name} submitted nothing that can be graded: {kept}"));
     }
     let names = with_code.iter().map(|graded| &graded.name);
     let rows = people.rows_of(names.map(|name| (name.as_str(), aliases.get(name).unwrap_or(name).as_str())));
@@ -105,7 +106,7 @@ fn fill(
             Err(unclear) => {
                 is_unclear |= !matches!(unclear, MatchError::Missing);
                 let why = unclear.describe(&graded.name, "the gradebook");
-                notes.push(format!("{why}: nobody gets these points"));
+                notes.push(format!("{why}: these points were not entered"));
                 continue;
             }
         };
@@ -119,32 +120,34 @@ fn fill(
         }
     }
     if is_unclear {
-        notes.push("--match TITLE compares one column alone, and --names FILE says who is who".into());
+        notes.push(
+            "--match TITLE matches a single column, and --names FILE maps submissions to students".into(),
+        );
     }
     Ok(Filled { bytes: table.to_bytes(), notes })
 }
 
-/// The points to write into a cell, out of `scale` if that is given, or why it stays as it is.
+/// The points to write into a cell, scaled to `scale` if given, or the reason for leaving the cell unchanged.
 fn points_for(graded: &Graded, cell: &str, scale: Option<f64>) -> Result<f64, String> {
     let name = &graded.name;
     if !cell.trim().is_empty() && number(cell).is_none() {
-        return Err(format!("the cell of {name} says {}, and stays as it is", cell.trim()));
+        return Err(format!("the cell of {name} contains {}, and is left unchanged", cell.trim()));
     }
     let (Some(points), Some(exact)) = (graded.points, graded.exact_points()) else {
-        return Err(format!("{name} was not graded, because the kit failed: the cell stays as it is"));
+        return Err(format!("{name} was not graded, because the kit failed: the cell is left unchanged"));
     };
     let total = f64::from(graded.max_points);
     let points = scale.filter(|_| total > 0.0).map_or(f64::from(points), |possible| exact * possible / total);
     Ok((points * 100.0).round() / 100.0)
 }
 
-/// True if a title is this one, or this one with the assignment's number.
+/// True if `cell` is `title`, with or without an assignment ID.
 fn is_meant(cell: &str, title: &str) -> bool {
     let (cell, title) = (plain(cell), plain(title));
     cell == title || assignment(&cell) == Some(title.as_str())
 }
 
-/// The title of an assignment without its number.
+/// The title of an assignment without its ID.
 fn assignment(title: &str) -> Option<&str> {
     let (title, number) = title.trim().strip_suffix(')')?.rsplit_once('(')?;
     number.bytes().all(|byte| byte.is_ascii_digit()).then_some(title.trim_end())
@@ -162,7 +165,7 @@ fn column_of(titles: &[String], title: &str) -> Result<usize, String> {
         several => {
             let names: Vec<&str> = several.iter().map(|&place| titles[place].trim()).collect();
             Err(format!(
-                "'{title}' fits {} columns: {}; name one of them in full",
+                "'{title}' matches {} columns: {}; give the full title of one",
                 names.len(),
                 names.join(", ")
             ))
@@ -174,7 +177,7 @@ fn is_points_possible(cell: &str) -> bool {
     cell.trim().eq_ignore_ascii_case("Points Possible")
 }
 
-/// The students, by all columns that can name them: neither assignments nor anything else that is worth points.
+/// The students, identified by every column that is not an assignment or another score.
 fn people_in(
     table: &Table,
     heading: usize,
@@ -187,7 +190,7 @@ fn people_in(
         let cell = worth.and_then(|row| table.rows[row].get(place));
         cell.is_some_and(|cell| !cell.trim().is_empty() && !is_points_possible(cell))
     };
-    // Numbers that several people share are scores.
+    // A numeric column with duplicate values contains scores, not IDs.
     let has_scores = |place: usize| {
         let cells = || table.rows[heading + 1..].iter().filter_map(|row| Some(row.get(place)?.trim()));
         let cells = || cells().filter(|cell| !cell.is_empty());
@@ -217,7 +220,7 @@ fn people_in(
     Ok(people)
 }
 
-/// The number in a cell, with a point or a comma.
+/// The number in a cell, with a decimal point or comma.
 fn number(cell: &str) -> Option<f64> {
     cell.trim().replace(',', ".").parse().ok()
 }
@@ -263,7 +266,7 @@ Student,ID,SIS Login ID,Section,Essay (1),Lab 2 (4711),Notes
         let told = |gradebook: &str| fill_with(gradebook, column("Lab 2")).unwrap();
         let (text, notes) = told(&GRADEBOOK.replace(",ann,", ",eve,"));
         assert!(text.contains(",8,0,") && text.contains(",9,,"), "{text}");
-        assert_eq!(notes, ["ann is not in the gradebook: nobody gets these points"]);
+        assert_eq!(notes, ["ann is not in the gradebook: these points were not entered"]);
         let (text, notes) = told(&GRADEBOOK.replace(",19,cal", ",ann,cal"));
         assert!(text.contains(",9,,") && text.contains(",7,1,"), "{text}");
         assert!(
@@ -272,7 +275,7 @@ Student,ID,SIS Login ID,Section,Essay (1),Lab 2 (4711),Notes
         );
         let (text, notes) = told(&GRADEBOOK.replace(",8,2,", ",8,EX,").replace(",10,5,", ",10,100,"));
         assert!(text.contains(",8,EX,"), "{text}");
-        assert!(notes[0].contains("worth 100 points") && notes[1].contains("says EX"), "{notes:?}");
+        assert!(notes[0].contains("worth 100 points") && notes[1].contains("contains EX"), "{notes:?}");
     }
 
     #[test]
@@ -282,13 +285,13 @@ Student,ID,SIS Login ID,Section,Essay (1),Lab 2 (4711),Notes
         let filled = fill(table, &column("Lab 2"), &bob_is_ann, &examples()).unwrap();
         assert_eq!(
             filled.notes[0],
-            "ann and bob are the same person in the gradebook: nobody gets these points"
+            "ann and bob are the same person in the gradebook: these points were not entered"
         );
         let mut graded = examples();
         graded[1].status = "nothing-to-grade".into();
         let kept =
             fill(Table::parse(GRADEBOOK.as_bytes()).unwrap(), &column("Lab 2"), &BTreeMap::new(), &graded);
-        assert_eq!(kept.unwrap().notes, ["bob has handed in nothing that can be graded: 2 stays"]);
+        assert_eq!(kept.unwrap().notes, ["bob submitted nothing that can be graded: the cell keeps 2"]);
         graded.truncate(1);
         graded[0].name = "7".into();
         let by_hand = Table::parse(b"No,Name,Quiz,Lab 2\n7,Ann,8,\n8,Bob,7,\n9,Cal,7,\n").unwrap();
@@ -311,6 +314,6 @@ Student,ID,SIS Login ID,Section,Essay (1),Lab 2 (4711),Notes
         let unsaid = GRADEBOOK.replace("10,5,", "10,,");
         let scaled = fill_with(&unsaid, GradebookArguments { scale: true, ..column("Lab 2") });
         assert!(scaled.unwrap_err().starts_with("--scale needs the line 'Points Possible'"));
-        assert!(said(&twice, "Lab 2").starts_with("'Lab 2' fits 2 columns: Lab 2 (4711), Lab 2 (4712)"));
+        assert!(said(&twice, "Lab 2").starts_with("'Lab 2' matches 2 columns: Lab 2 (4711), Lab 2 (4712)"));
     }
 }

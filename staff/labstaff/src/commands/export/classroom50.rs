@@ -1,12 +1,12 @@
-//! The `result.json` of Classroom 50, schema `classroom50/result/v1`, as its wiki on advanced autograding describes it.
-//! Its runner sets the variables that are read here, and adds the submission's owner.
+//! The `result.json` of Classroom 50, schema `classroom50/result/v1`, as described in its wiki page on advanced
+//! autograding. Its runner sets the environment variables that are read here, and adds the submission's owner.
 
 use lab::Error;
 use serde_json::{Map, Value, json};
 
 use super::input::{Graded, TestResult};
 
-/// The fields that come from variables.
+/// The fields that come from environment variables.
 const FROM_VARIABLES: [(&str, &str); 6] = [
     ("classroom", "CLASSROOM"),
     ("assignment", "ASSIGNMENT"),

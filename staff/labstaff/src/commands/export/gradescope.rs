@@ -1,4 +1,4 @@
-//! The `results.json` of a Gradescope autograder, as its documentation on output describes it.
+//! The `results.json` of a Gradescope autograder, as described in its documentation on output.
 
 use serde_json::{Value, json};
 
@@ -13,7 +13,7 @@ pub(super) fn results(graded: &Graded) -> Value {
         "stdout_visibility": "hidden",
         "tests": graded.judged().map(test).collect::<Vec<_>>(),
     });
-    // Without a total, the sum of the tests would count, and late work would lose nothing.
+    // Without an explicit total, Gradescope would sum the tests and ignore late penalties.
     if graded.points != graded.tests.iter().map(|test| test.points).sum() {
         results["score"] = graded.points.into();
     }

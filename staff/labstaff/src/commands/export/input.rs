@@ -1,4 +1,4 @@
-//! The results of a submission, read from its file in the folder of results.
+//! Reads a submission's results from its file in the results folder.
 
 use std::fs;
 use std::path::Path;
@@ -14,7 +14,7 @@ pub(super) struct Graded {
     /// For example, `graded` or `does-not-compile`.
     pub(super) status: String,
     pub(super) note: String,
-    /// Why points were taken off; empty if none were.
+    /// The reason for a deduction; empty if there was none.
     #[serde(default)]
     taken_off: String,
     #[serde(default)]
@@ -24,7 +24,7 @@ pub(super) struct Graded {
     pub(super) max_points: u32,
     pub(super) stages: Vec<StageResult>,
     pub(super) tests: Vec<TestResult>,
-    /// The compiler's errors, or why the submission was refused.
+    /// The compiler's errors, or why the submission was rejected.
     #[serde(default)]
     pub(super) errors: String,
 }
@@ -42,7 +42,7 @@ pub(super) struct TestResult {
     #[serde(default)]
     pub(super) title: String,
     pub(super) points: Option<u32>,
-    /// 0 if the test could not judge the servers.
+    /// 0 if the test does not apply to the submission.
     pub(super) max_points: u32,
     #[serde(default)]
     pub(super) passed: bool,
@@ -83,18 +83,18 @@ fn read<T: DeserializeOwned>(out: &Path, name: &str) -> Result<T, Error> {
 }
 
 impl Graded {
-    /// The tests that could judge the servers.
+    /// The tests that apply to the submission.
     pub(super) fn judged(&self) -> impl Iterator<Item = &TestResult> {
         self.tests.iter().filter(|test| test.max_points > 0)
     }
 
-    /// The points before they were rounded to whole ones; `None` if the kit or the machine failed.
+    /// The points before rounding; `None` if the kit or the machine failed.
     pub(super) fn exact_points(&self) -> Option<f64> {
         let points: Option<u32> = self.tests.iter().map(|test| test.points).sum();
         points.map(|points| f64::from(points * (100 - self.percent_off.min(100))) / 100.0)
     }
 
-    /// The note, and why points were taken off.
+    /// The note, and the reason for any deduction.
     pub(super) fn remark(&self) -> String {
         let notes = [&*self.note, &*self.taken_off];
         notes.into_iter().filter(|note| !note.is_empty()).collect::<Vec<_>>().join("; ")

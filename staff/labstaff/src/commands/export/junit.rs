@@ -1,4 +1,5 @@
-//! JUnit XML, as Jenkins, GitLab and others read it. It has no points, so each test's are properties of its suite.
+//! JUnit XML, as read by Jenkins, GitLab and others. The format has no points, so they are stored as suite
+//! properties.
 
 use std::fmt::Write as _;
 
@@ -22,7 +23,8 @@ fn failures(graded: &Graded) -> usize {
 }
 
 fn suite(xml: &mut String, graded: &Graded) {
-    let mut put = |line: std::fmt::Arguments<'_>| xml.write_fmt(line).expect("a String takes any text");
+    let mut put =
+        |line: std::fmt::Arguments<'_>| xml.write_fmt(line).expect("writing to a String cannot fail");
     let (name, tests, failures) = (escaped(&graded.name), graded.judged().count(), failures(graded));
     put(format_args!(
         "  <testsuite name=\"{name}\" tests=\"{tests}\" failures=\"{failures}\" errors=\"0\" skipped=\"0\">\n    <properties>\n"
@@ -50,7 +52,7 @@ fn suite(xml: &mut String, graded: &Graded) {
     put(format_args!("  </testsuite>\n"));
 }
 
-/// The text without control characters, but with its tabs and line ends.
+/// Escapes a text, and removes all control characters except tabs and newlines.
 fn escaped(text: &str) -> String {
     xml::escaped(text, |letter| match letter {
         '\t' => "\t",

@@ -1,6 +1,6 @@
 //! `cargo lab export`: results of `cargo lab grade` in the formats that schools use.
 //!
-//! `input.rs` reads the results. Every format has a file of its own, which says where the format is described.
+//! `input.rs` reads the results. Each format has its own file, which cites the format's documentation.
 
 mod canvas;
 mod classroom50;
@@ -33,13 +33,13 @@ The whole class, or only NAME:
   csv           a table, a line for each submission
   canvas        a gradebook that was exported from Canvas, with one column filled in
 
-For Canvas, and for any other gradebook in a table, name the file and the column. A submission belongs to the student with \
-its name in one of the columns, however that is spelt: as `M\u{fc}ller, J\u{f6}rg`, a login, a number, or a file's name in an \
-export of Moodle or Canvas. If it fits two students, neither gets the points, and both are named. All other cells stay as \
-they are:
+For Canvas, or any other CSV gradebook, specify the file and the column. A submission is matched to the student whose \
+name appears in one of the columns, in any spelling: `M\u{fc}ller, J\u{f6}rg`, a login, an ID, or a file name in a \
+Moodle or Canvas export. If it matches two students, neither gets the points, and both are reported. All other cells are \
+left unchanged:
   cargo lab export canvas OUT --gradebook grades.csv --column 'Lab 2' >filled.csv
 
-Exit codes: 0 printed; 2 wrong usage; 3 the submission has no points, because the kit or the machine failed.";
+Exit codes: 0 printed; 2 usage error; 3 the submission has no points, because the kit or the machine failed.";
 
 #[derive(Args, Debug)]
 pub(crate) struct ExportArguments {
@@ -72,7 +72,7 @@ pub(crate) fn run(arguments: &ExportArguments) -> Result<(), Error> {
         matches!(arguments.format, Format::Gradescope | Format::Prairielearn | Format::Classroom50);
     if is_for_one && graded.len() > 1 {
         return Err(Error::Usage(format!(
-            "there are {} submissions in '{}', and this format holds one; name it, such as {}",
+            "there are {} submissions in '{}', but this format supports only one; name it, such as {}",
             graded.len(),
             arguments.out.display(),
             graded[0].name
@@ -107,7 +107,8 @@ fn pretty(value: &Value) -> String {
     format!("{value:#}\n")
 }
 
-/// Results for the tests of formats: one submission that passed one test of three, and one that does not compile.
+/// Sample results for testing the formats: one submission that passed one of three tests, and one that does not
+/// compile.
 #[cfg(test)]
 fn examples() -> Vec<input::Graded> {
     let text = include_str!("examples.json");

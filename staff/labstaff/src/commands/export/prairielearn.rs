@@ -1,4 +1,4 @@
-//! The `results.json` of an external grader of PrairieLearn, as its documentation on external grading describes it.
+//! The `results.json` of a PrairieLearn external grader, as described in its documentation on external grading.
 
 use serde_json::{Value, json};
 
@@ -29,7 +29,7 @@ fn test(test: &TestResult, room: usize) -> Value {
     })
 }
 
-/// The beginning of a text that fits into `room` bytes, even if each of its line ends takes two.
+/// Truncates a text to fit into `room` bytes, even if each newline is escaped as two.
 fn clipped(text: &str, room: usize) -> String {
     let room = room / 2;
     if text.len() <= room {

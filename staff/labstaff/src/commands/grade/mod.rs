@@ -44,11 +44,11 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
     {
         if only.is_some() {
             return Err(Error::Usage(format!(
-                "--only needs the tests and seeds of the others, which are `{before}`"
+                "--only must use the same tests and seeds as the other submissions: `{before}`"
             )));
         }
         if !arguments.fresh {
-            say(&format!("the results in this folder were for `{before}`; this call is for `{asked}`"));
+            say(&format!("the results in this folder were for `{before}`; this run is for `{asked}`"));
         }
     }
     results::prepare(&out, arguments.fresh)?;
@@ -71,7 +71,7 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
     let mut reports = reports.collect::<Result<Vec<Report>, Error>>()?;
     class.pace.end();
     if only.is_some() {
-        // The table needs the results of everybody.
+        // The table needs the results of all submissions.
         match class.earlier_reports(&plan)? {
             Some(all) => reports = all,
             None => return Ok(()),
@@ -81,7 +81,7 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
         return results::finish(catalog, &out, &reports, &plan, arguments.json);
     }
     say(&format!(
-        "shard {}/{} is graded. When all are, `cargo lab collect {}` makes the table.",
+        "shard {}/{} is graded. Once all shards are done, run `cargo lab collect {}` for the table.",
         shard.number,
         shard.of,
         summary::near(&out).display()
@@ -89,20 +89,20 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
     Ok(())
 }
 
-/// What the reports on all submissions of a class have in common.
+/// State shared by the reports on all submissions of a class.
 struct Class<'a> {
     catalog: &'a Catalog,
     kit: &'a Kit,
     /// The folder for results.
     out: &'a Path,
     handed_in: BTreeMap<String, HandedIn>,
-    /// The number of pictures for each submission.
+    /// The maximum number of diagrams per submission.
     pages: usize,
     pace: Eta,
 }
 
 impl Class<'_> {
-    /// Grades a submission, unless an earlier call has graded the same files.
+    /// Grades a submission, unless an earlier run graded the same files.
     fn report_on(&mut self, grader: &mut Grader, name: &str, place: &Location) -> Result<Report, Error> {
         let read = Submission::read(self.kit, place);
         let hash = read.as_ref().map(|submission| grader.hash(submission)).unwrap_or_default();
@@ -135,7 +135,7 @@ impl Class<'_> {
         Ok(report)
     }
 
-    /// The reports on everybody; `None` if some are missing.
+    /// The reports on all submissions; `None` if any is missing.
     fn earlier_reports(&self, plan: &Plan) -> Result<Option<Vec<Report>>, Error> {
         let reports: Option<Vec<Report>> =
             plan.submissions.iter().map(|name| results::read(self.out, name)).collect();
@@ -144,7 +144,7 @@ impl Class<'_> {
         Ok(Some(reports))
     }
 
-    /// Takes off points from a submission that was graded before.
+    /// Applies deductions to a submission that was graded earlier.
     fn deduct(&self, report: &mut Report) -> Result<(), Error> {
         let handed_in = self.handed_in(&report.name);
         results::deduct(self.out, report, &self.catalog.policy, handed_in)
@@ -155,7 +155,7 @@ impl Class<'_> {
     }
 }
 
-/// The name of the submission that `only` means, which may be that of its author.
+/// The name of the submission that `only` refers to. `only` may be the author's name.
 fn find_submission(only: &str, names: &[String]) -> Result<String, Error> {
     let mut person = Roster::default();
     person.add(0, [("", only)].into_iter());
@@ -172,12 +172,12 @@ fn find_submission(only: &str, names: &[String]) -> Result<String, Error> {
 /// The progress of the grading, and an estimate of the remaining time.
 struct Eta {
     count: usize,
-    /// Submissions with results from an earlier call.
+    /// Submissions with results from an earlier run.
     found: usize,
     graded: usize,
-    /// The total time for the graded ones.
+    /// The total time spent grading.
     busy: Duration,
-    /// When the current one began.
+    /// When grading of the current submission began.
     since: Instant,
 }
 
@@ -212,17 +212,17 @@ impl Eta {
         say(&format!("[{}/{}] {}{left}", self.done(), self.count, report.line()));
     }
 
-    /// Prints how many submissions were not graded again.
+    /// Prints how many results were reused.
     fn end(&self) {
         if self.found > 0 {
             say(&format!(
-                "{} of {} results are from an earlier call, which graded the same files; --fresh grades them again",
+                "{} of {} results were reused from an earlier run on the same files; --fresh regrades them",
                 self.found, self.count
             ));
         }
     }
 
-    /// The error that ended the grading.
+    /// Adds the progress so far to an interruption error.
     fn ended(&self, error: Error, out: &Path) -> Error {
         match error {
             Error::Interrupted(_) => Error::Interrupted(format!(

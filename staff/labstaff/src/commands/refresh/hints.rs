@@ -1,4 +1,4 @@
-//! Hints as the book shows them, in each of its languages.
+//! Renders the hints for the book, in each of its languages.
 
 use std::fs;
 
@@ -9,7 +9,7 @@ use labgrading::{Catalog, Hints, Stage, Test};
 /// The file with the Chinese hints. The English ones are compiled into this program.
 pub(super) const CHINESE_HINTS: &str = "handouts/zh/hints.toml";
 
-/// The hints of all stages in one language, and the words around them.
+/// The hints of all stages in one language, with their labels.
 pub(super) struct HintPages<'a> {
     catalog: &'a Catalog,
     hints: Hints,
@@ -22,7 +22,7 @@ struct Labels {
     levels: [&'static str; 4],
     /// The heading above the hints of a stage.
     heading: fn(&Stage) -> String,
-    /// What a checkpoint is about.
+    /// The description that follows a checkpoint's id.
     about: fn(&Test) -> String,
 }
 
@@ -31,7 +31,7 @@ impl<'a> HintPages<'a> {
         let words = Labels {
             task: "Task ",
             colon: ": ",
-            levels: ["where to look", "The rule", "The shape", "A run in which it goes wrong"],
+            levels: ["where to look", "The rule", "Code outline", "A failing run"],
             heading: |stage| format!("## {}: {}", stage.id.to_uppercase(), stage.title),
             about: |test| format!(": {}", test.title),
         };
@@ -45,8 +45,8 @@ impl<'a> HintPages<'a> {
         let words = Labels {
             task: "任务 ",
             colon: "：",
-            levels: ["从哪里看起", "规则", "写法", "一次出错的运行"],
-            // Links lead to the English heading.
+            levels: ["从哪里入手", "规则", "代码思路", "一次失败的运行"],
+            // Links use the anchor of the English heading.
             heading: |stage| {
                 let anchor = format!("{} {}", stage.id, stage.title).replace(' ', "-").to_lowercase();
                 format!("<a id=\"{anchor}\"></a>\n\n## {}", stage.id.to_uppercase())

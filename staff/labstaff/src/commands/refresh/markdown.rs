@@ -2,10 +2,10 @@
 
 use super::regions;
 
-/// A block of a chapter, without the text that comes from the kit.
+/// A block of a chapter, without generated text.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct Block {
-    /// The line in which it begins, from 1.
+    /// Its first line, counted from 1.
     pub(super) line: usize,
     /// Its lines, without their indent.
     pub(super) text: String,
@@ -43,7 +43,7 @@ pub(super) fn blocks(chapter: &str) -> Vec<Block> {
 }
 
 impl Block {
-    /// What a translation must have in the same place: the kind of block, and for code its text.
+    /// The signature that the translated block must match: the kind of block, or the text for code.
     pub(super) fn kind(&self) -> String {
         let text = &self.text;
         if text.starts_with("```") || text.starts_with("<!--") {
@@ -61,7 +61,7 @@ impl Block {
         match text.chars().next() {
             Some('#') => format!("a heading of level {level}"),
             Some('|') => format!("a table of {} rows", text.lines().count()),
-            Some('!') => "a picture".into(),
+            Some('!') => "an image".into(),
             _ if items > 0 => format!("a list of {items} items"),
             _ => "a paragraph".into(),
         }

@@ -1,11 +1,11 @@
-//! `cargo lab refresh`: updates everything in the book that comes from the kit.
+//! `cargo lab refresh`: regenerates the generated parts of the book.
 //!
-//! Chapters contain outputs, signatures, limits, hints and line counts. Each is between two marks (`regions.rs`),
-//! and the first mark names its source (`sources.rs`). Outputs come from the command itself, run on a copy of the
-//! kit with a student's progress up to that point (`student.rs`). Recorded runs, and pictures of
-//! them, are listed in `handouts/runs.toml` (`recordings.rs`).
+//! Chapters contain outputs, signatures, limits, hints and line counts. Each is a region between two markers
+//! (`regions.rs`), and the first marker names its source (`sources.rs`). Outputs come from the real command, run on a
+//! copy of the kit with a student's progress up to that point (`student.rs`). Recorded runs and their diagrams are
+//! listed in `handouts/runs.toml` (`recordings.rs`).
 //!
-//! The Chinese chapters get the same parts, and are compared with the English ones (`translation.rs`).
+//! The Chinese chapters get the same regions, and are compared with the English ones (`translation.rs`).
 
 mod hints;
 mod markdown;
@@ -33,22 +33,22 @@ use crate::folder::{entries, name_of};
 
 /// The text of `cargo lab refresh --help`.
 pub(super) const HELP: &str = "\
-Write everything in the book anew that comes from the kit.
+Regenerate the generated parts of the book.
 
-In a chapter, this is what stands between `<!-- kit: ... -->` and `<!-- kit: end -->`: outputs of commands, \
-signatures, limits, hints, numbers of lines. Recorded runs and their pictures are listed in handouts/runs.toml.
+In a chapter, these are the regions between `<!-- kit: ... -->` and `<!-- kit: end -->`: command outputs, \
+signatures, limits, hints and line counts. Recorded runs and their diagrams are listed in handouts/runs.toml.
 
-Then it compares the Chinese book with the English one, and fails if a paragraph has changed since it was \
-translated. Once the Chinese is up to date again, say so: cargo lab refresh --quick --translated
+The command then compares the Chinese book with the English one, and fails if a paragraph has changed since it was \
+translated. After updating the translation, record that with: cargo lab refresh --quick --translated
 
-Name chapters or runs to write only these: cargo lab refresh 2a-election two-votes";
+To regenerate only some chapters or runs, name them: cargo lab refresh 2a-election two-votes";
 
 #[derive(Args, Debug)]
 pub(crate) struct RefreshArguments {
-    /// Chapters (2a-election) or recorded runs (two-votes); everything if you name none.
+    /// Chapters (2a-election) or recorded runs (two-votes); all by default.
     #[arg(value_name = "NAME")]
     names: Vec<String>,
-    /// Leave outputs and recorded runs as they are. Everything else takes a second.
+    /// Skip outputs and recorded runs. The rest takes about a second.
     #[arg(long)]
     quick: bool,
     /// Record that the Chinese chapters are up to date with the English ones.

@@ -1,4 +1,4 @@
-//! The recorded runs in the book, and the pictures drawn from them, as listed in `handouts/runs.toml`.
+//! The recorded runs in the book and their diagrams, as listed in `handouts/runs.toml`.
 
 use std::fs;
 
@@ -12,7 +12,7 @@ use super::student::{SKELETON, Student};
 
 const LIST: &str = "handouts/runs.toml";
 
-/// The folders of the runs and of the pictures, in the kit.
+/// The folders of the runs and of the diagrams, in the kit.
 const RUNS: &str = "handouts/runs";
 const PICTURES: &str = "handouts/src/pictures";
 
@@ -32,11 +32,11 @@ pub(super) struct TestRun {
     work: String,
     test: String,
     seed: u64,
-    /// The beginning and end of the picture, if there is one.
+    /// The start and end time of the diagram, if there is one.
     picture: Option<[String; 2]>,
 }
 
-/// A run of a program in `tests/stories`, which knows it by this name.
+/// A run of the example with this name in `tests/stories`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Story {
@@ -45,7 +45,7 @@ pub(super) struct Story {
     picture: Option<[String; 2]>,
 }
 
-/// The time at which `node` first did something that begins with `text`, in seconds.
+/// The time of the first event on `node` whose description starts with `text`, in seconds.
 pub(super) fn moment(kit: &Kit, run: &str, node: &str, text: &str) -> Result<Option<String>, Error> {
     let (_, trace) = PackedTrace::read(&kit.root().join(RUNS).join(format!("{run}.trace")))?;
     let rows = trace.rows();
@@ -77,7 +77,7 @@ impl Recording {
         }
     }
 
-    /// Repeats the run, and writes its trace and its picture.
+    /// Repeats the run, and writes its trace and its diagram.
     pub(super) fn make(&self, kit: &Kit, student: &mut Student<'_>) -> Result<(), Error> {
         let path = kit.root().join(RUNS).join(format!("{}.trace", self.name()));
         let file = path.to_string_lossy();
@@ -89,7 +89,7 @@ impl Recording {
             }
             Recording::Story(Story { name, picture }) => {
                 student.cargo(SKELETON, &["run", "-q", "--example", "stories", "--", name, &file])?;
-                // The program has written plain text.
+                // The example writes plain text, so repack it.
                 PackedTrace::read(&path)?.0.write(&path)?;
                 (SKELETON, picture)
             }

@@ -1,6 +1,7 @@
 //! The generated regions of a chapter, each between `<!-- kit: WHAT -->` and `<!-- kit: end -->`.
 //!
-//! They are written into the Markdown instead of being included by mdBook, because many read it on a code-hosting site.
+//! They are written into the Markdown instead of being included by mdBook, because many people read the book on a
+//! code-hosting site.
 
 use std::collections::BTreeMap;
 
@@ -13,13 +14,14 @@ pub(super) const END: &str = "<!-- kit: end -->";
 /// The folder of the chapters, in the kit.
 pub(super) const CHAPTERS: &str = "handouts/src";
 
-/// Replaces each part of the chapter `name` with the text that `make` returns for its mark; `None` leaves it as it is.
+/// Replaces each region of the chapter `name` with the text that `make` returns for its marker; `None` leaves it
+/// unchanged.
 ///
-/// A part that begins on the line after its mark has its own lines; any other is inline.
+/// A region that starts on the line after its marker is a block; any other is inline.
 ///
 /// # Errors
 ///
-/// Those of `make`, and unbalanced marks.
+/// If `make` fails, or if the markers are unbalanced.
 pub(super) fn rewritten(
     name: &str,
     text: &str,
@@ -31,13 +33,13 @@ pub(super) fn rewritten(
             let line = text[..text.len() - after.len()].lines().count();
             Error::Kit(format!("{name}, line {line}: {why}"))
         };
-        let (what, content) = after.split_once(MARK_END).ok_or_else(|| misfit("a mark has no end"))?;
+        let (what, content) = after.split_once(MARK_END).ok_or_else(|| misfit("unterminated marker"))?;
         if what == "end" {
-            return Err(misfit("a part ends that has not begun"));
+            return Err(misfit("an end marker has no start marker"));
         }
-        let (old, after) = content.split_once(END).ok_or_else(|| misfit("a part does not end"))?;
+        let (old, after) = content.split_once(END).ok_or_else(|| misfit("a region has no end marker"))?;
         if old.contains(BEGIN) {
-            return Err(misfit("a part begins inside of another"));
+            return Err(misfit("a region starts inside another"));
         }
         let made = make(what)?;
         fresh += &[before, BEGIN, what, MARK_END].concat();
@@ -47,7 +49,7 @@ pub(super) fn rewritten(
             continue;
         };
         if old.starts_with('\n') {
-            // In a list, the part belongs to the item that its mark belongs to.
+            // Inside a list, the region takes the indentation of its marker.
             let indent = before.rsplit('\n').next().unwrap_or_default();
             let line = |line: &str| if line.is_empty() { "\n".into() } else { format!("\n{indent}{line}") };
             fresh.extend(made.trim_end().lines().map(line));
@@ -61,7 +63,7 @@ pub(super) fn rewritten(
     Ok(fresh + rest)
 }
 
-/// The text of each part, by its mark, without the indent of the list around it.
+/// The text of each region, by its marker, without the indentation of any enclosing list.
 pub(super) fn texts(chapter: &str) -> BTreeMap<&str, String> {
     let mut texts = BTreeMap::new();
     for piece in chapter.split(END) {
@@ -74,7 +76,7 @@ pub(super) fn texts(chapter: &str) -> BTreeMap<&str, String> {
     texts
 }
 
-/// A paragraph with the marks of the parts in it, and without their texts.
+/// A paragraph with the markers of its regions, but without their text.
 pub(super) fn without_texts(paragraph: &str) -> String {
     let (mut kept, mut rest) = (String::new(), paragraph);
     while let Some((before, (what, after))) =
@@ -112,9 +114,9 @@ mod tests {
     #[test]
     fn marks_that_do_not_fit_together_are_named_with_their_line() {
         let said = |text| rewritten("it", text, |_| Ok(Some(String::new()))).unwrap_err().to_string();
-        assert!(said("\n<!-- kit: one -->").contains("it, line 2: a part does not end"));
-        assert!(said("<!-- kit: end -->").contains("it, line 1: a part ends that has not begun"));
+        assert!(said("\n<!-- kit: one -->").contains("it, line 2: a region has no end marker"));
+        assert!(said("<!-- kit: end -->").contains("it, line 1: an end marker has no start marker"));
         let nested = "<!-- kit: one --><!-- kit: two --><!-- kit: end -->";
-        assert!(said(nested).contains("a part begins inside of another"));
+        assert!(said(nested).contains("a region starts inside another"));
     }
 }

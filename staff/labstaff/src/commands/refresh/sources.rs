@@ -1,4 +1,4 @@
-//! The sources of the parts of a chapter. Each mark begins with the name of one.
+//! The sources of a chapter's generated regions. Each marker starts with the name of a source.
 
 use std::fs;
 use std::path::Path;
@@ -24,7 +24,7 @@ const LIMITS: [&str; 5] = [
 /// The folder of the reference, in the kit.
 const REFERENCE: &str = "staff/solutions";
 
-/// The source of what commands print.
+/// The name of the source for command output.
 pub(super) const OUTPUT: &str = "output";
 
 /// Everything that a chapter can show.
@@ -44,20 +44,20 @@ impl<'a> Sources<'a> {
         Ok(Sources { catalog, kit, hints: HintPages::english(catalog)?, student })
     }
 
-    /// The text for a mark.
+    /// The text for a marker.
     ///
-    /// | mark | text |
+    /// | marker | text |
     /// |---|---|
     /// | `code FILE ITEM` | the item that begins with this text, such as `pub struct Entry`, with its comments |
     /// | `limit NAME` | the value of a constant in [`LIMITS`] |
-    /// | `lines PLACE PLACE` | how many lines of code the reference has in these files and folders, in tens |
+    /// | `lines PLACE PLACE` | the reference's lines of code in these files and folders, rounded to ten |
     /// | `rules STAGE` | the number of its checkpoints |
     /// | `green STAGE TASK` | the checkpoints that are green after a task |
     /// | `moment RUN NODE TEXT` | when a node first did this in a recorded run, in seconds |
     /// | `hints STAGE` | the hints for its tasks |
     /// | `hints rules` | the hints for all checkpoints |
     /// | `output WORK: COMMAND; COMMAND` | what the last command prints, run by a student with this work |
-    /// | `output WORK, at TEXT: COMMAND` | of that, the part from the line that begins with this text to the next empty one |
+    /// | `output WORK, at TEXT: COMMAND` | that output, from the line that starts with this text to the next empty line |
     pub(super) fn text(&mut self, what: &str) -> Result<String, Error> {
         let unknown = || Error::Kit(format!("nothing in the kit is called '{what}'"));
         let (source, rest) = what.split_once(' ').ok_or_else(unknown)?;

@@ -1,5 +1,5 @@
-//! A student at some point of the course: a copy of the kit with some work in the student's files, in which commands
-//! run as a student would type them.
+//! A simulated student: a copy of the kit with partial work in the student's files, in which commands run as a
+//! student would type them.
 
 use std::fs;
 use std::io::ErrorKind;
@@ -28,7 +28,7 @@ const COMPLETE: &str = "complete";
 /// The width of the screens in the book.
 const COLUMNS: &str = "80";
 
-/// A student, whose work can change.
+/// A simulated student, whose progress can be changed.
 pub(super) struct Student<'a> {
     catalog: &'a Catalog,
     kit: &'a Kit,
@@ -82,7 +82,7 @@ impl<'a> Student<'a> {
         }
     }
 
-    /// Forgets all earlier grades, so that no output depends on what ran before.
+    /// Deletes all earlier grades, so that no output depends on what ran before.
     ///
     /// # Errors
     ///
@@ -95,7 +95,7 @@ impl<'a> Student<'a> {
         }
     }
 
-    /// Puts some work into the student's files.
+    /// Writes the given work into the student's files.
     fn get_to(&mut self, work: &str) -> Result<(), Error> {
         if self.work == work {
             return Ok(());
@@ -122,26 +122,26 @@ impl<'a> Student<'a> {
     }
 }
 
-/// The reference of some labs, with some files changed, in the places of the student's files.
+/// An overlay that replaces the student's files with the reference for some labs, with `changed` applied.
 fn as_students(kit: &Kit, changed: Overlay, labs: &[&Lab]) -> Result<Overlay, Error> {
     let mut overlay = Overlay::default();
     for lab in labs {
         let from = kit.root().join(SOLUTION.given_for(lab).expect("the reference has every lab"));
         let mut to = PathBuf::from(lab.source());
-        // A single module is a folder there.
+        // The reference stores a single module as a folder.
         if from.join("mod.rs").is_file() {
             to.push(lab.short_name());
             overlay.without.push(to.with_extension("rs"));
         }
         for entry in below(&from) {
             let path = readable(entry)?.into_path();
-            let name = path.strip_prefix(kit.root()).expect("it lies in the kit").to_owned();
+            let name = path.strip_prefix(kit.root()).expect("it is in the kit").to_owned();
             let own = || fs::read(&path).map_err(|error| Error::file("read", &path, &error));
             let content = match changed.files.iter().find(|(changed, _)| *changed == name) {
                 Some((_, content)) => content.clone(),
                 None => own()?,
             };
-            let place = to.join(path.strip_prefix(&from).expect("it lies there"));
+            let place = to.join(path.strip_prefix(&from).expect("it is in that folder"));
             overlay.files.push((place, content));
         }
     }

@@ -1,4 +1,4 @@
-//! The Chinese book: updates the parts that come from the kit, and finds paragraphs that are out of date.
+//! The Chinese book: updates its generated regions, and finds paragraphs that are out of date.
 //!
 //! English is the source. A Chinese chapter has the same paragraphs, lists, tables, code and links in the same
 //! order. [`RECORD`] has a line for each English paragraph as of its translation, so paragraphs that have changed
@@ -23,7 +23,7 @@ use super::regions::{self, CHAPTERS};
 const RECORD: &str = "handouts/zh/translated.txt";
 
 const RECORD_BEGINS: &str = "\
-# The paragraphs of the English book as they were when they were translated: file, hash, beginning.
+# The paragraphs of the English book at the time of translation: file, hash, first words.
 # `cargo lab refresh --translated` writes this file.
 ";
 
@@ -37,7 +37,7 @@ const BEGINNING: usize = 50;
 pub(super) struct Translation<'a> {
     kit: &'a Kit,
     hints: HintPages<'a>,
-    /// For each English file the lines of the record, without the file's name.
+    /// For each English file, its lines in the record, without the file name.
     record: BTreeMap<String, Vec<String>>,
     /// Descriptions of the differences in structure.
     misfits: Vec<String>,
@@ -59,8 +59,8 @@ impl<'a> Translation<'a> {
         Ok(Translation { kit, hints, record, misfits: Vec::new(), behind: Vec::new() })
     }
 
-    /// Writes the parts of the Chinese chapter `name` that come from the kit, and compares it with the English one.
-    /// With `is_translated`, all of it is recorded as up to date.
+    /// Writes the generated regions of the Chinese chapter `name`, and compares it with the English one. With
+    /// `is_translated`, records the whole chapter as up to date.
     pub(super) fn refresh(&mut self, name: &str, english: &str, is_translated: bool) -> Result<(), Error> {
         let file = format!("{CHAPTERS}/zh/{name}.md");
         let chinese = self.text(&file)?;
@@ -147,7 +147,7 @@ impl<'a> Translation<'a> {
     }
 }
 
-/// A text from the English chapter as the Chinese one shows it: only limits have words in them.
+/// Translates generated text into Chinese. Only limits contain words.
 fn in_chinese(what: &str, text: &str) -> String {
     if what.starts_with("limit ") {
         text.replace("up to ", "最多 ").replace(" to ", " 到 ")
@@ -156,20 +156,20 @@ fn in_chinese(what: &str, text: &str) -> String {
     }
 }
 
-/// The hints of a file, and the names above them, a line each.
+/// The hints in a file and their keys, as one block per line.
 fn hints(text: &str) -> Vec<Block> {
     let lines = (1..).zip(text.lines().map(str::trim));
     let is_block = |(_, text): &(usize, &str)| !text.is_empty() && !text.starts_with('#');
     lines.filter(is_block).map(|(line, text)| Block { line, text: text.into() }).collect()
 }
 
-/// The first place at which two chapters do not have the same parts.
+/// Describes the first structural difference between two chapters.
 fn misfit(english_file: &str, english: &[Block], chinese_file: &str, chinese: &[Block]) -> Option<String> {
     for (one, other) in english.iter().zip(chinese) {
         let places = format!("{english_file}:{} and {chinese_file}:{}", one.line, other.line);
         let (kind, other_kind) = (one.kind(), other.kind());
         if kind != other_kind {
-            return Some(format!("{places}: here {}, there {}", beginning(&kind), beginning(&other_kind)));
+            return Some(format!("{places}: {} versus {}", beginning(&kind), beginning(&other_kind)));
         }
         let (shared, other_shared) = (one.shared(), other.shared());
         if shared != other_shared {
@@ -178,7 +178,7 @@ fn misfit(english_file: &str, english: &[Block], chinese_file: &str, chinese: &[
                 missing.cloned().collect::<Vec<_>>().join(" ")
             };
             return Some(format!(
-                "{places} have other code or links: only here [{}], only there [{}]",
+                "{places} differ in code or links: only in English [{}], only in Chinese [{}]",
                 only(&shared, &other_shared),
                 only(&other_shared, &shared)
             ));
@@ -207,9 +207,9 @@ mod tests {
         assert_eq!(fits("# A\n\nB `c`\nd.\n", "# 甲\n\n`c` 乙。\n"), None);
         assert_eq!(
             fits("B `c`.", "乙 `d`。").unwrap(),
-            "en:1 and zh:1 have other code or links: only here [`c`], only there [`d`]"
+            "en:1 and zh:1 differ in code or links: only in English [`c`], only in Chinese [`d`]"
         );
-        assert_eq!(fits("B.", "- 乙").unwrap(), "en:1 and zh:1: here a paragraph, there a list of 1 items");
+        assert_eq!(fits("B.", "- 乙").unwrap(), "en:1 and zh:1: a paragraph versus a list of 1 items");
         assert_eq!(fits("B.\n\nC.", "乙。").unwrap(), "en has 2 paragraphs, zh 1");
     }
 

@@ -1,4 +1,4 @@
-//! Notes which files the crate is built from, and writes the `#[test]` functions of its stages.
+//! Records which files the crate is built from, and generates the `#[test]` functions of its stages.
 
 fn main() {
     labgrading::note_lab();
