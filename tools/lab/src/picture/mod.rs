@@ -1,8 +1,7 @@
-//! Pictures of a run: a page to explore, a drawing for a handout, and a log for another tool.
+//! Space-time diagrams of a run: an interactive page, a static drawing for a handout, and a log for ShiViz.
 //!
-//! All are made from a trace file alone. The page (`page/`) is one HTML file that needs no network
-//! and carries the trace in itself. `drawing/` draws still pictures by the same rules; `theme.rs` has the
-//! sizes and colours of both.
+//! All three need only a trace file. The page (`page/`) is a self-contained HTML file that embeds the trace.
+//! `drawing/` draws static diagrams by the same rules, and `theme.rs` has the sizes and colours of both.
 
 mod drawing;
 mod page;
@@ -24,8 +23,8 @@ pub(crate) use self::drawing::draw;
 pub use self::page::page;
 pub(crate) use self::shiviz::shiviz;
 
-/// Writes the page of a run to `file`, or else into the target folder, and opens it if asked to. Prints where
-/// it is if it cannot be opened.
+/// Writes the page for a run to `file`, or by default to the target folder, and opens it if `open` is true. Prints
+/// its path.
 ///
 /// # Errors
 ///
@@ -40,12 +39,12 @@ pub(crate) fn show(
     let name = page_name(&run.test, Some(run.seed));
     let file = file.map_or_else(|| kit.target().join("lab/pages").join(name), Path::to_owned);
     disk::write(&file, page(trace))?;
-    let what = if open && browser::open(&file) { "opening" } else { "the picture is in" };
+    let what = if open && browser::open(&file) { "opening" } else { "the diagram is in" };
     put(format_args!("{what} {}\n", file.display()));
     Ok(())
 }
 
-/// The name of the file for the page of a run.
+/// The file name of a run's page.
 pub fn page_name(test: &str, seed: Option<u64>) -> String {
     let seed = seed.map(|seed| format!("-{seed}")).unwrap_or_default();
     format!("{}{seed}.html", file_name(test))

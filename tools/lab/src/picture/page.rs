@@ -1,7 +1,8 @@
 //! Assembles the page of a run.
 //!
-//! The page draws on a canvas, because a busy minute has 50,000 messages, and an element for each would stall a browser.
-//! Screen readers read the list of events beside it. The trace stays packed: browsers can unpack gzip.
+//! The page draws on a canvas, because a busy minute has 50,000 messages, and an element for each would stall a
+//! browser. Screen readers use the event list instead. The trace stays compressed, because browsers can decompress
+//! gzip.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -12,21 +13,22 @@ use crate::run::traces::PackedTrace;
 const PAGE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/style.css");
 
-/// The scripts, in the order of their dependencies.
-const SCRIPTS: [&str; 7] = [
+/// The scripts, in dependency order.
+const SCRIPTS: [&str; 8] = [
     include_str!("page/words.js"),
     include_str!("page/run.js"),
     include_str!("page/groups.js"),
+    include_str!("page/labels.js"),
     include_str!("page/lanes.js"),
     include_str!("page/group_lanes.js"),
     include_str!("page/panels.js"),
     include_str!("page/main.js"),
 ];
 
-/// The hashes of the script and the style. The page forbids the browser to use any other.
+/// The hashes of the script and the style sheet, for the page's Content Security Policy.
 const HASHES: &str = include_str!("page/hashes.txt");
 
-/// The page of a run: one HTML file that needs nothing else.
+/// The page for a run, as a self-contained HTML file.
 pub fn page(trace: &PackedTrace) -> String {
     let (script_hash, style_hash) = HASHES.trim().split_once('\n').expect("there are two hashes");
     // The trace comes last, so that nothing in it can be mistaken for a placeholder.

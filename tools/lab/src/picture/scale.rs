@@ -1,4 +1,4 @@
-//! Places on a picture for moments of a run.
+//! The non-linear time axis of a diagram.
 //!
 //! Bursts of events within a millisecond alternate with long pauses. So the gaps between events are evened out:
 //! `theme.json` limits their width in both directions. The page does the same.
@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::theme::Gap;
 
-/// The places of the moments at which something happens.
+/// The positions of the times at which events occur.
 pub(super) struct Scale(Vec<(Duration, f64)>);
 
 impl Scale {
@@ -30,7 +30,7 @@ impl Scale {
         Scale(places)
     }
 
-    /// The same scale with these moments equally far apart. They are in order, and between its ends.
+    /// The same scale with `moments` spaced evenly. They must be sorted, and within the scale.
     pub(super) fn with_steps(self, moments: &[Duration]) -> Scale {
         if moments.is_empty() {
             return self;
@@ -45,7 +45,7 @@ impl Scale {
         Scale(times.into_iter().map(placed).collect())
     }
 
-    /// The place of a time, from 0 to 1 for those in this part.
+    /// The position of a time: 0 to 1 within the scale.
     pub(super) fn place(&self, time: Duration) -> f64 {
         let after = self.0.partition_point(|(at, _)| *at <= time).clamp(1, self.0.len() - 1);
         let ((first, from), (last, to)) = (self.0[after - 1], self.0[after]);
@@ -53,7 +53,7 @@ impl Scale {
         (from + share * (to - from)) / self.end()
     }
 
-    /// The time at a place.
+    /// The time at a position.
     pub(super) fn time(&self, place: f64) -> Duration {
         let place = place * self.end();
         let after = self.0.partition_point(|(_, at)| *at <= place).clamp(1, self.0.len() - 1);

@@ -1,11 +1,11 @@
-//! The log format of ShiViz (Beschastnikh et al., TOSEM 2020), which courses on distributed systems use.
+//! The log format of ShiViz (Beschastnikh et al., TOSEM 2020), a visualizer used in distributed-systems courses.
 
 use labtrace::{Kind, TraceFile};
 
-/// The expression that ShiViz needs to read the log. It is also the log's first line, without effect there.
+/// The regular expression that ShiViz needs to parse the log. It is also the log's first line, which ShiViz ignores.
 const EXPRESSION: &str = r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)";
 
-/// The log of a run: two lines for each event, the node with its vector clock and then the event in words.
+/// The log of a run. Each event has two lines: the node with its vector clock, then a description.
 pub(crate) fn shiviz(trace: &TraceFile) -> String {
     let mut clocks = vec![vec![0_u64; trace.names.len()]; trace.names.len()];
     // The clock that each message carries.

@@ -1,13 +1,13 @@
-//! Sizes and colours that the page and still pictures share.
+//! Sizes and colours that the page and static diagrams share.
 //!
-//! The colours are those of Okabe and Ito, which people with any kind of colour vision can tell apart. No
-//! information depends on colour alone: terms have numbers, and roles and kinds of message have their own strokes.
+//! The palette is Okabe and Ito's, which is safe for colour-blind readers. No information depends on colour alone:
+//! terms have numbers, and roles and message types have their own line styles.
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-/// The file that both read.
+/// The theme file, which both read.
 pub(super) const THEME: &str = include_str!("page/theme.json");
 
 #[derive(Debug, Deserialize)]
@@ -25,7 +25,7 @@ pub(super) struct Theme {
     pub(super) paper: Colour,
 }
 
-/// The least and the greatest distance between two events, in microseconds of the true scale.
+/// The minimum and maximum distance between two events, in microseconds on a linear scale.
 #[derive(Debug, Deserialize)]
 pub(super) struct Gap {
     pub(super) least: f64,
@@ -65,8 +65,8 @@ impl Theme {
         serde_json::from_str(THEME).expect("the file is tested")
     }
 
-    /// CSS that changes the colours of a still picture on dark screens. Programs that ignore it, such as word
-    /// processors, show the light ones.
+    /// CSS for a static diagram in dark mode. Programs that ignore it, such as word processors, show the light
+    /// colours.
     pub(super) fn dark_style(&self) -> String {
         let colours = [&self.bad, &self.ink, &self.paper].map(|colour| (&colour.light, &colour.dark));
         let strokes = self.messages.values().map(|stroke| (&stroke.light, &stroke.dark));

@@ -1,21 +1,22 @@
-//! The coordinate system of a still picture, shared by the code that draws its parts.
+//! The coordinate system of a static diagram, shared by the code that draws its parts.
 
 use std::time::Duration;
 
 use labtrace::{Row, ShardTimeline, StateSpan, TraceFile};
 
+use super::labels::{Labels, TextBox};
 use super::layout::Layout;
 use crate::picture::scale::Scale;
 use crate::picture::theme::Theme;
 use crate::show::xml;
 
-/// The width of a picture, in pixels.
+/// The width of a diagram, in pixels.
 pub(super) const WIDTH: f64 = 960.0;
 
 /// The mean width of a letter.
 pub(super) const LETTER: f64 = 6.6;
 
-/// The part of a run to draw, and where its times and nodes are in the picture.
+/// The part of a run to draw, and where its times and nodes are in the diagram.
 pub(super) struct Picture<'a> {
     pub(super) theme: Theme,
     pub(super) trace: &'a TraceFile,
@@ -24,6 +25,7 @@ pub(super) struct Picture<'a> {
     pub(super) to: Duration,
     pub(super) scale: Scale,
     pub(super) layout: Layout,
+    pub(super) labels: Labels,
     /// The timeline of the failed shard, if some of it is in this part. Then no other messages are drawn.
     pub(super) timeline: Option<&'a ShardTimeline>,
 }
@@ -46,7 +48,7 @@ impl<'a> Picture<'a> {
         let timeline = trace.shard_story.as_ref().filter(|_| !moments.is_empty());
         let layout = Layout::new(&theme.lane, trace, rows, timeline);
         let scale = Scale::new(&theme.gap, rows.iter().map(|row| row.at), from, to).with_steps(&moments);
-        Picture { theme, trace, rows, from, to, scale, layout, timeline }
+        Picture { theme, trace, rows, from, to, scale, layout, labels: Labels::default(), timeline }
     }
 
     pub(super) fn x(&self, time: Duration) -> f64 {
@@ -58,12 +60,18 @@ impl<'a> Picture<'a> {
     }
 
     pub(super) fn text(&self, svg: &mut String, x: f64, y: f64, text: &str, attributes: &str) {
+        self.labels.occupy(box_of(x, y, text, attributes));
+        self.put_text(svg, x, y, text, attributes);
+    }
+
+    /// Writes text whose space is already reserved.
+    pub(super) fn put_text(&self, svg: &mut String, x: f64, y: f64, text: &str, attributes: &str) {
         let (text, ink) = (escaped(text), &self.theme.ink.light);
         let ink = if attributes.contains("fill=") { String::new() } else { format!("fill=\"{ink}\" ") };
         put(svg, &format!("<text x=\"{x:.1}\" y=\"{:.1}\" {ink}{attributes}>{text}</text>", y + 4.0));
     }
 
-    /// The stretches of a server in this part, each with its left and right edge.
+    /// A server's state spans in this part, each with its left and right edge.
     pub(super) fn stretches(&self, node: usize) -> Vec<(StateSpan, f64, f64)> {
         let stretches = self.trace.stretches(node);
         let end = Duration::from_micros(self.trace.run.length_us);
@@ -76,14 +84,16 @@ impl<'a> Picture<'a> {
         shown.collect()
     }
 
-    /// A text, or as much of it as there is room for.
+    /// Writes text, shortened to fit `room`, unless it would overlap another label.
     pub(super) fn fitted(&self, svg: &mut String, x: f64, y: f64, text: &str, room: f64, attributes: &str) {
         let room = (room / LETTER).max(0.0) as usize;
         if room > 3 {
             let is_whole = text.chars().count() <= room;
             let cut = || text.chars().take(room - 1).chain(['\u{2026}']).collect();
             let shown: String = if is_whole { text.into() } else { cut() };
-            self.text(svg, x, y, &shown, attributes);
+            if self.labels.is_free(box_of(x, y, &shown, attributes)) {
+                self.text(svg, x, y, &shown, attributes);
+            }
         }
     }
 }
@@ -97,7 +107,20 @@ pub(super) fn width_of(text: &str) -> f64 {
     text.chars().count() as f64 * LETTER
 }
 
-/// A text of the run, which may contain anything.
+fn box_of(x: f64, y: f64, text: &str, attributes: &str) -> TextBox {
+    let width = width_of(text);
+    let anchor = |name: &str| attributes.contains(&format!("text-anchor=\"{name}\""));
+    let left = if anchor("end") {
+        x - width
+    } else if anchor("middle") {
+        x - width / 2.0
+    } else {
+        x
+    };
+    TextBox { left, right: left + width, y }
+}
+
+/// Escapes text from a run, which may contain any characters.
 pub(super) fn escaped(text: &str) -> String {
     xml::escaped(text, |_| " ")
 }

@@ -1,4 +1,4 @@
-//! Groups, shards and moves in a still picture, by the rules of the page (`page/group_lanes.js`).
+//! Groups, shards and migrations in a static diagram, by the rules of the page (`page/group_lanes.js`).
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use super::canvas::{Picture, WIDTH, put};
 use super::layout::Lane;
 
 impl Picture<'_> {
-    /// Draws what lies behind the messages. A run without groups has none of it.
+    /// Draws the background of a sharded run. Does nothing for other runs.
     pub(super) fn draw_groups(&self, svg: &mut String) {
         self.trace.stays.iter().for_each(|stay| self.draw_stay(svg, stay));
         for (place, stay) in self.trace.stays.iter().enumerate() {
@@ -31,14 +31,14 @@ impl Picture<'_> {
         self.trace.shard_story.as_ref().is_some_and(|timeline| timeline.shard == shard)
     }
 
-    /// The left and the right edge of the time from one step to another, if any of it is in the picture.
+    /// The left and right edges of the interval between two steps, if any of it is in the diagram.
     fn edges(&self, from_us: Option<u64>, to_us: Option<u64>) -> Option<(f64, f64)> {
         let from = Duration::from_micros(from_us?).max(self.from);
         let to = to_us.map_or(self.to, Duration::from_micros).min(self.to);
         (from < to).then(|| (self.x(from), self.x(to)))
     }
 
-    /// A shard has the colour of the group that serves it. The failed one colours the lane of that group, too.
+    /// A shard has the colour of the group that serves it. The failed shard also tints that group's lane.
     fn draw_stay(&self, svg: &mut String, stay: &ShardOwnership) {
         let Some(edges @ (left, right)) = self.edges(stay.installed_us, stay.frozen_us) else { return };
         let ((lane, colour), row) = (self.group(stay.group), self.layout.shards[&stay.shard]);
@@ -60,7 +60,7 @@ impl Picture<'_> {
         }
     }
 
-    /// A move is a band from Freeze to Delete. It stays blank until Install, because nobody serves the shard.
+    /// A migration is a band from Freeze to Delete. It is blank until Install, because no group serves the shard.
     fn draw_move(&self, svg: &mut String, stay: &ShardOwnership, to: char) {
         let Some(edges @ (left, right)) = self.edges(stay.frozen_us, stay.deleted_us) else { return };
         let ((lane, colour), row) = (self.group(stay.group), self.layout.shards[&stay.shard]);
@@ -80,7 +80,7 @@ impl Picture<'_> {
         }
     }
 
-    /// A server of a folded group is a line: thick while it leads, dashed if links are cut, red dots while it is down.
+    /// A server of a collapsed group is a line: thick as leader, dashed while partitioned, dotted red while down.
     fn draw_folded(&self, svg: &mut String, node: usize) {
         for (stretch, left, right) in self.stretches(node) {
             let (colour, width, dash) = match (stretch.is_up, stretch.is_cut_off) {
@@ -96,13 +96,19 @@ impl Picture<'_> {
         }
     }
 
-    /// True if a message is or leads to a step of the timeline, whose word takes the place of its label.
+    /// True if a message is or leads to a step of the timeline, which has its own label.
     pub(super) fn has_step(&self, sent: &Row<'_>) -> bool {
         let last = self.timeline.and(self.trace.verdict.as_ref()).and_then(|verdict| verdict.told.last());
         last.is_some_and(|(event, _)| sent.at <= self.rows[*event].at)
     }
 
-    /// Marks the events of the report with their numbers, and a word for each.
+    /// True if an event is a step of the timeline, which has its own label.
+    pub(super) fn is_step(&self, row: &Row<'_>) -> bool {
+        let verdict = self.timeline.and(self.trace.verdict.as_ref());
+        verdict.is_some_and(|verdict| verdict.told.iter().any(|(event, _)| self.rows[*event] == *row))
+    }
+
+    /// Marks the report's events with their numbers and a short label.
     pub(super) fn draw_steps(&self, svg: &mut String) {
         let Some(verdict) = self.timeline.and(self.trace.verdict.as_ref()) else { return };
         let (ink, paper) = (&self.theme.ink.light, &self.theme.paper.light);
@@ -116,14 +122,16 @@ impl Picture<'_> {
             put(svg, &format!("<circle cx=\"{x:.1}\" cy=\"{y}\" r=\"8\" fill=\"{ink}\"/>"));
             let centred = format!("text-anchor=\"middle\" font-size=\"11\" fill=\"{paper}\"");
             self.text(svg, x, y, &number.to_string(), &centred);
-            // A line of the list, or the number of an operation, says more than the name of the request.
+            // A configuration, an operation's number or the fault itself is more informative than the name of the request.
             let operation = line.rsplit(' ').next().filter(|word| word.starts_with('#'));
-            let word = line.split('`').nth(1).or(operation).unwrap_or(step_of(&self.rows[*event]));
+            let row = &self.rows[*event];
+            let fault = (row.kind == Kind::Fault).then_some(row.text);
+            let word = fault.or(line.split('`').nth(1)).or(operation).unwrap_or(step_of(row));
             let mut later = verdict.told[number..].iter().map(|(event, _)| place_of(*event));
             let end = later.find(|next| next.1 == y).map_or(WIDTH, |next| next.0);
             self.fitted(svg, x + 11.0, y, word, end - x - 11.0, "");
         }
-        // After the last step come the attempts of a caller that hangs.
+        // After the last step, show the request that a blocked caller keeps retrying.
         let mut messages =
             self.timeline.iter().flat_map(|timeline| &timeline.messages).map(|&sent| &self.rows[sent]);
         if let Some(attempt) = messages.rfind(|sent| sent.kind == Kind::Request && !self.has_step(sent)) {
@@ -146,7 +154,7 @@ impl Picture<'_> {
     }
 }
 
-/// The name of a message as the book has it: `Freeze` for `FreezeShard`.
+/// A message's name as in the book: `Freeze` for `FreezeShard`.
 fn step_of<'a>(row: &'a Row<'_>) -> &'a str {
     row.word().trim_end_matches("Shard")
 }

@@ -1,4 +1,4 @@
-//! Where the lanes of a still picture are. From the top: the test, the clients, the servers or their groups, the shards.
+//! The lanes of a static diagram. From the top: the test, the clients, the servers or their groups, the shards.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ impl Lane {
 }
 
 pub(super) struct Layout {
-    /// By node. A server of a folded group is a line without height, and so is a client that is left out.
+    /// By node. A server of a collapsed group has a lane of height 0, as does an omitted client.
     pub(super) nodes: Vec<Lane>,
     pub(super) groups: Vec<(Group, Lane)>,
     pub(super) shards: BTreeMap<usize, Lane>,
@@ -27,7 +27,7 @@ pub(super) struct Layout {
 }
 
 impl Layout {
-    /// The lanes of a run. With a timeline, clients that have no part in it are left out.
+    /// The lanes of a run. With a timeline, clients that are not involved in it are omitted.
     pub(super) fn new(
         sizes: &theme::Lane,
         trace: &TraceFile,
@@ -70,7 +70,7 @@ impl Layout {
     }
 }
 
-/// The nodes that have a part in a timeline.
+/// The nodes involved in a timeline.
 fn participants(trace: &TraceFile, rows: &[Row<'_>], timeline: &ShardTimeline) -> BTreeSet<usize> {
     let operations =
         trace.operations.iter().filter(|operation| timeline.operations.contains(&operation.number));
@@ -80,7 +80,7 @@ fn participants(trace: &TraceFile, rows: &[Row<'_>], timeline: &ShardTimeline) -
     events.flat_map(|event| [rows[event].node, rows[event].other]).collect()
 }
 
-/// True if the report tells of a message between the servers of a group.
+/// True if the report lists a message between the servers of a group.
 fn fails_within(trace: &TraceFile, rows: &[Row<'_>], group: Group) -> bool {
     trace.shard_story.is_none()
         && told(trace).any(|event| group.has(rows[event].node) && group.has(rows[event].other))

@@ -1,7 +1,8 @@
-//! Still pictures of a part of a run, as SVG, by the rules of the page (`page/lanes.js`).
+//! Static SVG diagrams of a part of a run, by the rules of the page (`page/lanes.js`).
 
 mod canvas;
 mod groups;
+mod labels;
 mod layout;
 #[cfg(test)]
 mod tests;
@@ -15,33 +16,36 @@ use self::canvas::{Picture, WIDTH, escaped, put, width_of};
 use super::theme::Stroke;
 use crate::error::Error;
 
-/// The room below the lanes, for the times.
-const AXIS: f64 = 24.0;
+/// The height of the time axis and the caption, below the lanes.
+const AXIS: f64 = 42.0;
 
-/// The largest number of messages in a picture. More would be indistinguishable.
+/// Half the width of the failure marker.
+const FAILURE_MARK: f64 = 26.0;
+
+/// The maximum number of messages in a diagram. More would be indistinguishable.
 const MESSAGES_MAX: usize = 400;
 
-/// With more messages than this, only those on the way to the failure have labels.
+/// With more messages than this, only those on the causal path to the failure have labels.
 const LABELS_MAX: usize = 30;
 
-/// Draws the part of a run between two moments. Without them, draws what led to its failure, or all of it.
+/// Draws the part of a run between two times. The default is the part that led to the failure, or the whole run.
 ///
 /// # Errors
 ///
-/// If the part has no length, or more messages than fit.
+/// If the part is empty or has too many messages.
 pub(crate) fn draw(trace: &TraceFile, from: Option<Duration>, to: Option<Duration>) -> Result<String, Error> {
     let rows = trace.rows();
     let (first, last) = span_of(trace, &rows);
     let (from, to) = (from.unwrap_or(first), to.unwrap_or(last));
     if from >= to {
         let (from, to) = (seconds(from), seconds(to));
-        return Err(Error::Usage(format!("the picture would begin at {from} s and end at {to} s")));
+        return Err(Error::Usage(format!("the diagram would start at {from} s and end at {to} s")));
     }
     let picture = Picture::new(trace, &rows, from, to);
     let messages = picture.messages();
     if messages.len() > MESSAGES_MAX {
         return Err(Error::Usage(format!(
-            "there are {} messages from {} s to {} s, too many for one picture; choose a shorter part with \
+            "there are {} messages from {} s to {} s, too many for one diagram; choose a shorter range with \
              --from and --to",
             messages.len(),
             seconds(from),
@@ -69,13 +73,13 @@ fn span_of(trace: &TraceFile, rows: &[Row<'_>]) -> (Duration, Duration) {
 }
 
 impl Picture<'_> {
-    /// The arrivals and losses of messages that were on their way in this part, except within folded groups.
+    /// The arrivals and losses of messages that were in flight in this part, except within collapsed groups.
     fn messages(&self) -> Vec<(&Row<'_>, &Row<'_>)> {
         let ends = self.rows.iter().filter(|row| matches!(row.kind, Kind::Received | Kind::Lost));
         let mut ends = Vec::from_iter(ends.filter_map(|row| Some((row.sent?, row))));
         if let Some(timeline) = self.timeline {
             ends.retain(|(sent, _)| timeline.messages.contains(sent));
-            // A message that breaks a rule ends the run, and never arrives.
+            // A message that violates a rule ends the run, and never arrives.
             let unfinished =
                 timeline.messages.iter().filter(|&sent| ends.iter().all(|(ended, _)| ended != sent));
             ends.extend(Vec::from_iter(unfinished.map(|&sent| (sent, &self.rows[sent]))));
@@ -106,13 +110,17 @@ impl Picture<'_> {
         self.draw_groups(&mut svg);
         (1..=self.trace.servers).filter(has_lane).for_each(|node| self.draw_server(&mut svg, node));
         self.trace.operations.iter().for_each(|operation| self.draw_operation(&mut svg, operation));
+        // The steps lie on top, but reserve their space first.
+        let mut steps = String::new();
+        self.draw_steps(&mut steps);
         (self.trace.servers + 1..self.trace.names.len())
             .filter(has_lane)
             .for_each(|node| self.draw_notes(&mut svg, node));
-        self.draw_messages(&mut svg, messages);
         self.draw_test(&mut svg);
-        self.draw_steps(&mut svg);
+        self.draw_messages(&mut svg, messages);
+        svg.push_str(&steps);
         self.draw_axis(&mut svg);
+        self.draw_caption(&mut svg, messages);
         svg.push_str("</g>\n");
         for (node, name) in self.trace.names.iter().enumerate().filter(|(node, _)| has_lane(node)) {
             let name = if node == 0 { "test" } else { name };
@@ -127,7 +135,7 @@ impl Picture<'_> {
         format!("{}, seed {}, from {} s to {} s", run.test, run.seed, seconds(self.from), seconds(self.to))
     }
 
-    /// The events of the picture as text, for screen readers.
+    /// The diagram's events as text, for screen readers.
     fn description(&self) -> String {
         const EVENTS_MAX: usize = 40;
         let verdict = self.trace.verdict.as_ref();
@@ -150,7 +158,7 @@ impl Picture<'_> {
         lines.join(" ")
     }
 
-    /// A server's lane: the term is its colour and a number, the role is the stroke.
+    /// A server's lane: its colour and number show the term, and the line style shows the role.
     fn draw_server(&self, svg: &mut String, node: usize) {
         let mut free = 0.0;
         for (stretch, left, right) in self.stretches(node) {
@@ -162,7 +170,7 @@ impl Picture<'_> {
                     format!("{term} {}", ["follower", "candidate", "leader"][role])
                 }
             };
-            // Where there is no room for the role, the stroke shows it.
+            // Omit the role's name if there is no room for it.
             let width = |text: &str| width_of(text) + 8.0;
             let term = says.split(' ').next().unwrap_or_default();
             let fits = [says.as_str(), term].into_iter().find(|text| right - left >= width(text));
@@ -242,7 +250,7 @@ impl Picture<'_> {
         self.fitted(svg, left + 5.0, self.middle(called.node), &text, right - left - 10.0, "");
     }
 
-    /// What happened to a client that calls no operations: after the moment, or before it if there is more room.
+    /// Notes on a client that invokes no operations: after the event, or before it if there is more room.
     fn draw_notes(&self, svg: &mut String, node: usize) {
         if self.trace.operations.iter().any(|operation| self.rows[operation.called].node == node) {
             return;
@@ -260,7 +268,9 @@ impl Picture<'_> {
             put(svg, &format!("<path d=\"M{x:.1} {from}V{to}\" stroke=\"{colour}\" stroke-width=\"2\"/>"));
             let next = notes.peek().map_or(WIDTH, |next| self.x(next.at));
             let (after, before, y) = (next - x - 8.0, x - free - 8.0, self.middle(node));
-            if after >= before || after >= width_of(row.text) {
+            if self.is_step(row) {
+                free = x;
+            } else if after >= before || after >= width_of(row.text) {
                 self.fitted(svg, x + 4.0, y, row.text, after, "");
                 free = x + 4.0 + width_of(row.text).min(after);
             } else {
@@ -270,14 +280,13 @@ impl Picture<'_> {
         }
     }
 
-    /// Draws the messages; those on the way to the failure stand out.
+    /// Draws the messages; those on the causal path to the failure stand out.
     fn draw_messages(&self, svg: &mut String, messages: &[(&Row<'_>, &Row<'_>)]) {
         let chain = self.trace.verdict.iter().flat_map(|verdict| &verdict.chain);
         let chain: Vec<&Row<'_>> = chain.map(|&event| &self.rows[event]).collect();
         let is_on_way =
             |sent: &Row<'_>, end: &Row<'_>| chain.iter().any(|row| **row == *sent || **row == *end);
         let has_way = self.timeline.is_none() && messages.iter().any(|(sent, end)| is_on_way(sent, end));
-        let mut labels: Vec<(f64, f64)> = Vec::new();
         let (on_way, others): (Vec<_>, Vec<_>) =
             messages.iter().copied().partition(|(sent, end)| is_on_way(sent, end));
         for (messages, opacity) in [(&others, if has_way { 0.5 } else { 1.0 }), (&on_way, 1.0)] {
@@ -288,12 +297,12 @@ impl Picture<'_> {
         let all = on_way.len() + others.len();
         for (sent, end) in on_way.iter().chain(others.iter().filter(|_| all <= LABELS_MAX)) {
             if !self.has_step(sent) {
-                self.draw_label(svg, sent, end, &mut labels);
+                self.draw_label(svg, sent, end);
             }
         }
     }
 
-    /// Where the line of a message begins and ends. A lost one ends on its way.
+    /// The endpoints of a message's line. A lost message ends partway.
     fn ends_of(&self, sent: &Row<'_>, end: &Row<'_>) -> [(f64, f64); 2] {
         let (x1, y1) = (self.x(sent.at), self.middle(sent.node));
         let (x2, y2) = (self.x(end.at), self.middle(sent.other));
@@ -303,7 +312,7 @@ impl Picture<'_> {
         }
     }
 
-    /// A slanted line from the sending to the arrival. A lost message ends in a cross on its way.
+    /// A slanted line from send to delivery. A lost message ends partway, in a cross.
     fn draw_message(&self, svg: &mut String, sent: &Row<'_>, end: &Row<'_>) {
         let stroke = self.stroke_of(sent);
         let is_lost = end.kind == Kind::Lost;
@@ -334,16 +343,10 @@ impl Picture<'_> {
     }
 
     /// A label on the line of a message, if there is room.
-    fn draw_label(&self, svg: &mut String, sent: &Row<'_>, end: &Row<'_>, labels: &mut Vec<(f64, f64)>) {
-        const APART: f64 = 26.0;
-        let [(x1, y1), (x2, y2)] = self.ends_of(sent, end);
-        let (x, y) = (x1 + (x2 - x1) * 0.42, y1 + (y2 - y1) * 0.42);
+    fn draw_label(&self, svg: &mut String, sent: &Row<'_>, end: &Row<'_>) {
+        let line @ [(x1, y1), (x2, y2)] = self.ends_of(sent, end);
         let label = sent.label();
-        let has_room = (x2 - x1).hypot(y2 - y1) > label.chars().count() as f64 * 6.2 + 24.0;
-        if !has_room || labels.iter().any(|(other_x, other_y)| (other_x - x).hypot(other_y - y) < APART) {
-            return;
-        }
-        labels.push((x, y));
+        let Some((x, y)) = self.labels.place_along(line, label.chars().count() as f64 * 6.2) else { return };
         let colour = if end.kind == Kind::Lost { &self.theme.bad.light } else { &self.stroke_of(sent).light };
         let turn = format!(
             "text-anchor=\"middle\" font-size=\"11\" fill=\"{colour}\" stroke=\"{}\" stroke-width=\"4\" \
@@ -351,11 +354,13 @@ impl Picture<'_> {
             self.theme.paper.light,
             (y2 - y1).atan2(x2 - x1).to_degrees()
         );
-        self.text(svg, x, y, &label, &turn);
+        self.put_text(svg, x, y, &label, &turn);
     }
 
     fn stroke_of(&self, sent: &Row<'_>) -> &Stroke {
-        let is_routine = sent.entries.0 == 0 && !sent.text.contains("refused");
+        // Older traces say "refused".
+        let is_rejection = ["rejected", "refused"].iter().any(|word| sent.text.contains(word));
+        let is_routine = sent.entries.0 == 0 && !is_rejection;
         &self.theme.messages[match sent.word() {
             "RequestVote" => "vote",
             "InstallSnapshot" => "snapshot",
@@ -365,10 +370,12 @@ impl Picture<'_> {
         }]
     }
 
-    /// What the test did to the network, and the failure.
+    /// The test's network changes, and the failure.
     fn draw_test(&self, svg: &mut String) {
         let (ink, bad, bottom) = (&self.theme.ink.light, &self.theme.bad.light, self.layout.bottom);
         let failure = self.trace.verdict.as_ref().map(|verdict| self.x(Duration::from_micros(verdict.at_us)));
+        let failure = failure.filter(|x| (self.theme.lane.names..=WIDTH).contains(x));
+        let mark = failure.map(|x| x.clamp(self.theme.lane.names + FAILURE_MARK, WIDTH - FAILURE_MARK));
         let mut free = 0.0;
         for row in self.rows.iter().filter(|row| row.node == 0 && row.kind == Kind::Network) {
             if row.at < self.from || row.at > self.to {
@@ -382,22 +389,36 @@ impl Picture<'_> {
                 ),
             );
             let width = width_of(row.text);
-            // The mark of the failure leaves no room to the right.
-            let is_crowded = failure.is_some_and(|failure| x < failure && x + width > failure - 12.0);
-            if x >= free && !is_crowded {
-                self.text(svg, x + 2.0, 15.0, row.text, "");
-                free = x + width + 12.0;
-            } else if is_crowded && x - free >= width {
-                self.text(svg, x - 4.0, 15.0, row.text, "text-anchor=\"end\"");
-                free = x;
+            // The failure marker limits the room to the right.
+            let crowding = mark.filter(|mark| x < mark + FAILURE_MARK && x + width > mark - FAILURE_MARK - 4.0);
+            match crowding.map(|mark| x.min(mark - FAILURE_MARK)) {
+                None if x >= free => {
+                    self.text(svg, x + 2.0, 15.0, row.text, "");
+                    free = x + width + 12.0;
+                }
+                Some(end) if end - free >= width => {
+                    self.text(svg, end - 4.0, 15.0, row.text, "text-anchor=\"end\"");
+                    free = x;
+                }
+                _ => {}
             }
         }
-        let Some(x) = failure else { return };
+        let Some((x, mark)) = failure.zip(mark) else { return };
+        let (left, width) = (mark - FAILURE_MARK, 2.0 * FAILURE_MARK);
         put(svg, &format!("<path d=\"M{x:.1} 0V{bottom}\" stroke=\"{bad}\" stroke-width=\"2\"/>"));
-        put(svg, &format!("<rect x=\"{:.1}\" y=\"1\" width=\"18\" height=\"15\" fill=\"{bad}\"/>", x - 9.0));
+        put(svg, &format!("<rect x=\"{left:.1}\" y=\"1\" width=\"{width}\" height=\"15\" fill=\"{bad}\"/>"));
         let white =
             format!("text-anchor=\"middle\" fill=\"{}\" font-weight=\"bold\"", self.theme.paper.light);
-        self.text(svg, x, 9.0, "\u{2715}", &white);
+        self.text(svg, mark, 9.0, "failure", &white);
+    }
+
+    fn draw_caption(&self, svg: &mut String, messages: &[(&Row<'_>, &Row<'_>)]) {
+        let y = self.layout.bottom + AXIS - 9.0;
+        if messages.iter().any(|(_, end)| end.kind == Kind::Lost) {
+            let red = format!("fill=\"{}\"", self.theme.bad.light);
+            self.text(svg, self.theme.lane.names + 4.0, y, "\u{d7} lost message", &red);
+        }
+        self.text(svg, WIDTH - 4.0, y, "time, not to scale \u{2192}", "text-anchor=\"end\" font-style=\"italic\"");
     }
 
     fn draw_axis(&self, svg: &mut String) {

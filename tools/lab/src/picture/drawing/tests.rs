@@ -1,27 +1,50 @@
-//! Tests of still pictures.
+//! Tests of static diagrams.
 
 use std::path::Path;
 
 use super::*;
 use crate::run::traces::{PackedTrace, with_groups};
 
-/// In this run, the test does two things right before the failure.
-#[test]
-fn what_the_test_did_can_be_read() {
+fn drawing_of(run: &str, from: Option<Duration>) -> String {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap();
-    let (_, trace) = PackedTrace::read(&root.join("handouts/runs/old-answers-count.trace")).unwrap();
-    let svg = draw(&trace, Some(Duration::from_millis(825)), None).unwrap();
-    let mut texts: Vec<(f64, f64)> = svg
-        .lines()
-        .filter_map(|line| line.strip_prefix("<text x=\"")?.split_once("\" y=\"19.0\""))
-        .map(|(x, rest)| {
-            let (attributes, text) = rest.split_once('>').unwrap();
-            let (x, width) = (x.parse::<f64>().unwrap(), text.trim_end_matches("</text>").len() as f64 * 6.0);
-            if attributes.contains("end") { (x - width, x) } else { (x, x + width) }
-        })
-        .collect();
-    texts.sort_by(|one, other| one.0.total_cmp(&other.0));
-    assert!(texts.len() > 1 && texts.windows(2).all(|pair| pair[0].1 <= pair[1].0), "{texts:?}");
+    let (_, trace) = PackedTrace::read(&root.join(format!("handouts/runs/{run}.trace"))).unwrap();
+    draw(&trace, from, None).unwrap()
+}
+
+/// The horizontal texts of a drawing, each with its left edge, right edge and baseline.
+fn texts(svg: &str) -> Vec<(&str, f64, f64, f64)> {
+    let lines = svg.lines().filter(|line| line.starts_with("<text") && !line.contains("rotate"));
+    let texts = lines.map(|line| {
+        let (tag, text) = line.trim_end_matches("</text>").split_once('>').unwrap();
+        let number = |position: usize| tag.split('"').nth(position).unwrap().parse::<f64>().unwrap();
+        let width = text.chars().count() as f64 * 6.0;
+        let anchors = [("\"end\"", 1.0), ("\"middle\"", 0.5)];
+        let left = number(1) - width * anchors.iter().find(|(name, _)| tag.contains(name)).map_or(0.0, |anchor| anchor.1);
+        (text, left, left + width, number(3))
+    });
+    texts.collect()
+}
+
+/// In the first run, the test changes the network twice just before the failure. In the second, a controller is paused.
+#[test]
+fn no_two_labels_overlap() {
+    for (run, from) in [("old-answers-count", Some(Duration::from_millis(825))), ("group-switched-off", None)] {
+        let svg = drawing_of(run, from);
+        let texts = texts(&svg);
+        assert!(texts.len() > 20, "{run}: {texts:?}");
+        for (position, one) in texts.iter().enumerate() {
+            let overlap = texts[..position].iter().find(|other| one.1 < other.2 && other.1 < one.2 && (one.3 - other.3).abs() < 10.0);
+            assert_eq!(overlap, None, "{run}: {one:?}");
+        }
+    }
+}
+
+#[test]
+fn the_failure_the_crosses_and_the_time_axis_have_captions() {
+    let svg = drawing_of("held-votes", None);
+    for text in ["failure", "\u{d7} lost message", "time, not to scale \u{2192}"] {
+        assert!(svg.contains(&format!(">{text}</text>")), "{text} is missing");
+    }
 }
 
 #[test]
@@ -31,13 +54,13 @@ fn a_short_move_can_be_read_beside_a_long_hang() {
         assert!(svg.contains(&format!(">{text}</text>")), "{text} is missing from {svg}");
     }
     assert!(
-        !svg.contains(">X0<") && !svg.contains(">kit<"),
-        "only those with a part in the story have lanes"
+        !svg.contains(">X0<") && !svg.contains(">config<"),
+        "only nodes in the shard's timeline have lanes"
     );
 }
 
 #[test]
 fn a_part_outside_the_story_has_all_clients() {
     let [from, to] = [10, 11].map(Duration::from_secs).map(Some);
-    assert!(draw(&with_groups(), from, to).unwrap().contains(">kit<"));
+    assert!(draw(&with_groups(), from, to).unwrap().contains(">config<"));
 }

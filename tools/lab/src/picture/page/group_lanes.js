@@ -1,10 +1,10 @@
-// The lanes of a run with groups: one for each group, which unfolds into its servers, and below them a row for each shard.
+// The lanes of a sharded run: one per group, which expands into its servers, and below them one row per shard.
 //
-// `picture/drawing/groups.rs` draws still pictures by the same rules.
+// `picture/drawing/groups.rs` draws static diagrams by the same rules.
 "use strict";
 
 class GroupLanes extends Lanes {
-  /** A server of a folded group is a line without height, and so is a client that has no part in the story. */
+  /** A server of a collapsed group has a lane of height 0, as does a client that is not in the shard timeline. */
   layOut() {
     const { run, view } = this;
     let top = 0;
@@ -33,7 +33,7 @@ class GroupLanes extends Lanes {
     return this.groups.find((lane) => lane.group.letter === letter);
   }
 
-  /** The lane of the group, or the row of the shard, that a click at this point means. */
+  /** The group lane or shard row that a click at this point selects. */
   headingAt(x, y) {
     return [...(x < this.names ? this.groups : []), ...this.shards.values()].find(({ top, height }) => y >= top && y < top + height);
   }
@@ -52,7 +52,7 @@ class GroupLanes extends Lanes {
     return this.view.story && !groupAround(this.run, event) ? 1 : super.opacity(event);
   }
 
-  /** The left and the right edge of the time from one step to another; null if none of it is on the screen. */
+  /** The left and right edges of the interval between two steps; null if it is off screen. */
   edges(from, to) {
     if (from === null) return null;
     const [left, right] = [Math.max(this.xOfTime(from), this.names), to === null ? this.width : Math.min(this.xOfTime(to), this.width)];
@@ -81,7 +81,7 @@ class GroupLanes extends Lanes {
     }
   }
 
-  /** A shard has the colour of the group that serves it. The followed one colours the lane of that group, too. */
+  /** A shard has the colour of the group that serves it. The followed shard also tints that group's lane. */
   drawStay(stay) {
     const edges = this.edges(stay.installed_us, stay.frozen_us);
     if (!edges) return;
@@ -93,7 +93,7 @@ class GroupLanes extends Lanes {
     this.text(say(words.servesShard, stay), left + 4, lane.top + 12, { room: right - left - 8 });
   }
 
-  /** A move is a band from Freeze to Delete. It stays blank until Install, because nobody serves the shard. */
+  /** A migration is a band from Freeze to Delete. It is blank until Install, because no group serves the shard. */
   drawMove(stay) {
     const edges = this.edges(stay.frozen_us, stay.deleted_us);
     if (!edges) return;
@@ -108,7 +108,7 @@ class GroupLanes extends Lanes {
     this.text(say(words.shardFrozen, stay), left + 4, lane.top + 12, { room: right - left - 8, weight: "bold" });
   }
 
-  /** A server of a folded group is a line: thick while it leads, dashed if links are cut, red dots while it is down. */
+  /** A server of a collapsed group is a line: thick as leader, dashed while partitioned, dotted red while down. */
   drawFolded(node) {
     for (const { from, to, isUp, role, isCutOff } of this.run.stretches[node]) {
       const edges = this.edges(from, to);
@@ -128,7 +128,7 @@ class GroupLanes extends Lanes {
   }
 
   drawLabel(end) {
-    // The steps of a story have their own words.
+    // The steps of a shard timeline have their own labels.
     const isStep = ([event]) => event === this.run.sending[end] || this.run.cause[event] === end;
     if (!this.view.story || !this.run.file.verdict.told.some(isStep)) super.drawLabel(end);
   }
@@ -138,14 +138,15 @@ class GroupLanes extends Lanes {
     if (this.view.story) this.drawSteps();
   }
 
-  /** Marks the events of the report with their numbers, and a word for each. */
+  /** Marks the report's events with their numbers and a short label. */
   drawSteps() {
     const { run, pen } = this;
     const steps = run.file.verdict.told.map(([event, line]) => {
       const node = run.node[event];
       const lane = this.lanes[node].height > 0 ? this.lanes[node] : this.laneOf(run.groupOf(node).letter);
-      // A line of the list, or the number of an operation, says more than the name of the request.
-      const word = line.split("`")[1] ?? line.match(/#\d+$/)?.[0] ?? (this.stepOf(event) || words.crash);
+      // A configuration, an operation's number or the fault itself is more informative than the name of the request.
+      const fault = run.kind[event] === KIND.FAULT ? run.textOf(event) : null;
+      const word = fault ?? line.split("`")[1] ?? line.match(/#\d+$/)?.[0] ?? (this.stepOf(event) || words.crash);
       return { event, word, x: this.x(event), y: lane.top + lane.height - 12 };
     });
     steps.forEach(({ event, word, x, y }, place) => {
@@ -158,14 +159,14 @@ class GroupLanes extends Lanes {
       this.text(word, x + 11, y + 1, { room: (next ? next.x - 4 : this.width) - x - 11 });
       this.shapes.push({ event, x1: x, y1: y, x2: x, y2: y });
     });
-    // After the last step come the attempts of a caller that hangs.
+    // After the last step, show the request that a blocked caller keeps retrying.
     const attempt = [...this.view.story.messages].findLast((sent) => run.kind[sent] === KIND.REQUEST);
     if (attempt > (steps.at(-1)?.event ?? -1)) {
       this.text(`${this.stepOf(attempt)}…`, this.xOfTime(run.file.verdict.at_us) + 12, this.lanes[run.node[attempt]].middle, { colour: this.colours.bad });
     }
   }
 
-  /** The name of a message as the book has it: `Freeze` for `FreezeShard`. */
+  /** A message's name as in the book: `Freeze` for `FreezeShard`. */
   stepOf(event) {
     return this.run.nameOf(event)?.replace(/Shard$/, "");
   }

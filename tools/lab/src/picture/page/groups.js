@@ -1,11 +1,12 @@
-// What a run with groups adds: where the shards are, and the story of the one that failed. Nothing here knows the screen.
+// Queries on a sharded run: where each shard is, and the timeline of the failed one. This file is independent of the
+// display.
 "use strict";
 
-/** The least distance between two moments of a story, and what is shown around it, in units of the even scale. */
+/** The minimum distance between two steps of a shard timeline, and its margin, in units of the evened-out scale. */
 const STORY_STEP = 20_000;
 const STORY_MARGIN = 100;
 
-/** The shards of a group at a time, by the names of their words. */
+/** A group's shards at one time, by their status key in `words`. */
 function shardsAt(run, group, time) {
   const shards = { serves: [], hasFrozen: [], waitsFor: [] };
   const isPast = (step) => step !== null && step <= time;
@@ -17,29 +18,29 @@ function shardsAt(run, group, time) {
   return shards;
 }
 
-/** The group between whose servers the message of an event travels, if it stays within one. */
+/** The group that contains both ends of an event's message, if any. */
 function groupAround(run, event) {
   const group = run.groupOf(run.node[event]);
   return group === run.groupOf(run.other[event]) ? group : undefined;
 }
 
-/** The few messages and operations that explain a failure about a shard. */
+/** The messages and operations that explain a failure of one shard. */
 class ShardStory {
   constructor(run, { shard, messages, operations, moments_us: moments }) {
     Object.assign(this, { shard, messages: new Set(messages), operations: new Set(operations) });
     const called = run.file.operations.filter((one) => this.operations.has(one.number)).map((one) => one.called);
     const events = [...messages, ...called, ...run.file.verdict.told.map(([event]) => event)];
-    /** The nodes that have a part in it, and its last event. */
+    /** The nodes involved, and the last event. */
     this.cast = new Set(events.flatMap((event) => [run.node[event], run.other[event]]));
     this.last = Math.max(...events, 0);
     const ended = new Set(run.ends.map((end) => run.sending[end]));
-    /** Its messages that were still on their way at the end, such as one that broke a rule. */
+    /** Messages still in flight when the run ended, such as one that violated a rule. */
     this.unfinished = messages.filter((sent) => !ended.has(sent));
     this.scale = new StoryScale(run.evenScale, moments);
   }
 }
 
-/** A scale on which the moments of a story are equally far apart. It only stretches, so one can still zoom in anywhere. */
+/** A scale that spaces a timeline's steps evenly. It only stretches, so zooming still works everywhere. */
 class StoryScale {
   constructor(even, moments) {
     const places = [...new Set(moments.map((time) => even.place(time)))];
@@ -50,7 +51,7 @@ class StoryScale {
     this.after = this.before.map((_, number) => places[0] + number * step);
     this.places = even.places.map((place) => carry(place, this.before, this.after));
     this.end = Math.max(carry(even.end, this.before, this.after), this.after.at(-1));
-    /** The part that has the story. */
+    /** The range that contains the timeline. */
     this.span = [this.after[0] + step * 0.6, this.after.at(-1)];
   }
 
@@ -63,7 +64,7 @@ class StoryScale {
   }
 }
 
-/** Carries a value from one list of points over to another. Beyond their ends, distances stay as they are. */
+/** Interpolates a value from one list of points to another. Beyond their ends, distances are preserved. */
 function carry(value, from, to) {
   const next = partitionPoint(from.length, (point) => from[point] <= value);
   const last = Math.max(next - 1, 0);

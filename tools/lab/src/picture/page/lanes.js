@@ -1,27 +1,27 @@
-// Draws the part of a run that is on the screen: time from left to right, a lane for each node.
+// Draws the visible part of a run: time runs from left to right, with one lane per node.
 //
-// `picture/drawing/` draws still pictures by the same rules, with the sizes and colours of `theme.json`.
+// `picture/drawing/` draws static diagrams by the same rules, with the sizes and colours of `theme.json`.
 "use strict";
 
-/** The most messages that are drawn at a time. Beyond that, the least telling are left out. */
+/** The maximum number of messages drawn at once. Beyond that, the least informative are hidden. */
 const MESSAGES_MAX = 700;
 
-/** The most other events that are drawn at a time. */
+/** The maximum number of other events drawn at once. */
 const MARKS_MAX = 3000;
 
-/** What is written on the lanes of clients. */
+/** The events that are written on client lanes. */
 const NOTES = [KIND.NOTE, KIND.FAULT, KIND.CRASHED];
 
-/** The order in which messages are left out. */
+/** The order in which messages are hidden. */
 const TELLING = ["heartbeats", "clients", "appends", "snapshots", "votes"];
 
 /** With more messages than this, only marked ones have labels. */
 const LABELS_MAX = 30;
 
-/** The least distance between two labels. */
-const LABELS_APART = 26;
+/** Half the width of the failure marker. */
+const FAILURE_MARK = 26;
 
-/** Colours by the theme of the page. */
+/** The colours for the page's light or dark mode. */
 function colours() {
   const theme = matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light";
   const pick = (entry) => entry[theme];
@@ -33,7 +33,7 @@ const STROKES = { votes: "vote", appends: "append", heartbeats: "heartbeat", sna
 class Lanes {
   constructor(canvas, run, view) {
     Object.assign(this, { canvas, run, view, drawn: 0, hidden: 0, shapes: [] });
-    /** The width of the column with the names of the lanes. */
+    /** The width of the column of lane names. */
     this.names = Math.max(LOOK.lane.names, ...run.names.slice(1).map((name) => 8 * name.length + 10));
     this.layOut();
   }
@@ -51,7 +51,7 @@ class Lanes {
     this.height = top + 22;
   }
 
-  /** Gives each operation a row in its client's lane: operations that overlap do not share one. */
+  /** Assigns each operation a row in its client's lane, so that overlapping operations get different rows. */
   packClients(add) {
     const { run } = this;
     this.operations = run.file.operations.map((operation) => ({ ...operation, row: 0 }));
@@ -71,7 +71,7 @@ class Lanes {
     return this.canvas.clientWidth;
   }
 
-  /** The horizontal place of an event. */
+  /** The x coordinate of an event. */
   x(event) {
     return this.xOfPlace(this.view.scale.places[event]);
   }
@@ -101,9 +101,9 @@ class Lanes {
     this.pen.setTransform(scale, 0, 0, scale, 0, 0);
     this.colours = colours();
     this.shapes = [];
-    this.labels = [];
+    this.labels = new Labels(this.pen, this.colours.paper);
     this.drawn = 0;
-    /** The first and the last moment on the screen. */
+    /** The first and the last time on screen. */
     [this.from, this.to] = [this.view.scale.time(this.view.from), this.view.scale.time(this.view.to)];
     this.pen.fillStyle = this.colours.paper;
     this.pen.fillRect(0, 0, this.width, this.height);
@@ -119,22 +119,21 @@ class Lanes {
     this.drawTest();
     this.drawAxis();
     this.drawCursor();
+    this.labels.draw();
     this.pen.restore();
     this.drawNames();
+    this.labels.draw();
   }
 
-  text(text, x, y, { colour = this.colours.ink, align = "left", weight = "", room = Infinity } = {}) {
+  /** Queues a text, shortened to fit `room`, and returns its width. An optional text gives way to any other. */
+  text(text, x, y, { colour = this.colours.ink, align = "left", weight = "", room = Infinity, isOptional = false } = {}) {
     this.pen.font = `${weight} 12px system-ui, sans-serif`;
-    this.pen.textAlign = align;
-    this.pen.textBaseline = "middle";
     let shown = text;
     if (this.pen.measureText(shown).width > room) {
       while (shown.length > 1 && this.pen.measureText(`${shown}…`).width > room) shown = shown.slice(0, -1);
       shown = shown.length > 2 ? `${shown}…` : "";
     }
-    this.pen.fillStyle = colour;
-    this.pen.fillText(shown, x, y);
-    return this.pen.measureText(shown).width;
+    return this.labels.add(shown, x, y, { colour, align, isOptional });
   }
 
   /** The first of these texts that fits; "" if none does. */
@@ -161,7 +160,7 @@ class Lanes {
     for (let node = 1; node <= this.run.servers; node++) this.drawServer(node);
   }
 
-  /** A server's lane: the term is its colour and a number, the role is the stroke. */
+  /** A server's lane: its colour and number show the term, and the line style shows the role. */
   drawServer(node) {
     const { top, height, middle } = this.lanes[node];
     const { from, to } = this;
@@ -188,7 +187,7 @@ class Lanes {
     }
   }
 
-  /** A thin line for a follower, a double one for a candidate, a bar for a leader; dotted if links are cut. */
+  /** A thin line for a follower, a double one for a candidate, a bar for a leader; dotted while partitioned. */
   drawRole({ role, isCutOff }, left, right, middle) {
     const dash = isCutOff ? [2, 5] : [];
     const colour = this.colours.ink;
@@ -212,7 +211,7 @@ class Lanes {
     this.pen.restore();
   }
 
-  /** The opacity of an event: the way to the chosen one stands out, and what cannot be connected with it fades. */
+  /** An event's opacity: the causal path to the selected event stands out, and concurrent events fade. */
   opacity(event) {
     const { cone, marked } = this.view;
     if (marked.has(event) || marked.has(this.run.sending[event])) return 1;
@@ -242,7 +241,7 @@ class Lanes {
       count -= visible[name].length - kept.length;
       visible[name] = kept;
     }
-    // The marked ones come first to their labels, and last to the canvas.
+    // Marked messages are drawn last, but labelled first.
     const messages = ["others", ...TELLING].flatMap((name) => visible[name].map((end) => ({ end, name, isMarked: isMarked(end) })));
     messages.sort((one, other) => one.isMarked - other.isMarked);
     for (const { end, name, isMarked: isOnWay } of messages) this.drawMessage(end, name, isOnWay);
@@ -251,7 +250,7 @@ class Lanes {
     }
   }
 
-  /** A slanted line from the sending to the arrival. A lost message ends in a cross on its way. */
+  /** A slanted line from send to delivery. A lost message ends partway, in a cross. */
   drawMessage(end, name, isMarked) {
     const { run } = this;
     const sent = run.sending[end];
@@ -278,30 +277,12 @@ class Lanes {
     this.shapes.push({ event: end, x1, y1, x2, y2, colour });
   }
 
-  /** A label on the line of a message, if there is room. */
+  /** Queues a label along a message's line. */
   drawLabel(end) {
-    const { x1, y1, x2, y2, colour } = this.shapes.find((shape) => shape.event === end);
-    const label = this.run.labelOf(end);
-    this.pen.font = "11px system-ui, sans-serif";
-    const width = this.pen.measureText(label).width;
-    const length = Math.hypot(x2 - x1, y2 - y1);
-    const [x, y] = [x1 + (x2 - x1) * 0.42, y1 + (y2 - y1) * 0.42];
-    if (length < width + 24 || this.labels.some((other) => Math.hypot(other[0] - x, other[1] - y) < LABELS_APART)) return;
-    this.labels.push([x, y]);
-    const slope = Math.atan2(y2 - y1, x2 - x1);
-    this.pen.save();
-    this.pen.translate(x, y);
-    this.pen.rotate(slope);
-    this.pen.globalAlpha = 0.9;
-    this.pen.fillStyle = this.colours.paper;
-    this.pen.fillRect(-width / 2 - 3, -7, width + 6, 14);
-    this.pen.globalAlpha = 1;
-    Object.assign(this.pen, { fillStyle: colour, textAlign: "center", textBaseline: "middle" });
-    this.pen.fillText(label, 0, 0.5);
-    this.pen.restore();
+    this.labels.addAlong(this.run.labelOf(end), this.shapes.find((shape) => shape.event === end));
   }
 
-  /** Small signs for saves, commands, crashes and stalls. */
+  /** Small markers for saves, commands, crashes and stalls. */
   drawMarks() {
     const { run } = this;
     const [first, last] = [run.lastBefore(this.from) + 1, run.lastBefore(this.to)];
@@ -329,7 +310,7 @@ class Lanes {
     this.pen.globalAlpha = 1;
   }
 
-  /** The operations of clients, from the call to the return. */
+  /** Client operations, from invocation to response. */
   drawOperations() {
     const { run, view } = this;
     for (const operation of this.operations) {
@@ -341,7 +322,7 @@ class Lanes {
       const right = Math.max(Math.min(this.xOfTime(end), this.width + 2), left + 2);
       const height = LOOK.lane.client - 6;
       const isMarked = operation.is_proof || view.marked.has(operation.called);
-      // What others do at the same time stays readable, although nothing connects it with the chosen event.
+      // Concurrent operations stay readable, even though they are unrelated to the selected event.
       const opacity = Math.max(this.opacity(operation.called), 0.6);
       this.pen.globalAlpha = opacity * 0.18;
       this.pen.fillStyle = this.colours.of("other");
@@ -358,11 +339,11 @@ class Lanes {
     this.drawOrder();
   }
 
-  /** What happened to clients that call no operations: after the moment, or before it if there is more room. */
+  /** Notes on clients that invoke no operations: after the event, or before it if there is more room. */
   drawNotes() {
     const { run } = this;
     const [first, last] = [run.lastBefore(this.from) + 1, run.lastBefore(this.to)];
-    // However long a story is, it matters that a controller paused or crashed.
+    // A shard timeline shows a controller's pauses and crashes however long it is.
     const kinds = last - first <= MARKS_MAX ? NOTES : this.view.story ? [KIND.FAULT, KIND.CRASHED] : [];
     if (kinds.length === 0) return;
     const busy = new Set(this.operations.map((operation) => run.node[operation.called]));
@@ -377,11 +358,13 @@ class Lanes {
         const { top, height, middle } = this.lanes[run.node[event]];
         const [x, next] = [this.x(event), place + 1 < events.length ? this.x(events[place + 1]) : this.width];
         this.line([[x, top + 5], [x, top + height - 5]], { colour: this.colours.of("other"), width: 2 });
-        const [says, after, before] = [run.textOf(event), next - x - 8, x - free - 8];
+        // A step of a shard timeline has its own label.
+        const isStep = this.view.story && run.file.verdict.told.some(([told]) => told === event);
+        const [says, after, before] = [isStep ? "" : run.textOf(event), next - x - 8, x - free - 8];
         if (after >= before || this.fitting([says], after)) {
-          free = x + 4 + this.text(says, x + 4, middle + 1, { room: after });
+          free = x + 4 + this.text(says, x + 4, middle + 1, { room: after, isOptional: true });
         } else {
-          this.text(says, x - 4, middle + 1, { room: before, align: "right" });
+          this.text(says, x - 4, middle + 1, { room: before, align: "right", isOptional: true });
           free = x;
         }
         this.drawn++;
@@ -390,7 +373,7 @@ class Lanes {
     }
   }
 
-  /** The moments at which the operations of the chosen one's order can have taken effect. */
+  /** The linearization points of the partial linearization that contains the selected operation. */
   drawOrder() {
     const { run, view } = this;
     const chosen = this.operations.find((one) => one.called === view.event || one.returned === view.event);
@@ -415,7 +398,7 @@ class Lanes {
     });
   }
 
-  /** What the test did to the network, what it checked, and the failure. */
+  /** The test's network changes and checks, and the failure. */
   drawTest() {
     const { run, view } = this;
     const { middle } = this.lanes[0];
@@ -428,7 +411,7 @@ class Lanes {
       const kind = run.kind[event];
       if (run.node[event] !== 0 || (kind !== KIND.NETWORK && kind !== KIND.CHECKED && kind !== KIND.NOTE)) continue;
       const x = this.x(event);
-      // Flags that overlap cannot be told apart.
+      // Overlapping markers would be indistinguishable.
       if (x - drawn < 5) continue;
       drawn = x;
       const isCheck = kind === KIND.CHECKED;
@@ -437,18 +420,19 @@ class Lanes {
       this.shapes.push({ event, x1: x, y1: middle - 10, x2: x, y2: middle + 13 });
       if (x < free) continue;
       const says = `${isCheck ? "✓ " : ""}${run.textOf(event)}`;
-      // The mark of the failure, and the edge, leave no room to the right.
-      const end = Math.min(this.width, x < failure ? failure - 12 : Infinity);
+      // The failure marker and the edge limit the room to the right.
+      const end = Math.min(this.width, x < failure ? failure - FAILURE_MARK : Infinity);
       const before = this.fitting([says], end - x - 4) ? "" : this.fitting([says], x - free - 4);
-      if (before) this.text(before, x - 4, middle - 2, { align: "right" });
-      else free = x + this.text(says, x + 2, middle - 2, { room: Math.min(260, end - x - 4) }) + 12;
+      if (before) this.text(before, x - 4, middle - 2, { align: "right", isOptional: true });
+      else free = x + this.text(says, x + 2, middle - 2, { room: Math.min(260, end - x - 4), isOptional: true }) + 12;
     }
     if (!verdict) return;
-    const x = failure;
-    this.line([[x, 0], [x, this.height - 20]], { colour: this.colours.bad, width: 2 });
+    this.line([[failure, 0], [failure, this.height - 20]], { colour: this.colours.bad, width: 2 });
+    if (failure < this.names || failure > this.width) return;
+    const x = Math.min(Math.max(failure, this.names + FAILURE_MARK), this.width - FAILURE_MARK);
     this.pen.fillStyle = this.colours.bad;
-    this.pen.fillRect(x - 9, 1, 18, 15);
-    this.text("✕", x, 9, { colour: this.colours.paper, align: "center", weight: "bold" });
+    this.pen.fillRect(x - FAILURE_MARK, 1, 2 * FAILURE_MARK, 15);
+    this.text(words.failureMark, x, 9, { colour: this.colours.paper, align: "center", weight: "bold" });
   }
 
   drawAxis() {
@@ -487,7 +471,7 @@ class Lanes {
     });
   }
 
-  /** The event under the pointer; if there is none, the last one before on that lane. */
+  /** The event under the pointer or, failing that, the preceding event in that lane. */
   eventAt(x, y) {
     let nearest = null;
     let least = 8;

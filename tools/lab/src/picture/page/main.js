@@ -1,15 +1,15 @@
-// The page: what is shown of the run, and all ways to change that.
+// The page's view state, and the controls that change it.
 "use strict";
 
 const element = (id) => document.getElementById(id);
 
-/** The kinds of event that can be hidden, with the names of their words. */
+/** The event classes that can be hidden, with their keys in `words`. */
 const CLASSES = ["votes", "appends", "heartbeats", "snapshots", "clients", "others"];
 
-/** The longest part of a run that is shown at first, in units of the scale. */
+/** The widest initial view, in scale units. */
 const FIRST_SPAN = 60_000;
 
-/** What is shown at the moment. */
+/** The current view. */
 class View {
   constructor(run) {
     Object.assign(this, { run, scale: run.evenScale, from: 0, to: run.evenScale.end, event: null, second: null, index: null, marked: new Set(), cone: null, relation: "" });
@@ -17,11 +17,11 @@ class View {
     this.lostOnly = false;
     this.search = "";
     this.shardStory = run.file.shard_story ? new ShardStory(run, run.file.shard_story) : null;
-    /** The same story while nothing else is shown, the followed shard, and the group whose log `index` is about. */
+    /** The shard timeline if it is shown alone, the followed shard, and the group whose log `index` refers to. */
     Object.assign(this, { story: null, shard: null, group: run.groups[0], unfolded: new Set() });
   }
 
-  /** True for a client that has no part in the story that is shown. */
+  /** True for a client that is not involved in the displayed shard timeline. */
   leavesOut(node) {
     return this.story !== null && node > this.run.servers && !this.story.cast.has(node);
   }
@@ -31,7 +31,7 @@ class View {
     return `${(time / 1e6).toFixed(6)} s`;
   }
 
-  /** Changes between the true scale of time and the one that evens gaps out. The same events stay on the screen. */
+  /** Switches between the linear and the evened-out time scale, keeping the same events on screen. */
   useScale(scale) {
     const [from, to] = [this.scale.time(this.from), this.scale.time(this.to)];
     this.scale = scale;
@@ -46,7 +46,7 @@ class View {
     return this.classes.size < CLASSES.length || this.lostOnly || this.search !== "";
   }
 
-  /** True if an event is neither filtered out nor missed by the search. */
+  /** True if an event passes both the filters and the search. */
   isShown(event) {
     const { run } = this;
     if (!this.isFiltered()) return true;
@@ -55,17 +55,17 @@ class View {
     return this.search === "" || `${run.inWords(event)} ${run.nameOf(event)}`.toLowerCase().includes(this.search);
   }
 
-  /** Shows what lies between two places of the scale, and never less than 100 units. */
+  /** Shows the range between two positions, at least 100 units wide. */
   show(from, to) {
     const span = Math.min(Math.max(to - from, 100), this.scale.end * 1.04);
     const centre = Number.isFinite(from + to) ? (from + to) / 2 : 0;
-    // What happens first and last does not stand on the edge.
+    // Leave a margin around the first and the last event.
     const edge = span * 0.02;
     this.from = Math.min(Math.max(centre - span / 2, -edge), this.scale.end - span + edge);
     this.to = this.from + span;
   }
 
-  /** Moves the shown part as little as it takes to have an event in it. */
+  /** Pans as little as possible to bring an event into view. */
   reveal(event) {
     const place = this.scale.places[event];
     const span = this.to - this.from;
@@ -73,16 +73,16 @@ class View {
     else if (place > this.to - span * 0.05) this.show(place - span * 0.7, place + span * 0.3);
   }
 
-  /** The way to an event; if it ends one of the operations that prove a history illegal, the ways to all of them. */
+  /** The causal path to an event; if it completes an operation of a non-linearizability proof, the paths to all of them. */
   reasons(event) {
     const { run } = this;
-    // All that is shown of a story leads to the failure.
+    // Every displayed event of a shard timeline leads to the failure.
     if (this.story && !groupAround(run, event)) return [event];
     const proof = run.file.operations.filter((one) => one.is_proof).map((one) => one.returned ?? one.called);
     return proof.includes(event) ? proof.flatMap((one) => run.reasons(one)) : run.reasons(event);
   }
 
-  /** Works out what is connected with the chosen events. */
+  /** Computes which events are causally related to the selected ones. */
   relate() {
     const { run, event, second } = this;
     this.cone = event === null ? null : run.cone(event);
@@ -124,11 +124,11 @@ class Page {
     element("verdict").textContent = verdict ? failed() : words.passed;
     element("verdict").className = verdict ? "bad" : "good";
     element("command").textContent = `cargo lab replay ${about.test} --seed ${about.seed}${about.options}`;
-    // Only tests can be replayed: not a history, and not a story of the book.
+    // Only tests can be replayed, not histories or the book's examples.
     element("replay").hidden = about.counts_lines || !about.test.includes("::");
     element("report").textContent = verdict ? verdict.report : "";
     element("reportBox").hidden = !verdict;
-    // The report of an illegal history explains more than any event.
+    // For a non-linearizable history, the report is more useful than any single event.
     element("reportBox").open = this.run.file.operations.some((operation) => operation.is_proof);
     element("storyBox").hidden = !verdict;
     element("failure").disabled = !verdict;
@@ -150,7 +150,7 @@ class Page {
     }));
   }
 
-  /** The first view: the failure and what led to it; or what the address asks for. */
+  /** The initial view: the one in the URL, or else the failure and its causes. */
   readAddress() {
     const { run, view } = this;
     const asked = new URLSearchParams(location.hash.slice(1));
@@ -180,14 +180,14 @@ class Page {
     for (const box of element("classes").querySelectorAll("input")) box.checked = view.classes.has(box.name);
   }
 
-  /** Keeps the view in the address, so that it can be passed on. */
+  /** Stores the view in the URL, so that it can be shared. */
   writeAddress() {
     const { view } = this;
     const kept = { e: view.event, second: view.second, index: view.index, from: Math.round(view.scale.time(view.from)), to: Math.round(view.scale.time(view.to)), find: view.search || null };
     if (view.classes.size < CLASSES.length) kept.show = [...view.classes].join(",");
     if (view.group) Object.assign(kept, { shard: view.shard, group: view.group.letter, unfold: [...view.unfolded].map((group) => group.letter).join("") });
     if (view.shardStory && !view.story) kept.story = 0;
-    // The margins of a story take no time, so times would not bring them back.
+    // A shard timeline's margins have no duration, so times could not restore them.
     if (view.scale.span?.every((place, end) => Math.abs(place - [view.from, view.to][end]) < 1)) kept.from = kept.to = null;
     if (!element("question").hidden) kept.ask = element("question").textContent;
     const address = new URLSearchParams(Object.entries(kept).filter(([, value]) => value !== null));
@@ -209,7 +209,7 @@ class Page {
     // The check may have failed a moment after the last event.
     const broken = view.scale.place(verdict.at_us);
     const last = broken - end < FIRST_SPAN ? Math.max(broken, end) : end;
-    // A long story is told from its end, unless it is about clients alone, which do little.
+    // Show only the end of a long explanation, unless it involves only clients, which have few events.
     const isOfClients = told.length > 0 && verdict.told.every(([event]) => run.node[event] > run.servers);
     const span = isOfClients ? last - first : Math.min(last - first, FIRST_SPAN);
     view.show(last - span * 1.06 - 500, last + span * 0.06 + 500);
@@ -223,7 +223,7 @@ class Page {
     view.show(...view.scale.span);
   }
 
-  /** Shows only the story of the failed shard, or everything. */
+  /** Shows either the failed shard's timeline alone, or everything. */
   showStory(isOnly) {
     this.view.story = isOnly ? this.view.shardStory : null;
     element("storyOnly").checked = isOnly;
@@ -235,7 +235,7 @@ class Page {
     view.useScale(element("trueTime").checked ? run.trueScale : view.story?.scale ?? run.evenScale);
   }
 
-  /** Folds or unfolds a group. */
+  /** Collapses or expands a group. */
   fold(group) {
     if (!this.view.unfolded.delete(group)) this.view.unfolded.add(group);
     this.update();
@@ -261,7 +261,7 @@ class Page {
     this.update();
   }
 
-  /** Draws everything anew. Several calls before the next frame count as one. */
+  /** Schedules a redraw. Calls before the next frame are coalesced. */
   update() {
     this.view.relate();
     if (this.run.groups.length > 0) this.lanes.layOut();
@@ -283,6 +283,7 @@ class Page {
     const go = (event) => this.choose(event);
     lanes.draw();
     this.minimap.draw();
+    element("caption").textContent = `${words.lostMark} ${element("trueTime").checked ? "" : words.notToScale}`;
     element("hidden").textContent = lanes.hidden > 0 ? say(words.hidden, { count: lanes.hidden }) : "";
     if (this.isStale) {
       this.isStale = false;
@@ -320,7 +321,7 @@ class Page {
     this.update();
   }
 
-  /** Goes to the next event in a direction that `isMeant` accepts. */
+  /** Moves in one direction to the next event that `isMeant` accepts. */
   step(direction, isMeant) {
     const { run, view } = this;
     const start = view.event ?? (direction > 0 ? -1 : run.length);
@@ -414,7 +415,7 @@ class Page {
       drag = null;
     });
     lanes.addEventListener("wheel", (wheel) => {
-      // Without a key the wheel scrolls the page.
+      // Without a modifier key, the wheel scrolls the page.
       if (!wheel.ctrlKey && !wheel.shiftKey) return;
       wheel.preventDefault();
       const x = wheel.clientX - lanes.getBoundingClientRect().left;

@@ -1,14 +1,14 @@
-// The parts of the page beside the lanes: the whole run in small, the servers at the cursor, the event, and
-// the list of all events. All text of a run is set as text, never as HTML.
+// The panels around the diagram: the minimap, the servers at the cursor, the selected event, and the event list. Text
+// from a run is always inserted as text, never as HTML.
 "use strict";
 
-/** The height of a line in the list of events, as in `style.css`. */
+/** The height of a row in the event list, as in `style.css`. */
 const ROW = 26;
 
-/** The most entries of a log that a card shows. */
+/** The maximum number of log entries on a card. */
 const CELLS = 14;
 
-/** Makes an element with these attributes and children. */
+/** Creates an element with these attributes and children. */
 function make(name, attributes = {}, ...children) {
   const element = document.createElement(name);
   for (const [key, value] of Object.entries(attributes)) {
@@ -19,13 +19,13 @@ function make(name, attributes = {}, ...children) {
   return element;
 }
 
-/** The whole run in a strip: terms or operations, messages and the failure. Dragging or clicking moves the part that is shown. */
+/** The minimap: terms or operations, messages and the failure. Dragging or clicking pans the view. */
 class Minimap {
   constructor(canvas, run, view) {
     Object.assign(this, { canvas, run, view, back: null });
   }
 
-  /** Draws all that does not change, once for each size. */
+  /** Draws the static background, once per size. */
   drawBack(width, height) {
     const back = Object.assign(document.createElement("canvas"), { width, height });
     const pen = back.getContext("2d");
@@ -82,7 +82,7 @@ class Minimap {
   }
 }
 
-/** A card for each group at the chosen event, and after an unfolded one those of its servers. */
+/** A card for each group at the selected event, followed by its servers' cards if it is expanded. */
 function groupCards(run, view, { fold, follow, followShard }) {
   const event = view.event ?? run.length - 1;
   const states = run.statesAfter(event);
@@ -106,7 +106,7 @@ function groupCards(run, view, { fold, follow, followShard }) {
   });
 }
 
-/** The servers as the chosen event has left them. What it changed is marked. */
+/** The servers' state after the selected event, with its changes highlighted. */
 function cards(run, event, follow, nodes = nodesOf({ first: 1, servers: run.servers })) {
   if (event === null) return [];
   const states = run.statesAfter(event);
@@ -154,7 +154,7 @@ function log(state, lastIndex, isNew, follow) {
   return cells;
 }
 
-/** The events that the report tells, oldest first. */
+/** The events that the report lists, oldest first. */
 function story(run, view, go) {
   const { verdict, operations } = run.file;
   if (!verdict) return [];
@@ -173,7 +173,7 @@ function story(run, view, go) {
   });
 }
 
-/** What there is to say of the chosen event, and of two compared ones. */
+/** Details of the selected event, and its relation to a second selected event. */
 function details(run, view, go) {
   const { event, second } = view;
   if (event === null) return [make("p", {}, words.noEvent)];
@@ -197,7 +197,7 @@ function details(run, view, go) {
   return parts;
 }
 
-/** The entries that a change of a log has brought or taken. */
+/** The entries that a log change added or removed. */
 function logInWords({ first, value, old }) {
   return value < first ? say(words.logGone, { first, last: old }) : say(words.logNew, { first, last: value });
 }
@@ -209,7 +209,7 @@ function valueInWords(run, { what, server }, value) {
   return value < 0 ? words.unknown : String(value);
 }
 
-/** What the checker says of the operation that an event calls or ends. */
+/** The checker's result for the operation that an event invokes or completes. */
 function aboutOperation(run, event) {
   const operation = run.file.operations.find((one) => one.called === event || one.returned === event);
   if (!operation) return [];
@@ -223,7 +223,7 @@ function aboutOperation(run, event) {
   return [...parts, make("p", {}, say(words.explained, told))];
 }
 
-/** The list of events. Only the lines on the screen are there as elements. */
+/** The event list. Only the visible rows exist as elements. */
 class EventList {
   constructor(box, run, view, choose) {
     Object.assign(this, { box, run, view, choose, events: [] });
@@ -236,7 +236,7 @@ class EventList {
     });
   }
 
-  /** Shows these events, and brings the chosen one to the screen. */
+  /** Shows these events, and scrolls the selected one into view. */
   update(events) {
     this.events = events;
     this.room.style.height = `${events.length * ROW}px`;
@@ -257,7 +257,7 @@ class EventList {
   draw() {
     const first = Math.max(Math.floor(this.box.scrollTop / ROW) - 2, 0);
     const shown = this.events.slice(first, first + Math.ceil(this.box.clientHeight / ROW) + 4);
-    // The chosen line must be there for those who hear the list.
+    // The selected row must exist for screen readers.
     const chosen = this.placeOf(this.view.event);
     const rows = shown.map((event, place) => this.row(event, first + place));
     if (chosen >= 0 && (chosen < first || chosen >= first + shown.length)) rows.push(this.row(this.view.event, chosen));

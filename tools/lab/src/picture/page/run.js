@@ -1,4 +1,4 @@
-// A run: the columns of the trace file, and what can be asked of them. Nothing here knows the screen.
+// A run: the columns of the trace file, and queries on them. This file is independent of the display.
 "use strict";
 
 /** Kinds of event, by their numbers in the file. */
@@ -8,10 +8,10 @@ const KIND = {
   NOTE: 18, STALLED: 19,
 };
 
-/** What a change is about. */
+/** The field that a state change affects. */
 const WHAT = { UP: 0, TERM: 1, ROLE: 2, VOTE: 3, COMMIT: 4, APPLIED: 5, COVERED: 6, LINKS: 7, LOG: 8 };
 
-/** A state is copied after this many changes, so that any moment is soon reached. */
+/** The state is cached after this many changes, so that seeking is fast. */
 const CHANGES_BETWEEN_COPIES = 4000;
 
 /** The number of items at the start of a list for which `isBefore` holds. It holds for none after them. */
@@ -40,7 +40,7 @@ class Run {
     this.node = columns.node;
     this.kind = columns.kind;
     this.other = columns.other;
-    /** The log entries that an event is about; 0 if it is about none. A stall has its length in `last`. */
+    /** The log entries that an event concerns; 0 for none. A stall stores its duration in `last`. */
     this.first = new Int32Array(this.length);
     this.last = new Int32Array(this.length);
     this.names = file.names;
@@ -49,10 +49,10 @@ class Run {
     this.texts = new Array(this.length);
     this.classes = new Array(this.length);
     this.at = new Float64Array(this.length);
-    /** For what became of a message, the event at which it was sent; for all others, the event itself. */
+    /** For a delivery or a loss, the send event; for any other event, the event itself. */
     this.sending = new Int32Array(this.length);
     this.cause = new Int32Array(this.length);
-    /** The events at which messages arrived or were lost, and the longest way that one of them had. */
+    /** The events at which messages arrived or were lost, and the longest message delay. */
     this.ends = [];
     this.longestWay = 0;
     let now = 0;
@@ -94,7 +94,7 @@ class Run {
     this.evenScale = new Scale(this, (gap) => (gap === 0 ? 0 : Math.min(Math.max(gap, LOOK.gap.least), LOOK.gap.most)));
   }
 
-  /** Follows the numbers of texts: 0 for none, 1 for the next new one, more for earlier ones. */
+  /** Decodes string references: 0 is none, 1 is the next new string, and higher values refer to earlier ones. */
   textReader(texts) {
     let used = 0;
     return (number) => {
@@ -103,7 +103,7 @@ class Run {
     };
   }
 
-  /** Reads what changed on the servers: numbers only. Logs are put together when they are asked for. */
+  /** Reads the servers' state changes as numbers. Logs are reconstructed on demand. */
   readChanges(columns) {
     const count = columns.event.length;
     this.changes = { ...columns, event: new Int32Array(count), value: new Float64Array(count), old: new Float64Array(count) };
@@ -112,7 +112,7 @@ class Run {
     this.stretches = this.names.map(() => []);
     this.copies = [this.names.map(() => new ServerState())];
     const now = this.names.map(() => new ServerState().values);
-    // A group that the test plays shows no change until it crashes.
+    // A scripted group shows no change until it crashes.
     for (const node of this.groups.flatMap(nodesOf)) this.addStretch(node, 0, now[node]);
     let event = 0;
     let logs = 0;
@@ -150,12 +150,12 @@ class Run {
     return this.groups.find(({ first, servers }) => node >= first && node < first + servers);
   }
 
-  /** The name of the server that the one on a node knows by this number. */
+  /** The name of the server that has this ID in the cluster of `node`. */
   peerName(node, number) {
     return `${this.groupOf(node)?.letter ?? "S"}${number}`;
   }
 
-  /** The name of the request that a message is or answers; empty for other events. */
+  /** The RPC name of a request or a reply; empty for other events. */
   nameOf(event) {
     return this.requests[this.sending[event]];
   }
@@ -177,9 +177,9 @@ class Run {
     if (name === "InstallSnapshot") return "snapshots";
     if (name !== "AppendEntries") return "clients";
     const sent = this.sending[event];
-    // The reply to a heartbeat is as routine as the heartbeat; a refusal is not.
-    const isRefusal = this.kind[sent] === KIND.REPLY && this.textOf(event).includes("refused");
-    return this.first[sent] === 0 && !isRefusal ? "heartbeats" : "appends";
+    // A reply to a heartbeat is routine, but a rejection is not. Older traces say "refused".
+    const isRejection = this.kind[sent] === KIND.REPLY && /rejected|refused/.test(this.textOf(event));
+    return this.first[sent] === 0 && !isRejection ? "heartbeats" : "appends";
   }
 
   /** A message in two or three words. */
@@ -202,12 +202,12 @@ class Run {
       case KIND.RECEIVED: return `${me} ← ${other}  ${text}`;
       case KIND.LOST: return `${me} ✕ ${other}  ${this.texts[event]}: ${text}`;
       case KIND.HELD: return `${me} ‖ ${other}  held: ${text}`;
-      case KIND.UNANSWERED: return `${me}  no answer from ${other}: ${text}`;
+      case KIND.UNANSWERED: return `${me}  no reply from ${other}: ${text}`;
       default: return this.node[event] === 0 ? text : `${me}  ${text}`;
     }
   }
 
-  /** The changes that an event has brought. */
+  /** The state changes that an event caused. */
   changesOf(event) {
     const { changes } = this;
     const found = [];
@@ -223,13 +223,13 @@ class Run {
     return found;
   }
 
-  /** The servers as an event has left them, by node. */
+  /** The servers' state after an event, by node. */
   statesAfter(event) {
     const changed = this.changes.event;
     return this.statesAt(partitionPoint(changed.length, (number) => changed[number] <= event));
   }
 
-  /** The servers after so many changes. */
+  /** The servers' state after this many changes. */
   statesAt(count) {
     const { changes, copies } = this;
     const go = (from, to) => {
@@ -251,7 +251,7 @@ class Run {
     return partitionPoint(this.length, (event) => this.at[event] <= time) - 1;
   }
 
-  /** For each event 1 if it can have led to this one, 2 if this one can have led to it, 3 for the event itself. */
+  /** The causal cone: for each event, 1 if it happened before this one, 2 if after, and 3 for this event itself. */
   cone(event) {
     const cone = new Uint8Array(this.length);
     const known = new Int32Array(this.names.length).fill(-1);
@@ -275,7 +275,7 @@ class Run {
     return cone;
   }
 
-  /** The chain with the fewest messages from one event to a later one; null if the first cannot have led there. */
+  /** The causal chain with the fewest messages from one event to a later one; null if there is none. */
   chain(from, to) {
     const cost = new Int32Array(this.length).fill(-1);
     const before = new Int32Array(this.length).fill(-1);
@@ -302,14 +302,14 @@ class Run {
     return { events: [...new Set(chain)].reverse(), messages: cost[to] };
   }
 
-  /** The reasons of an event, and theirs, oldest first. */
+  /** An event's transitive causes, oldest first. */
   reasons(event) {
     const reasons = [];
     for (let reason = event; reason >= 0; reason = this.cause[reason]) reasons.push(reason);
     return reasons.reverse();
   }
 
-  /** One entry's life: started, sent, stored, committed, applied, answered. Each group has a log of its own. */
+  /** An entry's life cycle: started, sent, stored, committed, applied, acknowledged. Each group has its own log. */
   life(index, group) {
     const life = [];
     const seen = new Set();
@@ -323,7 +323,7 @@ class Run {
       const sent = this.sending[event];
       const isAbout = this.first[sent] > 0 && this.first[sent] <= index && index <= this.last[sent];
       const kind = this.kind[event];
-      // Of a message that was sent again, only the copy counts that arrived first.
+      // Of a retransmitted message, only the first copy to arrive counts.
       const arrives = kind === KIND.RECEIVED && isAbout;
       if (arrives && !seen.has(`${this.node[sent]} ${this.node[event]}`)) {
         once(sent, this.node[sent], this.node[event]);
@@ -335,14 +335,14 @@ class Run {
       }
     }
     for (const operation of this.file.operations) {
-      // The file does not say in which group's log an operation is.
+      // The file does not record which group's log contains an operation.
       if (!group && operation.entry === index) life.push(operation.called, ...(operation.returned === null ? [] : [operation.returned]));
     }
     return [...new Set(life)].sort((one, other) => one - other);
   }
 }
 
-/** Places on the screen for times: `gap` says how much room the time between two events gets. */
+/** Maps times to screen positions; `gap` gives the width of the interval between two events. */
 class Scale {
   constructor(run, gap) {
     this.run = run;
@@ -355,19 +355,19 @@ class Scale {
     this.end = last + gap(run.duration - (run.length === 0 ? 0 : run.at[run.length - 1])) || 1;
   }
 
-  /** The place of a time. */
+  /** The position of a time. */
   place(time) {
     const event = this.run.lastBefore(time);
     return this.between(event, this.run.at, this.places, time, this.run.duration, this.end);
   }
 
-  /** The time at a place. */
+  /** The time at a position. */
   time(place) {
     const event = partitionPoint(this.places.length, (one) => this.places[one] <= place) - 1;
     return this.between(event, this.places, this.run.at, place, this.end, this.run.duration);
   }
 
-  /** Carries a value from one list over to another, between an event and the next. */
+  /** Interpolates a value from one list to the other, between two consecutive events. */
   between(event, from, to, value, fromEnd, toEnd) {
     const [start, end] = [event < 0 ? 0 : from[event], event + 1 < from.length ? from[event + 1] : fromEnd];
     const [first, last] = [event < 0 ? 0 : to[event], event + 1 < to.length ? to[event + 1] : toEnd];
@@ -375,10 +375,10 @@ class Scale {
   }
 }
 
-/** What is known of a server at a moment. */
+/** A server's known state at one time. */
 class ServerState {
   constructor() {
-    /** By the numbers of `WHAT`. */
+    /** Indexed by `WHAT`. */
     this.values = [1, 0, 0, -1, -1, 0, 0, 0];
     /** The terms of the entries after the snapshot; 0 where unknown. */
     this.log = [];
@@ -423,7 +423,7 @@ class ServerState {
   }
 }
 
-/** Unpacks the trace that the page carries. */
+/** Decompresses the embedded trace. */
 async function unpack(text) {
   const letters = atob(text.trim());
   const bytes = new Uint8Array(letters.length);
