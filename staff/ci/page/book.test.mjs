@@ -67,7 +67,7 @@ test("a search finds Chinese words", async () => {
   await tab.keyboard.press("s");
   const search = tab.getByPlaceholder("搜索本书……");
   const expected = {
-    "领导者": "2a-election", "任期": "2a-election", "选举定时器": "2a-election", "选票分裂": "glossary", "心跳": "2a-election",
+    "领导者": "2a-election", "任期": "2a-election", "选举定时器": "2a-election", "选票瓜分": "glossary", "心跳": "2a-election",
     "日志": "2b-log", "提交": "2b-log", "图 8": "2b-log", "持久化": "2c-persistence", "崩溃 选票": "2c-persistence",
     "快照": "2d-snapshots", "线性一致": "consistency", "最终一致性": "consistency", "陈旧读": "glossary", "会话": "3a-service",
     "脑裂": "replication", "条件变量": "threads", "死锁": "threads", "种子": "0-setup", "election_timer 任期": "2a-election",

@@ -1,6 +1,6 @@
 //! Checks the book: its links, the tests and runs that it names, its histories, and the parts of its chapters.
 //!
-//! The text between marks is left to `cargo lab refresh`.
+//! The text between marks is checked by `cargo lab refresh`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -20,7 +20,7 @@ const PARTS: [&str; 13] = [
     "Hints",
     "When you are done",
     "Reading a failure",
-    "By hand",
+    "Exercise",
     "Questions",
     "Challenges",
     "What we left out",
@@ -55,7 +55,7 @@ fn chapter_of<'a>(stage: &Stage, chapters: &'a BTreeMap<String, String>) -> (&'a
     chapters.get_key_value(&*file).expect("each stage has a chapter")
 }
 
-/// The text without its blocks of code.
+/// The text without its code blocks.
 fn prose(text: &str) -> String {
     let mut is_code = false;
     let lines = text.lines().filter(|line| {
@@ -71,8 +71,7 @@ fn between<'a>(text: &'a str, before: &'a str, after: &'a str) -> impl Iterator<
     text.split(before).skip(1).filter_map(move |rest| Some(rest.split_once(after)?.0))
 }
 
-/// The places in a chapter that a link can name: those that mdBook and code-hosting sites derive from headings, and
-/// those with a name of their own.
+/// A chapter's link anchors: those that mdBook and code-hosting sites derive from headings, and explicit ones.
 fn anchors(text: &str) -> BTreeSet<String> {
     let prose = prose(text);
     let headings = prose.lines().filter(|line| line.starts_with('#'));
@@ -148,17 +147,17 @@ fn every_chapter_is_listed() {
 
 #[test]
 fn every_test_is_told_of_in_its_chapter_and_no_other_is_named() {
-    let catalog = Catalog::load().expect("the catalogue is in order");
+    let catalog = Catalog::load().expect("the catalogue is valid");
     let chapters = chapters();
     for stage in &catalog.stages {
         let (file, chapter) = chapter_of(stage, &chapters);
         let rules =
             between(chapter, "\n## The rules and their tests\n", "\n## ").next().expect("it has rules");
         let tests =
-            between(chapter, "\n## What each test does\n", "\n## ").next().expect("it tells of tests");
+            between(chapter, "\n## What each test does\n", "\n## ").next().expect("it describes tests");
         for test in catalog.tests_of(&stage.id) {
             let part = if test.is_checkpoint { rules } else { tests };
-            assert!(part.contains(&format!("`{}`", test.id)), "{file} does not tell of {}", test.id);
+            assert!(part.contains(&format!("`{}`", test.id)), "{file} does not describe {}", test.id);
         }
     }
     for (name, text) in &chapters {
@@ -174,7 +173,7 @@ fn every_test_is_told_of_in_its_chapter_and_no_other_is_named() {
 
 #[test]
 fn lab_chapters_have_the_same_parts() {
-    let catalog = Catalog::load().expect("the catalogue is in order");
+    let catalog = Catalog::load().expect("the catalogue is valid");
     let chapters = chapters();
     for stage in &catalog.stages {
         let (file, chapter) = chapter_of(stage, &chapters);
@@ -185,7 +184,7 @@ fn lab_chapters_have_the_same_parts() {
         let last = catalog.tests_of(&stage.id).filter_map(|test| test.task).max();
         assert_eq!(tasks as u32, last.unwrap_or(0), "{file} explains each task");
         let top = chapter.split("\n## ").next().unwrap_or_default();
-        assert!(top.contains("\n![") && top.contains("you will be able to"), "{file} begins with a picture");
+        assert!(top.contains("\n![") && top.contains("you will be able to"), "{file} begins with a diagram");
     }
 }
 
@@ -201,7 +200,7 @@ fn every_question_has_an_answer() {
     }
 }
 
-/// A history follows a line that says how `cargo lab check-history` ends.
+/// Each history follows a marker with the exit code of `cargo lab check-history`.
 #[test]
 fn histories_are_judged_as_the_book_says() {
     for (name, text) in chapters() {
@@ -215,7 +214,7 @@ fn histories_are_judged_as_the_book_says() {
             judged += 1;
         }
         let shown = text.matches("```text\n; C").count();
-        assert_eq!(shown, judged, "{name} shows a history that nobody judges");
+        assert_eq!(shown, judged, "{name} shows a history that is not checked");
     }
 }
 

@@ -7,6 +7,7 @@
 //!
 //! The Chinese chapters get the same regions, and are compared with the English ones (`translation.rs`).
 
+mod help;
 mod hints;
 mod markdown;
 mod recordings;
@@ -65,6 +66,7 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &RefreshArguments) ->
         .iter()
         .map(|one| one.name().to_owned())
         .chain(chapters.iter().map(|file| name_of(file)))
+        .chain([help::NAME.into()])
         .collect();
     if let Some(name) = arguments.names.iter().find(|name| !known.contains(name)) {
         return Err(Error::Usage(format!(
@@ -74,6 +76,10 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &RefreshArguments) ->
     }
     let is_meant =
         |name: &str| arguments.names.is_empty() || arguments.names.iter().any(|named| named == name);
+    if is_meant(help::NAME) {
+        help::write(kit, arguments.quick)?;
+        put(format_args!("page     {}\n", help::NAME));
+    }
     let mut student = Student::new(catalog, kit);
     for recording in recordings.iter().filter(|one| !arguments.quick && is_meant(one.name())) {
         stop_if_asked()?;

@@ -31,7 +31,7 @@ pub struct Refused;
 impl Request for Access {
     /// The counter's value, after the write if there is one.
     type Reply = Result<u64, Refused>;
-    const KIND: &'static str = "Vault";
+    const KIND: &'static str = "Resource";
 }
 
 impl Debug for Access {

@@ -1,0 +1,118 @@
+//! Keeps retired terms out of everything that students read: titles, screens, contracts, skeletons and the book.
+//!
+//! `handouts/src/glossary.md` defines the terms that replaced them.
+
+use std::fs;
+use std::path::Path;
+
+use walkdir::WalkDir;
+
+/// Each retired phrase, and what to write instead. `a|b` matches either word, and `*` matches any word.
+const RETIRED: &[(&str, &str)] = &[
+    ("stand|stands|stood|standing for election", "starts an election"),
+    ("hold|holds elections off", "resets the election timer"),
+    ("let|lets * clients|client go", "fails pending requests"),
+    ("nothing is|was wrong", "without faults"),
+    ("nothing has been wrong", "without faults"),
+    ("cut off", "partitioned, or isolated"),
+    ("switched off", "shut down, or decommissioned"),
+    ("make|makes|made|making a|no snapshot", "takes a snapshot"),
+    ("further stage|stages|lab|labs", "optional"),
+    ("further cargo lab", "optional"),
+    ("read|reads|reread|rereads the list", "the configuration log"),
+    ("list of configurations", "configuration log"),
+    ("line that counts", "the winning line"),
+    ("kit plays", "the harness simulates"),
+    ("simulated world", "simulation"),
+    ("vault", "protected resource"),
+    ("whoever", "the client, server or thread that is meant"),
+    ("anew", "again"),
+    ("选票分裂", "选票瓜分"),
+    ("配置列表", "配置日志"),
+    ("运行记录", "执行轨迹"),
+    ("模拟世界", "模拟器"),
+    ("参选", "发起选举"),
+];
+
+/// The files and folders to check. In source files, this includes the comments.
+const CHECKED: &[&str] = &[
+    "README.md",
+    "docs",
+    "handouts/hints.toml",
+    "handouts/src",
+    "handouts/zh/hints.toml",
+    "labkv",
+    "labraft",
+    "labrpc/src",
+    "labshard",
+    "staff/lablauncher/src",
+    "staff/labrelease/src",
+    "staff/labstaff/src",
+    "staff/solutions",
+    "tests",
+    "tools",
+];
+
+const EXTENSIONS: [&str; 6] = ["js", "md", "rs", "snap", "svg", "toml"];
+
+/// The retired phrases in `text`, each with its line number and its replacement. A phrase may span lines. Identifiers such as
+/// `lone_leader_lets_go` and `cut-off` count as one word, so test ids and file names never match.
+fn retired_in(text: &str) -> Vec<(usize, &'static str, &'static str)> {
+    let text = text.to_lowercase();
+    let mut words = Vec::new();
+    for (number, line) in (1..).zip(text.lines()) {
+        let parts = line.split(|letter: char| !letter.is_alphanumeric() && !"_-".contains(letter));
+        words.extend(parts.filter(|word| !word.is_empty()).map(|word| (number, word)));
+    }
+    let matches = |pattern: &str, word: &str| match pattern {
+        "*" => true,
+        // Chinese has no spaces between words.
+        _ if !pattern.is_ascii() => word.contains(pattern),
+        _ => pattern.split('|').any(|option| option == word),
+    };
+    let mut found = Vec::new();
+    for &(phrase, replacement) in RETIRED {
+        let patterns: Vec<&str> = phrase.split(' ').collect();
+        for window in words.windows(patterns.len()) {
+            if patterns.iter().zip(window).all(|(pattern, (_, word))| matches(pattern, word)) {
+                found.push((window[0].0, phrase, replacement));
+            }
+        }
+    }
+    found
+}
+
+#[test]
+fn no_retired_term_is_used() {
+    let kit = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the package is in the kit");
+    let mut found = Vec::new();
+    for entry in CHECKED.iter().flat_map(|place| WalkDir::new(kit.join(place)).sort_by_file_name()) {
+        let file = entry.expect("every checked place exists").into_path();
+        if file.extension().is_some_and(|extension| EXTENSIONS.iter().any(|checked| extension == *checked)) {
+            let text = fs::read_to_string(&file).expect("the file is text");
+            let name = file.strip_prefix(kit).expect("the file is in the kit").display();
+            let describe = |(line, phrase, replacement)| format!("{name}:{line}: replace `{phrase}` with: {replacement}");
+            found.extend(retired_in(&text).into_iter().map(describe));
+        }
+    }
+    assert!(found.is_empty(), "\n{}", found.join("\n"));
+}
+
+#[test]
+fn a_retired_term_is_found_across_lines_but_not_in_an_identifier() {
+    let lines = |text| Vec::from_iter(retired_in(text).into_iter().map(|(line, ..)| line));
+    assert_eq!(lines("/// A follower\n/// Stood for\n/// election."), [2]);
+    assert_eq!(lines("a leader lets its clients go"), [1]);
+    assert_eq!(lines("等不到就参选。"), [1]);
+    assert_eq!(lines("`2a::stands_for_election`, group-switched-off.trace"), [0; 0]);
+}
+
+/// Titles appear on their own in JUnit output and on feedback pages.
+#[test]
+fn no_title_refers_to_the_one_before_it() {
+    let catalog = labgrading::Catalog::load().expect("the catalogue is valid");
+    for test in &catalog.tests {
+        let refers_back = ["the same", "so do", "likewise"].iter().any(|start| test.title.starts_with(start));
+        assert!(!refers_back, "{}: {}", test.id, test.title);
+    }
+}
