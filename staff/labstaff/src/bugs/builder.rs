@@ -5,8 +5,8 @@ use std::io::Write;
 use lab::Error;
 use lab::build::{self, Binaries};
 use labgrading::{Catalog, Test};
+use lablauncher::code::SOLUTION;
 
-use crate::code::SOLUTION;
 use crate::profile::Profile;
 use crate::work_tree::{Overlay, WorkTree};
 

@@ -8,9 +8,9 @@ use lab::Error;
 use lab::kit::Kit;
 use lab::students::labs;
 use labgrading::Lab;
+use lablauncher::code::reference_of;
 
 use super::patch::{Sources, read_sources};
-use crate::code::reference_of;
 use crate::work_tree::Overlay;
 
 pub(super) struct Design {

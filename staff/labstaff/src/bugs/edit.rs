@@ -7,11 +7,11 @@ use lab::kit::Kit;
 use lab::os::disk;
 use lab::terminal::put;
 use labgrading::Catalog;
+use lablauncher::code::REFERENCE;
 
 use super::collection::design_folder;
 use super::patch::{Patch, Sources, read_sources};
 use super::selection::{Selection, Subject};
-use crate::code::REFERENCE;
 
 /// Checks that every selected patch applies and has a valid header.
 ///

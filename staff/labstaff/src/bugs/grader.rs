@@ -9,6 +9,7 @@ use lab::run::grade::Grades;
 use lab::run::runner;
 use lab::run::traces::file_name;
 use labgrading::{Catalog, SeedRange, Test};
+use lablauncher::code::SOLUTION;
 
 use super::builder::Builder;
 use super::collection::Bug;
@@ -17,7 +18,6 @@ use super::outcome::Outcome;
 use super::selection::{Selection, Subject};
 use super::variants::VARIANT_SEEDS;
 use super::{ranges, steps, table};
-use crate::code::SOLUTION;
 use crate::profile::Profile;
 use crate::work_tree::{Overlay, WorkTree};
 

@@ -8,13 +8,13 @@ use lab::build::{self, Binaries};
 use lab::commands::cluster;
 use lab::kit::Kit;
 use labgrading::{Catalog, Test};
+use lablauncher::code::{SOLUTION, uses_file};
 
 use super::builder::Builder;
 use super::collection::Collection;
 use super::patch::Patch;
 use super::steps::{self, STEPS};
 use super::variants::{Source, Variant};
-use crate::code::{SOLUTION, uses_file};
 use crate::mutants;
 use crate::profile::Profile;
 use crate::work_tree::{Overlay, WorkTree};

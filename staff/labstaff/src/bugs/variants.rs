@@ -16,12 +16,12 @@ use lab::kit::Kit;
 use lab::run::grade::Grade;
 use lab::run::runner;
 use labgrading::{Catalog, Class, FailureReport, SeedRange, Test};
+use lablauncher::code::{is_optional_lab, uses_file};
 
 use super::builder::Builder;
 use super::design::Design;
 use super::outcome::Outcome;
 use super::patch::{Patch, Sources, patches_in};
-use crate::code::{is_optional_lab, uses_file};
 use crate::folder::{entries, name_of};
 use crate::work_tree::Overlay;
 

@@ -5,9 +5,10 @@ use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Subcommand};
 use lab::commands::{
     Arguments, ClusterArguments, DrawArguments, RunArguments, TestArguments, TraceArguments, ViewArguments,
 };
+use lablauncher::WhichCode;
 
 use super::bugs::{self, BugsArguments};
-use super::code_args::{WhichCode, WhichRun};
+use super::code_args::WhichRun;
 use super::collect::{self, CollectArguments};
 use super::export::{self, ExportArguments};
 use super::grade::{self, GradeArguments};

@@ -4,28 +4,9 @@ use std::path::PathBuf;
 
 use clap::Args;
 use lab::kit::Code;
+use lablauncher::code::{Whose, code};
 
 use crate::bugs::Implementation;
-use crate::code::{Whose, code};
-
-#[derive(Args, Debug)]
-pub(crate) struct WhichCode {
-    /// Grade the reference solution instead of your files.
-    #[arg(long, conflicts_with_all = ["raft", "kv"])]
-    solution: bool,
-    /// Grade your lab 3 service on the reference Raft instead of your own.
-    #[arg(long, value_name = "WHICH")]
-    raft: Option<Whose>,
-    /// Grade your lab 4 on the reference for labs 2 and 3 instead of your own.
-    #[arg(long, value_name = "WHICH")]
-    kv: Option<Whose>,
-}
-
-impl WhichCode {
-    pub(crate) fn code(&self) -> Code {
-        code(self.solution, self.raft, self.kv)
-    }
-}
 
 #[derive(Args, Debug)]
 pub(crate) struct WhichRun {

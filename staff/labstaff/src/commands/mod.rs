@@ -17,10 +17,11 @@ use lab::exit::{FAILED, PASSED};
 use lab::kit::Kit;
 use lab::{Error, students};
 use labgrading::{Catalog, Test};
+use lablauncher::code;
 
 use self::args::{Invocation, StaffCommand};
 use self::code_args::WhichRun;
-use crate::{code, submissions};
+use crate::submissions;
 
 /// Runs a command, and returns the exit code.
 pub(crate) fn run(asked: &Invocation) -> Result<u8, Error> {
@@ -29,12 +30,8 @@ pub(crate) fn run(asked: &Invocation) -> Result<u8, Error> {
     let build = |which: &WhichRun, kit: &Kit, test: &Test| build_one(catalog, kit, test, which);
     match asked {
         Invocation::Students(arguments) => commands::run(catalog, arguments),
-        Invocation::Status => commands::status(catalog, &Kit::find()?, &code::students_codes()),
-        Invocation::Test(arguments, which) => {
-            let (kit, code, names) = (Kit::find()?, which.code(), &arguments.names);
-            let tests = code::select(catalog, code, names)?;
-            commands::test(catalog, &kit, arguments, &tests, code)
-        }
+        Invocation::Status => lablauncher::status(catalog),
+        Invocation::Test(arguments, which) => lablauncher::test(catalog, arguments, which),
         Invocation::Replay(arguments, which) => {
             commands::replay(catalog, &Kit::find()?, arguments, |kit, test| build(which, kit, test))
         }

@@ -10,11 +10,10 @@ use lab::os::{archive, disk};
 use lab::students::up_to_lab;
 use lab::{Error, terminal};
 use labgrading::{Catalog, Lab};
+use lablauncher::code::SOLUTION;
 use labrelease::{Files, student_kit};
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
-
-use crate::code::SOLUTION;
 
 /// The text of `cargo lab release --help`.
 pub(super) const HELP: &str = "\

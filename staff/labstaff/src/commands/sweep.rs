@@ -16,14 +16,14 @@ use lab::run::grade::Grade;
 use lab::run::runner;
 use lab::terminal::put;
 use labgrading::{Catalog, Class, SeedRange, Test};
+use lablauncher::{WhichCode, code};
 use serde::{Deserialize, Serialize};
 
-use super::code_args::WhichCode;
+use crate::bugs;
 use crate::journal::Journal;
 use crate::profile::Profile;
 use crate::submissions::Shard;
 use crate::work_tree::read_kit;
-use crate::{bugs, code};
 
 /// The text of `cargo lab sweep --help`.
 pub(crate) const HELP: &str = "\

@@ -1,5 +1,6 @@
 //! Finds mutation sites in the reference, and writes each mutation next to the original code, behind a switch.
 
+use lablauncher::code::REFERENCE;
 use std::ops::Range;
 use std::path::Path;
 
@@ -10,7 +11,6 @@ use syn::{BinOp, Block, Expr, FnArg, ImplItemFn, ItemImpl, Pat, Signature, Stmt,
 use super::edits::Edits;
 use super::mutant::{Kind, Mutant};
 use super::syntax::{given_away, has_let, is_assertion, is_assignment, is_one, is_plain};
-use crate::code::REFERENCE;
 
 /// The type of the state behind a server's lock.
 const STATE: &str = "State";

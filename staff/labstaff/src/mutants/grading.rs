@@ -14,12 +14,12 @@ use lab::run::runner;
 use lab::terminal::progress::Progress;
 use lab::terminal::put;
 use labgrading::{Catalog, Class, Lab, SeedRange, Test};
+use lablauncher::code::{SOLUTION, is_optional_lab, reference_of, uses_file};
 
 use super::mutant::{Kind, Mutant, Verdict};
 use super::reference::{Mutated, VARIABLE};
 use super::survivors::{REASONS, Survivors};
 use super::table;
-use crate::code::{SOLUTION, is_optional_lab, reference_of, uses_file};
 use crate::pool;
 use crate::profile::verdicts_only;
 use crate::submissions::Shard;

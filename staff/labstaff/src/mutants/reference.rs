@@ -5,11 +5,11 @@ use std::path::PathBuf;
 
 use lab::Error;
 use lab::kit::Kit;
+use lablauncher::code::REFERENCE;
 
 use super::edits::{Edited, Edits};
 use super::find::{self, Guard};
 use super::mutant::Mutant;
-use crate::code::REFERENCE;
 use crate::work_tree::Overlay;
 
 /// The environment variable that selects the mutant for a test process.

@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 use lab::Error;
 use lab::kit::{Code, Kit};
 use lab::students::labs;
+use lablauncher::code::SOLUTION;
 
 use super::files::is_junk;
 use super::plan::PLAN;
 use super::results::SUMMARY;
 use super::submission::Location;
 use super::unpack;
-use crate::code::SOLUTION;
 use crate::folder::entries;
 use crate::roster::names::CanvasFile;
 use crate::stderr::say;

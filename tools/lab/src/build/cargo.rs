@@ -187,6 +187,8 @@ fn read_own(errors: ChildStderr, progress: Arc<Progress>) -> JoinHandle<String> 
                     let name = words.next().unwrap_or_default();
                     progress.say(format!("building the tests: crate {crates}, {name}"));
                 }
+                // Any concurrent cargo takes this lock, but only briefly.
+                Some("Blocking") if line.ends_with("package cache") => progress.say(line.trim()),
                 Some("Blocking") => progress.make_room(|| {
                     terminal::say("waiting for another cargo process, possibly your editor's");
                 }),

@@ -5,7 +5,7 @@
 //! binaries.
 
 mod cargo;
-pub(crate) mod on_demand;
+pub mod on_demand;
 mod randomness;
 mod recovery;
 

@@ -1,4 +1,4 @@
-//! Builds the kit's helper binaries, `labcheck` and `labnode`, on first use.
+//! Builds the kit's helper binaries, such as `labcheck` and `labnode`, on first use.
 
 use std::env::consts::EXE_SUFFIX;
 use std::path::PathBuf;
@@ -7,9 +7,12 @@ use crate::error::Error;
 use crate::kit::Kit;
 use crate::terminal::progress::Progress;
 
-/// Builds the binary of `package`, with `feature` if given, and returns its path. Error messages refer to it as
-/// `what`.
-pub(crate) fn build(
+/// Builds the binary of `package`, with `feature` if given, and returns its path. Error messages call it `what`.
+///
+/// # Errors
+///
+/// If cargo fails.
+pub fn build(
     kit: &Kit,
     package: &str,
     feature: Option<&str>,

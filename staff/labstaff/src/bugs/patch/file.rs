@@ -8,9 +8,9 @@ use std::path::{Path, PathBuf};
 use lab::Error;
 use lab::kit::Kit;
 use labgrading::files_under;
+use lablauncher::code::REFERENCE;
 
 use super::{diff, hunk};
-use crate::code::REFERENCE;
 use crate::folder::{entries, name_of};
 
 const DROP_ASSERT: &str = "drop-assert";

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 use lab::commands::parse_count;
 use lab::kit::Code;
+use lablauncher::code::{Whose, code};
 
-use crate::code::{Whose, code};
 use crate::submissions::grader::Layer;
 use crate::submissions::plan::Shard;
 

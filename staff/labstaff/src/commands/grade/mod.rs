@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use lab::Error;
 use lab::kit::Kit;
 use labgrading::Catalog;
+use lablauncher::code;
 
-use crate::code;
 use crate::roster::names::Roster;
 use crate::stderr::{say, shortened};
 use crate::submissions::grader::Grader;

@@ -10,9 +10,9 @@ use lab::Error;
 use lab::kit::Kit;
 use lab::students::{labs, up_to_lab};
 use labgrading::{Catalog, Lab, Stage};
+use lablauncher::code::SOLUTION;
 
 use crate::bugs;
-use crate::code::SOLUTION;
 use crate::folder::{below, readable};
 use crate::work_tree::{Overlay, WorkTree};
 

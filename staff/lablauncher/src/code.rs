@@ -9,13 +9,11 @@ use lab::kit::{Code, Given};
 use lab::students::{is_of_module, labs, up_to_lab};
 use labgrading::{Catalog, Lab, Stage, Test};
 
-use crate::folder::name_of;
-
 /// The folder of the reference, which has a folder for each lab.
-pub(crate) const REFERENCE: &str = "staff/solutions";
+pub const REFERENCE: &str = "staff/solutions";
 
 /// The reference.
-pub(crate) const SOLUTION: Code = Code {
+pub const SOLUTION: Code = Code {
     name: "solution",
     suffix: " --solution",
     feature: Some("solution"),
@@ -50,18 +48,18 @@ fn next_lab(lab: &Lab) -> Option<&'static Lab> {
 }
 
 /// All the ways in which a student's code can be graded.
-pub(crate) fn students_codes() -> Vec<Code> {
+pub fn students_codes() -> Vec<Code> {
     let with_next = labs().iter().zip(&*ON_REFERENCE).filter(|(lab, _)| next_lab(lab).is_some());
     [Code::STUDENT].into_iter().chain(with_next.map(|(_, code)| *code)).collect()
 }
 
 /// The folder with the reference of a lab, in the kit.
-pub(crate) fn reference_of(lab: &Lab) -> PathBuf {
+pub fn reference_of(lab: &Lab) -> PathBuf {
     SOLUTION.given_for(lab).expect("the reference has every lab").into()
 }
 
 /// True if all stages of the lab with this id are optional.
-pub(crate) fn is_optional_lab(catalog: &Catalog, id: &str) -> bool {
+pub fn is_optional_lab(catalog: &Catalog, id: &str) -> bool {
     catalog.stages.iter().filter(|stage| stage.lab() == id).all(|stage| stage.is_further)
 }
 
@@ -69,9 +67,9 @@ pub(crate) fn is_optional_lab(catalog: &Catalog, id: &str) -> bool {
 ///
 /// A lab's reference is used by that lab and the labs above it. The exception is a file that a later stage adds to
 /// its lab, such as the lock, which is used only by the stages that name it.
-pub(crate) fn uses_file(catalog: &Catalog, test: &Test, file: &Path) -> bool {
+pub fn uses_file(catalog: &Catalog, test: &Test, file: &Path) -> bool {
     let Some(lab) = catalog.labs.iter().find(|lab| file.starts_with(reference_of(lab))) else { return true };
-    let module = format!("{}/{}", lab.source(), name_of(file));
+    let module = format!("{}/{}", lab.source(), file.file_stem().unwrap_or_default().display());
     let names_it = |stage: &Stage| is_of_module(&stage.file, &module);
     let first_use = catalog.stages.iter().filter(|stage| stage.lab() == lab.id).position(names_it);
     if first_use.is_some_and(|position| position > 0) && lab.modules.first() != Some(&module) {
@@ -82,13 +80,13 @@ pub(crate) fn uses_file(catalog: &Catalog, test: &Test, file: &Path) -> bool {
 
 /// The values of `--raft` and `--kv`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Whose {
+pub enum Whose {
     /// The staff's implementation.
     Reference,
 }
 
 /// The code that the options `--solution`, `--raft` and `--kv` select.
-pub(crate) fn code(solution: bool, raft: Option<Whose>, kv: Option<Whose>) -> Code {
+pub fn code(solution: bool, raft: Option<Whose>, kv: Option<Whose>) -> Code {
     let given = match (raft, kv) {
         _ if solution => return SOLUTION,
         (_, Some(Whose::Reference)) => "kv",
@@ -105,7 +103,7 @@ fn is_judged_by(code: Code, test: &Test) -> bool {
 }
 
 /// Rejects a test that cannot grade `code`.
-pub(crate) fn check(code: Code, test: &Test) -> Result<(), Error> {
+pub fn check(code: Code, test: &Test) -> Result<(), Error> {
     match up_to_lab(test.lab()).last() {
         Some(lab) if !is_judged_by(code, test) => {
             let (id, title, option) = (&test.id, &lab.title, code.suffix.trim());
@@ -123,7 +121,7 @@ pub(crate) fn check(code: Code, test: &Test) -> Result<(), Error> {
 /// # Errors
 ///
 /// If a name is unknown, if it selects a test that cannot grade `code`, or if no test can.
-pub(crate) fn select<'a>(catalog: &'a Catalog, code: Code, names: &[String]) -> Result<Vec<&'a Test>, Error> {
+pub fn select<'a>(catalog: &'a Catalog, code: Code, names: &[String]) -> Result<Vec<&'a Test>, Error> {
     let selected = catalog.select(names)?;
     if names.is_empty() {
         for mut tests in [selected.clone(), catalog.tests.iter().collect()] {
@@ -158,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn further_stages_are_selected_only_if_no_others_can_grade_the_code() {
+    fn optional_stages_are_selected_only_if_no_others_can_grade_the_code() {
         let catalog = Catalog::load().unwrap();
         let stages = |code| {
             let mut stages: Vec<&str> =

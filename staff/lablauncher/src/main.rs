@@ -1,0 +1,59 @@
+//! The program that `cargo lab` starts in the staff's checkout.
+//!
+//! It runs `test` and the students' commands itself. Any other command line, including a request for help or an invalid
+//! one, goes to `labstaff`, which is built on first use.
+
+use std::env;
+use std::process::{Command, ExitCode};
+
+use clap::{ArgMatches, Args, CommandFactory, FromArgMatches};
+use lab::build::on_demand;
+use lab::commands::{self, Arguments, TestArguments};
+use lab::kit::Kit;
+use lab::{Error, students};
+use lablauncher::WhichCode;
+
+fn main() -> ExitCode {
+    let command = Arguments::command().mut_subcommand("test", WhichCode::augment_args);
+    commands::exit_code(match command.try_get_matches() {
+        // These two accept any trailing arguments, so a staff option would go unnoticed.
+        Ok(matches) if !matches!(matches.subcommand_name(), Some("cluster" | "torture")) => run(&matches),
+        _ => run_labstaff(),
+    })
+}
+
+fn run(matches: &ArgMatches) -> Result<u8, Error> {
+    commands::watch_for_interrupts()?;
+    let catalog = students::catalog()?;
+    match matches.subcommand() {
+        None => lablauncher::status(catalog),
+        Some(("test", test)) => lablauncher::test(catalog, &parsed::<TestArguments>(test), &parsed(test)),
+        Some(_) => commands::run(catalog, &parsed(matches)),
+    }
+}
+
+fn parsed<T: FromArgMatches>(matches: &ArgMatches) -> T {
+    T::from_arg_matches(matches).unwrap_or_else(|error| error.exit())
+}
+
+fn run_labstaff() -> Result<u8, Error> {
+    let progress = "building the staff's commands";
+    let program = on_demand::build(&Kit::find()?, "labstaff", None, "the staff's commands", progress)?;
+    exec(Command::new(&program).args(env::args_os().skip(1)))
+        .map_err(|error| Error::file("run", &program, &error))
+}
+
+/// Replaces this process, so that signals reach the program.
+#[cfg(unix)]
+fn exec(program: &mut Command) -> std::io::Result<u8> {
+    Err(std::os::unix::process::CommandExt::exec(program))
+}
+
+/// Runs the program to completion, and returns its exit code.
+#[cfg(not(unix))]
+fn exec(program: &mut Command) -> std::io::Result<u8> {
+    // Ctrl-C reaches the whole console. This process must outlive the program, which cleans up first.
+    commands::watch_for_interrupts().map_err(|error| std::io::Error::other(error.to_string()))?;
+    let code = program.status()?.code().and_then(|code| u8::try_from(code).ok());
+    Ok(code.unwrap_or(lab::exit::KIT_FAILED))
+}
