@@ -51,7 +51,7 @@ impl Overlay {
     }
 
     /// True if the overlay removes or replaces `path` or a folder above it.
-    fn hides(&self, path: &Path) -> bool {
+    pub(crate) fn hides(&self, path: &Path) -> bool {
         let mut hidden = self.without.iter().chain(self.files.iter().map(|(path, _)| path));
         hidden.any(|hidden| !hidden.as_os_str().is_empty() && path.starts_with(hidden))
     }

@@ -9,6 +9,7 @@ use lab::terminal::progress::Progress;
 use lab::terminal::{BAD, GOOD, painted, put};
 use labgrading::Catalog;
 
+use super::bundle::{self, Member};
 use super::collection::Collection;
 use super::grader::{Grader, Options};
 use super::outcome::Outcome;
@@ -17,6 +18,7 @@ use super::{steps, table};
 use crate::journal::Journal;
 use crate::pool;
 use crate::profile::Profile;
+use crate::stderr::say;
 use crate::work_tree::{Overlay, WorkTree};
 
 /// A rebuild keeps only one core busy, so long batches use several work trees. A tree's first build pays off only if
@@ -32,6 +34,34 @@ type Graded<'a> = (&'a Subject, Option<Outcome>);
 struct Job<'a> {
     subject: &'a Subject,
     overlay: Overlay,
+}
+
+/// Jobs that one work tree runs in a row.
+struct Group<'a> {
+    jobs: Vec<Job<'a>>,
+    /// The build that they share, if there are several.
+    bundle: Option<Overlay>,
+}
+
+/// Bundles the Raft variants among `jobs`, and gives every other job a group of its own. Bundles come last.
+fn groups<'a>(tree: &WorkTree, jobs: Vec<Job<'a>>) -> Vec<Group<'a>> {
+    let mut groups = Vec::new();
+    let mut bundles: BTreeMap<bool, (Vec<Job<'a>>, Vec<Member>)> = BTreeMap::new();
+    for job in jobs {
+        let member = match job.subject {
+            Subject::Variant(variant) => Member::of(&variant.name, tree.files(), &job.overlay),
+            _ => None,
+        };
+        match member {
+            Some(member) => bundles.entry(member.has_read_index()).or_default().extend([(job, member)]),
+            None => groups.push(Group { jobs: vec![job], bundle: None }),
+        }
+    }
+    groups.extend(bundles.into_values().map(|(jobs, members)| {
+        let bundle = (jobs.len() > 1).then(|| bundle::overlay(members));
+        Group { jobs, bundle }
+    }));
+    groups
 }
 
 struct Batch<'a> {
@@ -130,20 +160,36 @@ impl Batch<'_> {
                 _ => (true, String::new()),
             });
             let count = (jobs.len() / SUBJECTS_PER_TREE).clamp(1, pool::cores().min(TREES_MAX));
-            // The first job builds the dependencies, which the other trees then copy.
-            results.push(self.run(tree, &jobs[0])?);
+            let groups = groups(tree, jobs);
+            // The first group builds the dependencies, which the other trees then copy.
+            results.extend(self.run_group(tree, &groups[0])?);
             let replicas: Vec<WorkTree> =
                 (1..count).map(|number| tree.replica(number)).collect::<Result<_, _>>()?;
             let trees: Vec<&WorkTree> = [tree].into_iter().chain(&replicas).collect();
-            results.extend(pool::map(&trees, &jobs[1..], |tree, job| self.run(tree, job))?);
+            let graded = pool::map(&trees, &groups[1..], |tree, group| self.run_group(tree, group))?;
+            results.extend(graded.into_iter().flatten());
         }
         Ok(results)
     }
 
-    fn run<'a>(&self, tree: &WorkTree, job: &Job<'a>) -> Result<Graded<'a>, Error> {
-        let done = self.done.load(Ordering::Relaxed);
-        self.progress.say(format!("{done} of {} graded, now {}", self.total, job.subject.id()));
-        let result = self.grader.grade(tree, job.subject, &job.overlay);
+    fn run_group<'a>(&self, tree: &WorkTree, group: &Group<'a>) -> Result<Vec<Graded<'a>>, Error> {
+        let mut bundle = group.bundle.as_ref();
+        let run = |job: &Job<'a>| {
+            let done = self.done.load(Ordering::Relaxed);
+            self.progress.say(format!("{done} of {} graded, now {}", self.total, job.subject.id()));
+            let mut result = self.grader.grade(tree, job.subject, &job.overlay, bundle);
+            // One variant that does not compile must not keep the others from being graded.
+            if matches!(result, Err(Error::DoesNotCompile { .. })) && bundle.take().is_some() {
+                self.progress
+                    .make_room(|| say("the variants do not compile together; building each separately"));
+                result = self.grader.grade(tree, job.subject, &job.overlay, None);
+            }
+            self.record(job, result)
+        };
+        group.jobs.iter().map(run).collect()
+    }
+
+    fn record<'a>(&self, job: &Job<'a>, result: Result<Outcome, Error>) -> Result<Graded<'a>, Error> {
         if let Some(outcome) = result.as_ref().ok().filter(|outcome| outcome.is_expected) {
             self.journal.record(&self.grader.inputs(job.subject, &job.overlay), outcome)?;
         }

@@ -7,6 +7,7 @@ use lab::build::{self, Binaries};
 use labgrading::{Catalog, Test};
 use lablauncher::code::SOLUTION;
 
+use super::bundle;
 use crate::profile::Profile;
 use crate::work_tree::{Overlay, WorkTree};
 
@@ -16,6 +17,8 @@ pub(super) struct Builder<'a> {
     pub(super) tree: &'a WorkTree,
     pub(super) profile: Profile,
     pub(super) overlay: &'a Overlay,
+    /// A bundle to build instead of `overlay`, and this implementation's name in it.
+    pub(super) bundle: Option<(&'a Overlay, &'a str)>,
     /// The option that selects this implementation in the replay commands of reports.
     pub(super) replay_suffix: String,
 }
@@ -23,11 +26,15 @@ pub(super) struct Builder<'a> {
 impl Builder<'_> {
     /// Builds the programs that contain `tests`. The compiler's output is shown only if that fails.
     pub(super) fn build(&self, tests: &[&Test]) -> Result<Binaries, Error> {
-        self.tree.lay_over(self.overlay)?;
+        self.tree.lay_over(self.bundle.map_or(self.overlay, |(bundle, _)| bundle))?;
         let (kit, mut log) = (self.profile.configure(self.tree.kit()), String::new());
         let binaries = build::stages_unchecked(self.catalog, &kit, tests, SOLUTION, Some(&mut log))
             // If standard error is closed, the exit code still reports the result.
             .inspect_err(|_| _ = std::io::stderr().write_all(log.as_bytes()))?;
-        Ok(binaries.replayed_with(&self.replay_suffix))
+        let binaries = binaries.replayed_with(&self.replay_suffix);
+        Ok(match self.bundle {
+            Some((_, name)) => binaries.with_variable(bundle::VARIABLE, name),
+            None => binaries,
+        })
     }
 }

@@ -74,9 +74,12 @@ impl Grader<'_> {
         tree: &WorkTree,
         subject: &Subject,
         overlay: &Overlay,
+        bundle: Option<&Overlay>,
     ) -> Result<Outcome, Error> {
         let (catalog, profile, seeds) = (self.catalog, self.profile(subject), self.options.seeds);
-        let builder = |replay_suffix| Builder { catalog, tree, profile, overlay, replay_suffix };
+        let id = subject.id();
+        let bundle = bundle.map(|bundle| (bundle, id.as_str()));
+        let builder = |replay_suffix| Builder { catalog, tree, profile, overlay, bundle, replay_suffix };
         match subject {
             Subject::Bug(bug) => self.grade_bug(bug, &builder(format!(" --bug {}", bug.id))),
             Subject::Malformed(malformed) => Err(Error::Kit(malformed.why.clone())),

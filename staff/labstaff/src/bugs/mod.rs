@@ -5,11 +5,12 @@
 //! - A step (`steps.rs`) is an unfinished reference, and must pass exactly the checkpoints up to its task.
 //!
 //! Each is a patch (`patch/`) or a folder (`design.rs`), which is applied to a work tree and graded like a student's work.
-//! `selection.rs` picks them, `batch.rs` schedules them, and `grader.rs` grades one. `edit.rs` maintains the patches, and
-//! `single.rs` serves the other commands.
+//! `selection.rs` picks them, `batch.rs` schedules them, `bundle.rs` lets variants share a build, and `grader.rs` grades
+//! one. `edit.rs` maintains the patches, and `single.rs` serves the other commands.
 
 mod batch;
 mod builder;
+mod bundle;
 mod collection;
 mod design;
 mod detection;

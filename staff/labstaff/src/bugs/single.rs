@@ -112,8 +112,14 @@ pub(crate) fn build_variant<'a>(
         )));
     }
     let tree = WorkTree::of(kit, &[])?;
-    let builder =
-        Builder { catalog, tree: &tree, profile, overlay: &overlay, replay_suffix: variant.replay_suffix() };
+    let builder = Builder {
+        catalog,
+        tree: &tree,
+        profile,
+        overlay: &overlay,
+        bundle: None,
+        replay_suffix: variant.replay_suffix(),
+    };
     let binaries = builder.build(&tests)?;
     Ok(BuiltVariant { tests, binaries, optional_stages: variant.optional_stages(catalog, kit)?, tree })
 }
