@@ -91,7 +91,9 @@ fn no_retired_term_is_used() {
         if file.extension().is_some_and(|extension| EXTENSIONS.iter().any(|checked| extension == *checked)) {
             let text = fs::read_to_string(&file).expect("the file is text");
             let name = file.strip_prefix(kit).expect("the file is in the kit").display();
-            let describe = |(line, phrase, replacement)| format!("{name}:{line}: replace `{phrase}` with: {replacement}");
+            let describe = |(line, phrase, replacement)| {
+                format!("{name}:{line}: replace `{phrase}` with: {replacement}")
+            };
             found.extend(retired_in(&text).into_iter().map(describe));
         }
     }

@@ -50,8 +50,10 @@ fn commands(overview: &str) -> impl Iterator<Item = &str> {
 
 /// What `cargo lab ARGUMENTS --help` prints, without trailing spaces.
 fn help(kit: &Kit, arguments: &[&str]) -> Result<String, Error> {
-    let run = || Command::new(env::current_exe()?).args(arguments).arg("--help").current_dir(kit.root()).output();
-    let failed = |why: String| Error::Kit(format!("`cargo lab {} --help` failed: {why}", arguments.join(" ")));
+    let run =
+        || Command::new(env::current_exe()?).args(arguments).arg("--help").current_dir(kit.root()).output();
+    let failed =
+        |why: String| Error::Kit(format!("`cargo lab {} --help` failed: {why}", arguments.join(" ")));
     let output = run().map_err(|error| failed(error.to_string()))?;
     if !output.status.success() {
         return Err(failed(String::from_utf8_lossy(&output.stderr).into_owned()));
@@ -63,7 +65,8 @@ fn help(kit: &Kit, arguments: &[&str]) -> Result<String, Error> {
 mod tests {
     #[test]
     fn a_wrapped_description_is_not_a_command() {
-        let overview = "Usage: x\n\nCommands:\n  test  Grade a\n        stage\n  hint  Show\n\nOptions:\n  -h\n";
+        let overview =
+            "Usage: x\n\nCommands:\n  test  Grade a\n        stage\n  hint  Show\n\nOptions:\n  -h\n";
         assert_eq!(Vec::from_iter(super::commands(overview)), ["test", "hint"]);
     }
 }

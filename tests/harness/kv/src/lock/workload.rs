@@ -112,7 +112,7 @@ impl Programs<'_> {
     /// Checks that a client sends few swaps while it holds the lock for several leases.
     pub fn check_renewals(&mut self, holder: usize) {
         const LEASES: u32 = 3;
-        /// Some solutions renew ten times per lease.
+        /// Some designs renew ten times per lease.
         const RENEWALS_MAX: usize = 20 * LEASES as usize;
         let before = self.swaps_of(holder);
         self.check_keeps(holder, LEASES * LEASE, rule::LOCK_IS_KEPT);

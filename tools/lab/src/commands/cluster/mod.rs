@@ -25,7 +25,7 @@ const LAB: &str = "3";
 pub(crate) const HELP: &str = "\
 Run your Raft and your service as a real cluster: several processes that
 communicate over TCP, persist to disk, and serve redis-cli or any other Redis
-client. Requires Unix and a complete solution to labs 2 and 3.
+client. Requires Unix, and labs 2 and 3 must be complete.
 
 The cluster runs until you press Ctrl-C. Its data is kept, and the next run
 resumes from it.

@@ -37,7 +37,11 @@ impl Labels {
     }
 
     /// Reserves space for a label of this width along a line, and returns its centre. `None` if there is no room.
-    pub(super) fn place_along(&self, [(x1, y1), (x2, y2)]: [(f64, f64); 2], width: f64) -> Option<(f64, f64)> {
+    pub(super) fn place_along(
+        &self,
+        [(x1, y1), (x2, y2)]: [(f64, f64); 2],
+        width: f64,
+    ) -> Option<(f64, f64)> {
         let length = (x2 - x1).hypot(y2 - y1);
         let point = |share: f64| (x1 + (x2 - x1) * share, y1 + (y2 - y1) * share);
         // Slanted text is approximated by a row of small squares.
@@ -48,7 +52,8 @@ impl Labels {
             })
         };
         let fits = |share: f64| share.min(1.0 - share) * length > width / 2.0 + HALF_LINE;
-        let share = ALONG.into_iter().find(|&share| fits(share) && squares(share).all(|area| self.is_free(area)))?;
+        let share =
+            ALONG.into_iter().find(|&share| fits(share) && squares(share).all(|area| self.is_free(area)))?;
         squares(share).for_each(|area| self.occupy(area));
         Some(point(share))
     }

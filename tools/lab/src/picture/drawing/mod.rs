@@ -390,7 +390,8 @@ impl Picture<'_> {
             );
             let width = width_of(row.text);
             // The failure marker limits the room to the right.
-            let crowding = mark.filter(|mark| x < mark + FAILURE_MARK && x + width > mark - FAILURE_MARK - 4.0);
+            let crowding =
+                mark.filter(|mark| x < mark + FAILURE_MARK && x + width > mark - FAILURE_MARK - 4.0);
             match crowding.map(|mark| x.min(mark - FAILURE_MARK)) {
                 None if x >= free => {
                     self.text(svg, x + 2.0, 15.0, row.text, "");
@@ -418,7 +419,13 @@ impl Picture<'_> {
             let red = format!("fill=\"{}\"", self.theme.bad.light);
             self.text(svg, self.theme.lane.names + 4.0, y, "\u{d7} lost message", &red);
         }
-        self.text(svg, WIDTH - 4.0, y, "time, not to scale \u{2192}", "text-anchor=\"end\" font-style=\"italic\"");
+        self.text(
+            svg,
+            WIDTH - 4.0,
+            y,
+            "time, not to scale \u{2192}",
+            "text-anchor=\"end\" font-style=\"italic\"",
+        );
     }
 
     fn draw_axis(&self, svg: &mut String) {

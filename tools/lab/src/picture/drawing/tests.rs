@@ -19,7 +19,8 @@ fn texts(svg: &str) -> Vec<(&str, f64, f64, f64)> {
         let number = |position: usize| tag.split('"').nth(position).unwrap().parse::<f64>().unwrap();
         let width = text.chars().count() as f64 * 6.0;
         let anchors = [("\"end\"", 1.0), ("\"middle\"", 0.5)];
-        let left = number(1) - width * anchors.iter().find(|(name, _)| tag.contains(name)).map_or(0.0, |anchor| anchor.1);
+        let left = number(1)
+            - width * anchors.iter().find(|(name, _)| tag.contains(name)).map_or(0.0, |anchor| anchor.1);
         (text, left, left + width, number(3))
     });
     texts.collect()
@@ -28,12 +29,15 @@ fn texts(svg: &str) -> Vec<(&str, f64, f64, f64)> {
 /// In the first run, the test changes the network twice just before the failure. In the second, a controller is paused.
 #[test]
 fn no_two_labels_overlap() {
-    for (run, from) in [("old-answers-count", Some(Duration::from_millis(825))), ("group-switched-off", None)] {
+    for (run, from) in [("old-answers-count", Some(Duration::from_millis(825))), ("group-switched-off", None)]
+    {
         let svg = drawing_of(run, from);
         let texts = texts(&svg);
         assert!(texts.len() > 20, "{run}: {texts:?}");
         for (position, one) in texts.iter().enumerate() {
-            let overlap = texts[..position].iter().find(|other| one.1 < other.2 && other.1 < one.2 && (one.3 - other.3).abs() < 10.0);
+            let overlap = texts[..position]
+                .iter()
+                .find(|other| one.1 < other.2 && other.1 < one.2 && (one.3 - other.3).abs() < 10.0);
             assert_eq!(overlap, None, "{run}: {one:?}");
         }
     }
