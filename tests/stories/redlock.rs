@@ -152,7 +152,7 @@ pub(crate) fn clock_jumps(world: World) {
 /// M2 crashes and restarts without the key.
 pub(crate) fn restart_forgets(world: World) {
     story(&world, |node, _| {
-        world.note_network("M2 crashes, and forgets");
+        world.note_network("M2 crashes and loses its state");
         world.crash(node);
         start(&world, node);
     });

@@ -158,14 +158,14 @@ impl FaultControl {
     pub fn disconnect(&mut self, server: ServerId) {
         self.servers[server].is_disconnected = true;
         self.update_links_of(server);
-        self.world().note_network(&format!("{} is cut off", self.name_of(server)));
+        self.world().note_network(&format!("{} is isolated", self.name_of(server)));
     }
 
     /// Reconnects a server to all others that are not isolated.
     pub fn connect(&mut self, server: ServerId) {
         self.servers[server].is_disconnected = false;
         self.update_links_of(server);
-        self.world().note_network(&format!("{} is connected", self.name_of(server)));
+        self.world().note_network(&format!("{} is reconnected", self.name_of(server)));
     }
 
     /// The servers that are up and not isolated.
@@ -182,7 +182,7 @@ impl FaultControl {
                 self.set_link(from, to, if together { Link::Up } else { Link::Cut });
             }
         }
-        self.world().note_network(&format!("divided into {groups:?}{}", self.context.nodes().suffix()));
+        self.world().note_network(&format!("partitioned into {groups:?}{}", self.context.nodes().suffix()));
         self.note_change();
     }
 
@@ -205,7 +205,7 @@ impl FaultControl {
             }
         }
         (0..self.len()).for_each(|server| self.end_stalls(server));
-        self.world().note_network("healed");
+        self.world().note_network("all partitions healed");
         self.note_change();
     }
 

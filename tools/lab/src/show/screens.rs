@@ -168,7 +168,7 @@ fn traced() -> TraceFile {
     let saved = Saved { term: 1, vote: Some(0), covered: EntryId::default(), kept: 0, log: Vec::new() };
     writer.add(at(155_121), 2, "saved term 1, voted for S0, log []", EventKind::Saved(Box::new(saved)));
     writer.reply(at(155_122), 2, "vote granted, term 1", parcel(1, 1, "RequestVote"), 1);
-    writer.add(at(1_000_000), 0, "S4 is cut off", EventKind::Network);
+    writer.add(at(1_000_000), 0, "S4 is isolated", EventKind::Network);
     writer.request(at(1_203_004), 6, "append x 0 0 y to key 3", parcel(9, 1, "PutAppend"));
     writer.request(at(1_203_500), 1, append, parcel(12, 5, "AppendEntries"));
     writer.request_arrived(at(1_203_991), 5, 12, 2);
@@ -182,7 +182,7 @@ fn a_trace_on_a_narrow_terminal_and_in_a_pipe() {
     check("screen-trace", &trace(&traced, &Filter::default(), WIDTH).unwrap());
     let piped = trace(&traced, &Filter::default(), usize::MAX).unwrap();
     assert_eq!(piped.lines().count(), 10, "each event is one line:\n{piped}");
-    assert_eq!(piped.lines().nth(5), Some("  1.000000  --    network: S4 is cut off"));
+    assert_eq!(piped.lines().nth(5), Some("  1.000000  --    network: S4 is isolated"));
     assert!(!piped.contains('\u{1b}'), "a pipe gets no colours");
     let mut run = run("2b::resends", outcome("2b::resends"));
     run.seeds[0].trace = Some(PackedTrace::of(&traced.write()));
