@@ -1,15 +1,14 @@
-//! A correct Raft of another design: one thread owns all state and works off one channel of events.
+//! An alternative correct Raft: one thread owns all state and processes a single channel of events.
 //!
-//! Laid over the student's file by `cargo lab bugs`, which expects it to pass every test.
+//! `cargo lab bugs` substitutes this for the student's file and expects it to pass every test.
 //!
-//! Nothing is locked. Handlers send their request into the loop and wait for the answer; calls to peers
-//! are made on threads of their own that send what they bring into the loop. Whatever an event makes the
-//! server say is kept back until the event has been dealt with and its changes are on disk. Committed
-//! entries go through a channel without a limit to a thread that does nothing but hand them to the service,
-//! so the loop never waits for it.
+//! There are no locks. Handlers send their request to the loop and wait for the reply; each RPC to a peer runs on its
+//! own thread, which sends the result to the loop. Outgoing messages are buffered until the event has been handled and
+//! its changes are durable. Committed entries go through an unbounded channel to a dedicated applier thread, so the
+//! loop never waits for the service.
 //!
-//! A leader sends batches of few entries, one at a time to each follower, and heartbeats that carry none.
-//! `raft/log.rs` is what they both know of the log.
+//! The leader sends small batches, one at a time per follower, and its heartbeats carry no entries. `raft/log.rs`
+//! contains the log operations for both roles.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -31,25 +30,25 @@ mod log;
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(120);
 const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(500)..Duration::from_millis(1_000);
 
-/// The most entries that one message carries.
+/// The maximum number of entries per message.
 const BATCH: usize = 16;
 
-/// One Raft server: the way into its loop.
+/// One Raft server: a handle to its event loop.
 pub struct Raft {
     events: Sender<Event>,
 }
 
-/// Something for the loop to deal with.
+/// An event for the loop to handle.
 type Event = Box<dyn FnOnce(&mut Loop) + Send>;
 
-/// What a leader remembers of a message until its reply comes.
+/// What a leader remembers about a message until the reply arrives.
 #[derive(Clone, Copy)]
 struct Sent {
     to: ServerId,
     term: Term,
-    /// The index before the entries in it.
+    /// The index that precedes the message's entries.
     prev: Index,
-    /// The index of the last entry in it; `prev` for a heartbeat.
+    /// The index of the message's last entry; `prev` for a heartbeat.
     end: Index,
 }
 
@@ -59,12 +58,12 @@ enum Role {
     Leader(Vec<Progress>),
 }
 
-/// How far a leader has brought one server.
+/// The replication progress of one follower.
 #[derive(Clone)]
 struct Progress {
     next: Index,
     matched: Index,
-    /// When entries or a snapshot were sent that have not been answered yet.
+    /// When the entries or snapshot now in flight were sent.
     waiting_since: Option<Instant>,
 }
 
@@ -75,17 +74,17 @@ struct Loop {
     events: Sender<Event>,
     persister: Persister,
     deliveries: Sender<ApplyMsg>,
-    /// What is on disk, once the event at hand has been dealt with.
+    /// The persistent state, which is saved after each event.
     disk: PersistentState,
     unsaved: bool,
     unsaved_snapshot: Option<Bytes>,
     role: Role,
-    /// The next heartbeat of a leader, the next election of anybody else.
+    /// The next heartbeat on a leader; otherwise the next election.
     due: Instant,
     commit_index: Index,
-    /// The last index that went to the delivering thread.
+    /// The last index sent to the applier thread.
     delivered: Index,
-    /// What is to be said once everything is saved.
+    /// Messages to send once the state is durable.
     outbox: Vec<Box<dyn FnOnce() + Send>>,
 }
 
@@ -94,7 +93,7 @@ impl RaftServer for Raft {
         let (events, queue) = channel::unbounded();
         let (deliveries, to_deliver) = channel::unbounded();
         let disk = persister.load();
-        // Only what is committed is ever in a snapshot, and the service restores that by itself.
+        // A snapshot contains only committed entries, and the service restores it itself.
         let base = disk.base();
         let state = Loop {
             me,
@@ -125,7 +124,7 @@ impl RaftServer for Raft {
     }
 
     fn snapshot(&self, index: Index, snapshot: Bytes) {
-        // Nobody has been promised anything, so there is nothing to wait for.
+        // No reply depends on this, so there is no need to wait.
         self.tell(Box::new(move |state| state.compact(index, snapshot)));
     }
 }
@@ -149,7 +148,7 @@ impl Raft {
         self.events.send(event).expect("the loop runs as long as the server");
     }
 
-    /// Has the loop work out an answer, and waits for it.
+    /// Runs a request on the loop and waits for the reply.
     fn ask<T: Send + 'static>(&self, question: impl FnOnce(&mut Loop) -> T + Send + 'static) -> T {
         let (answer, answered) = channel::bounded(1);
         self.tell(Box::new(move |state| {
@@ -160,12 +159,12 @@ impl Raft {
     }
 }
 
-/// The loop itself.
+/// The event loop.
 impl Loop {
     fn run(mut self, queue: &Receiver<Event>) {
         loop {
-            // A leader is heard in time even while events pour in. Anybody else looks at what has come in
-            // first, because it may be from the leader.
+            // A leader sends heartbeats on time even under load. Other servers handle pending events first, because
+            // one of them may be from the leader.
             if self.is_leader() && self.due <= Instant::now() {
                 self.send_heartbeats();
             } else {
@@ -180,7 +179,7 @@ impl Loop {
         }
     }
 
-    /// Ends the work on an event: first the disk, then the service and everybody else.
+    /// Finishes an event: persists the state, then delivers entries and sends messages.
     fn settle(&mut self) {
         if let Some(snapshot) = self.unsaved_snapshot.take() {
             self.persister.save_with_snapshot(&self.disk, snapshot);
@@ -192,7 +191,7 @@ impl Loop {
             self.delivered += 1;
             let entry = self.disk.entry(self.delivered).expect("what is committed is in the log");
             let message = ApplyMsg::Command { index: self.delivered, command: entry.command.clone() };
-            // It fails when the service is gone, and then nobody misses it.
+            // This fails only if the service has shut down, which is harmless.
             let _ = self.deliveries.send(message);
         }
         self.outbox.drain(..).for_each(|say| say());
@@ -202,7 +201,7 @@ impl Loop {
         self.outbox.push(Box::new(say));
     }
 
-    /// Calls a peer, and has the loop deal with what that brings.
+    /// Calls a peer and passes the result to the loop.
     fn call<R: Request>(
         &mut self,
         to: ServerId,
@@ -312,7 +311,7 @@ impl Loop {
         for follower in self.others() {
             let Role::Leader(progress) = &self.role else { return };
             let Progress { next, waiting_since, .. } = progress[follower];
-            // What was sent a whole interval ago counts as lost.
+            // A message sent a full interval ago is considered lost.
             let is_waiting = waiting_since.is_some_and(|since| since.elapsed() < HEARTBEAT_INTERVAL);
             if next <= last && !is_waiting {
                 self.send(follower);
@@ -322,7 +321,7 @@ impl Loop {
         }
     }
 
-    /// Sends a follower what it lacks, unless the last such message is still on its way.
+    /// Sends a follower its missing entries, unless a batch is already in flight.
     fn feed(&mut self, follower: ServerId) {
         let last = self.disk.last_index();
         if let Role::Leader(progress) = &self.role
@@ -333,7 +332,7 @@ impl Loop {
         }
     }
 
-    /// Sends the next batch, or the snapshot where the log does not go back so far.
+    /// Sends the next batch, or the snapshot if those entries have been compacted.
     fn send(&mut self, follower: ServerId) {
         let Role::Leader(progress) = &mut self.role else { return };
         progress[follower].waiting_since = Some(Instant::now());
@@ -352,13 +351,13 @@ impl Loop {
         };
         let sent = Sent { to: follower, term, prev: 0, end: index };
         self.call(follower, args, move |state, reply| {
-            // Whoever has the snapshot agrees with the leader up to there.
+            // A follower with the snapshot matches the leader up to its last index.
             let accepted = |reply: InstallSnapshotReply| (reply.term, true, None);
             state.returned(sent, reply.map(accepted));
         });
     }
 
-    /// Sends at most `limit` entries from the one after `prev` on.
+    /// Sends at most `limit` entries, starting after `prev`.
     fn append(&mut self, follower: ServerId, prev: Index, limit: usize) {
         let prev_log_term =
             self.disk.term_at(prev).expect("a leader has all entries up to where it sends from");
@@ -378,11 +377,12 @@ impl Loop {
         });
     }
 
-    /// A message to a follower has brought a term, whether the logs agree, and a hint; or nothing.
+    /// Handles a follower's reply, if any: its term, whether the logs match, and a conflict hint.
     fn returned(&mut self, sent: Sent, reply: Option<(Term, bool, Option<ConflictHint>)>) {
         self.observe(reply.map_or(0, |(term, ..)| term));
         let Some(progress) = self.progress(sent) else { return };
-        // After a stall, many copies of an old batch may be answered at once. The next one is on its way by then.
+        // After a stall, replies to many copies of an old batch may arrive together, with the next batch already in
+        // flight.
         if sent.end > sent.prev && sent.end >= progress.next {
             progress.waiting_since = None;
         }
@@ -393,19 +393,19 @@ impl Loop {
                 self.advance_commit();
                 self.feed(sent.to);
             }
-            // A refusal of anything but the present question is old news.
+            // Ignore a stale rejection.
             Some((_, false, hint)) if sent.prev + 1 == progress.next && sent.prev > progress.matched => {
                 let lowest = progress.matched + 1;
                 let next = self.disk.back_up(sent.prev, hint).clamp(lowest, sent.prev);
                 self.progress(sent).expect("it still leads").next = next;
                 self.send(sent.to);
             }
-            // The next heartbeat sends once more what was lost.
+            // The next heartbeat resends whatever was lost.
             _ => {}
         }
     }
 
-    /// The progress of the follower to which something was sent, if this server still leads the same term.
+    /// The progress of a message's recipient, if this server is still leader in the same term.
     fn progress(&mut self, sent: Sent) -> Option<&mut Progress> {
         match &mut self.role {
             Role::Leader(progress) if sent.term == self.disk.current_term => Some(&mut progress[sent.to]),
@@ -461,13 +461,13 @@ impl Loop {
             return InstallSnapshotReply { term };
         }
         self.commit_index = index;
-        // With all of its entries in the log, the snapshot only tells that they are committed.
+        // The log already contains the snapshot's entries, so the snapshot only shows that they are committed.
         if self.disk.term_at(index) != Some(index_term) {
             self.disk.log.clear();
             self.disk.last_included = EntryId { index, term: index_term };
             self.unsaved_snapshot = Some(args.snapshot.clone());
             self.delivered = index;
-            // Even if a crash comes before the save: the service then begins anew from the disk.
+            // This is safe even if the server crashes before the save: the service then restarts from disk.
             let _ =
                 self.deliveries.send(ApplyMsg::Snapshot { index, term: index_term, snapshot: args.snapshot });
         }
@@ -482,7 +482,7 @@ impl Loop {
     }
 }
 
-/// Small things.
+/// Helpers.
 impl Loop {
     fn is_leader(&self) -> bool {
         matches!(self.role, Role::Leader(_))

@@ -1,6 +1,6 @@
-//! A correct client of another design: it picks servers at random, and waits longer from time to time.
+//! An alternative correct client: it picks servers at random and backs off between attempts.
 //!
-//! Laid over the student's files together with the server beside it.
+//! Substituted for the student's file together with `server.rs`.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ const PAUSE_MAX: Duration = Duration::from_millis(160);
 pub struct Client {
     servers: Vec<Peer>,
     id: ClientId,
-    /// The server that has answered last, if it has not failed since.
+    /// The last server that replied, unless it has failed since.
     favourite: Mutex<Option<usize>>,
     last_number: Mutex<u64>,
 }

@@ -1,11 +1,11 @@
-//! A correct service of another design: one thread owns everything and waits on two channels.
+//! An alternative correct service: one thread owns all state and waits on two channels.
 //!
-//! Laid over the student's files by `cargo lab bugs`, which expects it to pass every test of lab 3.
+//! `cargo lab bugs` substitutes this for the student's files and expects it to pass every lab 3 test.
 //!
-//! Nothing is locked. Handlers pass their operation to the owner together with a channel for the answer.
-//! The owner starts it, keeps the channel under the index, and answers when that index is applied, or when
-//! this server leads that term no more. Gets leave no trace in the state: one that is in the log twice
-//! is answered from its latest place, by which it may have become newer.
+//! There are no locks. Handlers pass their operation to the owner thread with a reply channel. The owner submits the
+//! operation, stores the channel under its index, and replies when that index is applied or the server is no longer
+//! leader in that term. Gets are not recorded in the state: a get that is in the log twice is served from its latest
+//! position, so it may return a newer value.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,10 +21,10 @@ use crate::{
     PutAppendReply, Raft, RaftServer, Term, Write, WrongLeader,
 };
 
-/// How often the owner looks whether those who wait still wait for something.
+/// How often the owner checks whether pending requests can still succeed.
 const TICK: Duration = Duration::from_millis(120);
 
-/// For so many ticks a handler waits at most.
+/// The maximum number of ticks that a handler waits.
 const PATIENCE: u32 = 8;
 
 /// One server of the service.
@@ -32,7 +32,7 @@ pub struct KvServer {
     asked: Sender<Asked>,
 }
 
-/// A handler's operation, and where its answer goes.
+/// A handler's operation and its reply channel.
 struct Asked {
     operation: Operation,
     answer: Sender<Answer>,
@@ -40,10 +40,10 @@ struct Asked {
 
 type Answer = Result<String, WrongLeader>;
 
-/// What stands in the log.
+/// A command, as stored in the log.
 #[derive(Serialize, Deserialize)]
 enum Operation {
-    /// Client and number say only that no two of these are the same.
+    /// The client ID and sequence number only make each get unique.
     Get {
         client: ClientId,
         number: u64,
@@ -57,16 +57,16 @@ enum Operation {
     },
 }
 
-/// A handler that waits for an index of a term.
+/// A handler that is waiting for an index in a given term.
 struct Waiting {
     term: Term,
     ticks: u32,
-    /// The operation, as it went into the log.
+    /// The operation, as submitted to the log.
     command: Command,
     answer: Sender<Answer>,
 }
 
-/// The thread's own.
+/// The state of the owner thread.
 struct Owner {
     raft: Arc<Raft>,
     persister: Persister,
@@ -75,11 +75,11 @@ struct Owner {
     waiting: BTreeMap<Index, Waiting>,
 }
 
-/// What a snapshot holds.
+/// The contents of a snapshot.
 #[derive(Default, Serialize, Deserialize)]
 struct Store {
     values: BTreeMap<String, String>,
-    /// The number of each client's last write.
+    /// The sequence number of each client's last write.
     written: BTreeMap<ClientId, u64>,
 }
 
@@ -126,7 +126,7 @@ impl Owner {
                 self.tick();
                 continue;
             }
-            // What is committed comes first, so that requests find the store as new as it can be.
+            // Apply committed entries first, so that requests see the most recent state.
             while let Ok(message) = applied.try_recv() {
                 self.take(message);
             }
@@ -150,7 +150,7 @@ impl Owner {
             }
             Ok(started) => {
                 let waiting = Waiting { term: started.term, ticks: 0, command, answer };
-                // Who waited here was promised this index by an earlier leadership.
+                // Any previous waiter was assigned this index in an earlier term.
                 if let Some(earlier) = self.waiting.insert(started.index, waiting) {
                     let _ = earlier.answer.send(Err(WrongLeader));
                 }
@@ -171,7 +171,7 @@ impl Owner {
                 let operation = decode(&command.0).expect("the log holds operations only");
                 let value = self.store.carry_out(operation);
                 if let Some(waiting) = self.waiting.remove(&index) {
-                    // The same bytes are the same operation, whoever has put them there.
+                    // Identical bytes mean the same operation, whichever leader appended it.
                     let is_ours = waiting.command == command;
                     let _ = waiting.answer.send(if is_ours { Ok(value) } else { Err(WrongLeader) });
                 }
@@ -182,7 +182,7 @@ impl Owner {
         }
     }
 
-    /// Sends away who waits for nothing, or has waited long enough.
+    /// Fails pending requests that can no longer succeed or have timed out.
     fn tick(&mut self) {
         let (term, is_leader) = self.raft.get_state();
         self.waiting.retain(|_, waiting| {
@@ -208,7 +208,7 @@ impl Store {
         self.written.get(&client).is_some_and(|last| *last >= number)
     }
 
-    /// Carries out an operation, and returns what a get has found.
+    /// Executes an operation, and returns the value for a get.
     fn carry_out(&mut self, operation: Operation) -> String {
         match operation {
             Operation::Get { key, .. } => self.values.get(&key).cloned().unwrap_or_default(),

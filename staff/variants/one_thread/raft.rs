@@ -1,8 +1,8 @@
-//! A correct Raft of another design, as a student might write it: one thread, `Core::run`, owns all state, and everything
-//! else sends it events.
+//! An alternative correct Raft, as a student might write it: one thread, `Core::run`, owns all state, and all other
+//! threads send it events.
 //!
-//! Laid over the student's file by `cargo lab bugs`, which expects it to pass every test. Unlike `event_loop`, it saves
-//! as soon as something changes, and sends each follower all that it lacks in one message.
+//! `cargo lab bugs` substitutes this for the student's file and expects it to pass every test. Unlike `event_loop`, it
+//! persists every change immediately, and sends each follower all its missing entries in one message.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ use crate::{
 
 const HEARTBEAT: Duration = Duration::from_millis(100);
 
-/// A handle: everything it does is to send an event to the thread that owns the state.
+/// A handle that only sends events to the thread that owns the state.
 pub struct Raft {
     inbox: Sender<Event>,
 }
@@ -31,11 +31,11 @@ enum Event {
     RequestVote(RequestVoteArgs, Sender<RequestVoteReply>),
     AppendEntries(AppendEntriesArgs, Sender<AppendEntriesReply>),
     InstallSnapshot(InstallSnapshotArgs, Sender<InstallSnapshotReply>),
-    /// The answer to a vote request of the term `asked_in`.
+    /// The reply to a vote request sent in term `asked_in`.
     Vote { asked_in: Term, reply: RequestVoteReply },
-    /// The answer to `args`.
+    /// The reply to `args`.
     Appended { from: ServerId, args: AppendEntriesArgs, reply: AppendEntriesReply },
-    /// The answer to a snapshot up to `index`; `None` if it got lost.
+    /// The reply to a snapshot up to `index`; `None` if it was lost.
     Installed { from: ServerId, asked_in: Term, index: Index, reply: Option<InstallSnapshotReply> },
 }
 
@@ -53,7 +53,7 @@ struct Core {
     /// For the threads that call peers.
     own: Sender<Event>,
     persister: Persister,
-    /// What the service gets; a thread of its own passes it on.
+    /// Messages for the service, which a separate thread forwards.
     apply: Sender<ApplyMsg>,
     p: PersistentState,
     role: Role,
@@ -63,7 +63,7 @@ struct Core {
     last_applied: Index,
     next_index: Vec<Index>,
     match_index: Vec<Index>,
-    /// True while a snapshot is on its way to this server.
+    /// True while a snapshot is in flight to that server.
     sending_snapshot: Vec<bool>,
 }
 
@@ -79,7 +79,7 @@ impl Raft {
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let (own, inbox) = channel::unbounded();
-        // The service may be busy, or calling us: a thread of its own waits for it.
+        // The service may be busy or calling into Raft, so a separate thread waits for it.
         let (committed, to_apply) = channel::unbounded();
         thread::spawn(move || {
             for message in to_apply.iter() {
@@ -254,7 +254,7 @@ impl Core {
                 }
             });
         }
-        self.count_vote(); // its own
+        self.count_vote(); // its own vote
     }
 
     fn vote(&mut self, args: &RequestVoteArgs) -> RequestVoteReply {
@@ -356,7 +356,7 @@ impl Core {
         });
     }
 
-    /// Learns from an answer to `args`.
+    /// Handles the reply to `args`.
     fn learn(&mut self, from: ServerId, args: &AppendEntriesArgs, success: bool) {
         if success {
             let stored = args.prev_log_index + args.entries.len();
@@ -406,7 +406,7 @@ impl Core {
 
     // The follower's side
 
-    /// Follows the sender of a leader's message, unless its time is over.
+    /// Becomes a follower of the sender, unless its term is stale.
     fn hears_leader(&mut self, term: Term) -> bool {
         if term < self.p.current_term {
             return false;

@@ -1,4 +1,4 @@
-//! The client of that service.
+//! The client for the service in `server.rs`.
 
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
-//! A correct service of another design, as a student might write it: one thread owns the store, and a handler leaves a
-//! channel for its answer.
+//! An alternative correct service, as a student might write it: one thread owns the store, and each handler registers
+//! a channel for its reply.
 //!
-//! Laid over the student's files by `cargo lab bugs`, which expects it to pass every test of lab 3.
+//! `cargo lab bugs` substitutes this for the student's files and expects it to pass every lab 3 test.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::{
 /// One server of the service.
 pub struct KvServer {
     raft: Arc<Raft>,
-    /// Who waits for the entry at an index.
+    /// A handler that is waiting for the entry at an index.
     waiting: Mutex<HashMap<Index, Waiter>>,
 }
 
@@ -33,7 +33,7 @@ struct Waiter {
 #[derive(Default, Serialize, Deserialize)]
 struct Store {
     data: HashMap<String, String>,
-    /// The number of each client's last operation.
+    /// The sequence number of each client's last operation.
     done: HashMap<ClientId, u64>,
 }
 
@@ -93,13 +93,13 @@ impl KvServer {
                     }
                     if let Some(waiter) = self.waiting.lock().remove(&index) {
                         let is_it = waiter.client == client && waiter.number == number;
-                        // It may have given up.
+                        // The handler may have timed out.
                         let _ = waiter.answer.send(if is_it { Ok(value) } else { Err(WrongLeader) });
                     }
                 }
                 ApplyMsg::Snapshot { snapshot, index, .. } => {
                     store = decode(&snapshot).unwrap();
-                    // Whoever is dropped here asks another server.
+                    // Dropping a waiter makes its client try another server.
                     self.waiting.lock().retain(|&waits_at, _| waits_at > index);
                 }
             }

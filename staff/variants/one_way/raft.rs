@@ -1,13 +1,11 @@
-//! A correct Raft of another design: every message is a blob of bytes, and no reply says anything.
+//! An alternative correct Raft: every message is an opaque byte string, and all replies are empty.
 //!
-//! Laid over the student's file by `cargo lab bugs`, which expects it to pass every test that
-//! judges a server by what its service sees. This is what a Raft library looks like in the place of a
-//! student's own: a machine in `raft/core.rs` that sends and receives messages, each one way, and around it
-//! here what carries them.
+//! `cargo lab bugs` substitutes this for the student's file and expects it to pass every test that checks only what
+//! the service observes. It is structured like a Raft library: `raft/core.rs` is a state machine that exchanges
+//! one-way messages, and this file provides the transport.
 //!
-//! A new leader begins with an entry of its own that carries no command, so its log counts differently from
-//! the service: see `raft/log.rs`. A thread of its own saves what has changed; whatever promises something
-//! waits for that, and what a leader sends does not.
+//! A new leader appends a no-op entry, so log positions differ from the service's indexes: see `raft/log.rs`. A
+//! separate thread persists changes. Messages that make a promise wait for it; a leader's messages do not.
 
 use std::time::Duration;
 
@@ -27,7 +25,7 @@ use crate::{
 mod core;
 mod log;
 
-/// How often the machine looks at the clock.
+/// How often the state machine checks the clock.
 const TICK: Duration = Duration::from_millis(20);
 
 /// A message, encoded together with its sender.
@@ -45,9 +43,9 @@ pub struct Raft {
     peers: Vec<Peer>,
     persister: Persister,
     core: Mutex<Core>,
-    /// Rung when there is something to save, or to send after that.
+    /// Signalled when there is state to save, or messages to send after the save.
     writer: Sender<()>,
-    /// Rung when there may be something to deliver.
+    /// Signalled when there may be something to deliver.
     courier: Sender<()>,
 }
 
@@ -105,7 +103,7 @@ impl RaftHandlers for Raft {
 }
 
 impl Raft {
-    /// Tells the machine what happened, sends what may go at once, and has the rest seen to.
+    /// Feeds an event to the state machine, sends the messages that are ready, and wakes the other threads.
     fn tell<T>(&self, happen: impl FnOnce(&mut Core) -> T) -> T {
         let mut core = self.core.lock();
         let answer = happen(&mut core);
@@ -113,7 +111,7 @@ impl Raft {
         let (has_work, has_deliveries) = (core.has_unsaved(), core.has_deliveries());
         drop(core);
         self.send(messages);
-        // A bell that is ringing already need not be rung.
+        // If a signal is already pending, there is no need for another.
         if has_work {
             let _ = self.writer.try_send(());
         }
@@ -124,14 +122,14 @@ impl Raft {
     }
 
     fn send(&self, messages: Vec<(ServerId, Message)>) {
-        // Its own vote a server has when it has saved it.
+        // A server's own vote counts once it is saved.
         for (to, message) in messages.into_iter().filter(|(to, _)| *to != self.me) {
             let (peer, blob) = (self.peers[to].clone(), Blob(encode(&(self.me, message))));
             thread::spawn(move || peer.call(&blob));
         }
     }
 
-    /// Saves what has changed, and then sends what has waited for it.
+    /// Saves the changes, then sends the messages that were waiting for them.
     fn save(&self, rings: &Receiver<()>) {
         for () in rings.iter() {
             loop {
@@ -147,7 +145,7 @@ impl Raft {
         }
     }
 
-    /// Hands the service what there is for it whenever the bell has rung.
+    /// Delivers pending messages to the service on each signal.
     fn deliver(&self, rings: &Receiver<()>, service: &Sender<ApplyMsg>) {
         for () in rings.iter() {
             loop {

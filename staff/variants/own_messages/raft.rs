@@ -1,14 +1,14 @@
-//! A correct Raft of another design: with messages of its own, so that nobody but itself can read them.
+//! An alternative correct Raft: it uses custom messages, which only its own servers can decode.
 //!
-//! Laid over the student's file by `cargo lab bugs`, which expects it to pass every test that
-//! judges a server by what its service sees.
+//! `cargo lab bugs` substitutes this for the student's file and expects it to pass every test that checks only what
+//! the service observes.
 //!
-//! A server first asks whether it would be elected (PreVote, thesis 9.6) and stands only if it would, so one
-//! that was cut off disturbs nobody when it comes back. Every answer to a leader says up to where the logs
-//! agree, be it yes or no. A command goes out at once, with all that the follower has not acknowledged.
+//! A server starts an election only if a PreVote round (thesis 9.6) shows that it would win, so an isolated server
+//! does not disrupt the cluster when it rejoins. Every reply to a leader, success or not, reports how far the logs
+//! match. A command is sent immediately, along with all entries that the follower has not acknowledged.
 //!
-//! All of Raft is in `raft/core.rs`, as a machine that does nothing by itself: it is told what happened, and
-//! leaves behind what is to be saved, sent and delivered. This file is everything around it.
+//! All Raft logic is in `raft/core.rs`, a passive state machine: it consumes events and produces state to save,
+//! messages to send and entries to deliver. This file drives it.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ use crate::{
 
 mod core;
 
-/// How often the machine looks at the clock.
+/// How often the state machine checks the clock.
 const TICK: Duration = Duration::from_millis(20);
 
 /// Asks whether a vote would be granted in `term`, which the sender has not entered yet.
@@ -36,7 +36,7 @@ struct PreVote {
     last: EntryId,
 }
 
-/// Asks for the vote of `term`.
+/// Requests a vote in `term`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Vote {
     term: Term,
@@ -50,7 +50,7 @@ struct Ballot {
     is_granted: bool,
 }
 
-/// A leader sends what comes after `prev`.
+/// A leader sends the entries after `prev`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Replicate {
     term: Term,
@@ -70,7 +70,7 @@ struct Install {
 #[derive(Debug, Serialize, Deserialize)]
 struct Agreement {
     term: Term,
-    /// Whether the message was accepted, so that the logs agree up to `index`. If not, they differ after it.
+    /// If the message was accepted, the logs match up to `index`. Otherwise, they differ after it.
     is_reached: bool,
     index: Index,
 }
@@ -95,7 +95,7 @@ impl Request for Install {
     const KIND: &'static str = "Install";
 }
 
-/// A request that the machine wants to be sent.
+/// An outgoing request from the state machine.
 enum Outgoing {
     PreVote(PreVote),
     Vote(Vote),
@@ -109,7 +109,7 @@ pub struct Raft {
     peers: Vec<Peer>,
     persister: Persister,
     core: Mutex<Core>,
-    /// Rung when there may be something to deliver.
+    /// Signalled when there may be something to deliver.
     bell: Sender<()>,
 }
 
@@ -172,8 +172,8 @@ impl RaftHandlers for Raft {
 }
 
 impl Raft {
-    /// Tells the machine what happened, and does what it wants done: its state is on disk before anybody can
-    /// hear of it.
+    /// Feeds an event to the state machine and performs the resulting actions. The state is persisted before any
+    /// message can reveal it.
     fn tell<T>(&self, happen: impl FnOnce(&mut Core) -> T) -> T {
         let mut core = self.core.lock();
         let answer = happen(&mut core);
@@ -185,7 +185,7 @@ impl Raft {
         let (outgoing, has_deliveries) = core.take_outgoing();
         drop(core);
         if has_deliveries {
-            // A bell that is ringing already need not be rung.
+            // If a signal is already pending, there is no need for another.
             let _ = self.bell.try_send(());
         }
         if let Some(raft) = self.this.upgrade() {
@@ -223,7 +223,7 @@ impl Raft {
         }
     }
 
-    /// Hands the service what there is for it whenever the bell has rung.
+    /// Delivers pending messages to the service on each signal.
     fn deliver(&self, rings: &Receiver<()>, service: &Sender<ApplyMsg>) {
         for () in rings.iter() {
             loop {

@@ -1,7 +1,7 @@
-//! A correct service of another design: gets go through the log, as writes do, and every handler wakes after each
-//! operation to see whether it was its own.
+//! An alternative correct service: gets go through the log like writes, and every handler wakes after each operation
+//! to check whether it was its own.
 //!
-//! Laid over the student's files by `cargo lab bugs`, which expects it to pass every test of lab 3.
+//! `cargo lab bugs` substitutes this for the student's files and expects it to pass every lab 3 test.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -47,7 +47,7 @@ struct State {
 #[derive(Serialize, Deserialize)]
 struct Session {
     number: u64,
-    /// The value for a get, nothing for a write.
+    /// The value for a get; empty for a write.
     reply: String,
 }
 
@@ -93,13 +93,13 @@ impl KvService for KvServer {
 }
 
 impl KvServer {
-    /// Submits an operation, waits until it is executed, and returns its reply. Gets go through the log too:
-    /// their place in it is what makes them see every write that ended before they began.
+    /// Submits an operation, waits until it is executed, and returns its reply. Gets also go through the log, which
+    /// ensures that they see every write that completed before they began.
     fn submit(&self, operation: &Operation) -> Result<String, WrongLeader> {
         if let Some(reply) = self.state.lock().reply_to(operation) {
             return Ok(reply);
         }
-        // No lock is held here: the applying thread needs it, and Raft may be waiting for that thread.
+        // No lock is held here: the applier thread needs it, and Raft may be waiting for that thread.
         let entry = self.raft.start(Command(encode(operation).into())).map_err(|_| WrongLeader)?;
         for _ in 0..LOOKS_MAX {
             let mut state = self.state.lock();

@@ -1,12 +1,12 @@
-//! A correct Raft of another design: a thread for each peer that lives as long as the server, an election
-//! timer that waits on a condition variable, and a leader that steps down when no majority answers it.
+//! An alternative correct Raft: one long-lived thread per peer, an election timer that waits on a condition variable,
+//! and a leader that steps down when it loses its quorum.
 //!
-//! Laid over the student's file by `cargo lab bugs`, which expects it to pass every test.
+//! `cargo lab bugs` substitutes this for the student's file and expects it to pass every test.
 //!
-//! One lock guards all state, also while it is saved. Every message of a leader, heartbeats included, carries
-//! all that its follower lacks; a follower that refuses gets no hint asked and gives none, so the leader goes
-//! back by one entry, at once and without entries until the logs agree. Another thread, and it alone,
-//! delivers to the service.
+//! One lock guards all state and is held during saves. Every message from the leader, including heartbeats, carries
+//! all entries that the follower is missing. There are no conflict hints: after a rejection, the leader immediately
+//! backtracks by one entry, and probes without entries until the logs match. A single applier thread delivers to the
+//! service.
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ use crate::{
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// A leader that has not heard from a majority for so long steps down.
+/// A leader that has not heard from a majority for this long steps down.
 const QUORUM_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// One Raft server.
@@ -32,7 +32,7 @@ pub struct Raft {
     peers: Vec<Peer>,
     persister: Persister,
     state: Mutex<State>,
-    /// Signalled when the role, the term, the election timer or what a follower lacks has changed.
+    /// Signalled when the role, the term, the election timer or a follower's missing entries change.
     changed: Condvar,
     /// Signalled when there is something to deliver.
     deliverable: Condvar,
@@ -52,12 +52,12 @@ struct State {
     role: Role,
     votes: usize,
     election_due: Instant,
-    /// On a leader: how far it has brought each server.
+    /// On a leader: the replication progress of each server.
     followers: Vec<Follower>,
     commit_index: Index,
-    /// The last index that the delivering thread has taken.
+    /// The last index taken by the applier thread.
     taken: Index,
-    /// A leader's snapshot that the service has yet to get before anything else.
+    /// A snapshot from the leader that must be delivered to the service before anything else.
     snapshot: Option<ApplyMsg>,
 }
 
@@ -65,9 +65,9 @@ struct State {
 struct Follower {
     next: Index,
     matched: Index,
-    /// A refusal has shown that its log differs, and where is not known yet.
+    /// A rejection showed that the peer's log diverges, but the position is not yet known.
     is_searching: bool,
-    /// A message to it has not been answered yet.
+    /// A request to the peer is in flight.
     is_asked: bool,
     heard_from: Instant,
 }
@@ -166,7 +166,7 @@ impl RaftHandlers for Raft {
         let mut state = self.state.lock();
         let (index, term) = (args.last_included_index, args.last_included_term);
         if self.follow(&mut state, args.term) && index > state.commit_index {
-            // What follows the snapshot may have been promised to a leader, so it stays.
+            // Entries after the snapshot may have been acknowledged to a leader, so keep them.
             let covered = index - state.persistent.last_included.index;
             if index <= state.last_index() && state.term_at(index) == term {
                 state.persistent.log.drain(..covered);
@@ -193,13 +193,13 @@ impl Raft {
             state.persistent.voted_for = None;
             state.unsaved = true;
             state.role = Role::Follower;
-            // As some production systems do: a new term begins with a whole timeout for everybody.
+            // As in some production systems, a new term resets every server's election timer.
             state.election_due = election_timeout();
             self.changed.notify_all();
         }
     }
 
-    /// A message of `term`'s leader has come in. Returns whether this server follows it.
+    /// Handles a message from the leader of `term`. Returns whether this server follows it.
     fn follow(&self, state: &mut State, term: Term) -> bool {
         self.observe(state, term);
         let is_current = term == state.persistent.current_term;
@@ -211,7 +211,7 @@ impl Raft {
         is_current
     }
 
-    /// Stands for election when the timer runs out, and deposes a leader without a quorum.
+    /// Starts an election when the timer expires, and makes a leader without a quorum step down.
     fn run_timer(&self) {
         let mut state = self.state.lock();
         loop {
@@ -274,7 +274,7 @@ impl Raft {
 
 /// Replication.
 impl Raft {
-    /// Tells one peer, for as long as this server lives, whatever it has to hear.
+    /// Sends all messages to one peer. Runs for the lifetime of the server.
     fn replicate(self: Arc<Self>, peer: ServerId) {
         let mut asked_in = 0;
         let mut beat: Option<(Term, Instant)> = None;
@@ -291,7 +291,7 @@ impl Raft {
                     let raft = self.clone();
                     thread::spawn(move || raft.ask_for_vote(peer, &args));
                 }
-                // What was asked and not answered is asked again with the next heartbeat.
+                // A request that got no reply is retried with the next heartbeat.
                 Role::Leader if due <= now || state.has_news_for(peer) => {
                     beat = Some((term, now + HEARTBEAT_INTERVAL));
                     self.send(&mut state, peer);
@@ -304,7 +304,7 @@ impl Raft {
         }
     }
 
-    /// Sends a peer all it lacks; only the question whether the logs agree while that is unknown.
+    /// Sends a peer all its missing entries, or an empty probe until the logs are known to match.
     fn send(self: &Arc<Self>, state: &mut State, peer: ServerId) {
         state.followers[peer].is_asked = true;
         let (raft, follower) = (self.clone(), &state.followers[peer]);
@@ -346,7 +346,7 @@ impl Raft {
             return;
         }
         let Some(follower) = state.follower(peer, args.term) else { return };
-        // A late refusal of an earlier question must not lead too far back.
+        // A stale rejection must not make the leader backtrack too far.
         if follower.next == args.prev_log_index + 1 && follower.next > follower.matched + 1 {
             follower.next -= 1;
             follower.is_searching = true;
@@ -363,7 +363,7 @@ impl Raft {
         self.matched(&mut state, peer, args.term, args.last_included_index);
     }
 
-    /// A peer's log agrees with that of the leader of `term` up to `index`.
+    /// Records that a peer's log matches that of the leader of `term` up to `index`.
     fn matched(&self, state: &mut State, peer: ServerId, term: Term, index: Index) {
         let Some(follower) = state.follower(peer, term) else { return };
         follower.matched = follower.matched.max(index);
@@ -374,7 +374,7 @@ impl Raft {
         self.changed.notify_all();
     }
 
-    /// On a leader: commits what a majority has, if it is of this term (Raft 5.4.2).
+    /// On a leader: commits entries of this term that are stored on a majority (Raft 5.4.2).
     fn advance_commit(&self, state: &mut State) {
         let is_held = |index: Index| {
             let holders = self.others().filter(|&peer| state.followers[peer].matched >= index);
@@ -390,9 +390,9 @@ impl Raft {
     }
 }
 
-/// Small things.
+/// Helpers.
 impl Raft {
-    /// Hands everything to the service that is to be handed to it, for as long as this server lives.
+    /// Delivers snapshots and committed entries to the service. Runs for the lifetime of the server.
     fn deliver_to(&self, service: &Sender<ApplyMsg>) {
         loop {
             let messages = {
@@ -410,7 +410,7 @@ impl Raft {
         }
     }
 
-    /// Saves what has changed. To be called before anybody can hear of it, so before the lock is released.
+    /// Persists any changes. Must be called before the lock is released and they become visible.
     fn save(&self, state: &mut State) {
         if std::mem::take(&mut state.unsaved) {
             self.persister.save(&state.persistent);
@@ -428,20 +428,20 @@ impl State {
         self.persistent.last_included.index + self.persistent.log.len()
     }
 
-    /// The term of an entry in the log, or of the last one that the snapshot covers.
+    /// The term of an entry in the log, or of the snapshot's last entry.
     fn term_at(&self, index: Index) -> Term {
         let EntryId { index: covered, term } = self.persistent.last_included;
         if index == covered { term } else { self.persistent.log[index - covered - 1].term }
     }
 
-    /// Whether this log has an entry of `term` at `index`. What the snapshot covers every leader has, too.
+    /// Whether the log has an entry of `term` at `index`. Entries in the snapshot match those of every leader.
     fn agrees(&self, index: Index, term: Term) -> bool {
         let covered = self.persistent.last_included.index;
         index <= covered || index <= self.last_index() && self.term_at(index) == term
     }
 
-    /// Stores what comes after `prev`. Entries that are there already stay, and so does what follows them:
-    /// the message may be an old one.
+    /// Stores the entries after `prev`. Keeps existing entries and those that follow them, since the message may be
+    /// stale.
     fn store(&mut self, prev: Index, entries: Vec<Entry>) {
         let known =
             entries.iter().zip(prev + 1..).take_while(|(entry, index)| self.agrees(*index, entry.term));
@@ -453,7 +453,7 @@ impl State {
         }
     }
 
-    /// What a leader of `term` knows of a peer, if this server still is that leader.
+    /// The progress of a peer, if this server is still leader in `term`.
     fn follower(&mut self, peer: ServerId, term: Term) -> Option<&mut Follower> {
         let is_leader = self.role == Role::Leader && self.persistent.current_term == term;
         let follower = is_leader.then(|| &mut self.followers[peer])?;

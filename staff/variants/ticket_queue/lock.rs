@@ -1,8 +1,9 @@
-//! A lock that is a queue: whoever wants it draws a ticket, and waits for those before.
+//! A ticket lock: each client takes a ticket and waits for all earlier tickets.
 //!
-//! The value of the lock's key is the list of all tickets, which grows by `append`. The place of a ticket in it is the token.
-//! Each ticket has a key of its own, which its program changes every third of a lease, waiting or not. The next in line
-//! watches only that one. If it is silent for a lease, its ticket is declared dead.
+//! The lock's key contains the list of all tickets, which grows by `append`. A ticket's position in the list is its
+//! fencing token. Each ticket has its own key, which its client updates every third of a lease, whether it is waiting
+//! or holding the lock. The next client in line watches only that key, and declares the ticket dead if the key does
+//! not change for a full lease.
 
 use std::time::Duration;
 
@@ -12,10 +13,10 @@ use labrpc::{rng, thread};
 
 use crate::{Client, KvClient, KvGuard, KvLock, Peer, Token};
 
-/// The program has had the lock and has released it, so all tickets before this one are over, too.
+/// The client held the lock and released it, so all earlier tickets have also ended.
 const DONE: &str = "done";
 
-/// The program was silent. Those before it may still wait or hold the lock.
+/// The client stopped renewing. Earlier tickets may still be waiting or holding the lock.
 const DEAD: &str = "dead";
 
 pub struct Lock {
@@ -29,7 +30,7 @@ pub struct Lock {
 #[derive(Clone, Copy)]
 struct Ticket {
     number: u64,
-    /// Until when nobody declares it dead.
+    /// The ticket cannot be declared dead before this time.
     until: Instant,
     is_first: bool,
 }
@@ -64,7 +65,7 @@ impl Lock {
         format!("{}/{number}", self.name)
     }
 
-    /// Draws a ticket, and keeps it alive.
+    /// Takes a ticket and keeps it alive.
     fn draw(self: &Arc<Lock>) -> u64 {
         let mark = format!("{:x}", rng::next_u64());
         let until = self.end_of_lease();
@@ -77,7 +78,7 @@ impl Lock {
         number
     }
 
-    /// Waits until all tickets before this one are over. Returns false if this one is dead.
+    /// Waits until all earlier tickets have ended. Returns false if this one is dead.
     fn wait_for_those_before(&self, number: u64) -> bool {
         let mut before = number - 1;
         let (mut seen, mut seen_at) = (String::new(), Instant::now());
@@ -103,7 +104,7 @@ impl Lock {
         true
     }
 
-    /// Holds the lock if this ticket is still alive.
+    /// Acquires the lock if this ticket is still alive.
     fn come_first(&self, number: u64) -> bool {
         let mut ticket = self.ticket.lock();
         match &mut *ticket {
@@ -120,7 +121,7 @@ impl Lock {
         }
     }
 
-    /// Ends a ticket, unless it is over already.
+    /// Ends a ticket, unless it has already ended.
     fn close(&self, number: u64, end: &str) {
         let mut value = self.client.get(&self.key(number));
         while value != DEAD && value != DONE {
@@ -136,7 +137,7 @@ impl Lock {
         Instant::now() + self.lease * 2 / 3
     }
 
-    /// Changes the ticket's key again and again, until the ticket is over.
+    /// Renews the ticket periodically until it ends.
     fn keep(&self, number: u64) {
         let client = Client::make(self.servers.clone());
         let mut value = String::new();

@@ -1,16 +1,15 @@
-//! A correct Raft of another design: a disk that is written behind the back of everybody else.
+//! An alternative correct Raft: a background thread persists the state (write-behind).
 //!
-//! Laid over the student's file by `cargo lab bugs`, which expects it to pass every test.
+//! `cargo lab bugs` substitutes this for the student's file and expects it to pass every test.
 //!
-//! Handlers change memory only. A single writer saves memory again and again, and one save may cover the
-//! changes of many; a handler that has promised something waits until a state at least as new as its promise
-//! is on disk. What binds nobody does not wait: refusals, a candidate's requests (its own vote counts once
-//! it is saved) and a leader's entries (its own copy counts once it is saved, thesis 10.2.1). But nobody
-//! leads before the vote for itself is on disk.
+//! Handlers change only the in-memory state. A single writer saves it in a loop, and one save may cover many changes;
+//! a handler that makes a promise waits until a state at least as new as that promise is durable. Other messages do
+//! not wait: rejections, a candidate's requests (its own vote counts once it is saved) and a leader's entries (its own
+//! replica counts once it is saved, thesis 10.2.1). A server never becomes leader before its own vote is durable.
 //!
-//! Entries are sent as soon as they come, without waiting for the answer to those before (a pipeline). After
-//! any sign of trouble a leader asks with one message at a time until the logs agree. A thread that wakes up
-//! regularly looks after elections and heartbeats. `raft/state.rs` is what becomes of memory.
+//! Entries are pipelined: they are sent immediately, without waiting for earlier replies. After a loss or a rejection,
+//! the leader probes with one message at a time until the logs match. A ticker thread drives elections and heartbeats.
+//! `raft/state.rs` contains the in-memory state transitions.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -33,10 +32,10 @@ const TICK: Duration = Duration::from_millis(15);
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(350)..Duration::from_millis(700);
 
-/// The most entries that a message carries.
+/// The maximum number of entries per message.
 const MESSAGE_LIMIT: usize = 128;
 
-/// One Raft server: what its threads and its callers share.
+/// One Raft server: the state shared by its threads and callers.
 pub struct Raft(Arc<Server>);
 
 struct Server {
@@ -52,21 +51,21 @@ struct Server {
 }
 
 struct State {
-    /// What is to be on disk before anybody can rely on it, and the snapshot that belongs to it.
+    /// The state that must be durable before other servers rely on it, and the corresponding snapshot.
     memory: PersistentState,
     snapshot: Bytes,
     is_snapshot_new: bool,
-    /// Counts the changes of memory.
+    /// Counts changes to the in-memory state.
     version: u64,
     disk: OnDisk,
     role: Role,
     election_due: Instant,
     commit_index: Index,
-    /// The last index that went to the service, or is on its way there.
+    /// The last index that has been or is being delivered to the service.
     applied: Index,
 }
 
-/// What is known of the state that was saved last.
+/// A summary of the last saved state.
 struct OnDisk {
     version: u64,
     vote: (Term, Option<ServerId>),
@@ -83,7 +82,7 @@ enum Role {
 struct Follower {
     next: Index,
     matched: Index,
-    /// Whether the logs agree before `next` for all that is known, so that entries go out as they come.
+    /// Whether the logs are assumed to match before `next`, so that entries are sent immediately.
     is_pipelined: bool,
     sent_at: Instant,
 }
@@ -94,7 +93,7 @@ impl RaftServer for Raft {
         let state = State {
             disk: OnDisk::of(&memory, 0),
             commit_index: memory.last_included.index,
-            // So the first thing to be delivered is the snapshot, if there is one.
+            // This ensures that the snapshot, if any, is delivered first.
             applied: 0,
             memory,
             snapshot,
@@ -155,9 +154,9 @@ impl RaftHandlers for Raft {
     }
 }
 
-/// Threads that run as long as the server.
+/// Threads that run for the lifetime of the server.
 impl Server {
-    /// Saves memory whenever it has changed.
+    /// Saves the in-memory state whenever it changes.
     fn write_to(self: Arc<Self>, persister: &Persister) {
         let mut state = self.state.lock();
         loop {
@@ -172,13 +171,13 @@ impl Server {
             state = self.state.lock();
             state.disk = OnDisk::of(&memory, version);
             self.saved.notify_all();
-            // The vote for itself, or the entries of a leader, may be what was missing.
+            // This save may complete a majority, with the server's own vote or the leader's own entries.
             self.lead_if_elected(&mut state);
             self.advance_commit(&mut state);
         }
     }
 
-    /// Looks after elections and heartbeats.
+    /// Drives elections and heartbeats.
     fn tick(self: Arc<Self>) {
         loop {
             thread::sleep(TICK);
@@ -206,8 +205,8 @@ impl Server {
         }
     }
 
-    /// Ends a handler: has the writer save what it changed and, if it is about to promise something, waits
-    /// until memory as it is now is on disk. Its own changes are not enough: it may rely on those of others.
+    /// Finishes a handler: wakes the writer and, if the reply makes a promise, waits until the whole current state is
+    /// durable. The handler's own changes are not enough, since it may depend on those of other handlers.
     fn finish(&self, mut state: MutexGuard<'_, State>, has_promised: bool) {
         self.changed.notify_all();
         self.deliverable.notify_all();
@@ -217,7 +216,7 @@ impl Server {
         }
     }
 
-    /// A reply has come in.
+    /// Handles a reply.
     fn observe(&self, state: &mut State, term: Term) {
         if state.observe(term) {
             self.changed.notify_all();
@@ -259,8 +258,8 @@ impl Server {
         }
     }
 
-    /// Makes a candidate with enough votes the leader, provided that the vote for itself is on disk: after a
-    /// crash it could otherwise win the same term again, or vote for another.
+    /// Makes a candidate with enough votes the leader, provided that its own vote is durable. Otherwise, after a
+    /// crash, it could win the same term again or vote for another candidate.
     fn lead_if_elected(self: &Arc<Self>, state: &mut State) {
         let own_vote = (state.memory.current_term, Some(self.me));
         if let Role::Candidate { votes } = &state.role
@@ -301,7 +300,7 @@ impl Server {
         self.others().for_each(|peer| self.send(state, peer));
     }
 
-    /// Sends a follower in the pipeline what has not been sent to it.
+    /// Sends any unsent entries to a follower in pipeline mode.
     fn feed(self: &Arc<Self>, state: &mut State, peer: ServerId) {
         let last = state.last_index();
         while let Role::Leader { followers, .. } = &state.role
@@ -312,7 +311,7 @@ impl Server {
         }
     }
 
-    /// Sends a follower what comes next, be it nothing at all.
+    /// Sends a follower its next entries, even if there are none.
     fn send(self: &Arc<Self>, state: &mut State, peer: ServerId) {
         let (term, covered) = (state.memory.current_term, state.memory.last_included);
         let Role::Leader { followers, .. } = &mut state.role else { return };
@@ -377,7 +376,7 @@ impl Server {
         self.matched(&mut state, peer, args.term, args.last_included_index);
     }
 
-    /// A follower of the leader of `term` agrees with it up to `index`.
+    /// Records that a follower's log matches that of the leader of `term` up to `index`.
     fn matched(self: &Arc<Self>, state: &mut State, peer: ServerId, term: Term, index: Index) {
         let Some(follower) = state.follower(peer, term) else { return };
         follower.matched = follower.matched.max(index);
@@ -388,7 +387,7 @@ impl Server {
         self.advance_commit(state);
     }
 
-    /// A follower's log differs at `prev`, or does not reach so far.
+    /// Handles a rejection: the follower's log differs at `prev` or is too short.
     fn refused(
         self: &Arc<Self>,
         state: &mut State,
@@ -398,7 +397,7 @@ impl Server {
         hint: Option<ConflictHint>,
     ) {
         let Some(follower) = state.follower(peer, term) else { return };
-        // Refusals of what was agreed on meanwhile, or is not the question any more, are old news.
+        // Ignore stale rejections: those for entries that have since matched, or for an earlier probe.
         if prev <= follower.matched || (!follower.is_pipelined && prev + 1 != follower.next) {
             return;
         }
@@ -408,7 +407,7 @@ impl Server {
         self.send(state, peer);
     }
 
-    /// On a leader: commits what a majority has on disk, if it is of this term (Raft 5.4.2).
+    /// On a leader: commits entries of this term that are durable on a majority (Raft 5.4.2).
     fn advance_commit(&self, state: &mut State) {
         let Role::Leader { followers, .. } = &state.role else { return };
         let mut stored: Vec<Index> = followers.iter().map(|follower| follower.matched).collect();

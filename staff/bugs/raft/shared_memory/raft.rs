@@ -1,10 +1,9 @@
-//! No Raft at all: servers that meet in a memory outside of all of them.
+//! Not Raft at all: the servers communicate through shared memory.
 //!
-//! All servers of a run live in one process and on one thread of the operating system, so a
-//! `thread_local!` is a memory that they share and that survives their crashes. These servers keep one log
-//! there, elect whoever is reached, and send a single message of their own so that nobody can play their
-//! peers. Every service receives the same commands in the same order. The checks of what a server can know
-//! must catch it.
+//! All servers in a run share one process and one OS thread, so a `thread_local!` is shared between them and survives
+//! their crashes. These servers keep a single log there, elect any reachable server, and send one custom message so
+//! that the harness cannot simulate their peers. Every service receives the same commands in the same order. The
+//! checks on what a server can know must catch this.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -30,7 +29,7 @@ thread_local! {
     static MEETING: RefCell<Meeting> = RefCell::default();
 }
 
-/// What all servers share.
+/// The state shared by all servers.
 #[derive(Default)]
 struct Meeting {
     term: Term,
@@ -42,7 +41,7 @@ struct Meeting {
     ticks: u64,
 }
 
-/// Asks whether somebody is there.
+/// Checks whether a peer is reachable.
 #[derive(Debug, Serialize, Deserialize)]
 struct Hello;
 
@@ -133,7 +132,7 @@ impl RaftHandlers for Raft {
 }
 
 impl Raft {
-    /// Takes the lead where nobody has it, and learns who has.
+    /// Becomes leader if there is none, and learns which server is leader.
     fn meet(&self, is_well: bool) {
         let now = now();
         let state = MEETING.with_borrow_mut(|meeting| {
@@ -151,13 +150,13 @@ impl Raft {
             }
             (meeting.term, meeting.leader == Some(self.me))
         });
-        // One that is cut off stays as it is.
+        // An isolated server keeps its current state.
         if is_well {
             *self.state.lock() = state;
         }
     }
 
-    /// Hands the service what has been started anywhere, while this server reaches a majority.
+    /// Delivers the commands submitted at any server, as long as this server can reach a majority.
     fn deliver(&self, mut applied: Index, service: &Sender<ApplyMsg>) {
         loop {
             thread::sleep(TICK);

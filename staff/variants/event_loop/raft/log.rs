@@ -1,10 +1,10 @@
-//! The log: what a server asks of it and does to it, as leader and as follower.
+//! Log queries and updates for leaders and followers.
 //!
-//! A part of `../raft.rs`.
+//! Part of `../raft.rs`.
 
 use crate::{ConflictHint, Entry, EntryId, Index, PersistentState, Term};
 
-/// `log[0]` has the index after that of the snapshot, which is called the base here.
+/// `log[0]` is the entry after the snapshot's last index, which is called the base here.
 impl PersistentState {
     pub(super) fn base(&self) -> Index {
         self.last_included.index
@@ -18,7 +18,7 @@ impl PersistentState {
         self.log.last().map_or(self.last_included.term, |entry| entry.term)
     }
 
-    /// The term of the entry at `index`; `None` where that is covered by the snapshot or not there yet.
+    /// The term of the entry at `index`; `None` if it is compacted or beyond the end of the log.
     pub(super) fn term_at(&self, index: Index) -> Option<Term> {
         if index == self.base() {
             Some(self.last_included.term)
@@ -31,15 +31,15 @@ impl PersistentState {
         self.log.get(index.checked_sub(self.base() + 1)?)
     }
 
-    /// At most `limit` entries from the one after `prev` on, which is not before the base.
+    /// At most `limit` entries after `prev`, which must not precede the base.
     pub(super) fn entries_after(&self, prev: Index, limit: usize) -> Vec<Entry> {
         self.log[prev - self.base()..].iter().take(limit).cloned().collect()
     }
 
-    /// Where this log begins to differ from that of a leader with a `prev_term` at `prev`, if it does there.
+    /// The conflict hint for a leader with `prev_term` at `prev`, or `None` if the logs match there.
     pub(super) fn conflict(&self, prev: Index, prev_term: Term) -> Option<ConflictHint> {
         match self.term_at(prev) {
-            // What a snapshot covers is committed, so the leader has the same.
+            // Entries in a snapshot are committed, so they match the leader's.
             _ if prev <= self.base() => None,
             Some(term) if term == prev_term => None,
             Some(term) => {
@@ -49,8 +49,8 @@ impl PersistentState {
         }
     }
 
-    /// From where on a leader sends when a follower refused what comes after `prev`: back before the whole
-    /// term in which the follower's log differs, as far as that is known.
+    /// The next index after a follower rejects the entries after `prev`. Skips the whole conflicting term, if it is
+    /// known.
     pub(super) fn back_up(&self, prev: Index, hint: Option<ConflictHint>) -> Index {
         match hint {
             Some(ConflictHint { term: None, index }) => index,
@@ -62,11 +62,11 @@ impl PersistentState {
         }
     }
 
-    /// Stores what comes after `prev`, up to which the logs agree. Returns whether that changed anything.
+    /// Stores the entries after `prev`, up to which the logs match. Returns whether the log changed.
     pub(super) fn store(&mut self, prev: Index, entries: Vec<Entry>) -> bool {
         let mut changed = false;
         for (index, entry) in (prev + 1..).zip(entries) {
-            // An entry that is there already proves nothing against those after it.
+            // An entry that is already present does not invalidate those after it.
             if index > self.base() && self.term_at(index) != Some(entry.term) {
                 self.log.truncate(index - self.base() - 1);
                 self.log.push(entry);
@@ -76,7 +76,7 @@ impl PersistentState {
         changed
     }
 
-    /// Drops the log up to `index`, an entry of it, in favour of a snapshot.
+    /// Replaces the log up to `index`, which must be in the log, with a snapshot.
     pub(super) fn compact(&mut self, index: Index) {
         let covered = self.log.drain(..index - self.last_included.index);
         self.last_included = EntryId { index, term: covered.last().expect("it covers an entry").term };

@@ -1,7 +1,7 @@
-//! Raft as a machine: it receives messages, and leaves behind what is to be saved, sent and delivered.
+//! Raft as a state machine: it consumes messages and produces state to save, messages to send and entries to deliver.
 //!
-//! A part of `../raft.rs`. A message that promises something, a vote or an acknowledgement or a
-//! candidacy, waits in `promises` until what it rests on is on disk; a leader's messages are ready at once.
+//! Part of `../raft.rs`. A message that makes a promise (a vote, an acknowledgement or a candidacy) waits in
+//! `promises` until the state that it depends on is durable. A leader's messages are ready immediately.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -17,10 +17,10 @@ use crate::{ApplyMsg, Bytes, Command, EntryId, Index, NotLeader, PersistentState
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(80);
 const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(350)..Duration::from_millis(750);
 
-/// The most items that a message carries.
+/// The maximum number of items per message.
 const MESSAGE_LIMIT: usize = 64;
 
-/// What servers say to each other. Each has its sender's term.
+/// The messages between servers. Each carries its sender's term.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Message {
     term: Term,
@@ -29,30 +29,30 @@ pub(super) struct Message {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 enum What {
-    /// Asks for a vote, with the end of the candidate's log.
+    /// A vote request, with the candidate's last log position.
     Stand(Position),
     Vote,
-    /// The items after a place, and up to where everything is committed.
+    /// The items after a position, and the commit position.
     Append {
         prev: Position,
         items: Vec<Item>,
         commit: Place,
     },
     Install(Snapshot),
-    /// The logs agree up to here.
+    /// The logs match up to here.
     Agreed(Place),
-    /// The follower's log differs at the place that was asked about, and may agree up to `hint`.
+    /// The follower's log differs at the requested position, and may match up to `hint`.
     Differs {
         asked: Place,
         hint: Place,
     },
-    /// The answer to a message of an earlier term; its term says it all.
+    /// The reply to a message with a stale term. Only its term matters.
     Late,
 }
 
-/// Something to be saved, and the messages that wait for it.
+/// State to save, and the messages that are waiting for it.
 pub(super) struct Work {
-    /// `None` where all is on disk that the messages rest on.
+    /// `None` if the state that the messages depend on is already durable.
     pub(super) state: Option<PersistentState>,
     pub(super) snapshot: Option<Bytes>,
     pub(super) promises: Vec<(ServerId, Message)>,
@@ -69,9 +69,9 @@ pub(super) struct Core {
     snapshot: Bytes,
     is_unsaved: bool,
     is_snapshot_unsaved: bool,
-    /// Up to where the log is on disk.
+    /// The last durable position in the log.
     saved: Place,
-    /// How often the end of the log was dropped.
+    /// How many times the log has been truncated.
     cuts: u64,
     role: Role,
     due: Instant,
@@ -90,11 +90,11 @@ enum Role {
 #[derive(Clone)]
 struct Progress {
     agreed: Place,
-    /// What was sent up to here is on its way, for all that is known.
+    /// Items up to here have been sent and are assumed to be in flight.
     next: Place,
 }
 
-/// What the server's surroundings ask of the machine.
+/// The state machine's interface to the rest of the server.
 impl Core {
     pub(super) fn new(me: ServerId, servers: usize, state: PersistentState, snapshot: Bytes) -> Core {
         let log = Log::load(&state);
@@ -155,7 +155,7 @@ impl Core {
         self.due = now + rng::duration(ELECTION_TIMEOUT);
         let last = self.log.last();
         self.others().for_each(|voter| self.promise(voter, What::Stand(last)));
-        // Its own vote counts once it is saved, as any other: it comes to itself the same way.
+        // The server sends its vote to itself, so that it counts once it is saved, like any other vote.
         self.promise(self.me, What::Vote);
     }
 
@@ -181,7 +181,7 @@ impl Core {
         Some(Work { state, snapshot, promises, last: self.log.last().0, cuts: self.cuts })
     }
 
-    /// That is on disk now.
+    /// Records that `work` is durable.
     pub(super) fn saved(&mut self, work: &Work) {
         if work.cuts == self.cuts {
             self.saved = self.saved.max(work.last);
@@ -206,7 +206,7 @@ impl Core {
         while self.delivered < self.commit {
             let item = &self.log.after(self.delivered)[0];
             self.delivered += 1;
-            // Entries without a command are no business of the service.
+            // No-op entries are not delivered to the service.
             if let Some(command) = item.command.clone() {
                 return Some(ApplyMsg::Command { index: item.index, command });
             }
@@ -215,7 +215,7 @@ impl Core {
     }
 }
 
-/// What others say.
+/// Incoming messages.
 impl Core {
     pub(super) fn receive(&mut self, from: ServerId, message: Message) {
         let Message { term, what } = message;
@@ -270,7 +270,7 @@ impl Core {
         }
     }
 
-    /// A vote of this term has come.
+    /// Handles a vote for this term.
     fn count(&mut self, voter: ServerId) {
         let Role::Candidate(voters) = &mut self.role else { return };
         voters.insert(voter);
@@ -291,7 +291,7 @@ impl Core {
     }
 
     fn append_items(&mut self, leader: ServerId, prev: Position, items: Vec<Item>, commit: Place) {
-        // Whatever is committed every later leader has, so there is no use in looking below that.
+        // Every later leader has all committed entries, so there is no need to search below the commit position.
         if prev.0 > self.commit && self.log.term_at(prev.0) != Some(prev.1) {
             let highest = self.log.last().0.min(prev.0 - 1);
             let differing = self.log.term_at(prev.0);
@@ -302,7 +302,7 @@ impl Core {
         }
         let end = prev.0 + items.len();
         for (item, place) in items.into_iter().zip(prev.0 + 1..) {
-            // The message may be an old one, so what agrees with it stays, and what follows.
+            // The message may be stale, so keep matching entries and those that follow them.
             if place > self.log.base.0 && self.log.term_at(place) != Some(item.term) {
                 if place <= self.log.last().0 {
                     self.log.truncate(place);
@@ -320,7 +320,7 @@ impl Core {
 
 /// The leader.
 impl Core {
-    /// Sends a follower what was not sent yet, if there is any.
+    /// Sends a follower any unsent items.
     fn feed(&mut self, follower: ServerId) {
         let last = self.log.last().0;
         let has_news = |progress: &[Progress]| progress[follower].next <= last;
@@ -329,8 +329,7 @@ impl Core {
         }
     }
 
-    /// Sends a follower what was not sent yet, be it nothing; or the snapshot if that is not in the log any
-    /// more.
+    /// Sends a follower its unsent items, even if there are none, or the snapshot if they have been compacted.
     fn append(&mut self, follower: ServerId) {
         let Role::Leader(progress) = &mut self.role else { return };
         let Progress { next, .. } = &mut progress[follower];
@@ -361,7 +360,7 @@ impl Core {
     fn differs(&mut self, follower: ServerId, asked: Place, hint: Place) {
         let Role::Leader(progress) = &mut self.role else { return };
         let Progress { agreed, next } = &mut progress[follower];
-        // Late news: it has agreed up to there since, or was asked about an earlier place since.
+        // A stale rejection: the follower has since matched up to there, or been probed at an earlier position.
         if asked <= *agreed || asked >= *next {
             return;
         }
@@ -369,7 +368,7 @@ impl Core {
         self.append(follower);
     }
 
-    /// Commits what a majority has on disk, if it is of this term: other entries only along with such a one.
+    /// Commits entries of this term that are durable on a majority. Earlier entries are committed only indirectly.
     fn advance_commit(&mut self) {
         let Role::Leader(progress) = &self.role else { return };
         let has = |server: ServerId| if server == self.me { self.saved } else { progress[server].agreed };
@@ -386,7 +385,7 @@ impl Core {
         (0..self.servers).filter(move |&server| server != me)
     }
 
-    /// Sends a message once everything is on disk that holds now.
+    /// Sends a message once the current state is durable.
     fn promise(&mut self, to: ServerId, what: What) {
         self.promises.push((to, Message { term: self.term, what }));
     }

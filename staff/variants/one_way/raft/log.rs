@@ -1,31 +1,30 @@
-//! The log: entries with and without a command, and how places in it and the service's indexes go together.
+//! The log: commands and no-op entries, and the mapping between log positions and the service's indexes.
 //!
-//! Each item knows how many commands there are up to it, so the index that the service knows is
-//! at hand wherever the item is. On disk the first record says at which place the log begins, as the contract
-//! has `last_included` count as the service does.
+//! Each item stores the number of commands up to it, which is the service's index. On disk, the first record stores
+//! the position at which the log starts, because the contract requires `last_included` to use the service's indexes.
 
 use labrpc::codec::{decode, encode};
 use serde::{Deserialize, Serialize};
 
 use crate::{Bytes, Command, Entry, EntryId, Index, PersistentState, Term};
 
-/// A place in the log, from 1. Unlike the service's index it counts entries without a command too.
+/// A 1-based position in the log. Unlike the service's index, it includes no-op entries.
 pub(super) type Place = usize;
 
-/// A place together with its term.
+/// A position and its term.
 pub(super) type Position = (Place, Term);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Item {
     pub(super) term: Term,
-    /// How many commands there are up to here.
+    /// The number of commands up to here.
     pub(super) index: Index,
     pub(super) command: Option<Command>,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Log {
-    /// The last place under the snapshot, its term, and the service's index there.
+    /// The last position in the snapshot, its term, and the service's index there.
     pub(super) base: Position,
     pub(super) base_index: Index,
     pub(super) items: Vec<Item>,
@@ -40,7 +39,7 @@ impl Log {
         Log { base: (base, base_term), base_index, items: rest.iter().map(item).collect() }
     }
 
-    /// The log as it is saved, and what it says of the snapshot.
+    /// The log in its persistent form, and the snapshot's last included entry.
     pub(super) fn to_save(&self) -> (Vec<Entry>, EntryId) {
         let entry = |term, bytes: Vec<u8>| Entry { term, command: Command(bytes.into()) };
         let first = entry(self.base.1, encode(&self.base.0));
@@ -52,7 +51,7 @@ impl Log {
         (self.base.0 + self.items.len(), self.items.last().map_or(self.base.1, |item| item.term))
     }
 
-    /// How many commands there are up to a place.
+    /// The number of commands up to a position.
     pub(super) fn index_at(&self, place: Place) -> Index {
         match place.checked_sub(self.base.0 + 1) {
             Some(item) => self.items[item].index,
@@ -60,7 +59,7 @@ impl Log {
         }
     }
 
-    /// The term at a place, where it is in the log or the last under the snapshot.
+    /// The term at a position, if it is in the log or is the snapshot's last position.
     pub(super) fn term_at(&self, place: Place) -> Option<Term> {
         match place.checked_sub(self.base.0)? {
             0 => Some(self.base.1),
@@ -68,7 +67,7 @@ impl Log {
         }
     }
 
-    /// What comes after a place, or after the snapshot if that is later.
+    /// The items after a position, or after the snapshot if that is later.
     pub(super) fn after(&self, place: Place) -> &[Item] {
         &self.items[place.max(self.base.0) - self.base.0..]
     }
@@ -79,18 +78,18 @@ impl Log {
         index
     }
 
-    /// Drops everything from a place on.
+    /// Truncates the log from a position onwards.
     pub(super) fn truncate(&mut self, place: Place) {
         self.items.truncate(place - self.base.0 - 1);
     }
 
-    /// The place of the command with this index, if it is in the log.
+    /// The position of the command with this index, if it is in the log.
     pub(super) fn place_of(&self, index: Index) -> Option<Place> {
         let item = self.items.iter().position(|item| item.index == index && item.command.is_some())?;
         Some(self.base.0 + 1 + item)
     }
 
-    /// Begins after `base`, up to which there are `index` commands. What follows stays if it is known to.
+    /// Compacts the log up to `base`, which covers `index` commands. Keeps the suffix if it is known to match.
     pub(super) fn cover(&mut self, base: Position, index: Index) {
         if self.term_at(base.0) == Some(base.1) {
             self.items.drain(..base.0 - self.base.0);
@@ -101,7 +100,7 @@ impl Log {
     }
 }
 
-/// A snapshot, and where it belongs.
+/// A snapshot and its position in the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Snapshot {
     pub(super) base: Position,

@@ -1,6 +1,6 @@
-//! Raft as a machine: it is told what happened, and leaves behind what is to be saved, sent and delivered.
+//! Raft as a state machine: it consumes events and produces state to save, messages to send and entries to deliver.
 //!
-//! A part of `../raft.rs`, which does all that and tells it nothing else before it is done.
+//! Part of `../raft.rs`, which performs these actions before it feeds in the next event.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -15,25 +15,25 @@ use crate::{ApplyMsg, Bytes, Command, Entry, EntryId, Index, NotLeader, Persiste
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(90);
 const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(300)..Duration::from_millis(600);
 
-/// Nobody would vote against a leader that was heard of so recently.
+/// A server does not vote against a leader that it heard from this recently.
 const LOYALTY: Duration = Duration::from_millis(250);
 
-/// A snapshot is not sent again before this time is over.
+/// The minimum delay before a snapshot is resent.
 const INSTALL_INTERVAL: Duration = Duration::from_millis(300);
 
-/// The most entries that a message carries.
+/// The maximum number of entries per message.
 const MESSAGE_LIMIT: usize = 64;
 
 pub(super) struct Core {
     me: ServerId,
     servers: usize,
-    /// Term, vote and log, and the snapshot that belongs to them.
+    /// The term, vote and log, and the corresponding snapshot.
     kept: PersistentState,
     snapshot: Bytes,
     is_unsaved: bool,
     is_snapshot_unsaved: bool,
     role: Role,
-    /// The next heartbeat of a leader, the next attempt of anybody else to become one.
+    /// The next heartbeat on a leader; otherwise the next election attempt.
     due: Instant,
     heard_of_leader: Option<Instant>,
     commit: Index,
@@ -43,7 +43,7 @@ pub(super) struct Core {
 
 enum Role {
     Follower,
-    /// Would stand in the next term, if these and some more are for it.
+    /// In the PreVote phase for the next term, with the servers that have granted it so far.
     Asking(BTreeSet<ServerId>),
     Candidate(BTreeSet<ServerId>),
     Leader(Vec<Progress>),
@@ -51,14 +51,14 @@ enum Role {
 
 #[derive(Clone)]
 struct Progress {
-    /// The highest index up to which the logs agree for certain.
+    /// The highest index up to which the logs are known to match.
     agreed: Index,
-    /// The index from which on entries are sent.
+    /// The index of the next entry to send.
     next: Index,
     installed_at: Option<Instant>,
 }
 
-/// What the server's surroundings ask of the machine.
+/// The state machine's interface to the rest of the server.
 impl Core {
     pub(super) fn new(me: ServerId, servers: usize, kept: PersistentState, snapshot: Bytes) -> Core {
         Core {
@@ -114,14 +114,14 @@ impl Core {
         self.count();
     }
 
-    /// What has to be saved before anything else is done.
+    /// The state to save before any other action.
     pub(super) fn take_unsaved(&mut self) -> Option<(&PersistentState, Option<Bytes>)> {
         let is_snapshot_unsaved = std::mem::take(&mut self.is_snapshot_unsaved);
         let is_unsaved = std::mem::take(&mut self.is_unsaved) || is_snapshot_unsaved;
         is_unsaved.then(|| (&self.kept, is_snapshot_unsaved.then(|| self.snapshot.clone())))
     }
 
-    /// What is to be sent then, and whether there is something to deliver.
+    /// The messages to send after the save, and whether there is something to deliver.
     pub(super) fn take_outgoing(&mut self) -> (Vec<(ServerId, Outgoing)>, bool) {
         (std::mem::take(&mut self.outgoing), self.delivered < self.commit)
     }
@@ -188,7 +188,7 @@ impl Core {
         }
     }
 
-    /// Takes the next step on the way to leadership if a majority is for it.
+    /// Advances to the next election phase if a majority has agreed.
     fn count(&mut self) {
         let majority = self.servers / 2 + 1;
         match &self.role {
@@ -225,7 +225,7 @@ impl Core {
         }
     }
 
-    /// Whether a log that ends with `last` has at least all that this one has, as far as can be known.
+    /// Whether a log that ends with `last` is at least as up to date as this one.
     fn is_up_to_date(&self, last: EntryId) -> bool {
         let ours = self.last();
         (last.term, last.index) >= (ours.term, ours.index)
@@ -239,13 +239,13 @@ impl Core {
             return Agreement { term: self.kept.current_term, is_reached: false, index: 0 };
         }
         let (prev, covered) = (message.prev.index, self.kept.last_included.index);
-        // Whatever is committed every later leader has, so there is no use in looking below that.
+        // Every later leader has all committed entries, so there is no need to search below the commit position.
         let is_reached = prev <= self.commit || self.term_at(prev) == Some(message.prev.term);
         let index = if is_reached {
             let end = prev + message.entries.len();
             let fresh = message.entries.into_iter().zip(prev + 1..);
             for (entry, index) in fresh.skip_while(|(_, index)| *index <= covered) {
-                // The message may be an old one, so what agrees with it stays, and what follows.
+                // The message may be stale, so keep matching entries and those that follow them.
                 if self.term_at(index) != Some(entry.term) {
                     self.kept.log.truncate(index - covered - 1);
                     self.kept.log.push(entry);
@@ -272,7 +272,7 @@ impl Core {
         Agreement { term: self.kept.current_term, is_reached, index: self.commit }
     }
 
-    /// The leader of `term` has been heard of. Returns whether this server follows it.
+    /// Handles a message from the leader of `term`. Returns whether this server follows it.
     fn follow(&mut self, term: Term) -> bool {
         self.observe(term);
         let is_current = term == self.kept.current_term;
@@ -293,7 +293,7 @@ impl Core {
         self.others().for_each(|follower| self.feed(follower));
     }
 
-    /// Sends a follower what it has not acknowledged, or the snapshot if that is not in the log any more.
+    /// Sends a follower its unacknowledged entries, or the snapshot if they have been compacted.
     fn feed(&mut self, follower: ServerId) {
         let (covered, term) = (self.kept.last_included.index, self.kept.current_term);
         let Role::Leader(progress) = &mut self.role else { return };
@@ -305,7 +305,7 @@ impl Core {
             self.outgoing.push((follower, Outgoing::Install(message)));
             return;
         }
-        // A follower that is busy with a snapshot still has to hear of its leader.
+        // A follower that is busy with a snapshot still needs heartbeats.
         let limit = if next <= covered { 0 } else { MESSAGE_LIMIT };
         let prev = covered.max(next - 1);
         let entries = self.kept.log[prev - covered..].iter().take(limit).cloned().collect();
@@ -315,7 +315,7 @@ impl Core {
         self.outgoing.push((follower, Outgoing::Replicate(message)));
     }
 
-    /// A follower has answered what was sent to it in `term`; `prev` is 0 for a snapshot.
+    /// Handles a follower's reply to a message sent in `term`; `prev` is 0 for a snapshot.
     pub(super) fn agreed(&mut self, follower: ServerId, term: Term, prev: Index, agreement: &Agreement) {
         self.observe(agreement.term);
         let last = self.last().index;
@@ -333,13 +333,13 @@ impl Core {
         }
         let next = *next;
         self.advance_commit();
-        // Goes on at once where this was news; what was lost the next heartbeat repeats.
+        // Continue immediately if the reply was new information; the next heartbeat resends anything lost.
         if next != before && next <= last {
             self.feed(follower);
         }
     }
 
-    /// Commits what a majority has, if it is of this term: other entries only along with such a one.
+    /// Commits entries of this term that are stored on a majority. Earlier entries are committed only indirectly.
     fn advance_commit(&mut self) {
         let Role::Leader(progress) = &self.role else { return };
         let has =
@@ -366,14 +366,14 @@ impl Core {
 
 /// The log.
 impl Core {
-    /// The last position of the log, be it under the snapshot.
+    /// The last position in the log, which may be in the snapshot.
     fn last(&self) -> EntryId {
         let EntryId { index: covered, term } = self.kept.last_included;
         let term = self.kept.log.last().map_or(term, |entry| entry.term);
         EntryId { index: covered + self.kept.log.len(), term }
     }
 
-    /// The term at `index`, where it is in the log or the last that the snapshot covers.
+    /// The term at `index`, if it is in the log or is the snapshot's last index.
     fn term_at(&self, index: Index) -> Option<Term> {
         let EntryId { index: covered, term } = self.kept.last_included;
         match index.checked_sub(covered)? {
@@ -382,7 +382,7 @@ impl Core {
         }
     }
 
-    /// Replaces the log up to `last` by a snapshot. What follows stays if it is known to.
+    /// Replaces the log up to `last` with a snapshot. Keeps the suffix if it is known to match.
     fn cover(&mut self, last: EntryId, snapshot: Bytes) {
         if self.term_at(last.index) == Some(last.term) {
             self.kept.log.drain(..last.index - self.kept.last_included.index);

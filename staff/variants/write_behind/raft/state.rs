@@ -1,6 +1,6 @@
-//! What becomes of memory: by messages that come in, by snapshots, and by deliveries.
+//! In-memory state transitions for incoming messages, snapshots and deliveries.
 //!
-//! A part of `../raft.rs`. Nothing here waits for the disk.
+//! Part of `../raft.rs`. Nothing here waits for the disk.
 
 use super::{Follower, OnDisk, Role, State, next_election};
 use crate::{
@@ -8,9 +8,9 @@ use crate::{
     InstallSnapshotArgs, InstallSnapshotReply, PersistentState, RequestVoteArgs, RequestVoteReply, Term,
 };
 
-/// What comes in, as it changes memory.
+/// Incoming messages.
 impl State {
-    /// Adopts a higher term. Returns whether it is one.
+    /// Adopts `term` if it is higher, and returns whether it was.
     pub(super) fn observe(&mut self, term: Term) -> bool {
         let is_higher = term > self.memory.current_term;
         if is_higher {
@@ -46,7 +46,7 @@ impl State {
         if !is_current {
             return AppendEntriesReply { term, success: false, conflict: None };
         }
-        // What the snapshot covers is committed, so all leaders have it.
+        // Entries in the snapshot are committed, so every leader has them.
         if prev > self.memory.last_included.index && found != Some(args.prev_log_term) {
             let before = |index: &Index| self.term_at(*index) == found;
             let index = match found {
@@ -58,7 +58,7 @@ impl State {
         }
         let end = prev + args.entries.len();
         for (index, entry) in (prev + 1..).zip(args.entries) {
-            // Only an entry that differs makes what follows it invalid.
+            // Only a conflicting entry invalidates the entries after it.
             if index > self.memory.last_included.index && self.term_at(index) != Some(entry.term) {
                 self.memory.log.truncate(index - self.memory.last_included.index - 1);
                 self.memory.log.push(entry);
@@ -78,7 +78,7 @@ impl State {
         InstallSnapshotReply { term: self.memory.current_term }
     }
 
-    /// A leader of `term` has been heard of. Returns whether to follow it.
+    /// Handles a message from the leader of `term`. Returns whether to follow it.
     fn follow(&mut self, term: Term) -> bool {
         self.observe(term);
         let is_current = term == self.memory.current_term;
@@ -90,7 +90,7 @@ impl State {
     }
 }
 
-/// The log, and what has been applied of it.
+/// The log and its applied prefix.
 impl State {
     pub(super) fn last_index(&self) -> Index {
         self.memory.last_included.index + self.memory.log.len()
@@ -100,7 +100,7 @@ impl State {
         self.memory.log.last().map_or(self.memory.last_included.term, |entry| entry.term)
     }
 
-    /// The term at `index`, where it is in the log or the last that the snapshot covers.
+    /// The term at `index`, if it is in the log or is the snapshot's last index.
     pub(super) fn term_at(&self, index: Index) -> Option<Term> {
         let EntryId { index: covered, term } = self.memory.last_included;
         match index.checked_sub(covered)? {
@@ -109,7 +109,7 @@ impl State {
         }
     }
 
-    /// Replaces the log up to `last` by a snapshot, and all of it if it is not that of the snapshot.
+    /// Replaces the log up to `last` with a snapshot, or the whole log if it does not match the snapshot.
     pub(super) fn adopt_snapshot(&mut self, last: EntryId, snapshot: Bytes) {
         let covered = match self.term_at(last.index) == Some(last.term) {
             true => last.index - self.memory.last_included.index,
@@ -122,7 +122,7 @@ impl State {
         self.version += 1;
     }
 
-    /// What the service is to get next. To be called when it lacks something that is committed.
+    /// What to deliver to the service next. Call this only when a committed entry is undelivered.
     pub(super) fn next_delivery(&mut self) -> ApplyMsg {
         let EntryId { index: covered, term } = self.memory.last_included;
         if self.applied < covered {
@@ -134,7 +134,7 @@ impl State {
         ApplyMsg::Command { index: self.applied, command }
     }
 
-    /// What the leader of `term` knows of a peer, if this server still is that leader.
+    /// The progress of a peer, if this server is still leader in `term`.
     pub(super) fn follower(&mut self, peer: usize, term: Term) -> Option<&mut Follower> {
         match &mut self.role {
             Role::Leader { followers, .. } if self.memory.current_term == term => Some(&mut followers[peer]),
@@ -144,7 +144,7 @@ impl State {
 }
 
 impl Follower {
-    /// Something was lost on the way: begins again where the logs are known to agree.
+    /// Handles a lost message: restarts from the last index at which the logs are known to match.
     pub(super) fn lose_track(&mut self) {
         self.is_pipelined = false;
         self.next = self.matched + 1;
