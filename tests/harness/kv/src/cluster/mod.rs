@@ -168,7 +168,7 @@ impl KvCluster {
             change(self.world(), node_of(server), node);
         }
         self.clients[client.0].reaches_majority = servers.len() > self.servers.len() / 2;
-        self.world().note_network(&format!("C{} can reach only {servers:?}", client.0));
+        self.world().note_network(&format!("C{} can reach servers {servers:?}", client.0));
         self.servers.control().note_change();
     }
 
