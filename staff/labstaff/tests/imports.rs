@@ -75,13 +75,13 @@ fn top_level_module(file: &Path) -> &Path {
     file.ancestors().find(is_in_src).expect("the file is below src")
 }
 
-/// The rules are the lines of ARCHITECTURE.md of the form "Nothing in `a` names `b`, `c`."
+/// The rules are the lines of ARCHITECTURE.md of the form "`a` never imports `b`, `c`."
 #[test]
 fn nothing_names_what_the_architecture_keeps_from_it() {
     let architecture =
         fs::read_to_string(kit().join("ARCHITECTURE.md")).expect("the kit has an architecture");
     let mut rules = 0;
-    for line in architecture.lines().filter(|line| line.starts_with("- Nothing in `")) {
+    for line in architecture.lines().filter(|line| line.starts_with("- `") && line.contains("` never imports `")) {
         let mut quoted = line.split('`').skip(1).step_by(2);
         let folder = quoted.next().expect("the line has just been found by its first quote");
         let modules = folder.split('/').find_map(|part| CRATES.get(part));
@@ -99,7 +99,7 @@ fn nothing_names_what_the_architecture_keeps_from_it() {
             }
         }
     }
-    assert!(rules > 0, "ARCHITECTURE.md has no line that begins with \"- Nothing in `\"");
+    assert!(rules > 0, "ARCHITECTURE.md has no import rules");
 }
 
 /// A path from the root of its crate, such as `kernel::Kernel`.
