@@ -81,7 +81,9 @@ fn nothing_names_what_the_architecture_keeps_from_it() {
     let architecture =
         fs::read_to_string(kit().join("ARCHITECTURE.md")).expect("the kit has an architecture");
     let mut rules = 0;
-    for line in architecture.lines().filter(|line| line.starts_with("- `") && line.contains("` never imports `")) {
+    for line in
+        architecture.lines().filter(|line| line.starts_with("- `") && line.contains("` never imports `"))
+    {
         let mut quoted = line.split('`').skip(1).step_by(2);
         let folder = quoted.next().expect("the line has just been found by its first quote");
         let modules = folder.split('/').find_map(|part| CRATES.get(part));

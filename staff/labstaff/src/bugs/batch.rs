@@ -96,6 +96,12 @@ pub(crate) fn run(
         }
         subjects.retain(|subject| !is_step(subject));
     }
+    if options.reports_only {
+        subjects.retain(|subject| matches!(subject, Subject::Bug(bug) if bug.report.is_some()));
+        if subjects.is_empty() {
+            return Err(Error::Usage("none of these is a bug with a `report` header".into()));
+        }
+    }
     let tree = WorkTree::of(kit, &[])?;
     let batch = Batch {
         grader: Grader { catalog, kit, selection, options, recorded: table::recorded_tests(kit) },

@@ -14,7 +14,7 @@ use lablauncher::code::SOLUTION;
 use super::builder::Builder;
 use super::collection::Bug;
 use super::detection::{self, Detection};
-use super::outcome::Outcome;
+use super::outcome::{Outcome, TableEntry};
 use super::selection::{Selection, Subject};
 use super::variants::VARIANT_SEEDS;
 use super::{ranges, steps, table};
@@ -31,6 +31,8 @@ pub(crate) struct Options {
     pub(crate) traces: Option<PathBuf>,
     /// Whether bugs run their recorded test first. By default, all do except those that are named explicitly.
     pub(crate) quick: Option<bool>,
+    /// True to run only the test whose report `REPORTS.md` shows.
+    pub(crate) reports_only: bool,
 }
 
 pub(super) struct Grader<'a> {
@@ -45,7 +47,7 @@ pub(super) struct Grader<'a> {
 impl Grader<'_> {
     pub(super) fn profile(&self, subject: &Subject) -> Profile {
         match subject {
-            Subject::Bug(bug) if self.is_quick(bug) => Profile::Unoptimized,
+            Subject::Bug(bug) if self.options.reports_only || self.is_quick(bug) => Profile::Unoptimized,
             Subject::Bug(_) | Subject::Malformed(_) => Profile::Dev,
             Subject::Variant(_) => Profile::for_seeds(self.options.seeds.unwrap_or(VARIANT_SEEDS)),
             Subject::Step(_) => Profile::Unoptimized,
@@ -81,6 +83,9 @@ impl Grader<'_> {
         let bundle = bundle.map(|bundle| (bundle, id.as_str()));
         let builder = |replay_suffix| Builder { catalog, tree, profile, overlay, bundle, replay_suffix };
         match subject {
+            Subject::Bug(bug) if self.options.reports_only => {
+                self.report(bug, &builder(format!(" --bug {}", bug.id)))
+            }
             Subject::Bug(bug) => self.grade_bug(bug, &builder(format!(" --bug {}", bug.id))),
             Subject::Malformed(malformed) => Err(Error::Kit(malformed.why.clone())),
             Subject::Variant(variant) => {
@@ -97,6 +102,24 @@ impl Grader<'_> {
             }
             Subject::Step(step) => steps::outcome(step, &builder(SOLUTION.suffix.into()), seeds),
         }
+    }
+
+    /// Runs the test that the bug's header names for its example report.
+    fn report(&self, bug: &Bug, builder: &Builder<'_>) -> Result<Outcome, Error> {
+        let names = bug.report.as_slice();
+        let tests = self.catalog.select(names)?;
+        let seeds = SeedRange { first: 1, last: bug.seeds };
+        let grades = runner::all(&tests, &builder.build(&tests)?, |_| seeds, |_| {})?;
+        Ok(match Detection::of(bug, &grades) {
+            Some(detection) => {
+                let entry = TableEntry { row: None, ..table::entry(bug, Some(&detection)) };
+                Outcome {
+                    entry: Some(entry),
+                    ..Outcome::new(true, format!("report of {}", detection.first.test))
+                }
+            }
+            None => detection::outcome(bug, None, names, seeds.last),
+        })
     }
 
     fn grade_bug(&self, bug: &Bug, builder: &Builder<'_>) -> Result<Outcome, Error> {

@@ -16,7 +16,8 @@ pub(super) struct Outcome {
 /// A bug's part of `TABLE.md` and `REPORTS.md`.
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) struct TableEntry {
-    pub(super) row: String,
+    /// `None` if only the example was regenerated.
+    pub(super) row: Option<String>,
     /// Empty unless the bug's header asks for a report.
     pub(super) example: String,
 }

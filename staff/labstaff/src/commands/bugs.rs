@@ -85,6 +85,9 @@ pub(crate) struct BugsArguments {
     /// Run the recorded test first and write no report, even for bugs that you name.
     #[arg(long, group = "grading", conflicts_with_all = ["table", "stage", "ranges", "traces"])]
     quick: bool,
+    /// Rewrite only REPORTS.md, by running the one test that each of its bugs names.
+    #[arg(long, group = "grading", conflicts_with_all = ["seeds", "table", "quick", "stage", "ranges", "traces"])]
+    reports: bool,
     /// Skip what has already passed with the same code and options.
     #[arg(long, group = "grading", conflicts_with = "traces")]
     resume: bool,
@@ -118,6 +121,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
         traces,
         table,
         quick,
+        reports,
         resume,
         check,
         export,
@@ -129,7 +133,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
     if names.iter().any(|name| name.eq_ignore_ascii_case(MUTANTS)) {
         let has_value =
             seeds.or(*ranges).is_some() || stage.is_some() || [traces, export, import] != [&None; 3];
-        if names.len() > 1 || has_value || *table || *quick || *resume || *check {
+        if names.len() > 1 || has_value || *table || *quick || *reports || *resume || *check {
             return Err(Error::Usage(
                 "`mutants` accepts no other names, and no options except --shard, --every and --lab".into(),
             ));
@@ -147,7 +151,14 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
         _ => {
             let stages = stage.as_ref().map(|names| stage_ids(catalog, names)).transpose()?;
             let quick = (*quick || *table).then_some(*quick);
-            let options = Options { seeds: *seeds, stages, ranges: *ranges, traces: traces.clone(), quick };
+            let options = Options {
+                seeds: *seeds,
+                stages,
+                ranges: *ranges,
+                traces: traces.clone(),
+                quick,
+                reports_only: *reports,
+            };
             bugs::run(catalog, kit, &selection, &options, *resume)
         }
     }
