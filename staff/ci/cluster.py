@@ -39,7 +39,7 @@ for protocol in (2, 3):
         assert "transactions are not supported" in str(error), error
     assert store.get("name") == "Anna" and store.get("other") is None
 
-    # An empty value is a missing key, and unsupported commands are rejected.
+    # An empty value is treated as a missing key, and unsupported commands are rejected.
     store.set("name", "")
     assert store.get("name") is None
     for refused in (lambda: store.set("name", "a", px=5, nx=True), lambda: store.delete("name")):

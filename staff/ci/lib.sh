@@ -54,7 +54,7 @@ grade_reference() {
     jq .tests <<<"$grades"
 }
 
-# grade_all_stages ARGUMENT...: the same for all stages. Each package is built alone, because cargo would otherwise unify
+# grade_all_stages ARGUMENT...: grades all stages. Each package is built separately, because cargo would otherwise unify
 # their features and recompile the tests that `cargo test` has built.
 grade_all_stages() {
     local stages
@@ -135,7 +135,7 @@ seed_target() {
     find "$target/debug/deps" -type f -name '*.*' ! -name '*.o' -exec cp -a --reflink=auto -t "$1/debug/deps" {} +
 }
 
-# seed_copy KIT TARGET: seeds a copy of the kit that outlives the run, unless it exists. The caller keeps it up to date.
+# seed_copy KIT TARGET: seeds a persistent copy of the kit, unless it already exists. The caller keeps it up to date.
 seed_copy() {
     [ ! -e "$1" ] && [ ! -e "$2/debug" ] || return 0
     copy_checkout "$1"

@@ -105,7 +105,7 @@ pub(crate) fn restrict_calls(permissions: &Permissions) -> Result<(), String> {
         let is_process = SeccompCondition::new(0, SeccompCmpArgLen::Qword, SeccompCmpOp::MaskedEq(thread), 0);
         let rule = is_process.and_then(|condition| SeccompRule::new(vec![condition])).map_err(describe)?;
         calls.insert(libc::SYS_clone, vec![rule]);
-        // The arguments of this call are in memory, which a filter cannot read. Without it, programs fall back on `clone`.
+        // A filter cannot read this call's arguments, which are in memory. On ENOSYS, programs fall back on `clone`.
         apply([(libc::SYS_clone3, Vec::new())].into(), libc::ENOSYS)?;
     }
     apply(calls, libc::EPERM)

@@ -1,4 +1,4 @@
-//! The part of the staff's `cargo lab` that selects the reference solution, and the two commands that need nothing more.
+//! The part of the staff's `cargo lab` that selects the reference solution, plus the `test` and status commands.
 //!
 //! It is separate from `labstaff` so that `cargo lab test` does not wait for the class grader, the mutator and their
 //! dependencies to compile.

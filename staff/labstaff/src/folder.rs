@@ -11,7 +11,7 @@ pub(crate) fn below(folder: &Path) -> WalkDir {
     WalkDir::new(folder).min_depth(1).sort_by_file_name()
 }
 
-/// Returns an entry, or the error from reading it.
+/// Converts a directory walk error into an [`Error`].
 pub(crate) fn readable(entry: walkdir::Result<DirEntry>) -> Result<DirEntry, Error> {
     entry.map_err(|error| {
         let path = error.path().unwrap_or(Path::new("a folder")).to_owned();

@@ -22,7 +22,7 @@ pub(crate) struct Journal {
 }
 
 impl Journal {
-    /// The journal for a kit with these `files`. Without `resume`, it only records.
+    /// The journal for a kit with these `files`. Without `resume`, results are recorded but never reused.
     pub(crate) fn open(kit: &Kit, files: &BTreeMap<PathBuf, Vec<u8>>, resume: bool) -> Journal {
         let code =
             files.iter().filter(|(path, _)| CODE.iter().any(|code| path.extension() == Some(code.as_ref())));

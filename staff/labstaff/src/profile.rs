@@ -7,7 +7,7 @@ use lab::students::labs;
 /// The number of seeds at which faster runs outweigh a slower build.
 const LONG_SWEEP: u64 = 200;
 
-/// Overrides of cargo's `dev` profile. Cargo keeps the builds of all of them side by side.
+/// Overrides of cargo's `dev` profile. Cargo caches the build for each one separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Profile {
     /// For a few runs per build: the crates that a patch makes cargo rebuild are not optimized.

@@ -11,10 +11,10 @@ pub(crate) fn say(text: &str) {
     let _ = writeln!(anstream::stderr(), "{text}");
 }
 
-/// The first few names, and the number of others.
+/// The first few names, and a count of the rest.
 pub(crate) fn shortened(names: &[impl AsRef<str>]) -> String {
     let shown: Vec<&str> = names.iter().take(NAMES_SHOWN).map(AsRef::as_ref).collect();
-    // Some names are `Müller, Jörg`.
+    // Names may contain commas, as in `Müller, Jörg`.
     let shown = shown.join(if shown.iter().any(|name| name.contains(',')) { "; " } else { ", " });
     match names.len().saturating_sub(NAMES_SHOWN) {
         0 => shown,

@@ -81,8 +81,8 @@ impl WorkTree {
         Ok(WorkTree { original, copy: Kit::at(folder.join("work"), folder.join("target")), _lock: lock })
     }
 
-    /// Another work tree of the same kit, to build in parallel. It relies on the lock of this one, and starts as a copy of
-    /// it, so that the dependencies are not built again.
+    /// Creates another work tree for parallel builds. It shares this tree's lock, and starts as a copy of this tree, so
+    /// that the dependencies are not rebuilt.
     pub(crate) fn replica(&self, number: usize) -> Result<WorkTree, Error> {
         let folder = self.copy.root().with_file_name(format!("replica-{number}"));
         if !folder.exists() {
@@ -165,7 +165,7 @@ impl WorkTree {
     }
 }
 
-/// Reads the files of a kit, except some files and folders. They are keyed by their path in it.
+/// Reads a kit's files, keyed by relative path, except the files and folders in `without`.
 pub(crate) fn read_kit(kit: &Kit, without: &[PathBuf]) -> Result<BTreeMap<PathBuf, Vec<u8>>, Error> {
     let path_in_kit = |path: &Path| path.strip_prefix(kit.root()).expect("it is in the kit").to_owned();
     let is_part = |path: &Path| {
@@ -272,7 +272,7 @@ fn write_if_different(path: &Path, content: &[u8]) -> Result<(), Error> {
     fs::write(path, content).map_err(|error| Error::file("write", path, &error))
 }
 
-/// Removes everything unwanted from a folder, and the folders that this leaves empty.
+/// Removes all unwanted files from a folder, and any subfolders that become empty.
 fn remove_unwanted(root: &Path, wanted: &BTreeMap<&Path, &[u8]>) -> Result<(), Error> {
     for entry in below(root).contents_first(true) {
         let entry = readable(entry)?;

@@ -33,7 +33,7 @@ fn handouts() -> PathBuf {
 /// The folders of the chapters in English and in Chinese.
 const LANGUAGES: [&str; 2] = ["src", "src/zh"];
 
-/// The texts of the English chapters, by the names of their files.
+/// The text of each English chapter, by file name.
 fn chapters() -> BTreeMap<String, String> {
     chapters_in(LANGUAGES[0])
 }
@@ -115,7 +115,7 @@ fn no_paragraph_is_cut_by_a_mark() {
     }
 }
 
-/// Bold text may not end with a punctuation mark if a letter follows, and Chinese has letters everywhere.
+/// In Markdown, bold text cannot end in punctuation if a letter follows, and Chinese has no spaces between words.
 #[test]
 fn chinese_text_shows_no_stars() {
     for (name, text) in chapters_in(LANGUAGES[1]) {

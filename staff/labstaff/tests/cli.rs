@@ -1,4 +1,4 @@
-//! `cargo lab` as teachers see it: grading a class, and making student kits.
+//! `cargo lab` as instructors use it: grading a class, and building student kits.
 
 #[path = "../../../tools/lab/tests/support/mod.rs"]
 mod support;
@@ -107,7 +107,7 @@ fn a_student_kit_has_what_students_need_and_nothing_of_the_staffs() {
         "students begin with the skeleton"
     );
     assert!(read(&kit.join("README.md")).contains("labraft/src/raft.rs`, the only file you edit in lab 2"));
-    // The list of files is the student kit's own.
+    // The student kit has its own file list.
     let output = lab_in(&kit, &["doctor"]).output().expect("the command can be run");
     assert_eq!(code(&output), 0, "{}", String::from_utf8_lossy(&output.stdout));
 }

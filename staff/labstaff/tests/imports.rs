@@ -24,7 +24,7 @@ fn kit() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the package is in the kit").into()
 }
 
-/// The crates of the workspace, by the names of their folders. Parsing them takes seconds, so the tests share the result.
+/// The workspace's crates, by folder name. Parsing them takes seconds, so the tests share the result.
 static CRATES: LazyLock<BTreeMap<String, Crate>> = LazyLock::new(crates);
 
 fn crates() -> BTreeMap<String, Crate> {
@@ -95,7 +95,7 @@ fn nothing_names_what_the_architecture_keeps_from_it() {
         for forbidden in quoted {
             rules += 1;
             for module in &inside {
-                // A single name in code may be a variable.
+                // A single-segment path may be a variable.
                 let named = module.named.iter().find(|path| path.len() > 1 && path[0] == forbidden);
                 assert!(named.is_none(), "{} names {named:?}; {line}", module.file.display());
             }

@@ -52,7 +52,7 @@ fn a_submission_is_read_from_its_archive() {
     assert_eq!(files.iter().map(lines).sum::<usize>(), LINES);
 }
 
-/// The lines of the three files in the archive.
+/// The total line count of the three files in the archive.
 const LINES: usize = 637;
 
 #[test]

@@ -39,7 +39,7 @@ const LEFT_OUT: [&str; 7] = [
     "tools/labnode/tests",
 ];
 
-/// Files that the leak check skips, because its words mean something else there: licences and the lock file.
+/// Files that the leak check skips, because the banned words mean something else there: licences and the lock file.
 const NOT_READ: [&str; 3] = ["Cargo.lock", "LICENSE-APACHE", "LICENSE-MIT"];
 
 /// The files that only student kits have.
@@ -53,7 +53,7 @@ const OF_STUDENT_KITS: [(&str, &str); 4] = [
 /// The path of the catalogue in a kit.
 const CATALOG: &str = "tests/catalog.toml";
 
-/// The folder of the texts that only student kits have, in the staff's kit.
+/// The folder in the staff's kit with the texts that only student kits have.
 const TEXTS: &str = "staff/labrelease/src/student_kit/texts";
 
 /// The README's placeholder for the first steps.
@@ -160,7 +160,7 @@ fn listed(manifest: &str) -> Result<&str, String> {
     Ok(rest.ok_or("Cargo.toml has no line `members = [`")?.0)
 }
 
-/// The folders of the members in such a list. A trailing `*` matches any suffix.
+/// The folders of the members in a `members` list. A trailing `*` matches any suffix.
 fn members(root: &Path, list: &str) -> Result<Vec<String>, String> {
     let mut members = Vec::new();
     for member in list.split('"').skip(1).step_by(2) {

@@ -36,10 +36,10 @@ struct Job<'a> {
     overlay: Overlay,
 }
 
-/// Jobs that one work tree runs in a row.
+/// Jobs that one work tree runs consecutively.
 struct Group<'a> {
     jobs: Vec<Job<'a>>,
-    /// The build that they share, if there are several.
+    /// Their shared build, if the group has several jobs.
     bundle: Option<Overlay>,
 }
 
@@ -159,7 +159,7 @@ impl Batch<'_> {
             }
         }
         for mut jobs in queues.into_values() {
-            // Consecutive builds of one stage recompile the least.
+            // Sorting by stage minimizes recompilation.
             jobs.sort_by_cached_key(|job| match job.subject {
                 Subject::Bug(bug) => (false, bug.stage.clone()),
                 Subject::Step(_) => (false, steps::stage_of(&job.subject.id()).to_owned()),

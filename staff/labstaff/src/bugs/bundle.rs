@@ -25,7 +25,7 @@ pub(super) struct Member {
 }
 
 impl Member {
-    /// The Raft that `overlay` makes of the kit's `files`. `None` if the overlay also changes something else, or if
+    /// The Raft that results from applying `overlay` to `files`. `None` if the overlay also changes other code, or if
     /// `name` cannot be part of a module's name.
     pub(super) fn of(name: &str, files: &BTreeMap<PathBuf, Vec<u8>>, overlay: &Overlay) -> Option<Member> {
         let is_identifier = name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');

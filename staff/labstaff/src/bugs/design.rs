@@ -1,6 +1,6 @@
 //! Designs: folders of students' files, such as a `raft.rs`, that replace those of the reference.
 //!
-//! They go into the reference's folder, so that all bugs and variants are built with the same features and share a build.
+//! The files go into the reference's folder, so that all bugs and variants use the same features and share a build.
 
 use std::path::{Path, PathBuf};
 

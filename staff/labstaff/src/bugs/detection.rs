@@ -1,4 +1,4 @@
-//! Grades a bug like a student's work, and determines which tests detect it.
+//! Grades a bug like a submission, and determines which tests detect it.
 
 use lab::Error;
 use lab::build::Binaries;

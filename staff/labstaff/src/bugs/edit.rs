@@ -17,7 +17,7 @@ use super::selection::{Selection, Subject};
 ///
 /// # Errors
 ///
-/// If one does not, or if there is no patch at all.
+/// If a patch fails these checks, or if no patch is selected.
 pub(crate) fn check(catalog: &Catalog, kit: &Kit, selection: &Selection) -> Result<(), Error> {
     let patches = patches(selection)?.len();
     let mut broken = 0;
@@ -63,7 +63,7 @@ pub(crate) fn export(kit: &Kit, selection: &Selection, folder: &Path) -> Result<
 /// If these files cannot be read, or if one of them is new.
 pub(crate) fn import(kit: &Kit, selection: &Selection, folder: &Path) -> Result<(), Error> {
     let mut patches = patches(selection)?;
-    // A patch is written against its base, which must be up to date by then.
+    // A patch is written against its base, so the base must be rewritten first.
     patches.sort_by_cached_key(|(_, patch)| patch.bases().map_or(0, |bases| bases.len()));
     for (subject, patch) in patches {
         let edited = editable(kit, &patch, &folder.join(subject.id()))?;

@@ -147,7 +147,7 @@ impl Grader<'_> {
         Ok(outcome)
     }
 
-    /// If traces were requested, writes those of the first run that caught a bug and of the run whose report is kept.
+    /// If traces were requested, writes them for the first run that caught a bug and for the run whose report is kept.
     fn write_traces(&self, bug: &Bug, detection: &Detection, grades: &Grades) -> Result<(), Error> {
         let Some(folder) = &self.options.traces else { return Ok(()) };
         for grade in &grades.0 {

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) struct Outcome {
-    /// True if a bug was caught, or if a variant or step passed the tests that it should.
+    /// True if a bug was caught, or if a variant or step passed the expected tests.
     pub(super) is_expected: bool,
     pub(super) summary: String,
     /// Failure reports to print below the summary.

@@ -48,7 +48,7 @@ pub(super) fn outcome(
     let mut proven: Vec<&Test> = Vec::new();
     for first in (0..ranges).map(|range| range * seeds + 1) {
         let mut caught = Vec::new();
-        // Most bugs are caught on the first seed, by the tests that caught them before. That saves all other runs.
+        // Most bugs are caught on the first seed by the tests that caught them before, so try those first.
         let mut attempts = vec![(&proven[..], first), (tests, first), (tests, first + seeds - 1)];
         attempts.dedup_by_key(|(tests, last)| (tests.len(), *last));
         for (tests, last) in attempts {

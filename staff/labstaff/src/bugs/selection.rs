@@ -87,7 +87,7 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
-    /// Selects subjects by id or by group; all of them without `names`. Of these, a shard takes every Nth.
+    /// Selects subjects by id or by group, or all subjects if `names` is empty. A shard takes every Nth of them.
     ///
     /// # Errors
     ///

@@ -53,7 +53,7 @@ pub(super) fn outcome(step: &Patch, builder: &Builder<'_>, seeds: Option<u64>) -
 enum Goal {
     /// After this task of a stage, exactly the checkpoints of this and earlier tasks pass.
     Task { stage: String, task: u32 },
-    /// All tests of these stages pass, whatever later stages still lack.
+    /// All tests of these stages pass, even when later stages are incomplete.
     Complete { stages: Vec<String> },
 }
 

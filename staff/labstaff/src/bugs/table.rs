@@ -57,7 +57,7 @@ pub(super) fn recorded_tests(kit: &Kit) -> BTreeMap<String, String> {
     rows.filter_map(|(id, row)| Some((id, row.split('`').nth(1)?.to_owned()))).collect()
 }
 
-/// The content of one of the two files; empty before it is first written.
+/// The content of `TABLE.md` or `REPORTS.md`; empty if the file does not exist yet.
 fn read(kit: &Kit, name: &str) -> String {
     fs::read_to_string(kit.root().join(BUGS).join(name)).unwrap_or_default()
 }
@@ -68,7 +68,7 @@ const ROW: &str = "| ";
 /// The start of an example, before the bug's id.
 const EXAMPLE: &str = "\n## ";
 
-/// The entries of such a file, by the bugs' ids.
+/// Parses the entries of `TABLE.md` or `REPORTS.md`, keyed by bug id.
 fn entries_of(text: &str, begin: &str) -> BTreeMap<String, String> {
     let separator = format!("\n{begin}");
     let entries = text.split(&separator).skip(1).map(|entry| {

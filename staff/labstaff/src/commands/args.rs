@@ -1,4 +1,4 @@
-//! The command line: that of the student kit, plus commands and options that need the reference.
+//! The command line: the student kit's commands, plus commands and options that need the reference.
 
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Subcommand};
@@ -95,7 +95,7 @@ pub(crate) enum StaffCommand {
     /// Grade every submission in a folder.
     #[command(long_about = grade::HELP)]
     Grade(GradeArguments),
-    /// Combine the results of a class that was graded in parts.
+    /// Combine the results of a class that was graded in shards.
     #[command(long_about = collect::HELP)]
     Collect(CollectArguments),
     /// Print results in the format of Gradescope, PrairieLearn, Classroom 50, Canvas, JUnit or a spreadsheet.
@@ -104,7 +104,7 @@ pub(crate) enum StaffCommand {
     /// Prepare a class's submissions for a plagiarism detector.
     #[command(long_about = similar::HELP)]
     Similar(SimilarArguments),
-    /// Run many seeds, in parts that can run on several machines.
+    /// Run many seeds, in shards that can run on several machines.
     #[command(long_about = sweep::HELP)]
     Sweep(SweepArguments),
     /// Write a student kit into a new folder, or as an archive.

@@ -13,9 +13,9 @@ use crate::submissions::results;
 
 /// The text of `cargo lab collect --help`.
 pub(crate) const HELP: &str = "\
-Combine the results of a class that was graded in parts.
+Combine the results of a class that was graded in shards.
 
-`cargo lab grade DIR --shard 3/16 --out OUT` grades the third of sixteen parts. Once all parts are done, this command \
+`cargo lab grade DIR --shard 3/16 --out OUT` grades the third of sixteen shards. Once all shards are done, this command \
 writes grades.json into OUT and prints the table, just as a single run would. If results are missing, it lists them \
 with their shards, and writes nothing. Rerun those shards: submissions that already have results are skipped.
 

@@ -1,7 +1,7 @@
 //! `cargo lab sweep`: runs many seeds, on one machine or on many.
 //!
-//! Each part writes one file when it is done, and `cargo lab collect` combines them. A part that is run twice writes the
-//! same file again.
+//! Each shard writes one file when it is done, and `cargo lab collect` combines them. A shard that is run twice writes
+//! the same file again.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -27,15 +27,16 @@ use crate::work_tree::read_kit;
 
 /// The text of `cargo lab sweep --help`.
 pub(crate) const HELP: &str = "\
-Run many seeds against a Raft and its service, in parts that can be distributed across machines.
+Run many seeds against a Raft and its service, in shards that can be distributed across machines.
 
   cargo lab sweep --solution --seeds 1000000 --shard 3/50 --out OUT
-runs the third of fifty parts, seeds 40001 to 60000 of every test, and writes OUT/sweep-3.json. Afterwards, \
-`cargo lab collect OUT` lists the seeds that failed, or the parts that are missing. A test stops at its first failure in \
-each part. `staff/labstaff/engines/slurm.sh` shows how to launch the parts of a class; a sweep is launched the same way.
+runs the third of fifty shards, seeds 40001 to 60000 of every test, and writes OUT/sweep-3.json. Afterwards, \
+`cargo lab collect OUT` lists the seeds that failed, or the shards that are missing. A test stops at its first failure \
+in each shard. `staff/labstaff/engines/slurm.sh` shows how to launch the shards of a class; a sweep is launched the \
+same way.
 
-Parts of 200 seeds or more use an optimized build, which compiles more slowly and runs faster. After an interruption, \
---resume skips the tests that passed, unless the code has changed. Parts with --variant that share a target folder run \
+Shards of 200 seeds or more use an optimized build, which compiles more slowly and runs faster. After an interruption, \
+--resume skips the tests that passed, unless the code has changed. Shards with --variant that share a target folder run \
 one at a time.
 
 Exit codes: 0 every seed passed; 1 some seeds failed; 2 usage error; 3 the kit itself failed; 4 interrupted.";
@@ -45,10 +46,10 @@ pub(crate) struct SweepArguments {
     /// Stages (2a) or tests (2a::initial_election); all required stages by default.
     #[arg(value_name = "STAGE or ID")]
     names: Vec<String>,
-    /// Run seeds 1 to N, in total across all parts.
+    /// Run seeds 1 to N, in total across all shards.
     #[arg(long, value_name = "N", allow_negative_numbers = true, value_parser = parse_count)]
     seeds: u64,
-    /// Run only one of N parts, such as 3/50.
+    /// Run only one of N shards, such as 3/50.
     #[arg(long, value_name = "K/N")]
     shard: Option<Shard>,
     /// The folder for the results.
@@ -64,7 +65,7 @@ pub(crate) struct SweepArguments {
     which: WhichCode,
 }
 
-/// The result of one part.
+/// The result of one shard.
 #[derive(Debug, Deserialize, Serialize)]
 struct Part {
     shard: usize,
@@ -83,11 +84,11 @@ struct Failed {
     summary: String,
 }
 
-/// Runs a part. Returns true if every seed passed.
+/// Runs a shard. Returns true if every seed passed.
 pub(crate) fn sweep(catalog: &Catalog, kit: &Kit, arguments: &SweepArguments) -> Result<bool, Error> {
     let shard = arguments.shard.unwrap_or(Shard::WHOLE);
     let Some(seeds) = part_of(arguments.seeds, shard) else {
-        return Err(Error::Usage(format!("{} seeds are not enough for {} parts", arguments.seeds, shard.of)));
+        return Err(Error::Usage(format!("{} seeds are not enough for {} shards", arguments.seeds, shard.of)));
     };
     let (names, profile) = (&arguments.names, Profile::for_seeds(seeds.count()));
     let (tests, failures) = if let Some(name) = &arguments.variant {
@@ -153,7 +154,7 @@ fn run_tests(
     recorded.map(|()| grades.0)
 }
 
-/// Combines the parts in a folder. Returns `None` if there are none, and otherwise whether every seed passed.
+/// Combines the shards in a folder. Returns `None` if there are none, and otherwise whether every seed passed.
 pub(crate) fn collect(out: &Path) -> Result<Option<bool>, Error> {
     let mut parts: Vec<Part> = Vec::new();
     for entry in fs::read_dir(out).into_iter().flatten().flatten() {
@@ -170,14 +171,14 @@ pub(crate) fn collect(out: &Path) -> Result<Option<bool>, Error> {
     parts.sort_by_key(|part| part.shard);
     let Some(first) = parts.first() else { return Ok(None) };
     if parts.iter().any(|part| part.of != first.of) {
-        return Err(Error::Usage("the parts in this folder belong to different sweeps".into()));
+        return Err(Error::Usage("the shards in this folder belong to different sweeps".into()));
     }
     let missing: Vec<String> = (1..=first.of)
         .filter(|shard| parts.iter().all(|part| part.shard != *shard))
         .map(|shard| shard.to_string())
         .collect();
     if !missing.is_empty() {
-        return Err(Error::Kit(format!("some of the {} parts are missing: {}", first.of, missing.join(","))));
+        return Err(Error::Kit(format!("some of the {} shards are missing: {}", first.of, missing.join(","))));
     }
     tell(&parts);
     Ok(Some(parts.iter().all(|part| part.failures.is_empty())))
@@ -195,7 +196,7 @@ fn tell(parts: &[Part]) {
     put(format_args!("{seeds} seeds of {tests} tests, {} failures\n", failures.len()));
 }
 
-/// The seeds of a part. All parts have the same size, except the last. `None` if no seeds are left for it.
+/// The seeds of a shard. All shards have the same size, except the last. `None` if no seeds are left for it.
 fn part_of(seeds: u64, shard: Shard) -> Option<SeedRange> {
     let (number, of) = (shard.number as u64, shard.of as u64);
     let each = seeds.div_ceil(of);

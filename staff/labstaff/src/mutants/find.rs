@@ -50,7 +50,7 @@ pub(super) struct Finder<'a> {
     first: usize,
 }
 
-/// Finds the mutants of a file. The first gets the number `first`.
+/// Finds the mutants of a file, and numbers them starting at `first`.
 pub(super) fn find<'a>(
     file: &'a str,
     source: &'a str,

@@ -1,4 +1,4 @@
-//! Grades mutants like students' work.
+//! Grades mutants like submissions.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

@@ -51,7 +51,7 @@ pub(super) enum Verdict {
         test: String,
         summary: String,
     },
-    /// It passed, as it should: it is as correct as the reference.
+    /// It passed as expected, because it is as correct as the reference.
     Equivalent,
     Survived,
 }

@@ -123,7 +123,7 @@ fn mutant(number: u32) -> bool {{
         Guard::Foreign(held) => (held, "labrpc::sync::Condvar::new().wait_for(state, span)"),
         Guard::Untracked => return switch,
     };
-    // The delay is less than a heartbeat may be late, and usually short, so that it does not slow the server down.
+    // The delay stays within the slack allowed for heartbeats, and is usually short so as not to slow the server.
     let open = format!(
         "
 fn open(state: &mut {held}) {{

@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::mutant::Mutant;
 
-/// The file of the reasons, in the kit.
+/// The path in the kit of the file that lists the reasons.
 pub(super) const REASONS: &str = "staff/bugs/mutants.toml";
 
 /// The mutants that the tests are not expected to catch.

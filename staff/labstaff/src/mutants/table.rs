@@ -19,7 +19,7 @@ like a student's work. *Equivalent* mutants are as correct as the reference; `mu
 
 ";
 
-/// The table of some mutants' verdicts.
+/// Formats the verdicts on these mutants as a table.
 pub(super) fn table(results: &[(&Mutant, Verdict)]) -> String {
     let mut text = String::from(
         "| change | mutants | equivalent | caught on seed 1 | by seed 5 | by seed 20 | not caught |\n\

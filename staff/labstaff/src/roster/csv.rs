@@ -62,7 +62,7 @@ impl Table {
             .then_some("this file is not Unicode; it was read as Western European (Windows-1252)")
     }
 
-    /// The file's content, in the form in which it was read.
+    /// Serializes the table in its original dialect and encoding.
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
         let mut text = String::new();
         if self.names_separator {
@@ -117,7 +117,7 @@ fn separator_of(text: &str) -> char {
         });
         found.count()
     };
-    // The last one wins a tie.
+    // On a tie, the last separator wins.
     ['\t', ';', ','].into_iter().max_by_key(|&separator| count(separator)).unwrap_or(',')
 }
 

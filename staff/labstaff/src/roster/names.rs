@@ -98,7 +98,7 @@ impl Roster {
         let all =
             |fits: &dyn Fn(&Person) -> bool| self.0.iter().filter(|person| fits(person)).collect::<Vec<_>>();
         let both = all(&|person| person.has_id_of(&author) && person.has_name_of(&author));
-        // `Lee, Kim` is not `Kim, Lee`, though the same words may mean either.
+        // Prefer an exact match: `Lee, Kim` and `Kim, Lee` have the same words, but may be different people.
         let exact = all(&|person| person.has_id_of(&author) || person.cells.contains(&author.plain));
         let fitting = match (&both[..], &exact[..]) {
             ([_], _) => both,
@@ -195,7 +195,7 @@ fn is_number(text: &str) -> bool {
 /// Normalizes a text: whitespace, case, Unicode form and number format.
 pub(crate) fn plain(text: &str) -> String {
     let plain: String = text.trim().nfkc().flat_map(char::to_lowercase).collect();
-    // Spreadsheets drop zeros at the start of a number, and may add a fraction.
+    // Spreadsheets drop leading zeros, and may append a decimal part.
     let whole = [".0", ",0"].iter().find_map(|end| plain.strip_suffix(end)).unwrap_or(&plain);
     if !is_number(whole) {
         return plain;
@@ -293,7 +293,7 @@ mod tests {
         }
         assert_eq!(class.row_of("astromidali_125_9_raft"), Ok(2));
         assert_eq!(class.row_of("eve"), Err(MatchError::Missing));
-        // The number is Moodle's own.
+        // The number is Moodle's internal ID.
         assert_eq!(class.row_of("Eve_123_assignsubmission_file"), Err(MatchError::Missing));
     }
 

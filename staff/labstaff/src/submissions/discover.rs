@@ -90,7 +90,7 @@ pub(crate) fn submissions_in(folder: &Path) -> Result<Vec<(String, Location)>, E
         } else if !kind.is_file() || name.starts_with('.') {
             others.push(name);
         } else if let Some(CanvasFile { author, id, .. }) = CanvasFile::of(&name) {
-            // Canvas puts the files of all students side by side.
+            // Canvas puts all students' files in one folder.
             authors.entry((author.into(), id.into())).or_default().push(place);
         } else if let Some(stem) = unpack::name_of(&name) {
             add(checked(stem.into(), &place)?, Location::Archive(place))?;
@@ -204,7 +204,7 @@ mod tests {
         lab::os::archive::gzip(&lab::os::archive::tar(&files.into()))
     }
 
-    /// Canvas leaves out everything but letters.
+    /// Canvas strips everything but letters from a name.
     fn canvas_name(last: &str, first: &str) -> String {
         format!("{last}{first}").to_lowercase().chars().filter(|letter| letter.is_alphanumeric()).collect()
     }

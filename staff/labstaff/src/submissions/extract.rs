@@ -26,7 +26,7 @@ pub(crate) const SIZE_MAX: u64 = 1 << 20;
 /// The maximum number of files to take, and of ignored files to list.
 const FILES_MAX: usize = 500;
 
-/// The depth to which folders are searched, and the number of folders in which a submission may be wrapped.
+/// The maximum search depth, and the maximum number of wrapper folders around a submission.
 const DEPTH_MAX: usize = 16;
 
 /// Folders that are never searched: build output, Git data, and archiver metadata.
@@ -148,7 +148,7 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// The folder at `path` under `base`, unless a folder on the way is missing or a link.
+    /// The folder at `path` under `base`, unless a path component is missing or is a link.
     fn descend(&mut self, base: &Path, path: &str) -> Result<Option<PathBuf>, Error> {
         let mut place = base.to_owned();
         for part in path.split('/') {
@@ -283,7 +283,7 @@ fn is_of_the_kit(kit: &Kit, base: &Path, file: &Path) -> Result<bool, Error> {
         .is_ok_and(|content| content == own || for_students(&own).is_ok_and(|own| content == own)))
 }
 
-/// The folders in these folders, without those that are never searched.
+/// The subfolders of these folders, except those that are never searched.
 fn folders_in(folders: &[PathBuf]) -> Result<Vec<PathBuf>, Error> {
     let mut found = Vec::new();
     for folder in folders {

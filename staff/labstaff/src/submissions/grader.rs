@@ -61,7 +61,7 @@ pub(crate) struct Grader<'a> {
     catalog: &'a Catalog,
     tree: WorkTree,
     pub(crate) tests: Vec<&'a Test>,
-    /// The code to grade: a submission's own, or a part of it on the reference.
+    /// The code to grade: the whole submission, or only its higher labs on top of the reference.
     code: Code,
     plan: &'a Plan,
     secret: Secret,
@@ -233,7 +233,7 @@ impl<'a> Grader<'a> {
         let mut errors = String::new();
         let kit = self.place.as_ref().expect("the kit is built first");
         let built = match self.build(kit, tests, &mut errors) {
-            // If the submission is the cause, the error occurs again.
+            // Retry once: if the submission is the cause, the error recurs.
             Err(Error::CompilerEnded { is_certain: false, .. }) => self.build(kit, tests, &mut errors),
             built => built,
         };
@@ -351,7 +351,7 @@ fn as_far_as_built(
     }
 }
 
-/// The shares of seeds that tests passed, by their ids.
+/// The share of seeds that each test passed, by test id.
 type Shares = BTreeMap<String, Share>;
 
 /// A test's results on all its seeds.

@@ -23,7 +23,7 @@ pub(crate) struct LateDays(Vec<Vec<String>>);
 pub(crate) struct HandedIn {
     /// Days after the deadline; a partial day counts as one.
     pub(crate) days_late: u32,
-    /// The number of times that the student has handed in, this one included.
+    /// The number of times that the student has submitted, including this attempt.
     pub(crate) attempts: u32,
 }
 

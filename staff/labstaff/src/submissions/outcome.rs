@@ -1,4 +1,4 @@
-//! The outcome of a submission: graded, or why not.
+//! The outcome of a submission: its grades, or the reason why it was not graded.
 
 use std::path::PathBuf;
 

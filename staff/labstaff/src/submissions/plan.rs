@@ -1,4 +1,4 @@
-//! The submissions of a class, and the parts in which it is graded: the file `class.json` in the results folder.
+//! A class's submissions, and the shards in which they are graded: the file `class.json` in the results folder.
 //!
 //! Every run of `cargo lab grade` writes it. `cargo lab collect` uses it to find missing results.
 
@@ -19,11 +19,11 @@ pub(crate) const PLAN: &str = "class";
 /// What all shards of a class have in common.
 #[derive(Debug, Default, PartialEq, Deserialize, Serialize)]
 pub(crate) struct Plan {
-    /// The number of seeds of each test, if it is not the catalogue's.
+    /// The number of seeds per test, if it overrides the catalogue.
     pub(crate) seeds: Option<u64>,
-    /// The number of hidden seeds of each test.
+    /// The number of hidden seeds per test.
     pub(crate) hidden_seeds: u64,
-    /// The number of parts.
+    /// The number of shards.
     pub(crate) shards: usize,
     /// The names of all submissions, in order.
     pub(crate) submissions: Vec<String>,
@@ -59,12 +59,12 @@ impl Plan {
     }
 }
 
-/// One part of a class or of a sweep.
+/// One shard of a class or of a sweep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Shard {
-    /// Its number, from 1.
+    /// The shard number, starting at 1.
     pub(crate) number: usize,
-    /// The total number of parts.
+    /// The total number of shards.
     pub(crate) of: usize,
 }
 

@@ -19,7 +19,7 @@ pub(crate) struct Report {
     pub(crate) name: String,
     pub(crate) status: Status,
     note: String,
-    /// `None` if the kit failed: that is not the same as no points.
+    /// `None` if the kit failed, which is different from zero points.
     pub(crate) points: Option<u32>,
     /// The percentage of points that was deducted, and why.
     #[serde(default)]
@@ -169,7 +169,7 @@ impl Report {
         out_of(self.points, self.max_points)
     }
 
-    /// False if the kit or the machine failed, so that it has to be graded again.
+    /// False if the kit or the machine failed, so the submission must be regraded.
     pub(crate) fn is_final(&self) -> bool {
         self.status != Status::KitTrouble
     }
@@ -235,7 +235,7 @@ fn has_unwritten_raft(grades: &Grades) -> bool {
     failures.any(|failure| failure.class == Class::NotStarted && failure.summary.contains("labraft"))
 }
 
-/// A note of a few words.
+/// A short note on the outcome.
 fn note(submission: &Submission, outcome: &SubmissionOutcome) -> String {
     match outcome {
         SubmissionOutcome::Graded { grades, not_built, changed, .. } => {

@@ -78,7 +78,7 @@ pub(crate) fn finish(
     }
 }
 
-/// Writes the files of a submission, its page, and up to `pages` pages that show why its tests failed.
+/// Writes a submission's result files, its feedback page, and up to `pages` diagrams of its failures.
 pub(crate) fn write(
     out: &Path,
     name: &str,

@@ -82,7 +82,7 @@ pub(crate) fn show(catalog: &Catalog, reports: &[Report], out: &Path) {
     put(format_args!("\n{}. The results are in {}\n", counts.join("; "), near(out).display()));
 }
 
-/// The names of submissions whose graded files are equal.
+/// The names of submissions whose graded files are identical.
 fn equal(reports: &[Report]) -> Vec<Vec<&str>> {
     let mut names: BTreeMap<Vec<(&str, &str)>, Vec<&str>> = BTreeMap::new();
     for report in reports.iter().filter(|report| !report.files.is_empty()) {

@@ -77,13 +77,13 @@ pub(crate) fn unpack(archive: &Path) -> Result<(TempDir, Vec<Ignored>), Error> {
     Ok((folder, refused))
 }
 
-/// The entries of a `.tar.gz`, or why there are none.
+/// The entries of a `.tar.gz`, or the reason why it cannot be unpacked.
 fn unpack_tar(file: File) -> Result<Vec<Entry>, &'static str> {
     let bytes = within(GzDecoder::new(file), SIZE_MAX)?;
     untar(&bytes).map_err(|_| DAMAGED)
 }
 
-/// The entries of a `.zip`, or why there are none.
+/// The entries of a `.zip`, or the reason why it cannot be unpacked.
 fn unzip(file: File) -> Result<Vec<Entry>, &'static str> {
     let mut archive = ZipArchive::new(file).map_err(|_| DAMAGED)?;
     let (mut entries, mut room) = (Vec::new(), SIZE_MAX);
@@ -102,7 +102,7 @@ fn unzip(file: File) -> Result<Vec<Entry>, &'static str> {
     Ok(entries)
 }
 
-/// Reads all of `packed` if that is at most `room` bytes, whatever size it claims.
+/// Reads `packed`, and fails if it exceeds `room` bytes, regardless of its declared size.
 fn within(packed: impl Read, room: u64) -> Result<Vec<u8>, &'static str> {
     let mut bytes = Vec::new();
     packed.take(room + 1).read_to_end(&mut bytes).map_err(|_| DAMAGED)?;
@@ -126,7 +126,7 @@ mod tests {
 
     use super::*;
 
-    /// Packs files that contain an `x`, whatever their paths are.
+    /// Packs a file containing `x` at each path, without validating the paths.
     fn pack(archive: &Path, paths: &[&str]) {
         let packed = GzEncoder::new(File::create(archive).unwrap(), Compression::default());
         let mut archive = tar::Builder::new(packed);

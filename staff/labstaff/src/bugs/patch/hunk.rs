@@ -13,7 +13,7 @@ pub(super) struct Rejection {
 }
 
 struct Hunk<'a> {
-    /// The line of its `@@`.
+    /// The line number of its `@@` header.
     line: usize,
     anchor: &'a str,
     /// The context and the removed lines.

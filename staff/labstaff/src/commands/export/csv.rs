@@ -29,7 +29,7 @@ pub(super) fn csv(class: &[Graded]) -> String {
     text
 }
 
-/// A cell that no spreadsheet interprets as a formula, whatever it contains.
+/// Escapes a cell so that spreadsheets never interpret it as a formula.
 fn escape_formula(cell: &str) -> String {
     if cell.starts_with(['=', '+', '-', '@', '\t', '\r']) { format!("'{cell}") } else { cell.into() }
 }

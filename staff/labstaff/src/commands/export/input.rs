@@ -61,7 +61,7 @@ struct Named {
     name: String,
 }
 
-/// Reads the results of the submission called `name`, or of all.
+/// Reads the results of the submission called `name`, or of all submissions.
 pub(super) fn read_all(out: &Path, name: Option<&str>) -> Result<Vec<Graded>, Error> {
     if let Some(name) = name {
         return Ok(vec![read(out, name)?]);

@@ -29,7 +29,7 @@ fn test(test: &TestResult, room: usize) -> Value {
     })
 }
 
-/// Truncates a text to fit into `room` bytes, even if each newline is escaped as two.
+/// Truncates a text to fit into `room` bytes, even when each newline is escaped as two bytes.
 fn clipped(text: &str, room: usize) -> String {
     let room = room / 2;
     if text.len() <= room {

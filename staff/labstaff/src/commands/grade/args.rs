@@ -77,7 +77,7 @@ pub(crate) struct GradeArguments {
     /// reuse it until you pass another.
     #[arg(long, value_name = "FILE")]
     pub(crate) metadata: Option<PathBuf>,
-    /// Grade only one of N parts of the class, such as 3/16. `cargo lab collect` combines them.
+    /// Grade only one of N shards of the class, such as 3/16. `cargo lab collect` combines them.
     #[arg(long, value_name = "K/N")]
     pub(crate) shard: Option<Shard>,
     /// Grade only this submission, and keep the results and the late days of the others.
@@ -116,7 +116,7 @@ impl GradeArguments {
         words.join(" ")
     }
 
-    /// The code to grade: a submission's own, or a part of it on the reference.
+    /// The code to grade: the whole submission, or only its higher labs on top of the reference.
     pub(crate) fn code(&self) -> Code {
         code(false, self.raft, self.kv)
     }

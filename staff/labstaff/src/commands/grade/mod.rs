@@ -27,7 +27,7 @@ use crate::work_tree::WorkTree;
 
 pub(crate) use self::args::{GradeArguments, HELP};
 
-/// Grades a class, or a part of it.
+/// Grades a class, or one shard of it.
 pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> Result<(), Error> {
     let code = arguments.code();
     let tests = code::select(catalog, code, &arguments.names)?;
@@ -169,7 +169,7 @@ fn find_submission(only: &str, names: &[String]) -> Result<String, Error> {
     }
 }
 
-/// The progress of the grading, and an estimate of the remaining time.
+/// Grading progress, and an estimate of the remaining time.
 struct Eta {
     count: usize,
     /// Submissions with results from an earlier run.

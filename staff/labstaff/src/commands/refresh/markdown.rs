@@ -67,7 +67,7 @@ impl Block {
         }
     }
 
-    /// False for code and comments, and for the keys above hints: these are the same in every language.
+    /// False for code, comments and the keys above hints, which are the same in every language.
     pub(super) fn is_in_words(&self) -> bool {
         let is_key =
             self.text.ends_with('[') || self.text.starts_with(['[', ']']) && self.text.ends_with(']');

@@ -41,7 +41,7 @@ pub(super) struct TestRun {
 #[serde(deny_unknown_fields)]
 pub(super) struct Story {
     name: String,
-    /// As for a test.
+    /// The start and end time of the diagram, if there is one.
     picture: Option<[String; 2]>,
 }
 

@@ -99,7 +99,7 @@ impl<'a> Sources<'a> {
     fn lines(&self, places: &str) -> Result<String, Error> {
         let mut lines = 0;
         for place in places.split_whitespace() {
-            // A file is the only entry of its own tree.
+            // If the path is a file, the walk yields only that file.
             for entry in below(&self.kit.root().join(REFERENCE).join(place)).min_depth(0) {
                 let file = readable(entry)?.into_path();
                 if file.is_dir() {
@@ -181,19 +181,19 @@ fn time(milliseconds: f64) -> String {
     if milliseconds >= 1000.0 { format!("{} s", milliseconds / 1000.0) } else { format!("{milliseconds} ms") }
 }
 
-/// Reads a `Duration` in source code.
+/// Parses a `Duration` expression from source code.
 fn milliseconds(value: &str) -> Option<f64> {
     const UNITS: [(&str, f64); 3] = [("secs", 1e3), ("millis", 1.0), ("micros", 1e-3)];
     if value == "Duration::ZERO" {
         return Some(0.0);
     }
-    // The underscores of the source have been removed.
+    // Underscores have already been stripped from `value`.
     let inside = |unit| value.strip_prefix("Duration::from")?.strip_prefix(unit)?.strip_prefix('(');
     let (number, factor) = UNITS.iter().find_map(|(unit, factor)| Some((inside(*unit)?, factor)))?;
     Some(number.trim_end_matches(')').parse::<f64>().ok()? * factor)
 }
 
-/// Separates the thousands of a number.
+/// Formats a number with thousands separators.
 fn grouped(number: f64) -> String {
     let digits = number.to_string();
     match digits.len() {

@@ -16,7 +16,7 @@ use crate::bugs;
 use crate::folder::{below, readable};
 use crate::work_tree::{Overlay, WorkTree};
 
-/// The work of a student who has done nothing.
+/// The work of a student who has not started yet.
 pub(super) const SKELETON: &str = "skeleton";
 
 /// The work of a student who has finished lab 2.
@@ -42,7 +42,7 @@ impl<'a> Student<'a> {
         Student { catalog, kit, tree: None, work: String::new() }
     }
 
-    /// Runs `cargo ARGUMENTS` with some work in the student's files: `skeleton`, `lab-2`, `complete`, a step such as
+    /// Runs `cargo ARGUMENTS` with `work` in the student's files: `skeleton`, `lab-2`, `complete`, a step such as
     /// `2a-4-leader`, or a bug such as `E01`. Returns what it prints.
     ///
     /// # Errors

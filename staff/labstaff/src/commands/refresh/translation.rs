@@ -4,8 +4,8 @@
 //! order. [`RECORD`] has a line for each English paragraph as of its translation, so paragraphs that have changed
 //! since then can be listed.
 //!
-//! The Chinese book is Markdown, not a catalogue of translated messages. So it reads well on a code-hosting site, and
-//! translators are free to phrase whole paragraphs.
+//! The Chinese book is Markdown rather than a message catalogue, so it reads well on a code-hosting site, and
+//! translators are free to rephrase whole paragraphs.
 
 use std::collections::BTreeMap;
 use std::fs;
