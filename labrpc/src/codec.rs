@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 
 use crate::message::Bytes;
 
-/// The error for bytes that do not encode a value of the expected type.
+/// The error returned when bytes do not encode a value of the expected type.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Malformed(String);
 

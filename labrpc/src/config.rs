@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::constants::{DEFAULT_STEP_LIMIT, DEFAULT_TIME_LIMIT, STUCK_AFTER, UNREACHABLE_LAB2};
 
-/// Seeds that are a multiple of this number schedule threads by priority.
+/// Runs whose seed is a multiple of this number use priority scheduling.
 const PRIORITIES_ONE_SEED_IN: u64 = 4;
 
 /// Everything a run depends on. Two runs of the same program with equal configurations are identical.
@@ -31,12 +31,12 @@ pub struct Config {
     pub label: String,
     /// A thread that uses this much CPU time without calling into labrpc is considered stuck.
     pub stuck_after: Duration,
-    /// Makes a `todo!` end only the thread that reaches it, not the whole run. [`Report::unwritten`] lists
-    /// them.
+    /// Makes a `todo!` end only the thread that reaches it, not the whole run. [`Report::unwritten`] lists each
+    /// `todo!` that was reached.
     ///
     /// [`Report::unwritten`]: crate::Report::unwritten
     pub allow_unwritten: bool,
-    /// Destroys threads spawned by a node's code without unwinding them, in crashes and at the end of the run. This
+    /// Destroys threads spawned by a node's code without unwinding them, on a crash and at the end of the run. This
     /// saves up to a fifth of the run time.
     ///
     /// The destructors of such threads do not run, so everything they own leaks. This applies to the first
@@ -90,7 +90,7 @@ pub struct Turn {
 /// How much of a run is recorded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Recording {
-    /// Only the events that an [`Observer`](crate::Observer) always receives.
+    /// Nothing is recorded. An [`Observer`](crate::Observer) receives all events except notes, facts and stalls.
     Off,
     /// The observer also receives notes, facts and stalls, so that it can keep its own record.
     Details,
@@ -103,7 +103,7 @@ pub enum Recording {
 pub enum Schedule {
     /// Every fourth seed uses [`Schedule::Priorities`], the others [`Schedule::Random`].
     BySeed,
-    /// Every choice is random.
+    /// The next thread is chosen at random.
     Random,
     /// The thread with the highest priority runs. Priorities change at a few random moments.
     Priorities,
@@ -114,9 +114,9 @@ pub enum Schedule {
 /// A stalled thread does not run, as if the operating system had descheduled it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stalls {
-    /// On average, one in this many stall points stalls the thread that reaches it. Stall points occur at every
-    /// operation, such as a lock or a send, and also before a disk read, after a save, and after waking from a
-    /// condition variable. An unlock counts as eight.
+    /// On average, a thread stalls at one out of every `one_in` stall points. Stall points occur at every operation,
+    /// such as a lock or a send, and also before a disk read, after a save, and after waking from a condition
+    /// variable. An unlock counts as eight stall points.
     pub one_in: u32,
     /// The duration of a stall, roughly log-uniform: in the range 1 to 16 ms, a stall lasts 1 to 2 ms as often as 8
     /// to 16 ms.

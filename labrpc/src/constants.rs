@@ -33,7 +33,7 @@ pub const UNREACHABLE_LAB3: Range<Duration> = Duration::ZERO..Duration::from_mil
 pub const OPERATION_COST: Duration = Duration::from_nanos(200);
 
 /// The number of operations that a thread can perform without waiting for a timer, a message or a signal: 0.2 s of
-/// virtual time. A thread that exceeds it is busy-waiting.
+/// virtual time. A thread that exceeds this limit is considered to be busy-waiting.
 pub const BUSY_MAX: u64 = 1_000_000;
 
 /// Spawning a thread counts as this many operations towards [`BUSY_MAX`]: a loop that calls its peers without pausing
@@ -45,8 +45,8 @@ pub const BUSY_PER_SPAWN: u64 = 50;
 pub const POLL: Duration = Duration::from_micros(10);
 
 /// Mean number of operations between two preemptions of a thread; the actual number lies between 1 and twice
-/// the mean. The seed picks one of these for each run, so that some runs switch threads at nearly every
-/// operation and others hardly ever.
+/// the mean. The seed selects one of these values for each run, so that some runs switch threads at nearly every
+/// operation and others rarely switch.
 pub const PREEMPTION_MEANS: [u32; 3] = [4, 16, 64];
 
 /// The maximum number of threads alive at once. On Linux, a process has room for about 32,000 stacks.

@@ -1,8 +1,8 @@
 //! Finds the kernel and the simulation that the current OS thread is running.
 //!
-//! This is one of the few files with `unsafe` code. Every lock and every send looks up its kernel, which must
-//! take no more than about a nanosecond. Reference counting would cost more: it puts a destructor into every
-//! waiting frame. Crashes unwind these frames, and would take a tenth longer.
+//! This is one of the few files with `unsafe` code. Every lock and every send looks up its kernel, so the lookup must
+//! take no more than about a nanosecond. Reference counting would cost more: it adds a destructor to every waiting
+//! frame. Crashes unwind these frames, and would take 10% longer.
 
 #![allow(unsafe_code)]
 
@@ -16,7 +16,7 @@ pub(crate) struct Slot<T>(Cell<*const T>);
 
 /// A reference to the value in a [`Slot`].
 ///
-/// It cannot leave its OS thread, and no code keeps one beyond the call that fetched it.
+/// It cannot leave its OS thread, and is never kept beyond the call that fetched it.
 pub(crate) struct Current<T>(NonNull<T>);
 
 /// Keeps a value in its slot until dropped.

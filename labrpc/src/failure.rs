@@ -69,7 +69,7 @@ pub enum Cause {
     },
     /// The run reached [`THREADS_MAX`](crate::constants::THREADS_MAX) live threads.
     TooManyThreads {
-        /// A thread blocked at the most common line; `None` if no thread is blocked.
+        /// A thread blocked at the line where the most threads are blocked; `None` if no thread is blocked.
         like: Option<Box<Stuck>>,
         /// The number of threads blocked at that line for the same reason.
         alike: usize,

@@ -53,7 +53,7 @@ impl Handlers {
     ///
     /// # Panics
     ///
-    /// If both have a handler for the same kind of request.
+    /// If both sets have a handler for the same kind of request.
     #[must_use]
     pub fn and(mut self, other: Handlers) -> Handlers {
         for (kind, _) in &other.handlers {
@@ -85,7 +85,7 @@ impl Handlers {
 /// Decodes a request, passes it to the callback, runs the handler, and encodes the reply.
 pub(crate) type Handler = dyn Fn(&[u8], &dyn Fn(&dyn Body)) -> Result<Reply, Malformed> + Send + Sync;
 
-/// The reply of a handler, before and after encoding.
+/// A handler's reply, before and after encoding.
 pub(crate) struct Reply {
     pub(crate) body: Box<dyn Body>,
     pub(crate) bytes: Rc<[u8]>,

@@ -1,4 +1,4 @@
-// The root of the crate. Its README is also the front page of the documentation, which adds a map of the code.
+// The crate root. The documentation's front page is the README, followed by a map of the code.
 #![doc = include_str!("../README.md")]
 //!
 //! ## A map of the code

@@ -44,7 +44,7 @@ pub struct Message<'a> {
     /// The receiver.
     pub to: NodeId,
     /// For a delivered request, the delivery ID, starting at 1 and unique within the run. A reply carries the
-    /// delivery ID of its request. An undelivered request has 0.
+    /// delivery ID of its request. The ID is 0 for an undelivered request.
     pub delivery: u64,
     /// The encoded message.
     pub bytes: &'a [u8],

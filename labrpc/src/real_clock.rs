@@ -33,13 +33,13 @@ struct Clock {
     last: u64,
 }
 
-/// Pauses this process's real clock until dropped.
+/// A guard that pauses this process's real clock until it is dropped.
 #[derive(Debug)]
 #[must_use = "the clock resumes when this is dropped"]
 pub struct ClockStop(u64);
 
 impl ClockStop {
-    /// Pauses the clock after `grace`, unless this is dropped first.
+    /// Pauses the clock after `grace`, unless the returned guard is dropped first.
     pub fn after(grace: Duration) -> ClockStop {
         let mut clock = CLOCK.lock();
         clock.go_on(real_now());
@@ -49,8 +49,8 @@ impl ClockStop {
         ClockStop(number)
     }
 
-    /// Resumes the clock after `limit`, even if this has not been dropped by then. Any operation that may itself wait
-    /// for time to pass needs a limit.
+    /// Resumes the clock after `limit`, even if this guard has not been dropped by then. Any operation that may
+    /// itself wait for time to pass needs a limit.
     pub fn end_within(&self, limit: Duration) {
         let mut clock = CLOCK.lock();
         clock.go_on(real_now());
@@ -59,7 +59,7 @@ impl ClockStop {
         own.for_each(|(_, stop)| stop.end = stop.end.min(end));
     }
 
-    /// Sets whether the clock may pause at all. While it may, it must not be used to measure a lease.
+    /// Sets whether the clock may pause. While pausing is allowed, the clock must not be used to measure a lease.
     pub fn allow(may_stop: bool) {
         let mut clock = CLOCK.lock();
         if clock.may_stop != may_stop {

@@ -21,9 +21,9 @@ pub trait Storage: Send + Sync {
     /// instead of returning.
     fn write(&self, write: &DiskWrite);
 
-    /// Returns the size that [`Disk::bytes_without_blob`] reports. When that reaches a limit, a service replaces the
-    /// records with a new blob. Rewriting a large blob costs more than keeping a few records, so an implementation
-    /// may report less than their actual size.
+    /// Returns the size that [`Disk::bytes_without_blob`] reports. When this size reaches a limit, a service replaces
+    /// the records with a new blob. Rewriting a large blob costs more than keeping a few records, so an
+    /// implementation may under-report the records' size.
     fn reported_bytes(&self, sizes: &Sizes) -> usize {
         sizes.without_blob
     }

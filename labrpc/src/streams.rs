@@ -44,7 +44,7 @@ pub enum Purpose {
 pub struct Stream(Xoshiro256PlusPlus);
 
 impl Stream {
-    /// Creates the stream of `seed` for `purpose`. The `index` distinguishes streams with the same purpose.
+    /// Creates the stream for `seed` and `purpose`. The `index` distinguishes streams with the same purpose.
     pub fn new(seed: u64, purpose: Purpose, index: u64) -> Stream {
         let key = spread(seed ^ spread((purpose as u64 + 1) << 56 ^ index));
         Stream(Xoshiro256PlusPlus::seed_from_u64(key))
@@ -81,13 +81,13 @@ impl Stream {
         if low >= high { range.start } else { Duration::from_nanos(self.range(low..high)) }
     }
 
-    /// Returns true with probability `p`. Draws nothing if the result is certain: if `p` is at most 0 or at
-    /// least 1.
+    /// Returns true with probability `p`. Consumes no randomness if the result is certain, that is, if `p` is at most
+    /// 0 or at least 1.
     pub fn chance(&mut self, p: f64) -> bool {
         if p <= 0.0 {
             return false;
         }
-        // Of the 2^53 equally likely values, each is exact as an f64.
+        // All 2^53 equally likely values are exactly representable as an f64.
         p >= 1.0 || ((self.next_u64() >> 11) as f64) < p * (1u64 << 53) as f64
     }
 
@@ -105,7 +105,7 @@ impl Stream {
 }
 
 thread_local! {
-    /// Mixed into every number that is drawn on this OS thread; see [`turn`].
+    /// Mixed into every random number generated on this OS thread; see [`turn`].
     static TURN: Cell<u64> = const { Cell::new(0) };
 }
 

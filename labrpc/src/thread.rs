@@ -178,8 +178,8 @@ fn spawn_simulated<T: Send + 'static>(
     JoinHandle(Kind::Simulated(completion))
 }
 
-/// Larger closures are boxed: a coroutine accepts at most a kilobyte, including a few values of the kernel's
-/// own.
+/// Closures larger than this are boxed: a coroutine accepts at most a kilobyte, which must also hold a few of the
+/// kernel's values.
 const CLOSURE_BYTES_MAX: usize = 512;
 
 /// The progress and the result of a simulated thread, for threads that wait for it to end.

@@ -52,7 +52,7 @@ impl<T> State<T> {
         self.receiver_count == 0 || self.has_room() || self.meets_a_receiver()
     }
 
-    /// Returns true if more receivers are waiting on a rendezvous channel than there are messages for them.
+    /// Returns true if this is a rendezvous channel with more waiting receivers than messages.
     fn meets_a_receiver(&self) -> bool {
         self.is_rendezvous() && self.receivers_waiting > self.messages.len()
     }
@@ -278,7 +278,7 @@ impl<T> Drop for Offer<'_, T> {
     }
 }
 
-/// Counts a thread as a waiting receiver, until dropped.
+/// A guard that counts a thread as a waiting receiver until it is dropped.
 struct WaitingReceiver<'a, T> {
     channel: &'a SimChannel<T>,
 }

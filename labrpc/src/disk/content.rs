@@ -11,7 +11,7 @@ pub struct Content {
     pub header: Vec<u8>,
     /// The records, oldest first.
     pub records: VecDeque<Bytes>,
-    /// A large piece of data that few writes replace.
+    /// A large piece of data that is rarely replaced.
     pub blob: Bytes,
 }
 

@@ -44,7 +44,7 @@ impl Disks {
         disks
     }
 
-    /// Gives the newest node an empty disk.
+    /// Creates an empty disk for the most recently added node.
     pub(crate) fn add(&self, node: NodeId) {
         let random = Stream::new(self.seed, Purpose::Disk, u64::from(node.0));
         let delay = Duration::ZERO..Duration::ZERO;
@@ -56,7 +56,7 @@ impl Disks {
         self.with(node, |disk| disk.delay = delay);
     }
 
-    /// Reads a disk. Reading takes no time, but the thread may stall before it.
+    /// Reads a disk. Reading takes no time, but the thread may stall first.
     pub(crate) fn read<R>(&self, node: NodeId, at: CallSite, f: impl FnOnce(&Stored) -> R) -> R {
         self.kernel.stall_point(BEFORE_READ, at);
         self.with(node, |disk| f(&disk.stored))

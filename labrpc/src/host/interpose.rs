@@ -9,7 +9,7 @@
 //! - `nanosleep` and `clock_nanosleep` fail the run, because they would block all servers in real time.
 //! - `write` adds printed output to the trace, if the run is recorded.
 //!
-//! On other platforms, nothing is hidden. There, a run that depends on one of these is detected only if it
+//! On other platforms, nothing is intercepted, and a run that depends on one of these calls is detected only if it
 //! gives a different result when repeated.
 
 #![allow(unsafe_code)]

@@ -19,7 +19,7 @@ use crate::failure::{Cause, Failure};
 use crate::kernel::{Kernel, current};
 use crate::location::Place;
 
-/// Size of the stack for signal handlers. The report of a stack overflow resolves addresses to lines, which
+/// Stack size for signal handlers. Reporting a stack overflow resolves addresses to source lines, which
 /// needs a lot of stack.
 const HANDLER_STACK_BYTES: usize = 512 * 1024;
 
@@ -46,7 +46,7 @@ fn install() {
     }
 }
 
-/// A stack for signal handlers on the current OS thread, in place until dropped.
+/// An alternate signal stack for the current OS thread, installed until this is dropped.
 pub(crate) struct HandlerStack {
     _memory: Vec<u8>,
     previous: libc::stack_t,

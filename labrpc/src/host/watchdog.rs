@@ -26,15 +26,15 @@ use crate::config::Config;
 use crate::failure::Failure;
 use crate::kernel::ProgressCounter;
 
-/// Time between two checks by the watchdog.
+/// The interval between watchdog checks.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// A thread is considered blocked if it was asleep at this many checks in a row. That takes three seconds on
 /// an idle machine, and longer on a busy one.
 const ASLEEP_LOOKS: u32 = 30;
 
-/// How long a stuck thread has to report where it is. After that, the watchdog reports without this
-/// information.
+/// How long the watchdog waits for a stuck thread to report its location. After that, the watchdog reports the
+/// failure without a location.
 const REPORT_WITHIN: Duration = Duration::from_secs(3);
 
 /// The exit code after a fatal failure.
@@ -67,7 +67,7 @@ pub fn on_fatal(hook: impl Fn(&Fatal) + Send + Sync + 'static) {
     start();
 }
 
-/// True once the process is about to exit. All output from then on is the report.
+/// True once the process is about to exit. All further output is part of the report.
 static IS_ENDING: AtomicBool = AtomicBool::new(false);
 
 #[cfg(target_os = "linux")]
@@ -188,12 +188,12 @@ mod linux {
 
     /// Observations of a simulation.
     struct Sample {
-        /// Measured since the last call into labrpc.
+        /// The baseline at the last call into labrpc.
         steps: u64,
         cpu_then: Duration,
         cpu_last: Duration,
         asleep: u32,
-        /// Measured since virtual time last kept up with the time spent asleep.
+        /// The baseline from when virtual time last kept up with the time spent asleep.
         virtual_then: Duration,
         asleep_in_all: u32,
     }

@@ -147,8 +147,8 @@ pub(crate) struct StackPool(RefCell<Vec<DefaultStack>>);
 /// Stacks that no simulation is using. A simulation takes a batch whenever its own pool is empty.
 static IDLE_STACKS: Mutex<Vec<DefaultStack>> = Mutex::new(Vec::new());
 
-/// The maximum number of idle stacks that a simulation takes at once. If it took all, a simulation running in
-/// parallel would have to map new ones, and their number would grow with every run.
+/// The maximum number of idle stacks that a simulation takes at once. If it took them all, a simulation running in
+/// parallel would have to map new ones, and the total number of stacks would grow with every run.
 const TAKEN_AT_ONCE: usize = 32;
 
 /// Idle stacks beyond this number are unmapped. An idle stack occupies only the few pages that were touched,

@@ -14,7 +14,7 @@ use crate::ids::NodeId;
 use crate::location::{CallSite, Place, line};
 
 impl Kernel {
-    /// Ends the run as failed. Only the first failure of a run is kept. This returns, so the caller decides
+    /// Marks the run as failed. Only the first failure of a run is kept. This function returns, so the caller decides
     /// what its thread does next.
     pub(crate) fn fail(&self, cause: Cause) {
         self.termination.over.set(true);
@@ -44,7 +44,7 @@ impl Kernel {
         self.termination.failure.borrow_mut().take()
     }
 
-    /// Takes the list of `todo!`s that threads reached. Empty if a `todo!` ends the run.
+    /// Takes the list of `todo!`s that threads reached. Empty if the run is configured to fail on a `todo!`.
     pub(crate) fn take_unwritten(&self) -> Vec<Failure> {
         self.termination.unwritten.as_ref().map(std::cell::RefCell::take).unwrap_or_default()
     }
@@ -61,7 +61,7 @@ impl Kernel {
         Cause::Deadlock { cycle: false, waiting: self.stuck(|_| true) }
     }
 
-    /// Describes a run that has too many threads, using their most common wait.
+    /// Describes a run that has too many threads, in terms of where most of them are blocked.
     pub(super) fn too_many_threads(&self) -> Cause {
         let mut alike: BTreeMap<(String, String), Vec<Stuck>> = BTreeMap::new();
         for stuck in self.stuck(|_| true) {

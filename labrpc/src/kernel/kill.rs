@@ -28,7 +28,7 @@ pub(super) struct KillToken;
 static LEFT_BEHIND: AtomicUsize = AtomicUsize::new(0);
 
 impl Kernel {
-    /// Destroys all threads, the tester's last. Call this once the run has ended.
+    /// Destroys all threads, leaving the tester's threads until last. Call this once the run has ended.
     pub(crate) fn destroy_all(&self) {
         for is_meant in [|node| node != NodeId::TESTER, |_| true] {
             let (spared, others) = self.kill(|thread| is_meant(thread.node));
@@ -41,7 +41,7 @@ impl Kernel {
         drop(self.timers.take());
     }
 
-    /// Destroys the threads of a node. Call this only outside all threads.
+    /// Destroys a node's threads. Must not be called from a simulated thread.
     ///
     /// Spared threads simply stop. If the process cannot leak more threads, they unwind after the run ends, so that a
     /// run never depends on earlier runs.
@@ -80,7 +80,7 @@ impl Kernel {
     }
 
     /// Ends threads without unwinding them, except those that were already unwound to release a lock. Returns
-    /// false, and does nothing, if this process has already leaked too many.
+    /// false, and does nothing, if this process has already leaked too many threads.
     fn leave_behind(&self, killed: &[ThreadId]) -> bool {
         if LEFT_BEHIND.load(Ordering::Relaxed) >= LEFT_BEHIND_MAX {
             return false;
@@ -106,8 +106,8 @@ impl Kernel {
         panic::resume_unwind(Box::new(KillToken));
     }
 
-    /// Handles an operation of a thread that is being killed. The operation is either part of a destructor,
-    /// or of code that caught the unwinding and continued. In the second case, this unwinds the thread again.
+    /// Handles an operation by a thread that is being killed. The operation comes either from a destructor or from
+    /// code that caught the unwind and continued. In the latter case, the thread is unwound again.
     pub(super) fn step_while_killed(&self) -> Mode {
         if std::thread::panicking() { Mode::Unwinding } else { self.raise_kill() }
     }

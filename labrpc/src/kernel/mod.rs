@@ -67,7 +67,7 @@ pub(crate) struct Settings {
     pub(crate) leaves_threads: bool,
 }
 
-/// The threads and the time of one simulation. Only one OS thread ever uses it.
+/// The threads and virtual time of one simulation. Only one OS thread ever uses the kernel.
 pub(crate) struct Kernel {
     time_limit: Nanos,
     step_limit: u64,
@@ -88,7 +88,7 @@ pub(crate) struct Kernel {
     may_delay: Cell<bool>,
     /// True while a running thread can stall.
     may_stall: Cell<bool>,
-    /// When the latest stall so far ends.
+    /// The latest end time of any stall so far.
     stalled_until: Cell<Nanos>,
     /// A task queued by the thread that just yielded. Runs before the next thread.
     errand: Cell<Option<Errand>>,
@@ -113,12 +113,12 @@ pub(crate) fn current() -> Option<Current<Kernel>> {
     CURRENT.with(Slot::get)
 }
 
-/// Work to be done outside all threads.
+/// A task that must run outside any simulated thread.
 type Errand = Box<dyn FnOnce()>;
 
 /// The effect of a timer that fires.
 enum Action {
-    /// Times out the thread's wait number `wait`. Has no effect if that wait has already ended.
+    /// Times out the wait with serial number `wait`. Has no effect if the thread is no longer in that wait.
     Wake { thread: ThreadId, wait: u32 },
     /// Makes a delayed or stalled thread ready.
     Ready(ThreadId),
@@ -283,12 +283,12 @@ impl Kernel {
         self.threads.borrow().spawned()
     }
 
-    /// Returns the counter that shows other OS threads that the simulation is making progress.
+    /// Returns the progress counter, which other OS threads can monitor.
     pub(crate) fn pulse(&self) -> &Arc<ProgressCounter> {
         &self.pulse
     }
 
-    /// Draws a number below `bound` from the scheduler's stream.
+    /// Returns a random number below `bound` from the scheduler's stream.
     pub(crate) fn choose(&self, bound: usize) -> usize {
         if bound == 1 { 0 } else { self.random.borrow_mut().below(bound as u64) as usize }
     }

@@ -21,10 +21,10 @@ pub(crate) trait NodeModel {
     /// If the node is paused, parks a ready thread and returns true.
     fn park_if_paused(&self, thread: ThreadId, node: NodeId) -> bool;
 
-    /// Draws the delay of a thread that has just become ready. Returns `None` if the node is not slow.
+    /// Returns a random delay for a thread that has just become ready, or `None` if the node is not slow.
     fn draw_lateness(&self, node: NodeId) -> Option<Nanos>;
 
-    /// Called when the running thread reaches a stall point. If the thread stalls there, returns when the stall ends.
+    /// Called when the running thread reaches a stall point. Returns the stall's end time if the thread stalls there.
     fn stall_at(&self, point: StallPoint, at: CallSite) -> Option<Nanos>;
 }
 

@@ -47,7 +47,7 @@ impl Priorities {
         priorities
     }
 
-    /// Draws the priority of a new thread.
+    /// Generates a random priority for a new thread.
     pub(super) fn draw(&self) -> Priority {
         (self.random.borrow_mut().next_u64() >> 2) as Priority
     }

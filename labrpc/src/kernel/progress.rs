@@ -1,4 +1,4 @@
-//! A counter that shows the watchdog, on another OS thread, that a simulation is making progress.
+//! A counter through which the watchdog, on another OS thread, monitors a simulation's progress.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 #[cfg(target_os = "linux")]

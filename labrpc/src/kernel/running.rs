@@ -14,8 +14,7 @@ pub(crate) enum Mode {
     /// The thread may wait.
     Normal,
     /// The thread is unwinding from a crash or a panic. Every operation returns immediately, because a destructor
-    /// must
-    /// not wait for threads that may never run again.
+    /// must not wait for threads that may never run again.
     Unwinding,
 }
 
@@ -28,7 +27,7 @@ pub(super) struct Running {
     pub(super) until_preempted: Cell<u32>,
     /// True while the thread is being killed.
     pub(super) killed: Cell<bool>,
-    /// Number of times that the killed thread was unwound. Above 1 only if it caught the unwinding.
+    /// Number of times that the killed thread was unwound. Greater than 1 only if it caught the unwind.
     pub(super) swallowed: Cell<u32>,
     /// The call site of the last operation.
     pub(super) at: Cell<CallSite>,
@@ -36,7 +35,7 @@ pub(super) struct Running {
     pub(super) stack_limit: Cell<usize>,
 }
 
-/// The state of the thread, if any, that resumes another. It is restored when control returns.
+/// The saved state of the thread, if any, that resumed another thread. It is restored when control returns.
 pub(super) struct Outer {
     thread: Option<ThreadId>,
     node: NodeId,

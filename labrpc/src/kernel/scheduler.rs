@@ -187,7 +187,7 @@ impl Kernel {
         self.end_wait(thread, Woken::Notified, |_| true);
     }
 
-    /// Runs `action` outside all threads, once `delay` has passed.
+    /// Runs `action` outside any simulated thread, once `delay` has passed.
     pub(crate) fn after(&self, delay: Nanos, action: impl FnOnce() + 'static) {
         let due = self.now().saturating_add(delay);
         self.timers.borrow_mut().set(due, Action::Run(Box::new(action)));
@@ -260,7 +260,7 @@ impl Kernel {
         self.ready.borrow_mut().extract_if(.., |id| is_here(id)).collect()
     }
 
-    /// Suspends the running thread and runs `errand` outside all threads. The thread then continues, unless
+    /// Suspends the running thread and runs `errand` outside any simulated thread. The thread then continues, unless
     /// `errand` has destroyed it.
     pub(crate) fn run_outside(&self, errand: impl FnOnce() + 'static) {
         self.errand.set(Some(Box::new(errand)));

@@ -13,7 +13,7 @@ pub(super) struct Termination {
     pub(super) panicked: RefCell<Option<(Place, String)>>,
     /// The message and line to substitute into std's next panic.
     pub(super) refused: RefCell<Option<(&'static str, String)>>,
-    /// Each `todo!` that a thread reached, or `None` if a `todo!` ends the run.
+    /// The `todo!`s that threads reached, or `None` if the run is configured to fail on a `todo!`.
     pub(super) unwritten: Option<RefCell<Vec<Failure>>>,
 }
 

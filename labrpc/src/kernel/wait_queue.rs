@@ -61,7 +61,7 @@ impl WaitQueue {
         }
     }
 
-    /// Wakes one thread of the queue, chosen at random.
+    /// Wakes one thread in the queue, chosen at random.
     pub(crate) fn wake_one(&self, kernel: &Kernel) {
         let chosen = {
             let mut threads = self.threads.lock();

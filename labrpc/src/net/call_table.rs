@@ -7,7 +7,7 @@ use crate::ids::{Incarnation, NodeId};
 use crate::kernel::ThreadId;
 use crate::message::{Body, Leg, Message};
 
-/// Identifies a call by its slot in the table and its number.
+/// Identifies a call by its slot in the table and its serial number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct CallId {
     slot: usize,
@@ -22,7 +22,7 @@ pub(super) struct Call {
     pub(super) to: NodeId,
     /// Number of copies of the request or the reply that can still complete the call.
     pub(super) open: u32,
-    /// How many of these are requests that are being handled.
+    /// Number of those copies that are requests currently being handled.
     pub(super) handled: u32,
     pub(super) outcome: Outcome,
 }
@@ -33,7 +33,7 @@ pub(super) enum Outcome {
     /// A reply can still arrive.
     #[default]
     Pending,
-    /// This reply arrived first.
+    /// The first reply to arrive.
     Answered(Packet),
     /// No reply will ever arrive.
     Unanswered,
@@ -120,7 +120,7 @@ impl CallTable {
         self.deliveries
     }
 
-    /// Returns the number of calls made so far, which is also the ID of the latest.
+    /// Returns the number of calls made so far, which is also the latest call's ID.
     pub(super) fn made(&self) -> u64 {
         self.made
     }

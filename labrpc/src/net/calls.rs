@@ -1,6 +1,6 @@
 //! The lifecycle of a call, from the request through the handler to the reply.
 //!
-//! A call stays open while any copy of its request or reply is in flight, held or being handled. The first
+//! A call remains pending while any copy of its request or reply is in flight, held or being handled. The first
 //! reply to arrive completes the call. Once no reply can arrive, the call returns `None`: immediately if an
 //! unreliable link lost the last message, and after the unreachable delay otherwise.
 //!
@@ -50,7 +50,7 @@ impl Network {
         }
     }
 
-    /// Sends a message, which the call already counts as open. The sender may crash right after this.
+    /// Sends a message that is already counted as outstanding for its call. The sender may crash right after this.
     fn send(self: &Rc<Self>, packet: Packet, body: &dyn Body) {
         let (leg, kind, sender) = (packet.leg, packet.kind, packet.from.node);
         self.nodes.note_act(sender);
@@ -155,7 +155,7 @@ impl Network {
         self.tell(&What::Delivered(&packet.as_message(Some(body))));
     }
 
-    /// Returns why a message cannot be delivered now, if anything prevents it.
+    /// Returns the reason why a message cannot be delivered now, or `None` if it can be.
     fn obstacle(&self, packet: &Packet) -> Option<LossReason> {
         if self.is_cut(packet.from.node, packet.to) {
             Some(LossReason::Cut)
@@ -168,7 +168,7 @@ impl Network {
         }
     }
 
-    /// Drops one copy of a message. If it was the last open copy, the call ends without a reply.
+    /// Drops one copy of a message. If it was the last outstanding copy, the call ends without a reply.
     pub(super) fn lose(self: &Rc<Self>, packet: &Packet, reason: LossReason) {
         self.tell(&What::Lost(&packet.as_message(None), reason));
         let caller = {

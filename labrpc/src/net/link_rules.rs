@@ -44,7 +44,7 @@ pub enum Links {
     One(NodeId, NodeId),
 }
 
-/// A set of message kinds. A reply has the kind of its request.
+/// A set of message kinds. A reply has the same kind as its request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Kinds {
     /// Every kind.
@@ -81,7 +81,7 @@ pub enum Effect {
     Duplicate {
         /// The probability.
         chance: f64,
-        /// The range of the time between the original and the copy.
+        /// The range of delays between the original and the duplicate.
         delay: Range<Duration>,
     },
     /// Holds the message in the network until the test releases or drops it.
@@ -98,8 +98,8 @@ pub fn unreliable() -> Vec<LinkRule> {
     ]
 }
 
-/// Returns the rule for long reordering: two thirds of all requests, or of all replies, are delayed by 200 to 2,200
-/// ms.
+/// Returns the rule for long reordering: two thirds of all requests, or of all replies, are delayed by
+/// 200 to 2,200 ms.
 pub fn long_reordering(leg: Leg) -> LinkRule {
     let effect = Effect::ExtraDelay { chance: LONG_REORDERING_CHANCE, delay: LONG_REORDERING_DELAY };
     LinkRule { links: Links::All, kinds: Kinds::All, leg: Some(leg), effect }
@@ -163,7 +163,7 @@ pub(super) struct Fate {
 }
 
 impl Fate {
-    /// Draws the fate of a message from its link's stream. Without rules, the link is reliable.
+    /// Decides a message's fate using its link's random stream. Without rules, the link is reliable.
     pub(super) fn decide(rules: &[(LinkRuleId, LinkRule)], packet: &Packet, random: &mut Stream) -> Fate {
         let mut fate =
             Fate { lost: false, held: false, delay: random.duration(&RELIABLE_DELAY), copies: vec![] };

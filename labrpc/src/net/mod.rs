@@ -145,7 +145,7 @@ impl Network {
         self.traffic.borrow()[node.index()]
     }
 
-    /// Returns the number of calls made so far, which is also the ID of the latest.
+    /// Returns the number of calls made so far, which is also the latest call's ID.
     pub(crate) fn calls_made(&self) -> u64 {
         self.calls.borrow().made()
     }
@@ -202,14 +202,14 @@ impl Network {
         from.index() * self.size.get() + to.index()
     }
 
-    /// Draws the fate of a message that is sent now.
+    /// Randomly decides the fate of a message that is being sent.
     fn fate(&self, packet: &Packet) -> Fate {
         let link = self.index(packet.from.node, packet.to);
         let random = &mut self.links.borrow_mut()[link].random;
         Fate::decide(&self.rules.borrow(), packet, random)
     }
 
-    /// Draws the time until a call to an unreachable server returns.
+    /// Returns a random delay after which a call to an unreachable server returns.
     fn draw_unreachable(&self, from: NodeId, to: NodeId) -> Duration {
         let link = self.index(from, to);
         self.links.borrow_mut()[link].random.duration(&self.unreachable)

@@ -1,4 +1,4 @@
-//! The clock of a node, which is exact or runs fast or slow at a constant rate.
+//! A node's clock, which is either exact or drifts at a constant rate.
 
 use crate::units::Nanos;
 

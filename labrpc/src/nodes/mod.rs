@@ -44,7 +44,7 @@ struct Node {
     parked: Vec<ThreadId>,
     /// The range from which the delay of each wake-up is drawn.
     lateness: Range<Duration>,
-    /// Separate from `random`, so that slowing a node does not change the numbers that its code draws.
+    /// Separate from `random`, so that slowing a node does not change the random numbers that its code sees.
     lateness_random: Stream,
     stalls: NodeStalls,
     clock: Clock,
@@ -83,7 +83,7 @@ impl Node {
         self.handlers.take()
     }
 
-    /// Returns true if threads of the node that become ready have to wait.
+    /// Returns true if the node's threads have to wait when they become ready.
     fn delays_threads(&self) -> bool {
         self.is_paused || !self.lateness.is_empty()
     }
@@ -102,7 +102,7 @@ pub(crate) struct Nodes {
 }
 
 impl Nodes {
-    /// Creates only the tester's node.
+    /// Creates the node table, which initially contains only the tester's node.
     pub(crate) fn new(seed: u64, kernel: Rc<Kernel>, record: Rc<Recorder>) -> Nodes {
         Nodes {
             kernel,
@@ -226,7 +226,7 @@ impl Nodes {
         self.kernel.run_outside(move || nodes.crash_outside(node, in_flight));
     }
 
-    /// Performs a crash. Runs outside all threads.
+    /// Performs a crash. Runs outside any simulated thread.
     fn crash_outside(&self, node: NodeId, in_flight: InFlight) {
         if !self.is_up(node) {
             return;
@@ -310,7 +310,7 @@ impl Nodes {
         self.kernel.stalled_on(node)
     }
 
-    /// Records that the running thread stalls, and returns when the stall ends.
+    /// Records that the running thread is stalling, and returns the stall's end time.
     fn begin_stall(&self, node: NodeId, point: StallPoint, at: CallSite, span: Duration) -> Nanos {
         let me = self.kernel.me();
         let since = self.kernel.now();
@@ -332,7 +332,7 @@ impl Nodes {
         until
     }
 
-    /// Completes the record of the thread's last stall, if it is unfinished, with the operation that follows.
+    /// If the record of the thread's last stall is incomplete, adds the operation that followed the stall.
     fn note_next_step(&self, me: ThreadId, at: CallSite) {
         let unfinished = self.thread_stalls.borrow_mut().take_unfinished(me);
         if let Some(number) = unfinished {

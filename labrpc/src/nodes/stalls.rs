@@ -14,7 +14,7 @@ use crate::kernel::ThreadId;
 use crate::streams::{Purpose, Stream};
 use crate::units::nanos;
 
-/// The stalls of one node.
+/// A node's stall state.
 pub(super) struct NodeStalls {
     stalls: Option<Stalls>,
     /// Number of stall points left until the next stall.
@@ -61,9 +61,9 @@ impl NodeStalls {
 pub(super) struct ThreadStalls {
     /// Scheduled stalls: the thread, the operation at which it stalls (1 is the next), and the duration.
     ordered: Vec<(ThreadId, u32, Duration)>,
-    /// Threads whose last stall, identified by its number, was recorded but whose next operation was not.
+    /// Threads whose last stall was recorded but whose next operation was not, each with the stall's index.
     unfinished: Vec<(ThreadId, usize)>,
-    /// Threads that resumed from the stall with this number and have not sent or saved anything since.
+    /// Threads that have not sent or saved anything since resuming from a stall, each with the stall's index.
     idle: Vec<(ThreadId, usize)>,
 }
 
@@ -85,7 +85,7 @@ impl ThreadStalls {
         self.unfinished.push((thread, number));
     }
 
-    /// Records that the thread resumed. Returns the number of its last stall if that stall's record was incomplete.
+    /// Records that the thread resumed. Returns the index of its last stall if that stall's record was incomplete.
     pub(super) fn take_unfinished(&mut self, thread: ThreadId) -> Option<usize> {
         let number = take(&mut self.unfinished, thread)?;
         take(&mut self.idle, thread);
@@ -93,7 +93,7 @@ impl ThreadStalls {
         Some(number)
     }
 
-    /// Records a send or a save by the thread. Returns the number of its last stall if this is the first since then.
+    /// Records a send or save by the thread. If it is the first since a stall, returns that stall's index.
     pub(super) fn take_idle(&mut self, thread: ThreadId) -> Option<usize> {
         take(&mut self.idle, thread)
     }

@@ -101,7 +101,7 @@ pub enum What<'a> {
     NodeStalls {
         /// The node.
         node: NodeId,
-        /// How often they stall, and for how long; `None` if they no longer do.
+        /// How often the node's threads stall, and for how long; `None` if stalls were disabled.
         stalls: Option<&'a Stalls>,
     },
     /// The rate of a node's clock changed.
@@ -135,7 +135,7 @@ pub enum What<'a> {
     Stalled(&'a Stall),
     /// A stalled thread resumed. Reported only while the run is recorded.
     WentOn {
-        /// The number of the stall, counting from 0 in the order in which stalls began.
+        /// The stall's index, counting from 0 in the order in which stalls began.
         stall: usize,
         /// The line of the thread's next operation.
         line: &'a str,
@@ -146,7 +146,7 @@ pub enum What<'a> {
 /// that send or save.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Acted {
-    /// The number of the stall, as in [`What::WentOn`].
+    /// The stall's index, as in [`What::WentOn`].
     pub stall: usize,
 }
 

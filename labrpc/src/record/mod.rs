@@ -83,7 +83,7 @@ impl Recorder {
         self.hash.mix(u64::from(thread) << 32 ^ until);
     }
 
-    /// Records a stall that begins at `now`, and returns its number. Called only while the run is recorded.
+    /// Records a stall that begins at `now`, and returns its index. Called only while the run is recorded.
     pub(crate) fn add_stall(&self, now: Nanos, stall: &Stall) -> usize {
         self.tell(now, &What::Stalled(stall));
         self.stalls.replace(self.stalls.get() + 1)

@@ -69,7 +69,7 @@ impl Trace {
                 self.stalls[*stall].then = Some((*line).to_owned());
                 return;
             }
-            // Only other records use it.
+            // This fact is meant for observers, and does not appear in this trace.
             What::Fact { body, .. } if body.as_any().is::<Acted>() => return,
             _ => {}
         }

@@ -296,7 +296,7 @@ impl World {
     }
 }
 
-/// Why [`World::on`] or [`World::start`] has no result.
+/// The reason why [`World::on`] or [`World::start`] returned no result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NoResult {
     /// The node is down.

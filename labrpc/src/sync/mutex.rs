@@ -169,7 +169,7 @@ impl<T: ?Sized> Drop for MutexGuard<'_, T> {
     #[inline]
     fn drop(&mut self) {
         let stalling = kernel::current().filter(|kernel| kernel.may_stall());
-        // The next holder overwrites this, so it is read before the lock is released.
+        // The next holder overwrites this location, so read it before releasing the lock.
         let taken_at = stalling.and_then(|_| self.mutex.holder.at.load());
         self.inner = None;
         self.mutex.wake_waiters();

@@ -146,8 +146,8 @@ fn three_thousand_crashes_leave_nothing_behind() {
     }
 }
 
-/// The handlers own a value whose destructor takes a lock, and the last sender of a channel on which a thread
-/// of the node waits.
+/// The handlers own two things: a value whose destructor takes a lock, and the last sender of a channel on which
+/// one of the node's threads is waiting.
 #[test]
 fn a_crash_destroys_what_only_the_services_own() {
     let dropped = run(3, |world| {

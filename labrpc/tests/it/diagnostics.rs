@@ -47,7 +47,7 @@ fn two_threads_that_wait_for_each_other_are_a_deadlock() {
                 let _first = same.0.lock();
             });
         });
-        // The deadlock is detected immediately, although the test's own thread could keep running for a long time.
+        // The deadlock is detected immediately, even though the test's own thread could keep running for a long time.
         thread::sleep(ms(1_000_000));
     });
     assert_snapshot!(text);

@@ -22,7 +22,7 @@ use labrpc::sync::{Arc, Mutex};
 use labrpc::{Config, Handlers, NodeId, Peer, Report, Request, World};
 use serde::{Deserialize, Serialize};
 
-/// A request whose reply is the number it contains.
+/// A request that carries a number, which the reply echoes.
 #[derive(Debug, Serialize, Deserialize)]
 struct Echo(u64);
 

@@ -100,7 +100,7 @@ impl Graded {
         Graded { missing: self.missing.or((!is_written).then_some(missing)), ..self }
     }
 
-    /// Runs the test in an empty simulation with room for `servers` servers, for labs that start their own.
+    /// Runs the test in an empty simulation with room for `servers` servers, for labs that start their own servers.
     pub fn with_context(self, servers: usize, body: fn(&Context)) {
         self.run(Servers::Always(servers), Style::Cluster, body);
     }

@@ -1,7 +1,7 @@
 //! The test harness, as the graded tests use it.
 //!
-//! Each stage's tests have a folder in `tests`; read `raft_2a/main.rs` first. This crate has [`Graded`], their entry point,
-//! and re-exports the parts of the harness, each of which builds on the one before:
+//! Each stage's tests have a folder in `tests`; read `raft_2a/main.rs` first. This crate provides their entry point,
+//! [`Graded`], and re-exports the parts of the harness, each of which builds on the one before:
 //!
 //! | folder | contents |
 //! |---|---|

@@ -16,7 +16,7 @@ use crate::system::SystemUnderTest;
 use crate::task::Task;
 use crate::workload::{Load, Operation, Workload};
 
-/// Running servers, with the faults that affect them.
+/// A cluster of running servers, together with its fault control.
 pub struct BasicCluster {
     control: FaultControl,
     requests: [&'static str; 2],

@@ -18,7 +18,7 @@ use crate::recorder::{Decoder, OpenTrace, Recorder};
 use crate::rule::Rule;
 use crate::violation::Violation;
 
-/// The outputs of a run, which outlive it.
+/// A run's outputs, which remain available after it ends.
 #[derive(Clone)]
 pub(crate) struct Outputs {
     pub(crate) violation: Arc<Mutex<Option<Violation>>>,
@@ -55,8 +55,8 @@ impl Context {
         Context { world, nodes: Nodes::only(servers), scope, decoder, outputs }
     }
 
-    /// The context of one of several clusters. Its checks may refer to servers as `S0`, `S1` and so on; reports
-    /// translate these to their global names.
+    /// Creates the context for one of several clusters. Its checks may refer to servers as `S0`, `S1` and so on;
+    /// reports translate these to their global names.
     pub fn for_cluster(&self, nodes: Nodes) -> Context {
         Context { nodes, ..self.clone() }
     }
@@ -67,7 +67,7 @@ impl Context {
         &self.world
     }
 
-    /// The nodes of the servers.
+    /// The servers' nodes.
     #[inline]
     pub fn nodes(&self) -> Nodes {
         self.nodes
@@ -142,8 +142,8 @@ impl Context {
         self.world.fail(summary)
     }
 
-    /// Records a metric that is checked over all seeds of the test. The run's maximum is used, and a report shows the
-    /// events before the last measurement.
+    /// Records a metric that is checked across all of the test's seeds. Each run contributes its maximum value, and a
+    /// report shows the events before the last measurement.
     pub fn measure(&self, name: &str, value: f64) {
         self.world.note_fact(NodeId::TESTER, || Fact::Measured(name.into()));
         self.add_metrics([(name, value)]);

@@ -17,7 +17,7 @@ pub enum Fact {
     Checked(String),
     /// A client has invoked an operation.
     Called {
-        /// Its number in the history.
+        /// The operation's index in the history.
         operation: usize,
         /// The key that it accesses.
         key: String,
@@ -28,7 +28,7 @@ pub enum Fact {
     },
     /// An operation has returned.
     Returned {
-        /// Its number in the history.
+        /// The operation's index in the history.
         operation: usize,
         /// The call and its result.
         text: String,
@@ -36,7 +36,7 @@ pub enum Fact {
 }
 
 impl Fact {
-    /// The event that represents it in a trace.
+    /// Returns the trace event that represents this fact.
     pub(crate) fn kind(&self) -> EventKind {
         match self {
             Fact::CutOffFrom(peers) => EventKind::CutOffFrom(peers.clone()),

@@ -57,7 +57,7 @@ struct ServerFaults {
     is_slow: bool,
     has_slow_disk: bool,
     has_stalls: bool,
-    /// The servers with which it cannot exchange messages, as last recorded.
+    /// The peers with which this server cannot exchange messages, as last recorded.
     cut_off_from: Vec<ServerId>,
 }
 
@@ -85,7 +85,8 @@ impl FaultControl {
         }
     }
 
-    /// The start of the current fault-free period, in which a correct cluster makes progress; `None` outside of one.
+    /// The start of the current fault-free period, in which a correct cluster makes progress; `None` if there is
+    /// none.
     pub fn fault_free_since(&mut self) -> Option<Duration> {
         self.fault_free.update()
     }
@@ -292,7 +293,7 @@ impl FaultControl {
         released
     }
 
-    /// Updates a server's links: each is up if neither end is isolated.
+    /// Updates a server's links: a link is up if neither end is isolated.
     fn update_links_of(&mut self, server: ServerId) {
         for peer in 0..self.len() {
             let are_connected = !self.servers[server].is_disconnected && !self.servers[peer].is_disconnected;
@@ -381,8 +382,8 @@ impl FaultControl {
     }
 }
 
-/// The moment after a server sends a message of unknown kind. A reply between servers makes a promise, so it is
-/// identified as the first message after a save.
+/// Returns the crash point just after a server sends a message of unknown kind. A reply between servers makes a
+/// promise that must be persisted first, so the first message after a save is assumed to be a reply.
 pub fn sent_opaque(leg: Leg) -> Moment {
     match leg {
         Leg::Reply => Moment::SentAfterSave,

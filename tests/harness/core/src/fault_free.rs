@@ -27,7 +27,7 @@ pub struct FaultFreePeriod {
     strictness: Strictness,
     /// True during a fault that cannot be queried from `World`, such as a slow server.
     is_degraded: bool,
-    /// When a fault last began or ended, and the number of the last call made before that.
+    /// When a fault last began or ended, and the ID of the last call made before then.
     last_change: (Duration, u64),
     since: Option<Duration>,
 }
@@ -39,7 +39,7 @@ impl FaultFreePeriod {
         FaultFreePeriod { world, nodes, strictness, is_degraded: false, last_change, since: None }
     }
 
-    /// The start of the period, as of the last update; `None` outside of one.
+    /// The start of the period, as of the last update; `None` if no period is in progress.
     #[inline]
     pub fn since(&self) -> Option<Duration> {
         self.since
@@ -63,8 +63,8 @@ impl FaultFreePeriod {
         match self.strictness {
             _ if self.is_degraded => self.since = None,
             Strictness::Liveness if !world.held().is_empty() || is_stalled() => self.since = None,
-            // Cost checks are not notified when such a fault ends, so the period starts from the last time it was
-            // observed.
+            // Cost checks are not notified when such a fault ends, so the period starts from the last time the fault
+            // was observed.
             Strictness::Cost if has_visible_fault(world, nodes.all()) => self.interrupt(),
             _ if self.since.is_some() => {}
             Strictness::Cost if !self.is_fully_connected() => {}

@@ -1,4 +1,4 @@
-//! Selects which faults of a storm are injected, so that a failure can be replayed with fewer.
+//! Selects which of a storm's faults are injected, so that a failure can be replayed with fewer faults.
 
 use std::sync::Arc;
 
@@ -7,9 +7,9 @@ use parking_lot::Mutex;
 /// The faults of a storm to inject, and their descriptions for the report.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FaultSelection {
-    /// Their numbers, counted from 1; `None` keeps all.
+    /// The numbers of the faults to inject, starting at 1; `None` injects all of them.
     pub(crate) numbers: Option<Vec<usize>>,
-    /// Written by the run: each fault with its number. Outlives the run.
+    /// Each fault's number and description. Filled in during the run, and still available after it ends.
     pub(crate) listed: Arc<Mutex<Vec<(usize, String)>>>,
 }
 

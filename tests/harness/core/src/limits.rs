@@ -4,9 +4,9 @@
 
 use std::time::Duration;
 
-/// A new leader is expected within this time. The median over a test's seeds is checked, as class *performance*,
-/// because any correct Raft may need several rounds for a single election. With long timeouts, about one election in
-/// a thousand takes longer.
+/// A new leader is expected within this time. The limit applies to the median over a test's seeds, in the
+/// *performance* class, because any correct Raft may need several rounds for a single election. With long timeouts,
+/// about one election in a thousand takes longer.
 pub const LEADER_WITHIN: Duration = Duration::from_secs(5);
 
 /// The metric that [`LEADER_WITHIN`] limits: the longest wait for a leader in a run, in seconds.
@@ -44,14 +44,14 @@ pub const FAILED_ELECTIONS_MAX: usize = 25;
 /// A cluster is dead if no server starts an election or acts as a leader for this long.
 pub const SILENCE_MAX: Duration = Duration::from_secs(10);
 
-/// A cluster that has no leader for this long is assumed never to elect one. The limit allows for twenty-five rounds
-/// of more than two seconds each.
+/// A cluster that has no leader for this long is assumed to be unable to elect one. The limit allows for twenty-five
+/// rounds of more than two seconds each.
 pub const LEADER_AT_LAST: Duration = Duration::from_secs(60);
 
 /// Late messages from earlier elections may disturb servers for this long after they all agree on a leader.
 pub const QUIET_AFTER: Duration = Duration::from_secs(1);
 
-/// A deposed leader that is reachable follows the new leader within this time, which is thirty heartbeats at the
+/// A reachable deposed leader starts following the new leader within this time, which is thirty heartbeats at the
 /// slowest rate in use.
 pub const DEPOSED_WITHIN: Duration = Duration::from_secs(5);
 
@@ -105,16 +105,16 @@ pub const OPERATION_TIME_MAX: Duration = Duration::from_millis(33);
 /// The metric that [`READ_WITHIN`] limits: the time that `read_index` takes on a leader between two heartbeats, in seconds.
 pub const READ_TIME: &str = "read_s";
 
-/// A leader that confirms its leadership immediately has the replies after 3 ms. One that waits for the next
-/// heartbeat takes 50 ms on average. Applies to the median over the seeds.
+/// A leader that confirms its leadership immediately receives the replies within about 3 ms. One that waits for the
+/// next heartbeat takes 50 ms on average. Applies to the median over the seeds.
 pub const READ_WITHIN: Duration = Duration::from_millis(20);
 
 /// The metric that [`READ_CALLS_MAX`] limits: the number of AppendEntries that a leader with two followers sends for
 /// 100 concurrent reads.
 pub const READ_CALLS: &str = "read_calls";
 
-/// A leader with one message in flight per follower needs 2 to 4, and one that starts a round on each wake-up about
-/// 12. One that confirms each read separately needs 200. Applies to the median over the seeds.
+/// A leader with one message in flight per follower needs 2 to 4 calls, and one that starts a round on each wake-up
+/// needs about 12. One that confirms each read separately needs 200. Applies to the median over the seeds.
 pub const READ_CALLS_MAX: f64 = 40.0;
 
 /// Once a leader commits an entry of its own term, all servers it can reach apply the entry within this time, even if
@@ -139,27 +139,27 @@ pub const BURST_MAX: u64 = 10;
 /// The usual heartbeat interval.
 pub const BURST_SPAN: Duration = Duration::from_millis(100);
 
-/// Like [`BURST_MAX`], but within [`RATE_SPAN`]. Most designs send ten, and none more than 24. A leader that sends
-/// each heartbeat twice, every 50 ms, reaches 62.
+/// Like [`BURST_MAX`], but within [`RATE_SPAN`]. Most designs send ten heartbeats, and none sends more than 24,
+/// except that a leader that sends each heartbeat twice, every 50 ms, reaches 62.
 pub const RATE_MAX: u64 = 80;
 
 /// Long enough for about ten heartbeats.
 pub const RATE_SPAN: Duration = Duration::from_secs(1);
 
 /// Within [`RATE_SPAN`], a server may send a peer this many messages carrying entries or snapshots, plus
-/// [`LOADS_PER_REASON`] for each command, rejection or lost message. If threads that all send the same entries pile
-/// up, there are hundreds per command.
+/// [`LOADS_PER_REASON`] for each command, rejection or lost message. A server that accumulates threads that all send
+/// the same entries sends hundreds of messages per command.
 pub const LOADS_MAX: u64 = 200;
 
-/// Correct designs send one or two.
+/// The extra messages allowed per command, rejection or lost message. Correct designs send one or two.
 pub const LOADS_PER_REASON: u64 = 10;
 
 /// The number of threads that a server may have, excluding handlers, threads waiting for a reply, and one per recent
 /// call. Correct designs have up to 7, but a large thread pool is not a bug.
 pub const THREADS_MAX: usize = 200;
 
-/// The number of redundant saves allowed per state change and per call. A server that saves after every message stays
-/// below 1.
+/// The number of redundant saves allowed per state change and per call. A server that saves after every message
+/// averages fewer than one.
 pub const IDLE_SAVES_MAX: u64 = 4;
 
 /// The number of redundant saves that are always allowed.
@@ -169,9 +169,9 @@ pub const IDLE_SAVES_FREE: u64 = 100;
 /// one per request being handled.
 pub const SAVES_IN_A_ROW_MAX: u64 = 16;
 
-/// For each new byte on its disk, a server may rewrite this many bytes of an existing snapshot. One that saves
-/// everything twice stays below 1. One that rewrites the snapshot with every save reaches 5 even with the small
-/// snapshots of 2D.
+/// For each new byte on its disk, a server may rewrite this many bytes of an existing snapshot. The ratio stays below
+/// 1 for a server that saves everything twice. It reaches 5 for a server that rewrites the snapshot with every save,
+/// even with the small snapshots in 2D.
 pub const SNAPSHOT_AGAIN_MAX: u64 = 3;
 
 /// A leader may reject this many writes per run during fault-free periods. No correct design rejects any.
@@ -186,8 +186,8 @@ pub const WRITE_TIME: &str = "write_s";
 pub const WRITE_SPREAD: &str = "write_spread";
 
 /// If writes do not delay each other, the ratio is 1.1 to 1.2, however slow the design and however many clients there
-/// are; the highest seen in a single run was 1.8. If the wrong handler is woken, it is 3 with five clients. Applies
-/// to the median over the seeds.
+/// are; the highest seen in a single run was 1.8. A server that wakes the wrong handler reaches 3 with five clients.
+/// Applies to the median over the seeds.
 pub const WRITE_SPREAD_MAX: f64 = 2.5;
 
 /// [`WRITE_TIME`] and [`WRITE_SPREAD`] are measured only in runs with at least this many such writes.

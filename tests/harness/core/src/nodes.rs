@@ -1,8 +1,8 @@
-//! Maps server numbers to simulator nodes, and to their names in reports.
+//! Maps server IDs to simulator nodes, and to their names in reports.
 
 use labrpc::{NodeId, Peer, World};
 
-/// The number of a server within its cluster, from 0.
+/// A server's index within its cluster, starting at 0.
 pub type ServerId = usize;
 
 /// The node on which a server runs, in a simulation with one cluster.
@@ -86,7 +86,7 @@ impl Nodes {
 pub struct Incarnation {
     /// The server.
     pub server: ServerId,
-    /// How many times it has started.
+    /// The number of times that the server has started.
     pub number: u32,
 }
 

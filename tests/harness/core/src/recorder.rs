@@ -40,7 +40,7 @@ impl Decoder {
     };
 }
 
-/// What a trace keeps of a reply between servers.
+/// The parts of a server-to-server reply that a trace retains.
 #[derive(Clone, Copy, Debug)]
 pub struct ReplyOutline {
     /// The sender's term.
@@ -178,7 +178,7 @@ fn place(node: NodeId) -> usize {
     node.0 as usize
 }
 
-/// The number of a message's call and, for a reply, of the delivery that it responds to.
+/// Returns a message's call ID and, for a reply, the delivery ID of its request.
 fn key(message: &Message<'_>) -> (u64, u64) {
     match message.leg {
         Leg::Request => (message.call, 0),

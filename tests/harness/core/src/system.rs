@@ -5,7 +5,7 @@ use labrpc::InFlight;
 use crate::fault_control::FaultControl;
 use crate::nodes::ServerId;
 
-/// What a lab's cluster implements to get crashes, restarts and the [nemesis](crate::nemesis).
+/// The trait that a lab's cluster implements to support crashes, restarts and the [nemesis](crate::nemesis).
 pub trait SystemUnderTest {
     /// The cluster's fault control.
     fn control(&mut self) -> &mut FaultControl;
@@ -34,8 +34,8 @@ pub trait SystemUnderTest {
     /// Submits a command without waiting, for systems that have no clients. A storm calls this at a random pace.
     fn submit(&mut self) {}
 
-    /// Sets the log size in bytes at which a server takes a snapshot, effective from its next start; `None` for
-    /// never.
+    /// Sets the log size in bytes at which a server takes a snapshot, effective from its next start. `None` disables
+    /// snapshots.
     fn set_snapshot_limit(&mut self, _server: ServerId, _limit: Option<usize>) {}
 
     /// Crashes a server. `in_flight` determines whether its in-flight messages are still delivered.
@@ -53,7 +53,7 @@ pub trait SystemUnderTest {
         control.world().forget_crashes(control.node(server));
         if !control.is_up(server) {
             if control.is_paused(server) {
-                // The pause applied to the process that crashed.
+                // A pause affects only the process that crashed, not the restarted one.
                 control.resume(server);
             }
             self.forget(server);

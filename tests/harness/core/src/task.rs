@@ -29,7 +29,7 @@ enum State<T> {
     Gone,
 }
 
-/// The half of a task that its thread owns. A crash drops it.
+/// The half of a task that is owned by its thread, and dropped in a crash.
 struct Completion<T> {
     state: Rc<RefCell<State<T>>>,
     returned: Option<Sender<()>>,
@@ -38,7 +38,7 @@ struct Completion<T> {
 impl<T> Completion<T> {
     fn complete(self, result: T) {
         if let Some(returned) = &self.returned {
-            // A test that does not wait has dropped the receiver.
+            // The receiver has been dropped if the test is not waiting for the result.
             let _ = returned.send(());
         }
         *self.state.borrow_mut() = State::Returned(result);
@@ -124,7 +124,7 @@ impl<T, C> Task<T, C> {
 }
 
 impl<T: Clone, C> Task<Option<T>, C> {
-    /// The result; `None` while the call is pending, or if it returned none.
+    /// The result; `None` while the call is pending, or if the call returned no value.
     pub fn answer(&self) -> Option<T> {
         match &*self.state.borrow() {
             State::Returned(answer) => answer.clone(),

@@ -7,7 +7,7 @@ use crate::nodes::ServerId;
 /// The thread that receives the messages that a server applies.
 pub const SERVICE: &str = "service";
 
-/// The thread that forwards these messages to the service under test.
+/// The thread that forwards applied messages to the service under test.
 pub const APPLY_CHANNEL: &str = "apply channel";
 
 /// The role of a thread.
@@ -44,12 +44,12 @@ pub(crate) fn server_at(place: &Place) -> Option<ServerId> {
     place.thread.strip_prefix("node S")?.split(' ').next()?.parse().ok()
 }
 
-/// The name of the node of the first thread that a text describes.
+/// The node name of the first thread mentioned in `text`.
 pub(crate) fn node_in(text: &str) -> Option<&str> {
     text.split_once("node ")?.1.split(' ').next()
 }
 
-/// A thread without its node, such as `thread 'ticker'`.
+/// A thread's description without its node, such as `thread 'ticker'`.
 pub fn short_name(place: &Place) -> &str {
     place.thread.find("thread ").map_or(&place.thread, |start| &place.thread[start..])
 }
@@ -78,11 +78,11 @@ impl Awaits<'_> {
     }
 }
 
-/// The thread that is probably blocking all the others: one of the server's own that is waiting for space in a
-/// channel or for a reply.
+/// The thread that is probably blocking all the others: a server thread that is waiting for space in a channel or for
+/// a reply.
 ///
-/// A thread spawned only to call a peer blocks no other thread. It can be recognized because there are others like
-/// it, or because its parent is also waiting, so that the server has more than one other waiting thread.
+/// A thread spawned only to call a peer blocks no other thread. Such a thread is recognized either because there are
+/// others like it, or because its parent is also waiting, which gives the server more than one other waiting thread.
 pub fn blocked_event_loop(waiting: &[Stuck]) -> Option<&Stuck> {
     let is_alone =
         |stuck: &Stuck| waiting.iter().filter(|other| other.place.thread == stuck.place.thread).count() == 1;

@@ -35,7 +35,7 @@ pub struct Details {
     pub summary: Option<String>,
     /// True if the lines of `seen` are laid out in columns.
     pub is_laid_out: bool,
-    /// The events that led to it, if the test can select them better than the report.
+    /// The events that led to the violation, if the test can select them better than the report can.
     pub timeline: Timeline,
     /// Another leader of the same term, and that term.
     pub rival: Option<(ServerId, u64)>,
@@ -48,12 +48,12 @@ pub struct Timeline {
     pub title: Option<String>,
     /// The lines of the report.
     pub lines: Vec<String>,
-    /// The events by index in the trace, each with its line without the timestamp.
+    /// Each event's index in the trace, and its report line without the timestamp.
     pub told: Vec<(usize, String)>,
 }
 
 impl Violation {
-    /// Creates a violation without a time. The time is set when it ends the run.
+    /// Creates a violation without a time. The time is set when the violation ends the run.
     #[cold]
     pub fn new(rule: Rule, expected: impl Display, seen: impl Display) -> Violation {
         Violation {

@@ -15,7 +15,7 @@ pub trait Generator {
     /// What an operation returns.
     type Output;
 
-    /// Draws the next operation.
+    /// Generates the next operation.
     fn next(&mut self, random: &mut Stream) -> Self::Operation;
 
     /// Receives the result of an operation, for generators whose next operation depends on it.
@@ -25,7 +25,7 @@ pub trait Generator {
     fn think_time(&self) -> Duration;
 }
 
-/// A running workload. The task of each client returns a `T`, and is described by a `C`.
+/// A running workload. Each client's task returns a `T`, and is described by a `C`.
 pub struct Workload<T = (), C = ()> {
     is_stopped: Rc<Cell<bool>>,
     /// The clients' tasks, each of which runs a [`Driver`].
@@ -39,7 +39,7 @@ impl<T, C> Default for Workload<T, C> {
 }
 
 impl<T, C> Workload<T, C> {
-    /// A driver for one more client, which draws its operations and pauses from `random`.
+    /// Creates a driver for another client, whose operations and pauses are generated from `random`.
     pub fn driver(&self, random: Stream) -> Driver {
         Driver { is_stopped: self.is_stopped.clone(), random }
     }
@@ -117,7 +117,8 @@ impl Default for Load {
 }
 
 impl Load {
-    /// Draws a number of clients, from 1 to 12, and their load: together about 10 to 300 operations a second.
+    /// Picks a random number of clients, from 1 to 12, and their load: about 10 to 300 operations per second in
+    /// total.
     pub fn draw(random: &mut Stream) -> (usize, Load) {
         let clients = random.range(1..13);
         let share = |random: &mut Stream| random.range(1..10) as f64 / 10.0;

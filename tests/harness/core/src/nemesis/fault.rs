@@ -11,8 +11,8 @@ use crate::nodes::{ServerId, names};
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Kind {
     Isolated(Target),
-    /// These servers are partitioned from the rest. The listed clients can reach only them, and all other clients
-    /// only the rest.
+    /// These servers are partitioned from the rest. The listed clients can reach only these servers, and all other
+    /// clients can reach only the remaining servers.
     Partitioned(Vec<ServerId>, Vec<usize>),
     /// The target cannot send to these servers.
     OneWayCut(Target, Vec<ServerId>),
@@ -37,23 +37,23 @@ pub(super) enum Kind {
     /// The target's threads stall for this long after receiving one kind of message.
     TargetedStall(Target, &'static str, Leg, Duration),
     Crashed(Target, InFlight),
-    /// The server crashes when it reaches a moment for the nth time.
+    /// The server crashes the nth time that it reaches the given crash point.
     CrashAt(Target, Moment, u32),
     /// After its next restart, the target's service takes a snapshot when the log reaches this many bytes.
     SnapshotLimit(Target, Option<usize>),
 }
 
-/// An impairment that slows a server down. If several faults set the same one, the latest takes effect.
+/// An impairment that slows a server down. If several faults set the same impairment, the latest takes effect.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Impairment {
     Paused,
-    /// Its threads wake up late, by up to this long.
+    /// The server's threads wake up late, by up to this long.
     Late(Duration),
     /// Each save takes up to this long.
     SlowDisk(Duration),
-    /// Its threads stall at one in this many opportunities, for up to this long.
+    /// At each stall point, a thread stalls with probability 1/n, for up to the given time.
     Stalls(u32, Duration),
-    /// Its clock runs fast by this many parts per million, or slow if negative.
+    /// The server's clock runs fast by this many parts per million, or slow if negative.
     Drifts(i64),
 }
 
@@ -68,8 +68,8 @@ pub(super) enum Target {
 }
 
 impl Kind {
-    /// Adapts the fault to servers with custom messages: it selects messages between servers by behaviour, not by kind.
-    /// Clients' requests keep their kinds.
+    /// Adapts the fault to servers with custom messages: messages between servers are then selected by behaviour, not
+    /// by kind. Client requests are still selected by kind.
     pub(super) fn make_opaque(&mut self, protocol: Protocol) {
         let is_servers = |kind: &str| [protocol.replication, protocol.election].contains(&kind);
         match self {

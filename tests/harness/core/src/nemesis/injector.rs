@@ -35,12 +35,12 @@ pub(super) enum Undo {
 struct Pace {
     /// The mean time between two bursts.
     interval: Duration,
-    /// The number of commands in each.
+    /// The number of commands in each burst.
     burst: usize,
 }
 
 impl Pace {
-    /// Draws a pace: one to thirty commands per second, singly or in bursts of up to thirty.
+    /// Picks a random pace: one to thirty commands per second, singly or in bursts of up to thirty.
     fn draw(random: &mut Stream) -> Pace {
         let mean = Duration::from_millis(32 << random.below(6));
         let burst = if random.chance(0.7) { 1 } else { 1 << random.range(1..6) };
@@ -54,12 +54,12 @@ pub(super) struct Injector<'a> {
     nodes: Nodes,
     clients: usize,
     pace: Pace,
-    /// Draws the pauses between commands.
+    /// Generates the pauses between commands.
     random: Stream,
     targeted_stalls: Rc<TargetedStalls>,
     /// The number of active faults that cut each link.
     cuts: BTreeMap<(usize, usize), u32>,
-    /// The active impairments, the oldest first.
+    /// The active impairments, oldest first.
     impairments: Vec<(ServerId, Impairment)>,
 }
 
@@ -266,7 +266,7 @@ impl Injector<'_> {
         Undo::Links(links)
     }
 
-    /// The targets that are up.
+    /// The targeted servers that are up.
     fn up(&mut self, target: Target) -> Vec<ServerId> {
         let mut servers = self.resolve(target);
         servers.retain(|&server| self.system.control().is_up(server));

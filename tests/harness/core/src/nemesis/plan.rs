@@ -1,4 +1,4 @@
-//! The plan of a fault storm: its faults, drawn from the seed.
+//! The plan for a fault storm: a list of faults generated from the seed.
 //!
 //! Runs that mix all kinds of fault evenly miss bugs that need many faults of one kind. So the seed first selects a
 //! subset of the fault categories, and then draws all faults from that subset (swarm testing). Half of the faults
@@ -51,7 +51,8 @@ pub struct Storm {
     pub clients: usize,
     /// True if a restart can change the log size at which a server takes snapshots.
     pub has_limits: bool,
-    /// Two kinds of client request that faults target, the first more often. Only [`Mix::Service`] uses them.
+    /// The two kinds of client request that faults target; the first is targeted more often. Only [`Mix::Service`]
+    /// uses them.
     pub requests: [&'static str; 2],
 }
 
@@ -62,7 +63,7 @@ impl Storm {
     }
 }
 
-/// A storm, and the cluster for which it is drawn.
+/// A storm's parameters, and the cluster for which it is generated.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FaultConfig {
     pub(super) storm: Storm,
@@ -125,14 +126,14 @@ const CATEGORIES: [(Category, Mix); 22] = [
     (Category::NewLimit, Mix::Service),
 ];
 
-/// The fraction of categories that a run enables: few in some runs, most in others.
+/// The possible fractions of categories that a run enables. Some runs enable only a few, others most of them.
 const SHARES: [f64; 4] = [0.1, 0.2, 0.4, 0.8];
 
 /// How long most faults last.
 const SPAN: Range<Duration> = Duration::from_millis(50)..Duration::from_millis(3_000);
 
-/// The probability that a fault lasts for the whole storm, for each category that a cluster can tolerate. The other
-/// faults are then injected on top of it.
+/// For each category that a cluster can tolerate, the probability that such a fault lasts for the whole storm. The
+/// other faults are then injected on top of it.
 const STAYS: f64 = 0.4;
 
 /// The probability that a server's clock drifts during a storm.
@@ -142,8 +143,8 @@ const DRIFT_CHANCE: f64 = 0.2;
 const DRIFT_PPM_MAX: i64 = 20_000;
 
 impl Plan {
-    /// Draws the enabled categories, and up to `count` faults that begin within `span`. `turn` selects the main
-    /// category.
+    /// Selects the enabled categories, and generates up to `count` faults that begin within `span`. `turn` selects
+    /// the main category.
     pub(super) fn draw(random: &mut Stream, turn: u64, config: FaultConfig) -> Plan {
         let Storm { span, count, .. } = config.storm;
         let (main, categories) = Category::draw_some(random, turn, config);
@@ -154,7 +155,7 @@ impl Plan {
                 plan.add(random, config, category, at, span.saturating_sub(at));
             }
         }
-        // With too many faults, a cluster makes little progress for the next fault to endanger.
+        // With too many faults, the cluster makes so little progress that further faults have nothing to break.
         for _ in 0..random.range(count as u64 / 4..count as u64 + 1) {
             let at = random.duration(&(Duration::ZERO..span));
             let category =
@@ -167,7 +168,7 @@ impl Plan {
         plan
     }
 
-    /// Draws a fault of this category.
+    /// Adds a random fault of this category.
     fn add(
         &mut self,
         random: &mut Stream,
@@ -193,7 +194,7 @@ impl Plan {
 }
 
 impl Category {
-    /// Draws the categories enabled for a run. Returns the main category and the full list, which includes it.
+    /// Selects the categories enabled for a run. Returns the main category and the full list, which includes it.
     fn draw_some(random: &mut Stream, turn: u64, config: FaultConfig) -> (Category, Vec<Category>) {
         let mut all: Vec<Category> = CATEGORIES
             .iter()
@@ -229,8 +230,8 @@ impl Category {
         }
     }
 
-    /// Draws a fault of this category: usually one, sometimes two that work together. Each comes with its offset from
-    /// the planned start time.
+    /// Generates the faults for this category: usually one, sometimes two that work together. Each comes with its
+    /// offset from the planned start time.
     fn draw(self, random: &mut Stream, config: FaultConfig) -> Vec<(Duration, Kind)> {
         let target = Target::draw(random, config.servers);
         let other = random.below(config.servers as u64) as usize;
@@ -337,12 +338,12 @@ impl Fault {
     }
 }
 
-/// Draws the log size at which a service takes a snapshot, in bytes; `None` for never.
+/// Picks a random log size, in bytes, at which a service takes a snapshot; `None` disables snapshots.
 fn draw_limit(random: &mut Stream) -> Option<usize> {
     random.chance(0.6).then(|| 250 << random.below(4))
 }
 
-/// Half of the numbers below `count`, drawn at random, in order.
+/// Returns a random half of the numbers below `count`, sorted.
 fn half(random: &mut Stream, count: usize) -> Vec<usize> {
     let mut all: Vec<usize> = (0..count).collect();
     random.shuffle(&mut all);
@@ -351,7 +352,7 @@ fn half(random: &mut Stream, count: usize) -> Vec<usize> {
     all
 }
 
-/// `least` milliseconds, doubled a random number of times, fewer than `most`.
+/// Returns `least * 2^n` milliseconds, for a random `n` below `most`.
 fn doubled(random: &mut Stream, least: u64, most: u64) -> Duration {
     Duration::from_millis(least << random.below(most))
 }

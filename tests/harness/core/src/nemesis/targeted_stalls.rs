@@ -10,8 +10,8 @@ use labrpc::{Event, Leg, NodeId, Observer, Stream, What, World};
 /// The fraction of targeted messages that trigger a stall.
 const SHARE: f64 = 0.5;
 
-/// A thread stalls at one of its first few operations, such as locks, after receiving a message. Few threads perform
-/// more than this many.
+/// After receiving a message, a thread stalls at one of its first `OPERATIONS` operations, such as locks. Few threads
+/// perform more operations than this.
 const OPERATIONS: u64 = 8;
 
 /// Stalls the threads that faults target.
@@ -21,7 +21,7 @@ pub struct TargetedStalls {
     targets: RefCell<Vec<StallTarget>>,
 }
 
-/// The threads that a fault targets: those of a server that receive one kind of message.
+/// The threads that a fault targets: a server's threads that receive one kind of message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StallTarget {
     /// The server's node.
@@ -80,7 +80,7 @@ impl Observer for TargetedStalls {
     }
 }
 
-/// Draws the step at which a thread stalls.
+/// Picks a random step at which a thread stalls.
 fn step(random: &mut Stream) -> u32 {
     1 + random.below(OPERATIONS) as u32
 }

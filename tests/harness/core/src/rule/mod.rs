@@ -22,7 +22,7 @@ pub use self::shard::*;
 /// A rule that every correct server, service or client follows. Reports print it on the `checked` line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rule {
-    /// The class of failure when the rule is violated.
+    /// The failure class reported when the rule is violated.
     pub class: Class,
     words: &'static str,
     /// Its section in the Raft paper, or another source; empty for the kit's own rules.
@@ -34,8 +34,8 @@ impl Rule {
         Rule { class, words, source }
     }
 
-    /// The rule with a different failure class. For example, needlessly denying a vote violates the voting rule, but
-    /// harms only liveness.
+    /// Returns the rule with a different failure class. For example, needlessly denying a vote violates the voting
+    /// rule, but harms only liveness.
     pub const fn with_class(self, class: Class) -> Rule {
         Rule { class, ..self }
     }

@@ -17,8 +17,8 @@ const LEVEL: &str = "INFO: ";
 
 /// Runs a program in the simulator with this seed, and records it.
 ///
-/// A state that a node logs with `tracing::info!` holds until the node logs another or crashes. Diagrams show it as a
-/// bar. An example that demonstrates a failure ends with [`World::fail`].
+/// A state that a node logs with `tracing::info!` lasts until the node logs another state or crashes. Diagrams show
+/// each state as a bar. An example that demonstrates a failure ends with [`World::fail`].
 ///
 /// # Panics
 ///

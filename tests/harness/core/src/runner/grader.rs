@@ -14,7 +14,8 @@ use super::shrink::{Attempt, Budget, shrink};
 use crate::rule;
 use crate::violation::Violation;
 
-/// The first seed is run twice if it passes, as is one in this many after it, to detect nondeterministic code.
+/// To detect nondeterministic code, the first seed and every `REPEAT_EVERY`th seed after it are run twice if they
+/// pass.
 const REPEAT_EVERY: u64 = 100;
 
 /// The runs whose traces are reported.
@@ -37,7 +38,7 @@ pub(super) struct Grader<'a> {
     pub(super) traces: Traces,
 }
 
-/// An outcome, and the trace of the run behind it if traces were requested.
+/// An outcome, with the corresponding run's trace if traces were requested.
 pub(super) struct Judged {
     pub(super) outcome: Outcome,
     pub(super) trace: Option<TraceFile>,
@@ -166,8 +167,8 @@ impl Grader<'_> {
         self.failed(&first, &violation, self.replay_suffix)
     }
 
-    /// The report of a recorded run that failed. If the kit panics while building it, returns a shorter report with a
-    /// note.
+    /// Builds the report for a recorded run that failed. If the kit panics while building it, returns a shorter
+    /// report with a note.
     fn failed(self, recorded: &SeedRun, violation: &Violation, suffix: &str) -> Judged {
         let in_full = || {
             let history = self.history(recorded, violation);

@@ -1,4 +1,4 @@
-//! Panics in the kit's own code. They are reported as faults of the kit, and never blamed on the student.
+//! Panics in the kit's own code. They are reported as kit bugs, and never blamed on the student.
 
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::Once;
@@ -77,7 +77,7 @@ pub(super) fn outcome(test: &Test, fault: &str) -> Outcome {
     })
 }
 
-/// The closing text of a kit fault's report.
+/// The closing text of a report on a kit bug.
 pub(super) const NOT_YOUR_BUG: &str = "  This is a bug in the kit, not in your code. Please report it, and include this\n    text and your files.\n";
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use super::run::{RunSpec, SeedRun, record_diverging};
 use super::scenario::Style;
 use crate::violation::Violation;
 
-/// How long before the failure the other run may diverge, the shortest time first.
+/// How long before the failure the other run may diverge, shortest first.
 const BEFORE: [Duration; 9] = [
     Duration::from_millis(2),
     Duration::from_millis(5),
@@ -50,8 +50,8 @@ impl PassingRun {
     }
 }
 
-/// Searches for the closest passing run. Only safety violations have one, because other failures have no definite
-/// point in time.
+/// Searches for the closest passing run. This applies only to safety violations, because other failures do not occur
+/// at a definite point in time.
 pub(super) fn passing_run(
     run: RunSpec<'_>,
     failed: &SeedRun,

@@ -1,4 +1,4 @@
-//! The report of a failure.
+//! Failure reports.
 //!
 //! A report gives the violated rule, the expected and observed behaviour, the events that led to the failure, the
 //! state of the servers at that point, and the command that replays the run.
@@ -28,7 +28,7 @@ pub(super) struct RunDetails<'a> {
     pub(super) trace: Option<&'a Trace>,
     /// True if all servers but the first are scripted.
     pub(super) is_scripted: bool,
-    /// The faults of its storm, each with its number.
+    /// The storm's faults, each with its number.
     pub(super) faults: &'a [(usize, String)],
     /// The events that led to the failure.
     pub(super) history: Option<&'a CausalHistory>,
@@ -36,7 +36,7 @@ pub(super) struct RunDetails<'a> {
     pub(super) passing_run: Option<&'a PassingRun>,
 }
 
-/// The report of `violation`, from the run of `seed`.
+/// Builds the report for `violation`, which occurred in the run with `seed`.
 pub(super) fn report(
     test: &Test,
     seed: u64,

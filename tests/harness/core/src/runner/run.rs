@@ -46,7 +46,7 @@ pub(super) struct SeedRun {
     pub(super) steps: u64,
     /// The trace, if the run was recorded.
     pub(super) trace: Option<Trace>,
-    /// The faults of its storm, each with its number.
+    /// The storm's faults, each with its number.
     pub(super) faults: Vec<(usize, String)>,
 }
 

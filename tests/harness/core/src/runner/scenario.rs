@@ -34,7 +34,7 @@ pub enum Style {
     Cluster,
     /// Several clusters.
     Groups,
-    /// Real code among scripted peers. A `todo!` matters only once the script depends on it.
+    /// Real code among scripted peers. A `todo!` fails the run only if the script depends on the missing code.
     Script,
     /// A script whose server runs the student's service, so that the harness does not see what is applied.
     ServiceScript,
@@ -46,7 +46,7 @@ impl Style {
     }
 }
 
-/// The number of servers of a test.
+/// The number of servers in a test.
 #[derive(Clone, Copy, Debug)]
 pub enum Servers {
     /// A fixed number.

@@ -13,9 +13,10 @@ pub(super) struct Budget {
 }
 
 impl Budget {
-    /// The budget for one failure. The runs are enough for most plans, and the steps allow half a million per run,
-    /// which is more than a storm takes. A cluster that never settles, such as one whose leader sends continuously,
-    /// hits its step limit in every run. That leaves only one or two attempts, which remove most of the faults.
+    /// The budget for one failure. The run limit is enough for most plans, and the step limit allows half a million
+    /// steps per run, which is more than a storm takes. A cluster that never settles, such as one whose leader sends
+    /// continuously, hits its step limit in every run. That leaves only one or two attempts, which remove most
+    /// faults.
     pub(super) const OF_A_FAILURE: Budget = Budget { runs: 80, steps: 40_000_000 };
 }
 

@@ -8,8 +8,8 @@ use crate::rule;
 use crate::thread_dump::{Thread, server_at};
 use crate::violation::{Details, Violation, blocking_line};
 
-/// The violation for a server that fails to do something because it has reached a `todo!`. If it reached several, one
-/// in a handler takes precedence, because it kept the script waiting.
+/// The violation for a server that fails to do something because it reached a `todo!`. If it reached several, a
+/// `todo!` in a handler takes precedence, because that is what kept the script waiting.
 pub(super) fn not_started(violation: &Violation, unwritten: &[Failure]) -> Option<Violation> {
     if violation.rule == rule::NO_PANIC {
         // One of the server's own threads died at a `todo!`. Threads waiting for its reply then panic.
@@ -73,14 +73,14 @@ pub(super) fn violation_of(failure: &Failure) -> Violation {
     Violation { at: failure.at, ..violation }
 }
 
-/// What a `todo!` at `line` asks for, and where to write it. An optional function's default body is in the contract,
-/// and its message names the student's file.
+/// Returns what the student must write for a `todo!` at `line`, and where. An optional function's default body is in
+/// the contract, and its `todo!` message names the student's file.
 fn next_to_write<'a>(what: &'a str, line: &'a str) -> (&'a str, &'a str) {
     what.rsplit_once(", in ").filter(|_| line.contains("/src/lib.rs:")).unwrap_or((what, line))
 }
 
-/// Returns the failure with only the stack frames in students' files, if there are any. The kit's own parts of their
-/// crates, such as a derived `clone`, never contain the offending loop.
+/// Returns the failure with only the stack frames in students' files, if there are any. Kit-provided code in
+/// students' crates, such as a derived `clone`, never contains the offending loop.
 fn with_own_frames(failure: &Failure) -> Failure {
     let mut failure = failure.clone();
     if let Cause::Stuck { frames, .. } | Cause::StackOverflow { frames, .. } = &mut failure.cause {
