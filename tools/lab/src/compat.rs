@@ -23,7 +23,7 @@ pub mod args {
     };
 }
 
-/// Never had a public item.
+/// Empty, because this module never had any public items.
 pub mod doctor {}
 
 /// Now part of [`crate::run`].

@@ -21,7 +21,7 @@ pub enum Error {
     DoesNotCompile {
         /// The name of the crate.
         package: String,
-        /// True if students write it.
+        /// True if it is one of the students' crates.
         is_students: bool,
     },
     /// The student's code uses randomness that no seed controls, so it is not run.
@@ -34,7 +34,7 @@ pub enum Error {
         package: String,
         /// A description of what happened.
         text: String,
-        /// True if it would happen again. Otherwise the machine may be the cause.
+        /// True if the failure is deterministic. Otherwise the machine may be the cause.
         is_certain: bool,
     },
     /// A test binary containing students' code never reached its tests.

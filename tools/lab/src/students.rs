@@ -28,7 +28,7 @@ pub fn up_to_lab(id: &str) -> Vec<&'static Lab> {
     valid().up_to_lab(id)
 }
 
-/// True if the lab with this id uses the code of another.
+/// True if the lab with this id uses another lab's code.
 pub fn builds_on_another(id: &str) -> bool {
     up_to_lab(id).len() > 1
 }
@@ -74,7 +74,7 @@ pub(crate) fn is_of_lab(path: &str, lab: &Lab) -> bool {
     lab.modules.iter().any(|module| is_of_module(path, module))
 }
 
-/// True for a file of `module`. Both are paths in the kit.
+/// True if the file at `path` belongs to `module`. Both paths are relative to the kit.
 pub fn is_of_module(path: &str, module: &str) -> bool {
     path.strip_prefix(module).is_some_and(|rest| rest == ".rs" || rest.starts_with('/'))
 }

@@ -14,8 +14,8 @@ pub(crate) struct Permit {
     _counted: Arc<()>,
 }
 
-/// Runs `serve` for each connection, and closes the connection when it returns. Does not block. Connections in excess
-/// of `most` receive `full` and are closed.
+/// Runs `serve` for each connection, and closes the connection when `serve` returns. Does not block. Connections in
+/// excess of `most` receive the message `full` and are closed.
 pub(crate) fn accept_all(
     name: &'static str,
     listener: TcpListener,

@@ -16,7 +16,7 @@ pub(crate) fn stop(error: &Error) -> ! {
     let mut stderr = std::io::stderr().lock();
     // The parent process may have exited.
     _ = writeln!(stderr, "{error}");
-    // While this holds the lock, no other thread can print.
+    // Holding the lock prevents other threads from printing.
     process::exit(error.code.into())
 }
 

@@ -100,8 +100,8 @@ impl Swaps {
 
     /// Probes with a no-op swap whether the service implements `swap`.
     ///
-    /// The stage starts with the server, so it is checked before the client. In addition, some clients call the
-    /// servers from their own threads, where [`CheckedTransport`] cannot abort the operation.
+    /// Students implement the server side first, so it is checked before the client. In addition, some clients call
+    /// the servers from their own threads, where [`CheckedTransport`] cannot abort the operation.
     fn probe_service(&self) -> Result<(), Unimplemented> {
         if self.is_in_service.load(Ordering::Relaxed) {
             return Ok(());
@@ -114,7 +114,7 @@ impl Swaps {
     }
 }
 
-/// Executes code that may be unimplemented. `file` is the file in which it belongs.
+/// Executes code that may be unimplemented. `file` names the source file that should implement it.
 pub(crate) fn attempt<T>(file: &str, code: impl FnOnce() -> T) -> Result<T, Unimplemented> {
     let before = IS_TRYING.replace(true);
     // Any state that the code leaves half updated belongs to an aborted operation.

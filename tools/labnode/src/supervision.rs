@@ -28,7 +28,7 @@ pub(crate) fn end_with_supervisor() -> Result<(), Error> {
     asked.map_err(Error::cannot("set the parent-death signal"))
 }
 
-/// On other systems, a paused server notices when it is resumed.
+/// On other systems, a paused server detects its supervisor's exit only once it is resumed.
 #[cfg(not(target_os = "linux"))]
 pub(crate) fn end_with_supervisor() -> Result<(), Error> {
     Ok(())

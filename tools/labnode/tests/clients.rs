@@ -47,7 +47,7 @@ fn the_store_answers_in_the_words_of_redis() {
     }
     assert!(client.ask("DEL a").starts_with("-ERR unknown command 'DEL'; the commands are GET, SET, "));
 
-    // An empty value is a missing key, as in the contract of lab 3.
+    // A key with an empty value counts as missing, as in lab 3's contract.
     client.send(b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$0\r\n\r\n");
     assert_eq!([client.reply(), client.ask("GET a"), client.ask("EXISTS a")], ["+OK", "nil", ":0"]);
     client.send(b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n\xff\r\n");
@@ -74,7 +74,7 @@ fn the_third_version_of_the_protocol_has_maps_and_nulls() {
     assert_eq!(nothing, OwnedFrame::Null);
 }
 
-/// These replies are those of Redis 7.0.15.
+/// The expected replies match Redis 7.0.15.
 #[test]
 fn changes_depend_on_the_value_and_answer_as_redis_does() {
     let cluster = Cluster::start(&["--nodes", "1"]);
@@ -217,7 +217,7 @@ fn a_web_page_cannot_write() {
         let mut page = std::net::TcpStream::connect(("127.0.0.1", cluster.port)).unwrap();
         page.write_all(format!("{first}\r\n\r\nSET a evil\r\n").as_bytes()).unwrap();
         page.shutdown(std::net::Shutdown::Write).unwrap();
-        // The server closes the connection with unread bytes, which can be an error to the other side.
+        // The server closes the connection with unread bytes, which the client may see as an error.
         _ = page.read_to_end(&mut Vec::new());
         assert_eq!(cluster.connect(0).ask("GET a"), "nil");
     }
@@ -272,7 +272,7 @@ fn reads_that_are_sent_together_run_at_the_same_time() {
     take_the_majority(&cluster);
     client.send("GET a\r\n".repeat(20).as_bytes());
     assert_eq!(client.reply(), UNKNOWN);
-    // If the others had waited for the first one, they would find a majority.
+    // If the other reads had been queued behind the first, they would find a majority.
     cluster.obeyed(&["heal"]);
     for read in 1..20 {
         let reply = client.reply();
@@ -286,7 +286,7 @@ fn reads_that_are_sent_together_run_at_the_same_time() {
     wait_until("the connection can be used again", || client.ask("GET a") == "\"one\"");
 }
 
-/// The student's client keeps trying, so a write with an unknown outcome can be executed at any time.
+/// The student's client keeps retrying, so a write with an unknown outcome can be executed at any time.
 #[test]
 fn no_write_follows_one_whose_outcome_is_unknown() {
     let cluster = Cluster::start(&[]);

@@ -50,7 +50,7 @@ impl CachingDisk {
         self.0.lock().expect("no thread panics")
     }
 
-    /// Counts an operation that changes something. After the power failure, all of them fail.
+    /// Counts a mutating operation. All such operations fail after the power failure.
     fn step(&self) -> io::Result<MutexGuard<'_, Cache>> {
         let mut cache = self.cache();
         match &mut cache.left {
@@ -171,7 +171,7 @@ fn survives(seed: u64, is_synced: bool) -> bool {
     let left = CachingDisk::holding(disk.after_power_failure(random));
     match Store::open(left.clone()) {
         Ok((store, found)) if expected.contains(&found) => {
-            // The store can continue from there.
+            // The store must accept further writes after recovery.
             let model = Disk::in_memory();
             let Content { header, records, blob } = found;
             model.write(
@@ -226,7 +226,7 @@ fn a_damaged_file_is_refused_or_sound() {
     assert!(refused > CASES / 10, "only {refused} were refused: is the damage where the data is?");
 }
 
-/// A store that is written to as by a real server. Writes stop after a power failure.
+/// A store that is used the way a real server uses it. Writes stop after a power failure.
 #[derive(Clone)]
 struct Saving(Arc<Mutex<SavingTo>>);
 

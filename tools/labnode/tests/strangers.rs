@@ -81,7 +81,7 @@ fn for_peers_port(random: &mut Stream, cluster: &str) -> Vec<u8> {
         4 => u32::MAX.to_le_bytes().to_vec(),
         5 => [&(200_u32 << 20).to_le_bytes()[..], &noise(random, 1000)].concat(),
         6 => request("Nonsense", &noise(random, 100)),
-        // A get whose key claims to be longer than any memory, and an endless list of entries.
+        // A get whose declared key length exceeds any memory size, and an endless list of entries.
         7 => request("Get", &endless),
         8 => request("AppendEntries", &[&[1, 1, 0, 0], &endless[..]].concat()),
         _ => frame(&[200, b'x']),

@@ -1,4 +1,4 @@
-//! Torture tests of the reference: it must pass, and every scenario must run to completion.
+//! Torture tests of a correct cluster: it must pass, and every scenario must run to completion.
 #![cfg(all(unix, feature = "solution"))]
 
 mod common;

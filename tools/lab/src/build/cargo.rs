@@ -135,8 +135,8 @@ struct Built {
     first_error: Option<FirstError>,
 }
 
-/// Reads all of cargo's messages. Compiler errors go to `log` or, without one, to standard error along with the
-/// warnings about students' crates.
+/// Reads all of cargo's messages. Compiler errors go to `log` if given, and otherwise to standard error along with
+/// the warnings about students' crates.
 fn read_messages(
     output: ChildStdout,
     progress: &Progress,
@@ -187,7 +187,7 @@ fn read_own(errors: ChildStderr, progress: Arc<Progress>) -> JoinHandle<String> 
                     let name = words.next().unwrap_or_default();
                     progress.say(format!("building the tests: crate {crates}, {name}"));
                 }
-                // Any concurrent cargo takes this lock, but only briefly.
+                // Any concurrent cargo process takes this lock, but only briefly.
                 Some("Blocking") if line.ends_with("package cache") => progress.say(line.trim()),
                 Some("Blocking") => progress.make_room(|| {
                     terminal::say("waiting for another cargo process, possibly your editor's");

@@ -159,8 +159,8 @@ fn command(kit: &Kit, stages: &[&Stage], code: Code, for_humans: bool) -> Comman
     for stage in stages {
         cargo.args(["--test", &stage.binary]);
     }
-    // The first lab does not need the others. If one of them is built as well, keep the features so that it is
-    // compiled only once.
+    // The first lab does not need the others. If a later lab is also being built, keep the default features to avoid
+    // compiling twice.
     if !stages.iter().any(|stage| students::builds_on_another(stage.lab())) {
         cargo.arg("--no-default-features");
     }

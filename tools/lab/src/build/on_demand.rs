@@ -7,7 +7,7 @@ use crate::error::Error;
 use crate::kit::Kit;
 use crate::terminal::progress::Progress;
 
-/// Builds the binary of `package`, with `feature` if given, and returns its path. Error messages call it `what`.
+/// Builds the binary of `package`, with `feature` if given, and returns its path. `what` names it in error messages.
 ///
 /// # Errors
 ///

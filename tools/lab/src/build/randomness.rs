@@ -2,7 +2,7 @@
 //!
 //! The simulator intercepts std's requests for randomness, such as those for hash map keys. Some crates make the
 //! system call directly, where it cannot be intercepted, or use a seed that differs between threads. `lint/` finds
-//! the lines that use them. If neither the source nor the manifest reveals such a crate, repeating a run does.
+//! the lines that use them. A crate that neither the source nor the manifest reveals is detected by repeating a run.
 
 use std::process::Stdio;
 

@@ -1,9 +1,9 @@
 //! Detects an interrupted build, and removes its incomplete artifacts.
 //!
 //! A marker file exists in cargo's target folder from the start of a build until it ends normally. A later build that
-//! finds the marker can tell that a build was interrupted, and from what time on files may be incomplete. Cargo
-//! rebuilds most such files automatically, so everything is kept at first. If the build then fails in a way that the
-//! student's code does not explain, everything written since that time is removed and rebuilt.
+//! finds the marker can tell that a build was interrupted, and that files written since it began may be incomplete.
+//! Cargo rebuilds most such files automatically, so everything is kept at first. If the build then fails in a way
+//! that the student's code does not explain, all of those files are removed and rebuilt.
 
 use std::fs;
 use std::io::ErrorKind;

@@ -120,8 +120,8 @@ fn rewritten(file: &Path, plain: &Path) -> Result<bool, Error> {
     }
 }
 
-/// Converts a history to a trace in which each line of the file takes one millisecond. `report` explains why it is
-/// not linearizable.
+/// Converts a history to a trace in which each line of the file takes one millisecond. `report` explains why the
+/// history is not linearizable.
 fn trace_of(drawing: Drawing, name: &str, report: Option<&str>) -> TraceFile {
     let at = |line: usize| Duration::from_millis(line as u64);
     let mut processes: Vec<u64> = drawing.operations.iter().map(|drawn| drawn.process).collect();

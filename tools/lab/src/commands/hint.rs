@@ -48,7 +48,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, id: Option<&str>) -> Result<(), 
     write_note(kit, SHOWN, &shown)
 }
 
-/// The test with this id, or the first one of this stage that has not passed.
+/// The test with this id or, if `id` names a stage, that stage's first test that has not passed.
 fn find<'a>(catalog: &'a Catalog, last: &SavedGrades, id: &str) -> Option<&'a Test> {
     let of_stage = || catalog.tests.iter().filter(|test| test.stage() == id);
     let open = || of_stage().find(|test| last.is_open(&test.id));
@@ -63,7 +63,7 @@ fn advice_on(catalog: &Catalog, kit: &Kit, last: &SavedGrades, test: &Test) -> O
     Some(format!("{} failed: {}\nThis usually means: {means}.", test.id, failed.summary))
 }
 
-/// The hints for a test, and their subject: the task while it is unimplemented, and afterwards the test itself.
+/// Returns the hints for a test, and their subject: the task until it is implemented, then the test itself.
 fn hints_for(hints: &Hints, last: &SavedGrades, test: &Test) -> Option<(String, HintLevels)> {
     let is_written = last.tests.get(&test.id).is_some_and(|last| last.class != Some(Class::NotStarted));
     let of_task = || {

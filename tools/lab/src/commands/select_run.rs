@@ -102,7 +102,7 @@ pub(super) fn run_once(
     process::run(test, &binaries, &order, &mut || {})
 }
 
-/// The seed of a test's last failing run, and the storm faults that it kept.
+/// The seed of a test's last failing run, and the storm faults selected by its `--keep` option.
 fn last_failure(kit: &Kit, test: &Test) -> Result<(u64, Option<Vec<usize>>), Error> {
     let last = saved_grades::read(kit)?.tests.remove(&test.id);
     let failed = last.filter(|last| last.class.is_some()).and_then(|last| last.seed);

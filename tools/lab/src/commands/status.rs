@@ -10,7 +10,7 @@ use crate::run::saved_grades;
 use crate::show;
 use crate::terminal::{self, fitted, put};
 
-/// Shows the progress and the next step. A grade is up to date if it is for the current files of one of `codes`.
+/// Shows the progress and the next step. A grade is up to date if it matches the current files of any of `codes`.
 ///
 /// # Errors
 ///

@@ -23,8 +23,8 @@ use crate::{build, lint, students};
 /// The polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
-/// Grades after each change until the user quits. Runs the tests that `names` select, or else all that the change may
-/// affect.
+/// Regrades after each change until the user quits. Runs the tests that `names` selects or, by default, all tests
+/// that the change may affect.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[String]) -> Result<u8, Error> {
     let named = catalog.select(names)?;
     let _keys = Keys::quit_with(b'q');
@@ -38,7 +38,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[String]) -> Result<u8, 
         match look(catalog, kit, &tests, &version) {
             Ok(()) => {}
             Err(Error::Interrupted(_)) => break,
-            // One possible reason is a save during the build. The next round grades the saved files.
+            // The cause may be a file that was saved during the build. The next round grades the saved files.
             Err(error) => display(&WatchScreen { error: error.to_string(), ..WatchScreen::default() }),
         }
     }

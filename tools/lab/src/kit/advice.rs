@@ -9,7 +9,7 @@ const HEADING: &str = "\n## Reading a failure\n";
 
 /// Explains the summary of a failure. `None` if the chapter's table has no row for it.
 pub(crate) fn for_failure(kit: &Kit, chapter: &str, summary: &str) -> Option<String> {
-    // A kit without its book still gives hints.
+    // Hints must still work if the book is missing.
     let text = fs::read_to_string(kit.root().join(chapter)).ok()?;
     explained(&text, summary).map(str::to_owned)
 }

@@ -114,7 +114,7 @@ fn hashes(kit: &Kit) -> Result<BTreeMap<String, String>, Error> {
         let files = if path.is_dir() { files_under(&path) } else { Ok(vec![path.clone()]) };
         for file in files.map_err(|error| Error::file("read", &path, &error))? {
             let name = file.strip_prefix(kit.root()).unwrap_or(&file).to_string_lossy().replace('\\', "/");
-            // The comparison finds missing files.
+            // Missing files are detected later, by the comparison.
             if file.is_file() {
                 let hash = file_hash(&file).map_err(|error| Error::file("read", &file, &error))?;
                 hashes.insert(name, hash);

@@ -68,7 +68,7 @@ impl Code {
         written.flat_map(|lab| &lab.modules).map(String::as_str)
     }
 
-    /// True if students wrote any of it.
+    /// True if any of this code is written by the student.
     pub(crate) fn is_students(&self) -> bool {
         !matches!(self.given, Given::Everything(_))
     }

@@ -17,7 +17,7 @@ use crate::os::disk;
 use crate::students::is_students;
 use crate::terminal::{self, fitted, put};
 
-/// The archive with the kit's files, in its folder.
+/// The name of the archive that contains the pristine copy, in the kit's folder.
 pub const ORIGINAL: &str = "kit-files.tar";
 
 /// The files of a kit as released, by path.
@@ -36,7 +36,7 @@ pub fn complete(mut files: Files) -> Files {
     files
 }
 
-/// Reads the copy in the kit at `root`.
+/// Reads the pristine copy of the kit at `root`.
 pub(crate) fn read_copy(root: &Path) -> Result<Vec<u8>, Error> {
     fs::read(root.join(ORIGINAL)).map_err(|_| {
         Error::Usage(format!("{} has no {ORIGINAL}, the archive of a student kit's files", root.display()))

@@ -60,7 +60,7 @@ impl Display for Finding {
     }
 }
 
-/// Finds everything to refuse in students' files.
+/// Finds all uses of forbidden items in students' files.
 pub(crate) fn refusals(files: &[SourceFile]) -> Vec<Finding> {
     found_in(files, |verdict| matches!(verdict, Verdict::Refuse(_)))
 }
@@ -146,7 +146,7 @@ fn in_file(file: &SourceFile) -> Vec<Finding> {
     found
 }
 
-/// Finds refused words in text that cannot be tokenized. The compiler should reject such a file with a better
+/// Finds forbidden words in text that cannot be tokenized. The compiler should reject such a file with a better
 /// message; this is a fallback in case it does not.
 fn words_in(text: &str, find: &mut OnFinding) {
     let is_of_word = |letter: char| letter.is_alphanumeric() || letter == '_';
@@ -154,7 +154,7 @@ fn words_in(text: &str, find: &mut OnFinding) {
         line.match_indices(word).any(|(start, _)| {
             let before = line[..start].chars().next_back();
             let after = line[start + word.len()..].chars().next();
-            // After an apostrophe, it is a lifetime.
+            // A word that follows an apostrophe is a lifetime.
             !before.is_some_and(|letter| is_of_word(letter) || letter == '\'')
                 && !after.is_some_and(is_of_word)
         })

@@ -2,7 +2,7 @@
 //!
 //! An imported name resolves to its source: after `use std::thread as t`, `t::sleep` is `std::thread::sleep`, whereas
 //! after `use labrpc::thread`, `thread::sleep` is not. Paths in macros are treated like any others. Each name links
-//! to its predecessor, so deep nesting costs neither stack nor time.
+//! to its predecessor, so deep nesting neither overflows the stack nor slows down the search.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
@@ -50,7 +50,7 @@ struct Block<'a> {
 #[derive(Clone, Copy)]
 struct Brace {
     block: usize,
-    /// The common prefix if it groups several paths, as in `std::{fmt, io}`.
+    /// The common prefix, if the brace groups several paths as in `std::{fmt, io}`.
     start: Option<Start>,
 }
 

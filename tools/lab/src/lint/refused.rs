@@ -1,10 +1,10 @@
-//! Finds refused items token by token, including in tests and macros, however they are imported.
+//! Finds forbidden items token by token, including in tests and macros, regardless of how they are imported.
 
 use super::names::{Name, Names};
 use super::rules::{ALLOWED, HIDDEN, OnFinding, RULES, Verdict, verdict_on};
 use super::tokens::{Kind, Token};
 
-/// Finds everything to refuse in a file.
+/// Finds all uses of forbidden items in a file.
 pub(super) fn find_in(tokens: &[Token], names: &Names, find: &mut OnFinding) {
     for (place, name) in names.iter() {
         let text = names.text(place);
@@ -13,7 +13,7 @@ pub(super) fn find_in(tokens: &[Token], names: &Names, find: &mut OnFinding) {
             "static" => {
                 let after = &tokens[name.at + 1..];
                 if !is_plain_static(after) {
-                    // Its name, perhaps after `mut`.
+                    // Include the item's name, which may follow `mut`.
                     let words = after.iter().take(2).take_while(|token| token.kind == Kind::Word);
                     let item = words.fold(text.to_owned(), |item, word| item + " " + &word.text);
                     find(line, &item, verdict_on(text));

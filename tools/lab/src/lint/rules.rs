@@ -119,7 +119,7 @@ const OTHER_FILE: Reason = Reason {
              put the file where the compiler expects it.",
 };
 
-/// For an import that obscures which item is used.
+/// The reason for refusing an import that obscures which item is used.
 pub(super) const HIDDEN: Reason = Reason {
     problem: "obscures which items you use",
     advice: "Import each item by its full path: `use std::collections::HashMap;`.",

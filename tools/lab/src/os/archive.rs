@@ -43,7 +43,7 @@ pub fn untar(archive: &[u8]) -> io::Result<Vec<Entry>> {
     for entry in tar::Archive::new(archive).entries()? {
         let mut entry = entry?;
         let kind = entry.header().entry_type();
-        // The paths of files imply their folders.
+        // Folders are implied by the file paths.
         if kind.is_dir() || kind.is_pax_global_extensions() {
             continue;
         }

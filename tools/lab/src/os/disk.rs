@@ -7,8 +7,7 @@ use std::path::Path;
 use crate::error::Error;
 use crate::os::nonce;
 
-/// Writes a file, and creates its folder if there is none. An earlier version stays intact until the new one is
-/// complete.
+/// Writes a file, creating its folder if necessary. The previous version stays intact until the new one is complete.
 ///
 /// # Errors
 ///
@@ -48,7 +47,7 @@ fn write_atomically(
         .and_then(|()| fs::write(&draft, content))
         .and_then(|()| publish(&draft));
     written.map_err(|error| {
-        // It may never have been created.
+        // The temporary file may never have been created.
         let _ = fs::remove_file(&draft);
         Error::file("write", file, &error)
     })

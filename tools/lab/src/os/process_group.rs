@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use crate::terminal::{self, interrupt};
 
-/// The CPU time that each compiler may use, in seconds. The largest crate of the kit needs a tenth of it.
+/// The CPU time limit for each compiler, in seconds. The kit's largest crate needs a tenth of this.
 ///
 /// The kit itself has already been built, so only the code being graded can make a compiler take longer.
 const CPU_SECONDS: u64 = 300;
@@ -22,7 +22,7 @@ const CPU_SECONDS: u64 = 300;
 /// The environment variable that overrides [`CPU_SECONDS`].
 const CPU_SECONDS_VARIABLE: &str = "LAB_COMPILER_SECONDS";
 
-/// The address space that each compiler may use, in bytes. The largest crate of the kit needs a fifth of it.
+/// The address space limit for each compiler, in bytes. The kit's largest crate needs a fifth of this.
 pub(crate) const MEMORY: u64 = 4 << 30;
 
 /// The time after which a build is considered stuck and is terminated.

@@ -113,7 +113,7 @@ impl Sandbox {
             _ => Command::new("env"),
         };
         let limits = match task {
-            // At the hard limit it would be killed without an explanation.
+            // At the hard limit, the compiler would be killed without an explanation.
             Task::Build { seconds, memory } => format!(
                 "ulimit -S -t {seconds}; ulimit -H -t {}; ulimit -v {memory}",
                 seconds + seconds / 10 + 1

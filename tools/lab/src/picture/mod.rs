@@ -1,7 +1,7 @@
 //! Space-time diagrams of a run: an interactive page, a static drawing for a handout, and a log for ShiViz.
 //!
 //! All three need only a trace file. The page (`page/`) is a self-contained HTML file that embeds the trace.
-//! `drawing/` draws static diagrams by the same rules, and `theme.rs` has the sizes and colours of both.
+//! `drawing/` draws static diagrams by the same rules, and `theme.rs` defines the sizes and colours for both.
 
 mod drawing;
 mod page;

@@ -1,18 +1,18 @@
 //! The non-linear time axis of a diagram.
 //!
-//! Bursts of events within a millisecond alternate with long pauses. So the gaps between events are evened out:
-//! `theme.json` limits their width in both directions. The page does the same.
+//! Sub-millisecond bursts of events alternate with long pauses, so the gaps between events are clamped to the minimum
+//! and maximum widths in `theme.json`. The interactive page does the same.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::theme::Gap;
 
-/// The positions of the times at which events occur.
+/// Maps event times to positions on the axis.
 pub(super) struct Scale(Vec<(Duration, f64)>);
 
 impl Scale {
-    /// A scale for a part of a run. `times` are those of its events, in order.
+    /// Creates a scale for part of a run. `times` are its event times, in ascending order.
     pub(super) fn new(
         gap: &Gap,
         times: impl Iterator<Item = Duration>,
@@ -30,7 +30,7 @@ impl Scale {
         Scale(places)
     }
 
-    /// The same scale with `moments` spaced evenly. They must be sorted, and within the scale.
+    /// Adjusts the scale so that `moments` are evenly spaced. They must be sorted and lie within the scale.
     pub(super) fn with_steps(self, moments: &[Duration]) -> Scale {
         if moments.is_empty() {
             return self;
@@ -45,7 +45,7 @@ impl Scale {
         Scale(times.into_iter().map(placed).collect())
     }
 
-    /// The position of a time: 0 to 1 within the scale.
+    /// Maps a time to its position, which is between 0 and 1 for times within the scale.
     pub(super) fn place(&self, time: Duration) -> f64 {
         let after = self.0.partition_point(|(at, _)| *at <= time).clamp(1, self.0.len() - 1);
         let ((first, from), (last, to)) = (self.0[after - 1], self.0[after]);

@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-/// The theme file, which both read.
+/// The theme file, used by both the page and static diagrams.
 pub(super) const THEME: &str = include_str!("page/theme.json");
 
 #[derive(Debug, Deserialize)]
 pub(super) struct Theme {
-    /// The colours of terms and of groups, which repeat.
+    /// The colours for terms and groups, used cyclically.
     pub(super) terms: Vec<String>,
     /// The opacity of a term's colour behind a lane.
     pub(super) tint: f64,
@@ -39,7 +39,7 @@ pub(super) struct Lane {
     pub(super) client: f64,
     pub(super) server: f64,
     pub(super) group: f64,
-    /// The distance between the servers of a folded group.
+    /// The distance between the servers of a collapsed group.
     pub(super) folded: f64,
     pub(super) shard: f64,
     pub(super) names: f64,

@@ -31,7 +31,7 @@ impl Grade {
         self.failure().map(|failure| failure.class)
     }
 
-    /// The points that the student gets for it.
+    /// The points awarded for this test.
     pub fn points(&self) -> u32 {
         self.partial.unwrap_or(if self.class().is_none() { self.test.points } else { 0 })
     }
@@ -114,7 +114,7 @@ impl Grades {
         }
     }
 
-    /// The points of all tests.
+    /// The total points awarded.
     pub(crate) fn points(&self) -> u32 {
         self.0.iter().map(Grade::points).sum()
     }
@@ -152,7 +152,7 @@ pub struct NotJudged {
 }
 
 impl NotJudged {
-    /// A sentence that gives their number and the reason; `None` if there are none.
+    /// Describes how many tests could not check the servers, and why; `None` if there are no such tests.
     pub fn describe(self) -> Option<String> {
         let NotJudged { tests, points } = self;
         let (word, are) = if tests == 1 { ("test", "is") } else { ("tests", "are") };

@@ -1,8 +1,8 @@
 //! Runs the test binaries and stores their results.
 //!
-//! `process.rs` runs one test, and `runner.rs` many in parallel. Each gets a grade (`grade.rs`). `saved_grades.rs`
-//! and `traces.rs` store the results between commands, and `next_step.rs` uses them to work out what the student
-//! should do next.
+//! `process.rs` runs one test, and `runner.rs` runs many in parallel. Each test gets a grade (`grade.rs`).
+//! `saved_grades.rs` and `traces.rs` store the results between commands, and `next_step.rs` uses them to work out
+//! what the student should do next.
 
 pub(crate) mod binaries;
 pub mod grade;

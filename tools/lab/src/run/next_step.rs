@@ -11,7 +11,7 @@ use crate::kit::{Code, Kit};
 use crate::run::saved_grades::{SavedGrade, SavedGrades};
 use crate::students;
 
-/// The number of seeds that finds most rare failures.
+/// Enough seeds to find most rare failures.
 const MANY_SEEDS: u64 = 1000;
 
 /// The state of the student's work: the latest grades and the remaining `todo!`s.
@@ -61,7 +61,7 @@ impl<'a> Work<'a> {
         })
     }
 
-    /// The stage to work on: the first that counts and is not complete. `None` if all are.
+    /// The stage to work on: the first incomplete stage that is required or has been graded. `None` if there is none.
     ///
     /// A failure from before the last edit may already be fixed, so a failure on the current files takes precedence.
     pub(crate) fn stage(&self) -> Option<&'a Stage> {
@@ -133,7 +133,7 @@ impl<'a> Work<'a> {
         self.catalog.stages.iter().any(is_old)
     }
 
-    /// True if a grade is for the current files.
+    /// True if a grade matches the current files.
     fn is_fresh(&self, lab: &str, last: &SavedGrade) -> bool {
         self.sources.get(lab).is_some_and(|sources| sources.contains(&last.source))
     }
@@ -205,7 +205,7 @@ impl<'a> Work<'a> {
         text
     }
 
-    /// What to do about the stage before `stage`, if it has just been completed.
+    /// Suggests follow-up steps for the stage before `stage`, if that stage has just been completed.
     fn completed(&self, stage: &Stage, suffix: &str) -> String {
         let stages = &self.catalog.stages;
         let Some(before) = stages.iter().take_while(|other| other.id != stage.id).last() else {

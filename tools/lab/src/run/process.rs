@@ -103,7 +103,7 @@ impl TestRun {
         }
     }
 
-    /// Attaches the trace of an earlier seed, whose metric decided the verdict over all seeds.
+    /// Attaches the trace of the earlier seed whose metric determined the overall verdict.
     fn add_trace(&mut self, file: &str) {
         let seed = TraceFile::read(file).map(|file| file.run.seed);
         if let Some(run) = self.seeds.iter_mut().find(|run| Ok(run.seed) == seed) {
@@ -162,7 +162,7 @@ pub(crate) fn run(
     let heard = listen(order.nonce.clone(), output, errors);
     let (mut run, verdict, errors) = read_records(test, process_id, &heard, after_seed);
     let mut child = running().remove(&process_id).expect("only this thread removes it");
-    // It has exited or closed its output. Its children must not keep running alongside other tests.
+    // The process has exited or closed its output. Its children must not keep running alongside other tests.
     process_group::kill(process_id);
     let status =
         child.wait().map_err(|error| Error::Kit(format!("cannot wait for a test process: {error}")))?;
@@ -190,7 +190,7 @@ enum ProcessOutput {
     Record(Record),
     /// A line that is not a record.
     Printed(String),
-    /// Its whole standard error.
+    /// The process's entire standard error output.
     Errors(String),
 }
 

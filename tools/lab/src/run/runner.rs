@@ -23,7 +23,7 @@ use crate::terminal::progress::Progress;
 ///
 /// # Errors
 ///
-/// If one of them cannot be run, or if the user interrupts them.
+/// If a test cannot be run, or if the user interrupts the run.
 pub fn all(
     tests: &[&Test],
     binaries: &Binaries,
@@ -108,7 +108,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 /// The tests still to run, by index in the catalogue. Single-rule tests and cluster tests alternate, because some
-/// bugs show up in only one kind, and neither kind should have to wait for all of the other.
+/// bugs show up in only one kind, and neither kind should have to wait for the other to finish.
 struct Queue {
     rules: VecDeque<usize>,
     clusters: VecDeque<usize>,

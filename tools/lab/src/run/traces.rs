@@ -53,7 +53,7 @@ impl PackedTrace {
         let mut text = String::new();
         match GzDecoder::new(self.0.as_slice()).read_to_string(&mut text) {
             Ok(_) => TraceFile::read(&text),
-            // Not everything that is compressed is a trace.
+            // A valid gzip file is not necessarily a trace.
             Err(_) if text.is_empty() || TraceFile::read(&text) == Err(Unreadable::Foreign) => {
                 Err(Unreadable::Foreign)
             }

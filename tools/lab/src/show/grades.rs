@@ -42,7 +42,7 @@ pub fn grade_line(grade: &Grade) -> String {
     format!("{}\n", line.trim_end())
 }
 
-/// Everything below the lines of the tests that passed.
+/// Formats everything that follows the list of passed tests.
 pub(crate) fn results(catalog: &Catalog, grades: &Grades, code: Code, width: usize) -> String {
     let causes = causes(grades);
     let mut text: String = causes.iter().map(|cause| cause.line(width)).collect();
@@ -79,7 +79,7 @@ pub(crate) fn early_failure(grade: &Grade, width: usize) -> String {
 
 /// Failures that probably have the same cause.
 struct Cause<'a> {
-    /// In the catalogue's order, each with its failure.
+    /// The grades and their failures, in catalogue order.
     grades: Vec<(&'a Grade, &'a FailureReport)>,
 }
 
@@ -122,7 +122,7 @@ impl<'a> Cause<'a> {
         has_report(self.failure())
     }
 
-    /// Its line in the table, and below it the cause, which is never truncated.
+    /// Formats this cause's table row, followed by its description, which is never truncated.
     fn line(&self, width: usize) -> String {
         let (grade, failure) = self.first();
         let possible: u32 = self.grades.iter().map(|(grade, _)| grade.max_points()).sum();
@@ -224,7 +224,7 @@ pub(crate) fn changes(changes: &Changes, shown: usize, width: usize) -> String {
     for (word, style, ids) in [("Newly green:", GOOD, &changes.green), ("Newly red:  ", BAD, &changes.red)] {
         if !ids.is_empty() {
             let line = fitted(&format!("{word} {}", some(ids, shown)), width);
-            // Colours are added last, because they take up no space.
+            // Colours are added last, because escape codes must not count towards the width.
             text.push_str(&line.replacen(word, &painted(style, word), 1));
         }
     }

@@ -4,7 +4,7 @@
 //! event extending across the columns to its right. In a file or a pipe, each event is a single unwrapped line that
 //! starts with the time and the server's name.
 //!
-//! The servers of several groups would not fit side by side, so each group has one column, unless it is shown alone.
+//! The servers of several groups would not fit side by side, so each group gets one column unless only one is shown.
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -109,7 +109,7 @@ pub(crate) fn trace(trace: &TraceFile, filter: &Filter, width: usize) -> Result<
     }
     let verdict = trace.verdict.as_ref().map_or(String::new(), |verdict| {
         let text = fitted(&format!("FAIL  {}", verdict.summary), width);
-        // Colours are added last, because they take up no space.
+        // Colours are added last, because escape codes must not count towards the width.
         format!("\n{}", text.replacen("FAIL", &painted(BAD, "FAIL"), 1))
     });
     Ok(table(trace, &rows, width) + &verdict)

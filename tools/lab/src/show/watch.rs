@@ -39,7 +39,7 @@ pub(crate) fn watched(watched: &WatchScreen, size: Size) -> String {
         }
     };
     let warnings: String = watched.warnings.iter().map(|warning| format!("warning: {warning}\n")).collect();
-    // Colours are added last, because they take up no space.
+    // Colours are added last, because escape codes must not count towards the width.
     let warnings = fitted(&warnings, size.columns).replace("warning:", &painted(DULL, "warning:"));
     let above = format!("{heading}\n{warnings}{}", changes(&watched.changes, CHANGES_SHOWN, size.columns));
     let below =
@@ -51,7 +51,7 @@ pub(crate) fn watched(watched: &WatchScreen, size: Size) -> String {
     format!("{above}\n{}\n{below}", cut(&body, size.rows.saturating_sub(taken)))
 }
 
-/// Truncates a text to `room` lines, ending with a count of the omitted lines.
+/// Truncates text to `room` lines, ending with a count of the omitted lines.
 fn cut(text: &str, room: usize) -> String {
     let count = text.lines().count();
     if count <= room {

@@ -1,6 +1,6 @@
 //! Escapes arbitrary text for an XML file.
 
-/// Escapes a text. XML forbids most control characters, even escaped ones; `instead_of` returns their replacement.
+/// Escapes text. XML forbids most control characters even when escaped; `instead_of` returns their replacement.
 pub fn escaped(text: &str, instead_of: impl Fn(char) -> &'static str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for letter in text.chars() {

@@ -5,8 +5,8 @@ use std::thread;
 
 use crate::terminal::interrupt;
 
-/// While this value exists, keys reach the command as they are pressed, and are not echoed. On Windows they
-/// arrive with the next Enter.
+/// While this value exists, key presses are delivered immediately and are not echoed. On Windows they are
+/// buffered until Enter is pressed.
 pub(crate) struct Keys {
     #[cfg(unix)]
     before: Option<rustix::termios::Termios>,

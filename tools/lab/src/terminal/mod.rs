@@ -22,8 +22,8 @@ pub const DULL: Style = AnsiColor::Yellow.on_default();
 /// The style for headings.
 pub const STRONG: Style = Style::new().bold();
 
-/// Prints to standard output. If that fails, the process exits: with code 0 if the reader closed the pipe, otherwise
-/// 3.
+/// Prints to standard output. If that fails, the process exits with code 0 if the reader closed the pipe, and with
+/// code 3 otherwise.
 pub fn put(text: impl Display) {
     let mut out = anstream::stdout().lock();
     end_unless_printed(write!(out, "{text}").and_then(|()| out.flush()));
@@ -48,7 +48,7 @@ pub(crate) fn say(text: impl Display) {
     let _ = writeln!(anstream::stderr(), "{text}");
 }
 
-/// Applies a style to a text.
+/// Applies a style to text.
 pub fn painted(style: Style, text: impl Display) -> String {
     format!("{style}{text}{style:#}")
 }
@@ -98,7 +98,7 @@ pub(crate) fn can_rewrite() -> bool {
     std::io::stderr().is_terminal() && std::env::var_os("TERM").is_none_or(|kind| kind != "dumb")
 }
 
-/// Wraps a text to at most `width` characters per line, breaking at spaces where possible.
+/// Wraps text to at most `width` characters per line, breaking at spaces where possible.
 pub(crate) fn wrapped(text: &str, width: usize) -> Vec<&str> {
     let mut lines = Vec::new();
     for mut rest in text.lines() {

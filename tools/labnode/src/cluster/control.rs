@@ -28,7 +28,7 @@ const ORDER_BYTES_MAX: u64 = 1000;
 /// How long a connection may take to send its command.
 const ORDER_TIME: Duration = Duration::from_secs(5);
 
-/// The keepalive interval while the supervisor executes a command, and the timeout after which it is unresponsive.
+/// The keepalive interval while a command runs, and the timeout after which the supervisor is deemed unresponsive.
 const SIGN_INTERVAL: Duration = Duration::from_millis(500);
 const SILENCE_TIME: Duration = Duration::from_secs(5);
 

@@ -26,10 +26,10 @@ pub(super) struct Folder {
     _lock: File,
 }
 
-/// The cluster in a folder.
+/// Describes the cluster stored in a folder.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Description {
-    /// Its name, by which its servers recognize each other.
+    /// The cluster name, which servers use to recognize their peers.
     name: String,
     /// The number of servers.
     servers: usize,
@@ -39,7 +39,7 @@ struct Description {
 }
 
 impl Folder {
-    /// Opens the folder of a cluster, or creates a cluster of `servers` servers there if there is none.
+    /// Opens a cluster's folder. If it contains no cluster, creates one with `servers` servers.
     pub(super) fn open(path: &Path, servers: Option<usize>) -> Result<Folder, Error> {
         create_folder(path).map_err(|error| Error::file("create", path, &error))?;
         let lock = lock(path)?;

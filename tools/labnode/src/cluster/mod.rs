@@ -26,7 +26,7 @@ pub(crate) use self::folder::{SERVERS_MAX, remove};
 pub(crate) use self::server::{LogLine, State};
 pub(crate) use self::supervisor::{ClusterArguments, run};
 
-/// The first port to try, and the distance to the next one.
+/// The first base port to try, and the increment between attempts.
 const FIRST_PORT: u16 = 7100;
 const PORT_STEP: u16 = 100;
 
@@ -40,7 +40,7 @@ pub(crate) struct Cluster {
     ports: Ports,
     servers: Vec<Server>,
     said: Sender<LogLine>,
-    /// Listens on the supervisor's port, which reserves all of these ports for this cluster.
+    /// Listens on the supervisor's port, which reserves the whole port range for this cluster.
     claim: TcpListener,
 }
 
@@ -87,8 +87,8 @@ pub(crate) enum Action {
 }
 
 impl Cluster {
-    /// Starts the cluster in `folder`, or a new one of `servers` servers if there is none. Client ports begin at
-    /// `port`, if given. `options` are passed to each server, and its standard error is sent to `said`.
+    /// Starts the cluster in `folder`, creating one with `servers` servers if necessary. Client ports begin at
+    /// `port`, if given. Each server is passed `options`, and its standard error is sent to `said`.
     ///
     /// # Errors
     ///
@@ -110,7 +110,7 @@ impl Cluster {
     ///
     /// # Errors
     ///
-    /// If no majority starts. The message lists each server's error, followed by a summary.
+    /// If a majority fails to start. The message lists each server's error, followed by a summary.
     fn start_most(
         folder: &Path,
         servers: Option<usize>,
@@ -136,7 +136,7 @@ impl Cluster {
         Err(Error::failed(text.join("\n")))
     }
 
-    /// Prepares a cluster whose servers are down.
+    /// Sets up a cluster without starting its servers.
     fn prepare(
         folder: &Path,
         servers: Option<usize>,
@@ -180,7 +180,7 @@ impl Cluster {
         self.folder.path()
     }
 
-    /// The name by which its servers recognize each other.
+    /// The cluster name, which servers use to recognize their peers.
     pub(crate) fn name(&self) -> &str {
         self.folder.name()
     }

@@ -40,7 +40,7 @@ struct Process {
     reports: Arc<Mutex<Reports>>,
 }
 
-/// The last two reports of a server. The difference shows how busy it is.
+/// A server's last two status reports. The difference between them shows how busy it is.
 #[derive(Clone, Copy, Default)]
 struct Reports {
     last: Option<(NodeStatus, Instant)>,

@@ -28,8 +28,8 @@ pub(super) struct Batch {
 #[derive(Default)]
 struct Queue {
     writes: Vec<DiskWrite>,
-    /// Set once the latest write is durable. Each batch has its own, so it wakes all of its waiters together and no
-    /// others.
+    /// Set once the latest write is durable. Each batch has its own cell, so setting it wakes exactly the threads
+    /// that are waiting for that batch.
     written: Option<Arc<OnceLock<()>>>,
     /// The number of writes since the start.
     made: u64,

@@ -1,8 +1,8 @@
 //! A store that writes large snapshots incrementally, interleaved with other writes.
 //!
 //! A local snapshot adds no information, because the old snapshot and the log describe the same state. The store
-//! keeps those until the new snapshot is complete, so a crash loses only the work. A snapshot from another server
-//! does add information, and is durable when its write returns, like any other write.
+//! retains both until the new snapshot is complete, so a crash loses only the partial snapshot. A snapshot from
+//! another server does add information, and is durable when its write returns, like any other write.
 
 use labkv::{Bytes, EntryId};
 use labraft::{Entry, Header};
@@ -87,15 +87,15 @@ impl<B: StorageBackend> IncrementalStore<B> {
         Ok(true)
     }
 
-    /// The write that finishes the snapshot, if there is one.
+    /// Returns the write that completes the pending snapshot, if any.
     fn rest(&mut self) -> Option<DiskWrite> {
         let PendingSnapshot { snapshot, covered, .. } = self.coming.take()?;
         let header = self.header.clone();
         Some(DiskWrite { header, drop_front: covered, blob: Some(snapshot), ..DiskWrite::default() })
     }
 
-    /// Returns the snapshot of a write if it can be deferred, because it only replaces the records that the write
-    /// drops.
+    /// Returns a write's snapshot if it can be deferred, which is the case if it only replaces the records that the
+    /// write drops.
     fn put_off(&self, write: &DiskWrite) -> Result<Option<PendingSnapshot>, StoreError> {
         let Some(snapshot) = write.blob.clone() else { return Ok(None) };
         let covered = write.drop_front;

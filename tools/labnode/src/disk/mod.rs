@@ -44,13 +44,13 @@ const STORE: &str = "saved.redb";
 /// The minimum size of a snapshot that is written incrementally.
 const LARGE_BYTES: usize = 4 << 20;
 
-/// The snapshot size that log growth must not push a snapshot past. A snapshot has to fit into one message.
+/// The size beyond which log growth must not push a snapshot, because a snapshot has to fit into one message.
 const SNAPSHOT_BYTES_MAX: usize = 960 << 20;
 
-/// How far a log may grow beyond half the size of the last snapshot before it counts. The log is in memory twice.
+/// Caps the uncounted log size at half the last snapshot's size plus this much. The log is held in memory twice.
 const LOG_BYTES_MORE: usize = 32 << 20;
 
-/// The number of records at which a log counts as long.
+/// The number of records at which a log is considered long.
 const RECORDS_MAX: usize = 1 << 15;
 
 /// How long a killed process may take to release its files, and how often to check.

@@ -115,7 +115,7 @@ fn remove(table: &mut Table<'_, u64, &'static [u8]>, gone: Range<u64>) -> Result
     Ok(())
 }
 
-/// Splits a group if necessary, so that none spans the start of this record.
+/// Splits a group if necessary, so that this record falls on a group boundary.
 fn split(table: &mut Table<'_, u64, &'static [u8]>, number: u64) -> Result<(), StoreError> {
     let Some((first, group)) = group_before(table, number)? else { return Ok(()) };
     let records = records_in(&group)?;
@@ -128,7 +128,7 @@ fn split(table: &mut Table<'_, u64, &'static [u8]>, number: u64) -> Result<(), S
     }
 }
 
-/// Returns the last group that begins before this record, and the number of its own first record.
+/// Returns the last group that begins before this record, and the number of that group's first record.
 fn group_before(
     table: &impl ReadableTable<u64, &'static [u8]>,
     number: u64,

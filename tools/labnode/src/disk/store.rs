@@ -111,7 +111,7 @@ impl<B: StorageBackend> Store<B> {
         let Some(noted) = mark.last()?.filter(|_| mark.is_empty().is_ok_and(|is_empty| !is_empty)) else {
             return Err(StoreError::Damaged("the start of the file is missing".into()));
         };
-        // The database panics on some kinds of corruption. It is not used after a panic.
+        // The database panics on some kinds of corruption. It is discarded after a panic.
         let opened = panic::catch_unwind(AssertUnwindSafe(|| open_sound(mark.clone())));
         let (database, place, content) =
             opened.unwrap_or_else(|_| Err(StoreError::Damaged("its header is invalid".into())))?;
@@ -283,8 +283,8 @@ fn write_pieces(
 /// Opens a database, verifies it completely, and reads it.
 fn open_sound<B: StorageBackend>(file: MarkedFile<B>) -> Result<(Database, Position, Content), StoreError> {
     let mut database = database_in(file)?;
-    // If a checksum is wrong, this rolls back to the previous transaction, which shows in the sequence number of the
-    // last write. It also repairs the free page list, which may be stale after a power failure.
+    // If a checksum is wrong, this rolls back to the previous transaction, which the last write's sequence number
+    // reveals. It also repairs the free page list, which may be stale after a power failure.
     database.check_integrity().map_err(damaged)?;
     let (place, content) = read(&database)?;
     Ok((database, place, content))

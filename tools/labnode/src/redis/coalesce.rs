@@ -60,7 +60,7 @@ impl Coalescer {
 
     /// Executes the pending changes, then hands over to the first waiter that arrived in the meantime.
     fn change_all(&self, clients: &Clients, client: &Client, key: &str) {
-        // Later changes must not use the value that is read now: the read may precede their invocation.
+        // Changes that arrive later must not use the value read here, because the read may precede their invocation.
         let all = self.0.lock().get_mut(key).map(mem::take).unwrap_or_default();
         let replies = match swap(clients, client, key, &all) {
             Ok(replies) => replies.into_iter().map(Ok).collect(),

@@ -94,7 +94,7 @@ impl Operation {
         !matches!(self.action, Action::Get(_))
     }
 
-    /// True if the store may be larger afterwards.
+    /// True if the operation may increase the store's size.
     fn grows(&self) -> bool {
         match &self.action {
             Action::Get(_) => false,
@@ -192,7 +192,7 @@ impl Session {
                 "GETNAME" => Reply::Nothing,
                 _ => Reply::error("CLIENT supports only SETINFO, SETNAME and GETNAME"),
             },
-            // Interactive clients use this for completion. They work without it.
+            // Interactive clients use this for command completion, but do not require it.
             ("COMMAND", _) => Reply::List(Vec::new()),
             ("CONFIG", [get, setting]) if get.eq_ignore_ascii_case("GET") => configuration(setting),
             ("CONFIG", _) => {

@@ -27,7 +27,7 @@ use crate::accept::Permit;
 /// Each occupies a thread.
 const OPERATIONS_MAX: usize = 16;
 
-/// While the server has this many pending operations, the requests of a connection do not overlap.
+/// While the server has at least this many pending operations, each connection's requests run one at a time.
 const BUSY: usize = 64;
 
 /// A connection. It belongs to one thread at a time.
@@ -145,7 +145,7 @@ impl Connection {
         (OPERATIONS_MAX + 1).saturating_sub(Arc::strong_count(&self.operations))
     }
 
-    /// Returns the operation, and all that may overlap with it.
+    /// Returns the operation, together with any subsequent reads that can run concurrently with it.
     fn with_others(&mut self, operation: Operation) -> Vec<Operation> {
         let is_alone = operation.is_write();
         let mut operations = vec![operation];
@@ -190,7 +190,7 @@ impl Connection {
 }
 
 impl Job {
-    /// Executes the operation. If it was the last one, returns the connection and the replies.
+    /// Executes the operation. If it is the last of its group to complete, returns the connection and the replies.
     fn run(self) -> Option<(Connection, Vec<Reply>)> {
         let Job { service, parking, group, number, operation, held } = self;
         let reply = operation.execute(&service.node, &service.coalescer);

@@ -1,9 +1,9 @@
 //! The client-facing side of a server, which speaks the Redis protocol.
 //!
-//! `request.rs` and `reply.rs` implement the protocol, and `commands.rs` the commands. `read_modify_write.rs` has
-//! those that depend on the old value, and `coalesce.rs` executes them. `connection.rs` decides which pipelined
-//! requests may overlap, `parking.rs` times them out, and `thread_pool.rs` provides the threads. Students' clients
-//! do the work: see `clients.rs`, one folder up.
+//! `request.rs` and `reply.rs` implement the protocol, and `commands.rs` the commands. `read_modify_write.rs` defines
+//! the commands that depend on the old value, and `coalesce.rs` executes them. `connection.rs` decides which
+//! pipelined requests may overlap, `parking.rs` times them out, and `thread_pool.rs` provides the threads. The
+//! student's clients execute the operations: see `clients.rs` in the parent folder.
 
 mod coalesce;
 mod commands;
@@ -30,12 +30,12 @@ use crate::node::Node;
 /// The maximum number of connections from clients.
 const CONNECTIONS_MAX: usize = 1000;
 
-/// What all connections share.
+/// The state shared by all connections.
 struct Service {
     node: Arc<Node>,
     threads: ThreadPool,
     coalescer: Coalescer,
-    /// Where the connections wait for their operations.
+    /// The slots in which connections are parked while their operations run.
     places: Mutex<Vec<Weak<Parking>>>,
 }
 

@@ -54,7 +54,7 @@ impl Parking {
     }
 }
 
-/// Calls `go_on` for each connection that times out, with the replies it has so far. Never returns.
+/// Calls `go_on` for each connection that times out, passing the replies collected so far. Never returns.
 pub(super) fn watch(places: &Mutex<Vec<Weak<Parking>>>, go_on: impl Fn(Connection, Vec<Reply>)) {
     loop {
         let now = Instant::now();

@@ -19,7 +19,7 @@ pub(super) type Rule = Arc<dyn Fn(&str) -> (Reply, Option<String>) + Send + Sync
 /// A change to one value.
 pub(super) struct Change {
     pub(super) rule: Rule,
-    /// Whether the store may be larger afterwards.
+    /// Whether the change may increase the store's size.
     pub(super) grows: bool,
 }
 
@@ -90,7 +90,7 @@ fn append(more: String) -> Rule {
     })
 }
 
-/// `INCRBY` and its relatives.
+/// `INCRBY` and related commands.
 fn add(by: i64) -> Rule {
     let sum = move |old: &str| {
         let old = if old.is_empty() { 0 } else { integer(old)? };

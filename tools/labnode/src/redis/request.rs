@@ -1,7 +1,7 @@
 //! Parses requests: RESP arrays of bulk strings, or inline commands as people type them.
 //!
-//! RESP libraries read anything that a *server* may send into memory, including arbitrarily nested arrays. Requests
-//! are simpler and their senders are untrusted, so this parser accepts nothing else and buffers only what it can use.
+//! RESP libraries buffer anything that a *server* may send, including arbitrarily nested arrays. Requests are simpler
+//! and their senders are untrusted, so this parser accepts only requests and buffers only what it can use.
 
 use std::io::{self, BufRead, ErrorKind, Read};
 

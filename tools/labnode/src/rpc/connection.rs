@@ -2,7 +2,7 @@
 //!
 //! A frame is a four-byte length followed by the content. With a secret, the content is encrypted with the Noise
 //! protocol, in messages of at most 64 kB. Both sides begin with a greeting, so that a server only communicates with
-//! servers of its own cluster. Untrusted input never uses more memory than its own size.
+//! servers of its own cluster. Memory use for untrusted input is bounded by the amount actually received.
 
 use std::io::{self, BufReader, ErrorKind, Read, Write};
 use std::net::TcpStream;
@@ -15,7 +15,7 @@ use snow::TransportState;
 
 use super::Secret;
 
-/// The largest frame: a snapshot of the service has to fit.
+/// The maximum frame size. It must accommodate a service snapshot.
 pub(super) const FRAME_BYTES_MAX: usize = 1 << 30;
 
 /// The size at which a frame counts as large: transferring it takes noticeable time.
@@ -29,7 +29,7 @@ pub(super) const ANNOUNCEMENT: [u8; 1] = [0];
 const PART_BYTES: usize = 1 << 20;
 const PART_TIME: Duration = Duration::from_secs(1);
 
-/// The largest frame from a peer that has not identified itself.
+/// The maximum frame size for a peer that has not yet identified itself.
 const GREETING_BYTES_MAX: usize = 1024;
 
 /// How long a new connection may take to identify itself.
@@ -43,10 +43,10 @@ const NOISE_BYTES_MAX: usize = 65_535;
 const TAG_BYTES: usize = 16;
 const CONTENT_BYTES_MAX: usize = NOISE_BYTES_MAX - TAG_BYTES;
 
-/// Both sides have the pre-shared secret, and know nothing else about each other.
+/// The Noise protocol name. The two sides authenticate each other solely by the pre-shared secret.
 const NOISE: &str = "Noise_NNpsk0_25519_ChaChaPoly_BLAKE2s";
 
-/// The first message of each side.
+/// The first message that each side sends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Greeting {
     /// The protocol version.
@@ -64,7 +64,7 @@ pub(super) struct Connection {
     noise: Option<Box<TransportState>>,
     /// The read and write timeout.
     limit: Option<Duration>,
-    /// Stops the clock of this server while a large frame arrives.
+    /// Stops this server's clock while a large frame is being received.
     still: Option<ClockStop>,
 }
 
@@ -242,7 +242,7 @@ fn handshake(secret: &Secret) -> io::Result<snow::Builder<'_>> {
 
 /// True if the error is a timeout.
 pub(super) fn is_timeout(error: &io::Error) -> bool {
-    // The operating system has two error codes for it.
+    // The operating system reports timeouts with either of two error codes.
     matches!(error.kind(), ErrorKind::TimedOut | ErrorKind::WouldBlock)
 }
 

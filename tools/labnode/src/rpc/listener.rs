@@ -78,7 +78,7 @@ fn next_frame(connection: &mut Connection, idle: Duration) -> io::Result<Option<
     }
 }
 
-/// Splits a frame into the name of the request and the request.
+/// Splits a frame into the request's name and its payload.
 fn split(frame: &[u8]) -> Option<(&str, &[u8])> {
     let (&length, rest) = frame.split_first()?;
     let (kind, request) = rest.split_at_checked(length.into())?;

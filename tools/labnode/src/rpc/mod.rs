@@ -39,9 +39,9 @@ pub(crate) struct Network {
     pub(crate) cluster: String,
     pub(crate) me: usize,
     pub(crate) secret: Option<Secret>,
-    /// The servers with which no messages are exchanged.
+    /// The peers from which this server is partitioned.
     pub(crate) cut: Mutex<BTreeSet<usize>>,
-    /// The highest commit index that a leader has announced, including this server.
+    /// The highest commit index announced by any leader, including this server.
     pub(crate) commit: AtomicUsize,
     /// Every outgoing message waits on this, because it must not reveal state that a crash could undo.
     pub(crate) durable: Durable,
@@ -55,7 +55,7 @@ impl Network {
         Greeting { version: VERSION, cluster: self.cluster.clone(), from: self.me, to }
     }
 
-    /// Returns true if no messages are exchanged with `peer`.
+    /// Returns true if this server is partitioned from `peer`.
     fn is_cut(&self, peer: usize) -> bool {
         self.cut.lock().contains(&peer)
     }
@@ -82,9 +82,9 @@ impl Network {
         *LED.lock()
     }
 
-    /// Records that this server has replied to a request. If that was a heartbeat of its current term, it is a
-    /// follower, unless it has sent a request as leader since the heartbeat arrived. `led` is the count of such
-    /// requests at arrival.
+    /// Records that this server has replied to a request. If the request was a heartbeat for the current term, the
+    /// server is a follower, unless it has sent a request as leader since the heartbeat arrived. `led` is the number
+    /// of such requests when the heartbeat arrived.
     fn answers(kind: &str, request: &[u8], reply: &[u8], led: u64) {
         let reply = || decode_foreign::<AppendEntriesReply>(reply).ok();
         if heartbeat(kind, request).is_some_and(|args| reply().is_some_and(|reply| reply.term == args.term)) {

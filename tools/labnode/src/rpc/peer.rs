@@ -16,11 +16,11 @@ use super::connection::{ANNOUNCEMENT, Connection, FRAME_BYTES_MAX, LARGE_BYTES, 
 /// The RPC timeout. A live server replies within a few hundred milliseconds.
 const CALL_TIME: Duration = Duration::from_secs(1);
 
-/// The extra time for every `PART_BYTES` of a request, so that a snapshot gets through.
+/// The additional timeout per `PART_BYTES` of a request, so that a snapshot has time to transfer.
 const PART_TIME: Duration = Duration::from_secs(1);
 const PART_BYTES: usize = 1 << 20;
 
-/// How long a call to a server that is down takes, so that code that retries immediately does not spin.
+/// The delay before a call to a stopped server fails. It keeps code that retries immediately from spinning.
 const DOWN_TIME: Duration = Duration::from_millis(50);
 
 /// The maximum number of idle connections that are kept.
@@ -48,8 +48,8 @@ impl Remote {
         Remote { network, server, address, idle, large, over }
     }
 
-    /// Ensures that only one large request of each kind is in flight. If another is, waits for it for at most the RPC
-    /// timeout, and returns false.
+    /// Ensures that only one large request of each kind is in flight. If there already is one, waits up to the RPC
+    /// timeout for it to complete, and returns false.
     ///
     /// Students' leaders resend unacknowledged data with every heartbeat. A snapshot that takes longer than a
     /// heartbeat interval would be sent many times, each copy slowing down the others, and would never arrive.
@@ -83,7 +83,7 @@ impl Remote {
         Connection::greet(stream, self.network.secret.as_ref(), &greeting)
     }
 
-    /// Sends a request over the connection `opened`, over an idle one or, if there is none, over a new one.
+    /// Sends a request over `opened` if given, otherwise over an idle connection or, failing that, a new one.
     fn ask(&self, mut opened: Option<Connection>, frame: &[&[u8]], limit: Duration) -> io::Result<Vec<u8>> {
         loop {
             // Release the lock before the call.

@@ -26,7 +26,7 @@ struct Inside {
 /// The outcome of an operation, as seen by its client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
-    /// It was executed. A get has a value.
+    /// The operation was executed. For a get, this contains the value read.
     Done(String),
     /// The outcome is unknown.
     Unknown,

@@ -21,8 +21,8 @@ use crate::print::put;
 use crate::rpc::{Network, Remote};
 use crate::supervision::end_with_supervisor;
 
-/// How long a holder may go without renewing before another client takes the lock over. An election takes about as
-/// long.
+/// How long a holder may go without renewing its lease before another client takes over the lock. An election takes
+/// about as long.
 const LEASE: Duration = Duration::from_secs(1);
 
 /// A client's average pause between releasing the lock and acquiring it again.
@@ -42,13 +42,13 @@ pub(crate) struct HolderArguments {
 /// A message from a client, sent as one line of JSON.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) enum ClientMessage {
-    /// It holds the lock with this fencing token, and reads the counters.
+    /// The client holds the lock with this fencing token, and requests the counters.
     Read(u64),
-    /// It writes the counters.
+    /// The client writes the counters.
     Write(u64, Numbers),
-    /// It exited because this code is unimplemented.
+    /// The client exited because this code is unimplemented.
     Unimplemented(String),
-    /// It exited with a panic.
+    /// The client panicked.
     Panicked(String),
 }
 

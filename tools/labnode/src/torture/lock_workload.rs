@@ -22,10 +22,10 @@ use crate::print::put;
 /// The number of lock clients.
 const HOLDERS: usize = 4;
 
-/// The holder is paused once in this many acquisitions.
+/// The holder is paused on one in every `TURNS` acquisitions.
 const TURNS: u64 = 10;
 
-/// The maximum pause of a holder. Usually another client writes long before it expires.
+/// The maximum time for which a holder is paused. Usually another client writes much sooner.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
 /// The lock clients. They are killed when this is dropped.
@@ -44,7 +44,7 @@ struct Shared {
 #[derive(Default)]
 struct State {
     resources: Resources,
-    /// The number of times that the lock has been held.
+    /// The number of lock acquisitions so far.
     turns: u64,
     is_paused: bool,
     /// Set when no more clients should be paused.
@@ -136,7 +136,7 @@ impl Shared {
                 signal(process, Signal::STOP);
             }
             let answer = serde_json::to_string(&numbers).expect("numbers can be written");
-            // It may have been killed.
+            // The client may have been killed.
             _ = writeln!(answers, "{answer}");
             if is_paused {
                 self.wait_for_another();

@@ -24,7 +24,7 @@ use crate::cluster::{Action, Cluster, LogLine, State};
 use crate::error::{Error, WRONG_USAGE};
 use crate::node::NodeStatus;
 
-/// How often to poll the servers while waiting for a condition, and at other times. Each poll costs them some time.
+/// The polling intervals while waiting for a condition, and otherwise. Each poll adds some load to the servers.
 const CLOSE_LOOK_INTERVAL: Duration = Duration::from_millis(15);
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -55,7 +55,7 @@ pub(super) struct Nemesis<'a> {
     paused: BTreeSet<usize>,
     /// Servers that exited unexpectedly, with their output.
     ended: Vec<String>,
-    /// The appends made by scenarios. They are checked like the clients' append logs.
+    /// The appends performed by scenarios. They are checked like the clients' append logs.
     append_log: Vec<Entry>,
 }
 
@@ -96,7 +96,7 @@ pub(super) struct Leader {
     pub(super) server: usize,
 }
 
-/// While this exists, clients start no operations.
+/// While this guard exists, clients start no new operations.
 pub(super) struct PauseGuard<'a>(#[expect(dead_code, reason = "it is held")] RwLockWriteGuard<'a, ()>);
 
 /// Clients of one server that send their requests concurrently.
@@ -208,7 +208,7 @@ impl<'a> Nemesis<'a> {
             self.cut(present.server, server)?;
             self.until(|statuses| leader(statuses).is_some_and(|leader| leader.server == server))?;
             self.heal()?;
-            // Let the heal take effect: a call that still hits the partition would take a second.
+            // Let the partition heal first: a call that still hits it would take a second to time out.
             self.look(CLOSE_LOOK_INTERVAL)?;
         }
         Ok(())
@@ -251,7 +251,7 @@ impl<'a> Nemesis<'a> {
         Ok(())
     }
 
-    /// Returns one client per server. Each has completed a read, so the server's own client knows the leader.
+    /// Returns one client per server. Each has completed a read, so the server's pooled client has found the leader.
     pub(super) fn clients(&mut self) -> Vec<Client<'a>> {
         let servers = 0..self.cluster.len();
         let client = |server| {
@@ -270,7 +270,8 @@ impl<'a> Nemesis<'a> {
         burst
     }
 
-    /// Sends a write from every client, runs `then` as soon as the first has its reply, and waits for the others.
+    /// Sends a write from every client, runs `then` as soon as the first client gets its reply, and waits for the
+    /// rest.
     pub(super) fn amid_writes(
         &mut self,
         burst: &mut Burst<'_>,

@@ -35,7 +35,7 @@ enum Fault {
     Cut,
 }
 
-/// The client counts and pauses to choose from. Some bugs need a busy cluster, others one that has time to fall
+/// The client counts and pauses to choose from. Some bugs need a busy cluster; others need one that has time to fall
 /// behind.
 const CLIENTS: [u64; 4] = [5, 8, 12, 20];
 const RESTS: [Duration; 3] = [Duration::from_millis(2), Duration::from_millis(5), Duration::from_millis(10)];
@@ -66,7 +66,7 @@ impl Plan {
         let mut random = Stream::new(seed, Purpose::Faults, 0);
         let clients = *random.pick(&CLIENTS).expect("there are some");
         let rest = *random.pick(&RESTS).expect("there are some");
-        // A cluster of one has no connections.
+        // A single-server cluster has no links to cut.
         let mut left = Faults { cuts: if servers > 1 { faults.cuts } else { 0 }, ..faults };
         let is_possible = |drawn: &&Scenario| {
             drawn.servers_min <= servers && scenario.is_none_or(|scenario| drawn.name == scenario)
@@ -102,7 +102,7 @@ impl Plan {
 }
 
 /// Picks scenarios, and deducts their faults from `left`. They are picked in rounds, each containing every scenario
-/// for which enough faults remain. Except for the first, a round with few scenarios is dropped.
+/// for which enough faults remain. Any round after the first is dropped if it has too few scenarios.
 fn draw_scenarios(
     random: &mut Stream,
     mut all: Vec<&'static Scenario>,
@@ -167,7 +167,7 @@ fn draw_steps(random: &mut Stream, servers: usize, faults: &[Fault]) -> Vec<Step
                 free[server] = end;
             }
             Fault::Cut => {
-                // Partition it from one other server, or from all.
+                // Partition the server from one peer, or from all of them.
                 let others: Vec<usize> = (0..servers).filter(|&other| other != server).collect();
                 let from = if random.chance(0.5) {
                     others
@@ -205,7 +205,7 @@ impl Display for Plan {
 mod tests {
     use super::*;
 
-    /// The faults of a plan. A scenario counts as the most that it may use.
+    /// Counts a plan's faults. Each scenario contributes the maximum number that it may use.
     fn faults_of(plan: &Plan, servers: usize) -> Faults {
         let mut all = Faults::default();
         for part in &plan.parts {

@@ -111,7 +111,7 @@ const MANY: usize = 12;
 const SOME: usize = 40;
 
 /// Two successive leaders each append an entry that no other server has. The first restarts and replicates its entry
-/// to a majority. That does not commit it (5.4.2): the second also restarts, and overwrites it.
+/// to a majority. That does not commit the entry (5.4.2): the second leader also restarts, and overwrites it.
 fn figure_8(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     let quiet = nemesis.quiet()?;
     let mut clients = nemesis.clients();
@@ -164,8 +164,8 @@ fn second_candidate(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     nemesis.compare(&quiet)
 }
 
-/// A leader is isolated and deposed without knowing it. Clients read keys from it that have since been overwritten.
-/// Then it learns of the new leader, whose entries replace those that it had accepted.
+/// A leader is isolated and deposed without knowing it. Clients send it reads for keys that have since been
+/// overwritten. It then learns of the new leader, whose entries replace the ones it had accepted.
 fn lonely_leader(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     let old = nemesis.leader()?;
     let mut readers = nemesis.burst(FEW, old.server);
@@ -193,9 +193,9 @@ fn sleeping_leader(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     Ok(())
 }
 
-/// Some followers miss the latest writes. While these are being acknowledged, the servers that stored them crash one
-/// by one, the leader last, and all but the leader restart. They must have persisted every write that they helped to
-/// commit.
+/// Some followers miss the latest writes. While those writes are being acknowledged, the servers that stored them
+/// crash one by one, the leader last, and all but the leader restart. They must have persisted every write that they
+/// helped to commit.
 fn last_writes(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     let leader = nemesis.leader()?;
     let mut writers = nemesis.burst(MANY, leader.server);

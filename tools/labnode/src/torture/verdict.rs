@@ -27,7 +27,7 @@ pub(super) struct Findings {
     pub(super) locks: Option<Found>,
 }
 
-/// A read that received no reply, although a majority was up and connected.
+/// A read that received no reply even though a majority was up and connected.
 pub(super) struct UnansweredRead {
     pub(super) key: String,
     /// The server that was down, if any.
@@ -86,7 +86,7 @@ pub(super) fn judge(history: &KvHistory, findings: &Findings) -> (u8, String) {
     (code, text)
 }
 
-/// Checks that every acknowledged entry is in its append log exactly once. Returns their number, or the violations.
+/// Checks that each acknowledged entry is in its append log exactly once. Returns the entry count or the violations.
 fn count(findings: &Findings) -> Result<usize, Vec<String>> {
     // Compare whole entries: 11.7; also ends with 1.7;
     let times =

@@ -57,9 +57,9 @@ pub(super) struct Workload {
 pub(super) struct Client<'a> {
     load: &'a Workload,
     random: Stream,
-    /// The server that it uses; any if there is none.
+    /// The server that the client is pinned to; `None` if it may use any server.
     home: Option<SocketAddr>,
-    /// Its ID in the history. It takes a new one after an operation with an unknown outcome.
+    /// The client's ID in the history. A new ID is generated after an operation with an unknown outcome.
     name: u64,
     connection: Option<Connection>,
     /// The operation that is waiting for a reply.
@@ -107,7 +107,7 @@ impl<'a> Client<'a> {
         Client { home: Some(load.servers[server]), ..Client::new(load, 0, 0) }
     }
 
-    /// Works until the load is stopped, and returns the client's append log.
+    /// Runs operations until the workload is stopped, and returns the client's append log.
     pub(super) fn work(&mut self) -> Vec<Entry> {
         let (owner, rest) = (self.name, self.load.rest);
         let mut append_log: Vec<Entry> = Vec::new();
@@ -185,7 +185,7 @@ impl<'a> Client<'a> {
         outcome
     }
 
-    /// Returns the connection, or a new one to some server; `None` if that is down.
+    /// Returns the existing connection, or connects to a server; `None` if that server is down.
     fn connect(&mut self) -> Option<Connection> {
         if self.connection.is_some() {
             return self.connection.take();

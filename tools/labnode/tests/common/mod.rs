@@ -40,7 +40,7 @@ impl Cluster {
         let mut lines =
             BufReader::new(supervisor.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
         let port = lines.find_map(|line| line.trim().strip_prefix("redis-cli -p ")?.get(..4)?.parse().ok());
-        // The rest has to be read, or the supervisor would block.
+        // Drain the remaining output, or the supervisor would block.
         std::thread::spawn(move || lines.for_each(drop));
         Cluster { folder, supervisor, port: port.expect("the cluster says where it is") }
     }

@@ -18,7 +18,7 @@ use crate::kit::{Code, Kit, todos};
 /// The package that contains the binary.
 const PACKAGE: &str = "labnode";
 
-/// The lab whose service it runs.
+/// The lab whose service the cluster runs.
 const LAB: &str = "3";
 
 /// The text of `cargo lab cluster --help`.
@@ -65,7 +65,7 @@ impl ClusterArguments {
                 return true;
             }
             if ["--data", "--nodes", "--port"].iter().any(|option| word == option) {
-                // The next word is its value.
+                // The next argument is this option's value.
                 words.next();
             }
         }

@@ -16,7 +16,7 @@ pub(super) const WIDTH: f64 = 960.0;
 /// The mean width of a letter.
 pub(super) const LETTER: f64 = 6.6;
 
-/// The part of a run to draw, and where its times and nodes are in the diagram.
+/// The part of a run to draw, and the mapping from its times and nodes to diagram coordinates.
 pub(super) struct Picture<'a> {
     pub(super) theme: Theme,
     pub(super) trace: &'a TraceFile,
@@ -26,7 +26,7 @@ pub(super) struct Picture<'a> {
     pub(super) scale: Scale,
     pub(super) layout: Layout,
     pub(super) labels: Labels,
-    /// The timeline of the failed shard, if some of it is in this part. Then no other messages are drawn.
+    /// The failed shard's timeline, if it overlaps this part. If set, only the timeline's messages are drawn.
     pub(super) timeline: Option<&'a ShardTimeline>,
 }
 

@@ -1,4 +1,4 @@
-//! Groups, shards and migrations in a static diagram, by the rules of the page (`page/group_lanes.js`).
+//! Draws groups, shards and migrations in a static diagram, mirroring the interactive page (`page/group_lanes.js`).
 
 use std::time::Duration;
 
@@ -38,7 +38,7 @@ impl Picture<'_> {
         (from < to).then(|| (self.x(from), self.x(to)))
     }
 
-    /// A shard has the colour of the group that serves it. The failed shard also tints that group's lane.
+    /// Draws a shard in the colour of the group that serves it. The failed shard also tints that group's lane.
     fn draw_stay(&self, svg: &mut String, stay: &ShardOwnership) {
         let Some(edges @ (left, right)) = self.edges(stay.installed_us, stay.frozen_us) else { return };
         let ((lane, colour), row) = (self.group(stay.group), self.layout.shards[&stay.shard]);
@@ -60,7 +60,7 @@ impl Picture<'_> {
         }
     }
 
-    /// A migration is a band from Freeze to Delete. It is blank until Install, because no group serves the shard.
+    /// Draws a migration as a band from Freeze to Delete. It is blank until Install, while no group serves the shard.
     fn draw_move(&self, svg: &mut String, stay: &ShardOwnership, to: char) {
         let Some(edges @ (left, right)) = self.edges(stay.frozen_us, stay.deleted_us) else { return };
         let ((lane, colour), row) = (self.group(stay.group), self.layout.shards[&stay.shard]);
@@ -80,7 +80,8 @@ impl Picture<'_> {
         }
     }
 
-    /// A server of a collapsed group is a line: thick as leader, dashed while partitioned, dotted red while down.
+    /// Draws a collapsed group's server as a line: thick while leader, dashed while partitioned, dotted red while
+    /// down.
     fn draw_folded(&self, svg: &mut String, node: usize) {
         for (stretch, left, right) in self.stretches(node) {
             let (colour, width, dash) = match (stretch.is_up, stretch.is_cut_off) {

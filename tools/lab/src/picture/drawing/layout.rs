@@ -19,7 +19,7 @@ impl Lane {
 }
 
 pub(super) struct Layout {
-    /// By node. A server of a collapsed group has a lane of height 0, as does an omitted client.
+    /// Indexed by node. Servers of collapsed groups and omitted clients have lanes of height 0.
     pub(super) nodes: Vec<Lane>,
     pub(super) groups: Vec<(Group, Lane)>,
     pub(super) shards: BTreeMap<usize, Lane>,

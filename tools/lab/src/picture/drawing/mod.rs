@@ -1,4 +1,4 @@
-//! Static SVG diagrams of a part of a run, by the rules of the page (`page/lanes.js`).
+//! Draws part of a run as a static SVG diagram, mirroring the interactive page (`page/lanes.js`).
 
 mod canvas;
 mod groups;
@@ -25,7 +25,7 @@ const FAILURE_MARK: f64 = 26.0;
 /// The maximum number of messages in a diagram. More would be indistinguishable.
 const MESSAGES_MAX: usize = 400;
 
-/// With more messages than this, only those on the causal path to the failure have labels.
+/// Above this many messages, only those on the causal path to the failure are labelled.
 const LABELS_MAX: usize = 30;
 
 /// Draws the part of a run between two times. The default is the part that led to the failure, or the whole run.
@@ -55,7 +55,7 @@ pub(crate) fn draw(trace: &TraceFile, from: Option<Duration>, to: Option<Duratio
     Ok(picture.svg(&messages))
 }
 
-/// The part that led to the failure; without one, the whole run.
+/// The time range that led up to the failure, or the whole run if it passed.
 fn span_of(trace: &TraceFile, rows: &[Row<'_>]) -> (Duration, Duration) {
     let end = Duration::from_micros(trace.run.length_us);
     let Some(verdict) = &trace.verdict else { return (Duration::ZERO, end) };
@@ -110,7 +110,7 @@ impl Picture<'_> {
         self.draw_groups(&mut svg);
         (1..=self.trace.servers).filter(has_lane).for_each(|node| self.draw_server(&mut svg, node));
         self.trace.operations.iter().for_each(|operation| self.draw_operation(&mut svg, operation));
-        // The steps lie on top, but reserve their space first.
+        // The steps are drawn on top, but their space is reserved first.
         let mut steps = String::new();
         self.draw_steps(&mut steps);
         (self.trace.servers + 1..self.trace.names.len())
@@ -250,7 +250,7 @@ impl Picture<'_> {
         self.fitted(svg, left + 5.0, self.middle(called.node), &text, right - left - 10.0, "");
     }
 
-    /// Notes on a client that invokes no operations: after the event, or before it if there is more room.
+    /// Draws the notes of a client with no operations, each after its event, or before it if there is more room.
     fn draw_notes(&self, svg: &mut String, node: usize) {
         if self.trace.operations.iter().any(|operation| self.rows[operation.called].node == node) {
             return;
