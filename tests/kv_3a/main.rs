@@ -4,7 +4,7 @@
 //! `Cluster`. The harness records every client operation, reads every key once more at the end, and checks the
 //! history for linearizability. All lab 2 checks apply to the underlying Raft.
 //!
-//! Tests named after one in MIT's 6.824 run the same scenario, with random choices derived from the seed.
+//! A test named after an MIT 6.824 test runs the same scenario, with random choices derived from the seed.
 
 #![cfg(all(feature = "kv", in_catalog = "kv_3a"))]
 
@@ -228,8 +228,8 @@ fn late_duplicates(test: Graded) {
     });
 }
 
-/// Isolates the leader of a three-server cluster and returns it. The clients `of_old` can reach only that leader, and
-/// `of_new` only the other two servers.
+/// Isolates the leader of a three-server cluster and returns it. The clients in `of_old` can reach only that leader,
+/// and the client `of_new` can reach only the other two servers.
 fn cut_leader_off(kv: &mut KvCluster, of_old: &[Client], of_new: Client) -> usize {
     kv.append(of_new, "0");
     let leader = kv.servers.check_one_leader();
@@ -279,8 +279,8 @@ at that point may miss writes that have already completed.",
 }
 
 /// An isolated leader accepts a write, and its handler stalls. Meanwhile a new leader commits different entries at
-/// the same indexes and is then disconnected. The first server follows it, and is leader again by the time its
-/// handler resumes.
+/// the same indexes and is then disconnected. The old leader follows the new one, and has been re-elected by the
+/// time its handler resumes.
 fn leads_again(test: Graded) {
     test.with_service(3, None, |kv| {
         let [of_old, reader, of_new] = [(); 3].map(|()| kv.new_client());
@@ -330,7 +330,7 @@ fn cut_off_leader_lets_go(test: Graded) {
             kv.connect_client(writer, &[leader]);
             kv.connect_client(reader, &[leader]);
             let write = kv.begin_append(writer, "0");
-            // Once this append completes, the majority has a new leader, so any read lease of the old one has
+            // Once this append completes, the majority has a new leader, so any read lease held by the old leader has
             // expired.
             kv.append(of_majority, "0");
             let read = kv.begin_get(reader, "0");

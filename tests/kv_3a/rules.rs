@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use harness::{Answer, Graded, ServiceScript, Tried, append_of, get_of, put_of, rule};
 
-/// The client tries each server in turn, whether they reject the request or do not respond, until one executes the
+/// The client tries each server in turn, moving on after a rejection or a missing reply, until a server executes the
 /// operation. That may take many attempts.
 pub(super) fn client_finds_leader(test: Graded) {
     test.with_client_script(3, |script| {
@@ -57,7 +57,7 @@ pub(super) fn requests_keep_their_number(test: Graded) {
     });
 }
 
-/// A client that has found the leader tries it first for the next operation.
+/// A client that has found the leader sends its next operation to that server first.
 pub(super) fn client_remembers_leader(test: Graded) {
     test.with_client_script(5, |script| {
         const OPERATIONS: usize = 10;
@@ -104,8 +104,8 @@ pub(super) fn answers_after_commit(test: Graded) {
     test.with_service_script(3, None, log::answers_after_commit);
 }
 
-/// A get reflects all earlier writes. A leader that cannot reach a majority cannot guarantee that, so it serves no
-/// get.
+/// A get reflects all earlier writes. A leader that cannot reach a majority cannot guarantee that, so it must not
+/// serve gets.
 pub(super) fn reads_need_majority(test: Graded) {
     test.with_service_script(3, None, log::reads_need_majority);
 }

@@ -1,9 +1,9 @@
 //! Stage 3B: the service with snapshots.
 //!
 //! As in 3A, the harness records and checks every client operation. Servers take a snapshot when their logs reach a
-//! limit, and restart from it.
+//! limit, and restart from that snapshot.
 //!
-//! Tests named after one in MIT's 6.824 run the same scenario, with random choices derived from the seed.
+//! A test named after an MIT 6.824 test runs the same scenario, with random choices derived from the seed.
 
 #![cfg(all(feature = "kv", in_catalog = "kv_3b"))]
 
@@ -163,7 +163,7 @@ service's state, so a snapshot must contain both.",
     });
 }
 
-/// A server receives a snapshot from another one and becomes leader. Then a client retries an append that the
+/// A server receives a snapshot from another server and becomes leader. Then a client retries an append that the
 /// snapshot covers.
 fn retry_after_install(test: Graded) {
     test.with_service(3, LIMIT, |kv| {
@@ -246,8 +246,8 @@ fn stalled_snapshots(test: Graded) {
     });
 }
 
-/// The 3A storm, with a snapshot about every ten operations. Some servers restart with a different limit or with
-/// none.
+/// The 3A storm, with a snapshot about every ten operations. Some servers restart with a different snapshot limit, or
+/// with no limit.
 fn fault_storm(test: Graded) {
     test.with_any_service(Some(250), |kv| kv.storm_under_load(Duration::from_secs(15), 20));
 }

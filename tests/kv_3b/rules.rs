@@ -38,7 +38,7 @@ pub(super) fn sessions_survive_restart(test: Graded) {
     });
 }
 
-/// Another server's snapshot becomes the state of the service.
+/// The service replaces its state with a snapshot received from another server.
 pub(super) fn snapshot_becomes_state(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         receive_snapshot(script);
@@ -69,7 +69,7 @@ fn restart_from_snapshot(script: &mut ServiceScript) {
 
 /// S0 starts empty, receives a snapshot that covers two appends, and is elected.
 fn receive_snapshot(script: &mut ServiceScript) {
-    // Only the student's service can encode a snapshot that it can decode, so an earlier incarnation of S0 takes it.
+    // Only the student's service knows its snapshot format, so an earlier incarnation of S0 takes the snapshot.
     let led = lead_with_snapshot(script);
     script.raft.crash();
     let (last, snapshot) = (script.raft.disk().last_included, script.raft.disk_snapshot());

@@ -23,8 +23,8 @@ fn counter(test: Graded) {
     test.with_service(3, None, |kv| kv.count_up(5, Duration::from_secs(3)));
 }
 
-/// Two clients race to swap the same value, and one wins. The leader crashes around the commit, usually before they
-/// have their replies, so they must retry.
+/// Two clients race to swap the same value, and one wins. The leader crashes around the time of the commit, usually
+/// before the clients receive their replies, so they must retry.
 fn lost_answers(test: Graded) {
     test.with_service(3, None, |kv| {
         let clients = kv.new_clients(2);

@@ -5,7 +5,7 @@
 use harness::{Graded, ServiceScript, get_of, put_of, rule, swap_of};
 use labkv::SwapArgs;
 
-/// The value before a swap, the expected one, the new one, and the value after the swap.
+/// The value before a swap, the expected value, the new value, and the value after the swap.
 type Row<'a> = (&'a str, &'a str, &'a str, &'a str);
 
 /// A swap replaces the value if it equals the expected value, and returns the previous value. A missing key counts as
@@ -34,7 +34,7 @@ pub(super) fn swap_table(test: Graded) {
 pub(super) fn repeated_swap(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         let term = script.raft.elect();
-        // The first one replaces the value, and the second one does not.
+        // The first swap replaces the value, and the second does not.
         let swaps = [swap_of(1, 1, "k", "", "a"), swap_of(2, 1, "k", "", "b")];
         let answers = swaps.each_ref().map(|swap| script.ask(swap));
         let swaps: Vec<_> = swaps.into_iter().zip(answers).collect();
@@ -75,8 +75,8 @@ fn check_repeated(
     }
 }
 
-/// The client tries each server in turn, always with the same sequence number, until one replies Ok. It returns the
-/// previous value.
+/// The client tries each server in turn, always with the same sequence number, until one replies Ok. The client then
+/// returns the previous value.
 pub(super) fn client_swaps(test: Graded) {
     test.with_client_script(3, |script| {
         let client = script.new_client();

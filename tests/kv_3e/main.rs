@@ -26,8 +26,8 @@ fn takes_turns(test: Graded) {
     });
 }
 
-/// A client crashes while holding the lock or just before acquiring it. A waiting client acquires it within two
-/// leases.
+/// A client crashes while holding the lock or just before acquiring it. A waiting client acquires the lock within two
+/// lease periods.
 fn crashed_holder(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut has_lock = false;
@@ -173,8 +173,8 @@ fn drifting_clocks(test: Graded) {
     });
 }
 
-/// Thirty clients contend for the lock. A release must not cause a thundering herd: only a few try to swap, and the
-/// rest see that the lock is taken again.
+/// Thirty clients contend for the lock. A release must not cause a thundering herd: only a few clients try to swap,
+/// and the rest see that the lock is taken again.
 fn herd(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::without_guard(kv, 30);

@@ -75,8 +75,8 @@ pub(super) fn leaves_alone(test: Graded) {
 }
 
 /// A client holds the lock for several leases while another waits, and releases it during a renewal. Renewals must
-/// stop after a release or a crash. Finally, a client that has acquired and released the lock many times holds it,
-/// and must not renew it more often than usual.
+/// stop after a release or a crash. Finally, a client that has acquired and released the lock many times acquires it
+/// again, and must not renew its lease more often than usual.
 pub(super) fn renews(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::new(kv, 3);

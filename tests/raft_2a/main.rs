@@ -6,7 +6,7 @@
 //!
 //! The checkpoints, which test one rule each, are in `rules.rs`.
 //!
-//! Tests named after one in MIT's 6.824 run the same scenario. In this stage, servers do not crash and disks are not
+//! A test named after an MIT 6.824 test runs the same scenario. In this stage, servers do not crash and disks are not
 //! checked.
 
 #![cfg(in_catalog = "raft_2a")]
@@ -25,7 +25,7 @@ include!(concat!(env!("OUT_DIR"), "/raft_2a.rs"));
 /// Long enough for any server without a leader to start several elections.
 const SEVERAL_TIMEOUTS: Duration = Duration::from_secs(2);
 
-/// The servers elect a leader. With no failures, it remains leader and all servers stay in its term.
+/// The servers elect a leader. With no failures, neither the leader nor the term changes.
 fn initial_election(test: Graded) {
     test.with_cluster(3, |cluster| {
         let leader = cluster.check_settled();
@@ -95,7 +95,7 @@ fn even_cluster(test: Graded) {
         let leader = cluster.check_settled();
         let term = cluster.check_terms();
 
-        // The half with the leader may keep it, but neither half may win a higher term.
+        // The half with the leader may keep that leader, but neither half may win an election in a higher term.
         let follower = (leader + 1) % 4;
         let others = [(leader + 2) % 4, (leader + 3) % 4];
         cluster.partition(&[&[leader, follower], &others]);
@@ -126,8 +126,8 @@ fn even_cluster(test: Graded) {
 }
 
 /// A leader that can no longer send is replaced, and steps down because it can still receive. A leader that receives
-/// only replies also steps down, provided that they carry a term. A leader that receives nothing may stay or step
-/// down; once it can receive again, there is one leader.
+/// only replies also steps down, provided that the replies carry a term. A leader that receives nothing may remain
+/// leader or step down; once it can receive again, there is one leader.
 fn one_way_link(test: Graded) {
     test.with_cluster(3, |cluster| {
         let leader = cluster.check_settled();
@@ -141,7 +141,7 @@ fn one_way_link(test: Graded) {
         cluster.heal();
         cluster.check_settled();
 
-        // A leader rejoins after a partition and receives no requests, only replies to its own. They carry the new
+        // A leader rejoins after a partition and receives no requests, only replies. The replies carry the new
         // term, which is enough to depose it. Servers with custom messages may omit the term from replies.
         let leader = cluster.check_settled();
         let term = cluster.check_terms();
@@ -293,7 +293,7 @@ fn slow_servers(test: Graded) {
 const LATENESS: std::ops::Range<Duration> = Duration::ZERO..Duration::from_millis(30);
 
 /// With five servers, a leader and no faults, no server starts an election for 30 s. Then all servers are paused
-/// together, as on a suspended computer, and resumed.
+/// together, as if the computer were suspended, and later resumed.
 fn quiet_cluster(test: Graded) {
     test.with_cluster(5, |cluster| {
         cluster.check_quiet(Duration::from_secs(30));

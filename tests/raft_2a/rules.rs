@@ -1,7 +1,7 @@
 //! The rules of stage 2A, one checkpoint each, in the order in which students encounter them.
 //!
 //! S0 is the student's server, and the harness simulates the others: see `Script`. A checkpoint needs only `make` and
-//! the functions that its rule concerns. A thread that reaches a `todo!` elsewhere is harmless.
+//! the functions that its rule covers. A thread that reaches a `todo!` elsewhere is harmless.
 
 mod roles;
 
@@ -172,7 +172,7 @@ const EQUAL_BY_CHANCE: &str = "the intervals differ by at least 3 ms. Random tim
                                look equal in one run in a million; with a random choice between two fixed \
                                timeouts, it is one run in 64";
 
-/// Two votes out of five are not a majority, however few servers reply; three are.
+/// Two votes out of five are not a majority, even if no other server replies; three votes are.
 pub(super) fn counts_votes(test: Graded) {
     test.with_script(5, |script| {
         script.answer_votes(|peer, args| RequestVoteReply { term: args.term, vote_granted: peer == 1 });
@@ -272,7 +272,7 @@ pub(super) fn leader_steps_down(test: Graded) {
             now >= later && !is_leader,
             format_args!("S0 reports term {now}, leader: {is_leader}"),
         );
-        // Like any follower, it starts an election when it hears from no leader.
+        // Like any follower, S0 starts an election when it does not hear from a leader.
         script.wait_for_candidate(later);
     });
 }
@@ -400,12 +400,12 @@ pub(super) fn first_heartbeat(test: Graded) {
 /// The interval is the longest gap between consecutive messages.
 const HEARTBEATS: usize = 12;
 
-/// Votes beyond the majority do not make a server leader again.
+/// Votes that arrive after a majority is reached do not make the server become leader a second time.
 pub(super) fn wins_once(test: Graded) {
     test.with_script(9, roles::wins_once);
 }
 
-/// A leader stops its work for a term when that term ends.
+/// A leader stops all work that belongs to a term when that term ends.
 pub(super) fn leadership_ends(test: Graded) {
     test.with_script(3, roles::leadership_ends);
 }

@@ -9,7 +9,7 @@ use labrpc::Stalls;
 const STALLS: Stalls = Stalls { one_in: 25, span: Duration::from_millis(1)..Duration::from_millis(700) };
 
 /// Threads stall while leaders are isolated and rejoin. Servers whose elections failed rejoin with higher terms.
-/// Throughout, the harness polls every server for leadership.
+/// Throughout, the harness polls every server to see whether it claims to be leader.
 pub(crate) fn elections(cluster: &mut Cluster) {
     cluster.check_settled();
     for _ in 0..4 {

@@ -7,7 +7,7 @@
 //!
 //! The checkpoints, which test one rule each, are in `rules.rs`.
 //!
-//! Tests named after one in MIT's 6.824 run the same scenario. In this stage, servers do not crash and disks are not
+//! A test named after an MIT 6.824 test runs the same scenario. In this stage, servers do not crash and disks are not
 //! checked.
 
 #![cfg(in_catalog = "raft_2b")]
@@ -29,10 +29,10 @@ include!(concat!(env!("OUT_DIR"), "/raft_2b.rs"));
 /// A request and its reply.
 const LEGS: u64 = 2;
 
-/// The calls that a leader and two followers may make in an idle second: thirty heartbeats to each.
+/// The number of calls that a leader and two followers may make in an idle second: thirty heartbeats per follower.
 const IDLE_CALLS: u64 = 60;
 
-/// The calls that they may make for a burst of ten commands, excluding heartbeats.
+/// The number of calls that the servers may make for a burst of ten commands, excluding heartbeats.
 const CALLS_FOR_TEN: u64 = 42;
 
 /// Long enough for any server without a leader to start several elections.
@@ -236,7 +236,7 @@ fn backup(test: Graded) {
         cluster.sleep(SEVERAL_TIMEOUTS / 4);
         (0..5).for_each(|server| cluster.disconnect(server));
 
-        // The first two rejoin along with the isolated server, which has all committed entries.
+        // The first leader and its follower rejoin, along with the isolated server, which has all committed entries.
         [at(0), at(1), third].iter().for_each(|&server| cluster.connect(server));
         for _ in 0..6 {
             cluster.one(3);
@@ -249,9 +249,9 @@ fn backup(test: Graded) {
 
 /// The servers send few messages for a burst of ten commands, and in an idle second before and after it.
 ///
-/// The limits are the classic ones. They count the requests of a leader to two followers, with thirty
-/// heartbeats per second for each. In a plain Raft, an election takes 4 requests, ten commands take about 10, and an
-/// idle second takes 20. Each request may have a response, either as a reply or as a separate request.
+/// The limits are those of the classic test. They count a leader's requests to two followers, allowing thirty
+/// heartbeats per second per follower. In a plain Raft, an election takes 4 requests, ten commands take about 10, and
+/// an idle second takes 20. Each request may have a response, either as a reply or as a separate request.
 fn count(test: Graded) {
     test.with_cluster(3, |cluster| {
         let leader = cluster.check_settled();
@@ -352,8 +352,8 @@ fn commit_time(test: Graded) {
 
 /// A leader repairs a log with forty uncommitted entries without waiting for a tick between attempts.
 ///
-/// Backtracking one entry at a time takes forty round trips, or a tenth of a second. With a heartbeat interval per
-/// entry, it takes four seconds. The verdict uses the median over all seeds.
+/// Backtracking one entry at a time takes forty round trips, or a tenth of a second. Waiting one heartbeat interval
+/// per entry takes four seconds. The verdict uses the median over all seeds.
 fn backup_time(test: Graded) {
     test.with_cluster(5, |cluster| {
         cluster.one(5);
@@ -386,7 +386,7 @@ fn backup_time(test: Graded) {
     });
 }
 
-/// Requests are duplicated and reordered by up to seconds. An old message must not undo a newer one.
+/// Requests are duplicated, and reordered by delays of up to seconds. An old message must not undo a newer one.
 fn reordered_appends(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);

@@ -16,7 +16,7 @@ use harness::{
 };
 use labraft::{AppendEntriesArgs, AppendEntriesReply, ApplyMsg, EntryId, RequestVoteReply, Term};
 
-/// The expectation, the preceding entry, the terms of the entries, and whether the server must accept them.
+/// The expected behaviour, the preceding entry, the entries' terms, and whether the server must accept the entries.
 type Row = (&'static str, EntryId, &'static [Term], bool);
 
 /// `start` accepts a command on a leader, and on no other server.
@@ -43,7 +43,7 @@ pub(super) fn start_appends(test: Graded) {
     });
 }
 
-/// The leader sends each entry together with the position of the one before it, and applies it once it is
+/// The leader sends each entry together with the preceding entry's index and term, and applies the entry once it is
 /// committed.
 pub(super) fn sends_entries(test: Graded) {
     test.with_script(3, |script| {
@@ -366,7 +366,7 @@ pub(super) fn refused_votes_keep_timer(test: Graded) {
     });
 }
 
-/// Messages from the current leader reset the election timer even while the logs do not match.
+/// Messages from the current leader reset the election timer even when the logs do not match.
 pub(super) fn rejected_appends_hold_off(test: Graded) {
     test.with_script(3, |script| {
         script.check_holds_off(
@@ -397,7 +397,7 @@ pub(super) fn refusing_leader_steps_down(test: Graded) {
     test.with_script(3, refusals::refusing_leader_steps_down);
 }
 
-/// A follower's acknowledgements count only in their own term: a new leader starts with none.
+/// A follower's acknowledgements count only in the term in which they were sent: a new leader starts with none.
 pub(super) fn match_of_earlier_term(test: Graded) {
     test.with_script(5, acknowledgements::match_of_earlier_term);
 }
@@ -412,7 +412,7 @@ pub(super) fn silent_follower(test: Graded) {
     test.with_script(3, acknowledgements::silent_follower);
 }
 
-/// Sends `args` from S1 as leader, and checks that S0 accepts them; `what` describes them.
+/// Sends `args` from S1 as leader, and checks that S0 accepts the request, which `what` describes.
 fn append_accepted(script: &Script, args: AppendEntriesArgs, what: &str) {
     let text = format!("{args:?}");
     script.expect(
@@ -444,7 +444,7 @@ fn claimed_last(script: &mut Script, after: Term, first: EntryId) -> EntryId {
     last
 }
 
-/// Checks the last entry that S0 advertises when it starts an election. `first` is an entry that it is known to have,
+/// Checks the last entry that S0 advertises when it starts an election. `first` is an entry that S0 is known to have,
 /// and `causes` explains some likely wrong values.
 fn check_last(script: &mut Script, first: EntryId, expected: EntryId, causes: &[(EntryId, &str)]) {
     let last = claimed_last(script, 0, first);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use harness::Cluster;
 use labrpc::Stalls;
 
-/// Long enough for a leader to replace a whole log between two steps.
+/// Long enough for a leader to replace a whole log between two steps of a stalled thread.
 const WHILE_DEPOSED: Stalls =
     Stalls { one_in: 20, span: Duration::from_millis(1)..Duration::from_millis(200) };
 
@@ -13,7 +13,7 @@ const WHILE_DEPOSED: Stalls =
 const WHILE_BUSY: Stalls = Stalls { one_in: 40, span: Duration::from_millis(2)..Duration::from_millis(60) };
 
 /// An isolated leader accepts commands that are never committed. When it rejoins, more commands
-/// arrive while the new leader replaces its log.
+/// arrive while the new leader replaces the old leader's log.
 pub(crate) fn starts(cluster: &mut Cluster) {
     cluster.one(3);
     for _ in 0..4 {

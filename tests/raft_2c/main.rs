@@ -6,7 +6,7 @@
 //!
 //! The checkpoints, which test one rule each, are in `rules.rs`.
 //!
-//! Tests named after one in MIT's 6.824 run the same scenario, with random choices derived from the seed.
+//! A test named after an MIT 6.824 test runs the same scenario, with random choices derived from the seed.
 
 #![cfg(in_catalog = "raft_2c")]
 
@@ -47,8 +47,8 @@ fn persist1(test: Graded) {
     });
 }
 
-/// First two of five servers are down, then the other three, so that each majority shares only one server
-/// with the previous one.
+/// Two of five servers crash, and then the other three, so that each majority shares only one server
+/// with the previous majority.
 fn persist2(test: Graded) {
     test.with_cluster(5, |cluster| {
         for _ in 0..5 {
@@ -347,7 +347,8 @@ fn votes_survive(test: Graded) {
 }
 
 /// Two servers that cannot reach each other both start elections and request the third server's vote. The third
-/// crashes whenever it replies to one of them, and restarts immediately, while the other's request is in flight.
+/// server crashes whenever it replies to one candidate, and restarts immediately, while the other candidate's request
+/// is in flight.
 fn two_ask_one(cluster: &mut Cluster) {
     let voter = cluster.check_one_leader();
     let others = [(voter + 1) % 3, (voter + 2) % 3];
@@ -386,7 +387,7 @@ fn sleeper_stands(cluster: &mut Cluster) {
     let first = cluster.check_one_leader();
     let other = 1 + cluster.faults().below(2) as usize;
     let (sleeper, voter) = ((first + other) % 3, (first + 3 - other) % 3);
-    // Isolate it, because otherwise it would receive all of the election's messages when it resumes.
+    // Isolate the server, or it would receive all of the election's messages when it resumes.
     cluster.disconnect(sleeper);
     cluster.pause(sleeper);
     cluster.restart(first);

@@ -63,7 +63,7 @@ pub(super) fn vote_survives(test: Graded) {
 pub(super) fn term_survives(test: Graded) {
     test.with_script(3, |script| {
         script.append_entries(1, heartbeat(10, 1));
-        // Once S0 has acknowledged an entry of the term, it must not forget the term.
+        // Once S0 has acknowledged an entry in a term, it must not forget that term.
         script.append_entries(1, append(10, 1, NO_ENTRY, &[10], 0));
         script.restart();
         let (term, _) = script.get_state();
@@ -118,7 +118,7 @@ pub(super) fn replaced_entries_survive(test: Graded) {
     });
 }
 
-/// Replaces an entry with a different one, so that the log changes but not its length.
+/// Replaces an entry with a different one, so that the log's contents change but its length does not.
 fn check_replaced_by_as_many(script: &Script) {
     let term = script.lead(2);
     script.append_entries(2, append(term, 2, entry_id(1, 1), &[term], 0));
@@ -220,7 +220,7 @@ pub(super) fn save_without_answer(test: Graded) {
     });
 }
 
-/// A server crashes before the save: it may lose only entries that it has not acknowledged.
+/// A server that crashes before the save may lose only entries that it has not acknowledged.
 pub(super) fn crash_before_save(test: Graded) {
     test.with_script(3, |script| {
         store(script, append(3, 1, NO_ENTRY, &[3, 3], 0));

@@ -7,7 +7,7 @@
 //!
 //! The checkpoints, which test one rule each, are in `rules.rs`.
 //!
-//! Tests named after one in MIT's 6.824 run the same scenario, with random choices derived from the seed.
+//! A test named after an MIT 6.824 test runs the same scenario, with random choices derived from the seed.
 
 #![cfg(in_catalog = "raft_2d")]
 
@@ -81,7 +81,7 @@ fn snapshot_all_crash(test: Graded) {
     });
 }
 
-/// A server that restarts with only a snapshot applies the entries after it, and none before it.
+/// A server that restarts with only a snapshot applies the entries after the snapshot, and no earlier ones.
 fn snapshot_init(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.snapshot_every(SNAPSHOT_EVERY);
@@ -98,7 +98,7 @@ fn snapshot_init(test: Graded) {
     });
 }
 
-/// InstallSnapshot messages are held, duplicated and reordered. An old one must not undo newer messages.
+/// InstallSnapshot messages are held, duplicated and reordered. A stale snapshot must not undo newer messages.
 fn late_snapshots(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.snapshot_every(SNAPSHOT_EVERY);
@@ -248,7 +248,7 @@ fn snapshots(cluster: &mut Cluster, trouble: Trouble) {
         if trouble != Trouble::None {
             cluster.one(2);
         }
-        // In most rounds, these are enough commands for a snapshot.
+        // In most rounds, this many commands are enough to trigger a snapshot.
         let commands = SNAPSHOT_EVERY / 2 + cluster.faults().below(SNAPSHOT_EVERY as u64) as usize;
         cluster.start_with_leaders(commands);
         if trouble == Trouble::None {

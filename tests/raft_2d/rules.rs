@@ -15,7 +15,7 @@ use labgrading::Class;
 use labraft::{ApplyMsg, EntryId, InstallSnapshotArgs, Term};
 use labrpc::{Leg, Moment};
 
-/// The expectation, the preceding entry, the terms of the entries, and whether the server must accept them.
+/// The expected behaviour, the preceding entry, the entries' terms, and whether the server must accept the entries.
 type Row = (&'static str, EntryId, &'static [Term], bool);
 
 /// The service's snapshot replaces the entries that it covers, including on disk.
@@ -132,7 +132,7 @@ pub(super) fn old_snapshot_ignored(test: Graded) {
         script.wait_applied(5);
         script.install_snapshot(1, snapshot(3, 1, entry_id(2, 3)));
         script.sleep(Duration::from_millis(200));
-        // A server with short timeouts has started an election in the meantime.
+        // A server with short timeouts may have started an election in the meantime.
         let term = script.lead(1);
         script.append_entries(1, append(term, 1, entry_id(6, 3), &[term], 7));
         let applied = script.wait_applied(7);
@@ -186,8 +186,8 @@ pub(super) fn snapshots_hold_off(test: Graded) {
     });
 }
 
-/// A delayed snapshot covers only a prefix of the log. The server has acknowledged the entries after it, so it must
-/// keep them.
+/// A delayed snapshot covers only a prefix of the log. The server has acknowledged the entries after that prefix, so
+/// it must keep them.
 pub(super) fn snapshot_keeps_suffix(test: Graded) {
     test.with_script(3, |script| {
         // S0 has acknowledged entries 1 to 6, and knows only that the first one is committed.
@@ -237,7 +237,7 @@ pub(super) fn commit_index_stays(test: Graded) {
     test.with_script(3, late::commit_index_stays);
 }
 
-/// The server installs a snapshot while its service is taking an older one, which is passed to `snapshot` later.
+/// The server installs a snapshot while its service is taking an older one, and the service then calls `snapshot`.
 pub(super) fn newer_snapshot_stays(test: Graded) {
     test.with_script(3, late::newer_snapshot_stays);
 }
@@ -247,8 +247,7 @@ pub(super) fn snapshot_overtakes_entries(test: Graded) {
     test.with_script(3, late::snapshot_overtakes_entries);
 }
 
-/// A leader that has discarded the entries a follower needs sends its snapshot, and then the entries after
-/// it.
+/// A leader that has discarded the entries a follower needs sends its snapshot, followed by the remaining entries.
 pub(super) fn leader_sends_snapshot(test: Graded) {
     test.with_script(3, |script| {
         // S0 received the covered entries as a follower, so none of its own messages contains them.
@@ -278,7 +277,7 @@ pub(super) fn snapshot_survives(test: Graded) {
     test.with_script(3, |script| {
         let term = lead_with_snapshot(script);
         script.restart();
-        // The scripted peers take no snapshots, so S1 needs S0's.
+        // The scripted peers take no snapshots, so S1 needs S0's snapshot.
         script
             .answer_appends_truthfully(&[FollowerLog::with_hints(&[]), FollowerLog::with_hints(&[term; 6])]);
         script.forget();
@@ -347,7 +346,7 @@ pub(super) fn old_leaders_snapshot(test: Graded) {
             format_args!("S0 replied with term {} and applied {:?}", reply.term, script.applied()),
         );
         script.append_entries(1, heartbeat(5, 1));
-        // A snapshot sent in term 5 arrives too late: S0 is leader in a higher term, or becomes so while handling it.
+        // A snapshot from term 5 arrives late: S0 is leader in a higher term, or becomes leader while handling it.
         script.stall_over(Leg::Request, "InstallSnapshot", Duration::from_millis(1_500), || {
             for _ in 0..4 {
                 script.send(1, snapshot(5, 1, entry_id(1, 5)));
@@ -379,7 +378,7 @@ fn take_snapshot(script: &Script) {
     script.wait_for_cut(3);
 }
 
-/// Makes S0 leader, with six entries and a snapshot up to entry 4; S1, which was unreachable, has none of them.
+/// Makes S0 leader, with six entries and a snapshot up to entry 4; S1, which was unreachable, has an empty log.
 /// Returns S0's term.
 fn lead_with_snapshot(script: &mut Script) -> Term {
     script.snapshot_at(4);
@@ -418,8 +417,8 @@ fn check_snapshot_sent(script: &mut Script, bytes: &str, term: Term) {
     );
 }
 
-/// Checks that S0's last entry is `last`, as `rule` requires. It requests S0's vote twice, first with a log that is
-/// one entry too short and then with one that is long enough. The replies reveal S0's last entry (Raft 5.4.1).
+/// Checks that S0's last entry is `last`, as `rule` requires. Requests S0's vote twice, first with a log that is
+/// one entry too short and then with a log that is long enough. The replies reveal S0's last entry (Raft 5.4.1).
 fn check_last(script: &Script, rule: Rule, last: EntryId) {
     let EntryId { index, term } = last;
     let ask = |asked_in, last| script.request_vote(2, vote_request_with(asked_in, 2, last)).vote_granted;

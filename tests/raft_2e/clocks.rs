@@ -11,8 +11,8 @@ use labrpc::{Effect, Leg, LinkRule, Links};
 /// The drift that the contract of `read_index` allows for, in parts per million: 20 % fast or slow.
 const DRIFT: i64 = 200_000;
 
-/// A server that does not hear from a leader starts an election within this time. With PreVote, it never does while
-/// another server still hears from the leader.
+/// A server that does not hear from a leader starts an election within this time. With PreVote, it never starts one
+/// while another server still hears from the leader.
 const STANDS_WITHIN: Duration = Duration::from_secs(2);
 
 /// The longest lease in any design expires well within this time.
@@ -51,8 +51,8 @@ fn answer_late(cluster: &mut Cluster, follower: ServerId, leader: ServerId) {
     });
 }
 
-/// Partitions `leader` from `near` as soon as `near` sees another term, or once it is clear that it will not. Submits
-/// a command to the new leader while reading continuously from the old one.
+/// Partitions `leader` from `near` as soon as `near` changes term, or once it is clear that the term will not change.
+/// Submits a command to the new leader while reading continuously from the old one.
 fn replace(cluster: &mut Cluster, leader: ServerId, near: ServerId, far: ServerId) {
     let old = cluster.get_state(near).map(|(term, _)| term);
     let end = cluster.now() + STANDS_WITHIN;

@@ -104,8 +104,8 @@ fn held_answers(test: Graded) {
                 leg: cluster.leg(Leg::Reply),
                 effect: Effect::Hold,
             });
-            // This read does not reach a majority. If the next read reused its number, replies to this one would
-            // count for it.
+            // This read does not reach a majority. If the next read reused this read's sequence number, replies to
+            // this read would count for both.
             cluster.begin_read(leader);
             cluster.sleep_some(100..500);
             cluster.disconnect(leader);
@@ -165,7 +165,7 @@ fn paused_leader(test: Graded) {
     });
 }
 
-/// A leader can reach only one of the other four servers. The two are not a majority.
+/// A leader can reach only one of the other four servers. Together, those two servers are not a majority.
 fn two_of_five(test: Graded) {
     test.with_cluster(5, |cluster| {
         for _ in 0..3 {

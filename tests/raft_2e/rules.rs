@@ -34,7 +34,7 @@ pub(super) fn tells_commit_index(test: Graded) {
     });
 }
 
-/// A new leader has all committed entries, but does not know that they are committed.
+/// A new leader has all committed entries, but does not yet know that they are committed.
 pub(super) fn own_term_first(test: Graded) {
     test.with_script(3, |script| {
         // S1 was leader in term 1. It committed both entries, and crashed before sending its commit index.
@@ -87,8 +87,8 @@ pub(super) fn old_answers(test: Graded) {
     });
 }
 
-/// A read returns when its term ends or no majority replies. While it is pending, the server keeps handling other
-/// calls.
+/// A read returns when its term ends or when no majority replies. While the read is pending, the server keeps
+/// handling other calls.
 pub(super) fn lets_go(test: Graded) {
     test.with_script(3, |script| {
         let term = lead(script);
@@ -121,7 +121,7 @@ pub(super) fn asks_at_once(test: Graded) {
     });
 }
 
-/// Many concurrent reads share their messages instead of each contacting every follower.
+/// Many concurrent reads share messages instead of each contacting every follower.
 pub(super) fn reads_share(test: Graded) {
     test.with_script(3, |script| {
         lead(script);
@@ -148,8 +148,8 @@ fn lead(script: &mut Script) -> u64 {
     term
 }
 
-/// Checks that S0 returns an error once its peers stop replying. Otherwise it could be fast by skipping the
-/// confirmation.
+/// Checks that S0 returns an error once its peers stop replying. Otherwise S0 could appear fast by skipping the
+/// leadership confirmation.
 fn check_asks(script: &Script) {
     (1..3).for_each(|peer| script.silence(peer));
     script.sleep(LEASES_ARE_OVER);

@@ -1,5 +1,5 @@
 //! ZooKeeper's lock recipe: clients form a queue, and the first one holds the lock. Each of the others watches a
-//! client ahead of it. Which one it watches determines the cost of a release.
+//! client ahead of it. The choice of which client to watch determines the cost of a release.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use labtrace::Kind;
 use serde::{Deserialize, Serialize};
 use tracing::info;
 
-/// A client works for this long under the lock.
+/// How long a client works while holding the lock.
 const WORK: Duration = Duration::from_secs(1);
 
 /// The time limit for each step of the example.
@@ -48,7 +48,7 @@ struct Leave(u64);
 #[derive(Debug, Serialize, Deserialize)]
 struct Done;
 
-/// The reply to [`Watch`], which may take a long time.
+/// The reply to [`Watch`], which may take a long time to arrive.
 #[derive(Debug, Serialize, Deserialize)]
 struct Gone(u64);
 
@@ -170,7 +170,7 @@ pub(crate) fn release(world: &World, waiters: usize, watched: Watched) {
         world.spawn_on(client, "client", move || {
             holds.send(acquire(&Peer::simulated(node), watched)).expect("the receiver is alive");
         });
-        // The next client joins once this one holds the lock or is waiting.
+        // The next client joins once this client holds the lock or is waiting.
         if place == 0 {
             holders.recv().expect("the lock is free");
         } else {

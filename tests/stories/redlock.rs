@@ -8,10 +8,10 @@ use labrpc::{Handlers, NodeId, Peer, Request, World, channel, thread};
 use serde::{Deserialize, Serialize};
 use tracing::info;
 
-/// A client holds the lock for this long unless it renews it.
+/// A client holds the lock for this long unless it renews its lease.
 const LEASE: Duration = Duration::from_secs(10);
 
-/// A client works for this long under the lock, far less than a lease.
+/// How long a client works while holding the lock; much shorter than a lease.
 const WORK: Duration = Duration::from_secs(1);
 
 /// The time limit for each step of the example.
@@ -87,8 +87,8 @@ fn start(world: &World, node: NodeId) -> Arc<Mutex<Store>> {
     store
 }
 
-/// Requests the lock from all stores. The client holds it if a majority grants it before the lease expires. Otherwise
-/// the full algorithm also releases any partial grants, which this example omits.
+/// Requests the lock from all stores. The client holds the lock if a majority grants it before the lease expires.
+/// Otherwise the full algorithm also releases any partial grants, which this example omits.
 fn acquire(client: &str, stores: Vec<NodeId>) -> bool {
     info!("requests the lock");
     let asked = Instant::now();

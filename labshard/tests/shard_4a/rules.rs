@@ -245,7 +245,7 @@ pub(super) fn number_goes_along(test: Graded) {
     });
 }
 
-/// A decommissioned group never replies `NotHere`, so the client must move on without it.
+/// A decommissioned group never replies `NotHere`, so the client must move on without waiting for that reply.
 pub(super) fn silent_group_is_left(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.configure("1 XXXXXXXX");

@@ -42,7 +42,7 @@ pub(super) fn freeze_is_logged(test: Graded) {
     });
 }
 
-/// The new group serves the values of the old one.
+/// The new group serves the values that the old group stored.
 pub(super) fn arrives_ready_to_serve(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = written(script);
@@ -271,7 +271,7 @@ pub(super) fn installs_before_it_deletes(test: Graded) {
     });
 }
 
-/// Shards that keep their owner are left alone, and a change to the same groups appends no line.
+/// Shards that keep their owner are left alone, and a change that requests the current groups appends no line.
 pub(super) fn moves_only_what_changes(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         let controller = store.open(&[X, Y]);

@@ -85,7 +85,7 @@ fn group_switched_off(test: Graded) {
     });
 }
 
-/// The configuration log is in the student's own lab 3 store, whose leader crashes while two controllers compete.
+/// The student's own lab 3 store holds the configuration log, and its leader crashes while two controllers compete.
 fn own_store(test: Graded) {
     test.with_groups(Setup { groups: &[X, Y, LIST], ..TWO }, |store| {
         let controllers = [store.open(&[X, Y]), store.new_controller()];
@@ -130,11 +130,11 @@ fn content_deleted(test: Graded) {
             );
         }
         if kept.iter().any(|shard| store.snapshot_with(X, &format!("x 0 {} y", shard + 1)).is_none()) {
-            // The value is either lost or encoded unusually. After a restart, the final reads show which.
+            // The value is either lost or encoded in an unusual way. The final reads after a restart show which.
             store.switch_off(X);
             store.switch_on(X);
         }
-        // Enough writes for a log that is never compacted to fail the final size check.
+        // Write enough that a log that is never compacted fails the final size check.
         store.append(&client, kept.iter().copied().cycle().take(200));
     });
 }

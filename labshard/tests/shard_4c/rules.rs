@@ -28,7 +28,7 @@ pub(super) fn finishes_any_step(test: Graded) {
     });
 }
 
-/// `change` first finishes the pending configuration, even if that already has the requested groups.
+/// `change` first finishes the pending configuration, even if that configuration already has the requested groups.
 pub(super) fn finishes_first(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         abandon_change(store);
@@ -39,8 +39,8 @@ pub(super) fn finishes_first(test: Graded) {
     });
 }
 
-/// Only the last Delete is missing, and its group is down. The configuration is not done until that group
-/// acknowledges it.
+/// Only the last Delete is missing, and its target group is down. The configuration is not done until that group
+/// acknowledges the Delete.
 pub(super) fn done_comes_last(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.configure("1 XXXXXXXX");

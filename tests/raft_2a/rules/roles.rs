@@ -1,5 +1,5 @@
 //! Checkpoints of stage 2A about roles: when a candidate becomes a follower, when a leader stays leader, and
-//! whether its work ends with its term.
+//! whether a leader stops its work when its term ends.
 //!
 //! S0 may already have started elections, so the scripts use terms far above any that it can have reached.
 
@@ -71,7 +71,7 @@ pub(super) fn refused_candidate_adopts(script: &mut Script) {
     let (_, term) = stands_after(script, TERM);
     let later = term + 1_000;
     script.answer_votes(move |_, args| RequestVoteReply { term: later.max(args.term), vote_granted: false });
-    // Its next vote request is rejected with that term.
+    // S0's next vote request is rejected with that term.
     script.wait_for_candidate(term);
     let mut now = term;
     let adopts = script.wait_until(DEPOSED_WITHIN, POLL_INTERVAL, || {
@@ -89,7 +89,7 @@ pub(super) fn refused_candidate_adopts(script: &mut Script) {
 }
 
 /// The votes for S0 arrive in time, but the threads that count them stall while S2 wins a higher term. A
-/// stall falls between two given steps in about one round of eight.
+/// stall occurs between any two given steps in about one round out of eight.
 pub(super) fn stalled_votes(script: &mut Script) {
     const STALL: Duration = Duration::from_millis(50);
     const DELIVERY: Duration = Duration::from_millis(5);
@@ -122,7 +122,8 @@ pub(super) fn stalled_votes(script: &mut Script) {
     }
 }
 
-/// S1 and S2 have elected S0, one of five servers. S4 was a candidate in the same term, and its request arrives late.
+/// In a cluster of five, S1 and S2 have elected S0. S4 was a candidate in the same term, and its request arrives
+/// late.
 pub(super) fn leader_stays(script: &mut Script) {
     script.append_entries(1, heartbeat(TERM, 1));
     let term = elect_by(script, 2, TERM);
@@ -184,7 +185,7 @@ pub(super) fn wins_once(script: &mut Script) {
     );
 }
 
-/// S0 is leader in nine terms, and sends no more requests in the last than in the first. Twice as many would be
+/// S0 is leader in nine terms, and sends no more requests in the last term than in the first. Twice as many would be
 /// harmless, but threads left over from all nine terms send nine times as many.
 pub(super) fn leadership_ends(script: &mut Script) {
     script.append_entries(1, heartbeat(TERM, 1));

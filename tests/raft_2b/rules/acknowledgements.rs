@@ -87,7 +87,7 @@ pub(super) fn match_of_earlier_term(script: &mut Script) {
     for index in 1..=3 {
         script.start_as_leader(&command(&format!("old{index}")));
     }
-    // A leader may send these in several messages, one after the other.
+    // A leader may send these entries in several consecutive messages.
     script.wait_until(AGREED_WITHIN, Duration::from_millis(1), || logs.lock()[0].terms.len() == 3);
     // S0 may still be handling the last acknowledgement when it becomes leader again.
     script.stall_over(Leg::Reply, "AppendEntries", Duration::from_secs(2), || {
@@ -148,7 +148,7 @@ pub(super) fn silent_follower(script: &mut Script) {
     );
 }
 
-/// S2 has acknowledged everything; then its replies are lost for two seconds, six times over. There are no new
+/// S2 has acknowledged everything; then its replies are lost during six two-second periods. There are no new
 /// entries, so S0 only needs to send heartbeats, although a duplicate message or a resent log tail would be harmless.
 /// A leader that resets its `next_index` for S2 after a failed call sends the whole log at least six times.
 pub(super) fn acknowledged_once(script: &mut Script) {
@@ -194,8 +194,8 @@ pub(super) fn acknowledged_once(script: &mut Script) {
 }
 
 /// Another leader replaces the logs of S0 and S1 with one entry from its own term. Then S0 becomes leader again and
-/// appends until it has `had` entries; apart from the first, they are replicated only to S3. Returns the other
-/// leader's term and S0's.
+/// appends until it has `had` entries; the appended entries are replicated only to S3. Returns the other leader's
+/// term and S0's new term.
 fn replace_and_lead_again(script: &mut Script, logs: &Logs, after: Term, had: Index) -> (Term, Term) {
     let second = after + 5;
     script.append_entries(4, append(second, 4, NO_ENTRY, &[second], 0));

@@ -24,7 +24,7 @@ fn send_and_stall<R: Request>(script: &Script, peer: usize, args: R) -> Rc<RefCe
     reply.expect("it was sent")
 }
 
-/// Gives S0 a log with one entry, of term [`TERM`].
+/// Gives S0 a log with a single entry, in term [`TERM`].
 fn begin(script: &Script) -> (Term, EntryId) {
     script.append_entries(1, append(TERM, 1, NO_ENTRY, &[TERM], 0));
     (TERM, entry_id(1, TERM))
@@ -67,7 +67,7 @@ pub(super) fn later_leaders_overtake(script: &Script) {
         script.wait_for_stalls(|| ());
         let next = entry_id(last.index + 1, new);
         let reply = script.append_entries(2, append(new, 2, next, &[], 0));
-        // S0 may have started an election since.
+        // S0 may have started an election in the meantime.
         let is_there = reply.success || reply.term > new;
         script.expect(
             rule::ONLY_CONFLICTS_GO,

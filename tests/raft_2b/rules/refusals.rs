@@ -18,7 +18,7 @@ use super::claimed_last;
 const TERM: Term = 1_000;
 
 /// S0 has [1000, 1000, 1010], of which entry 1 is committed. It must reject three messages. It may delete entry 3
-/// when the second message shows that the leader has a different entry there.
+/// when the second message shows that the leader has a different entry at that index.
 pub(super) fn refusal_changes_nothing(script: &mut Script) {
     let (stale, current) = (TERM + 5, TERM + 20);
     script.append_entries(1, append(TERM + 10, 1, NO_ENTRY, &[TERM, TERM, TERM + 10], 1));
@@ -127,7 +127,7 @@ fn check_steps_down(script: &Script, term: Term, later: Term, what: &str) {
     );
 }
 
-/// Sends S0 an AppendEntries that it must reject. Returns its conflict hint, if it gives one in the request's term.
+/// Sends S0 an AppendEntries that it must reject. Returns the conflict hint, if S0 gives one in the request's term.
 fn refuse(script: &Script, args: &AppendEntriesArgs, why: &str) -> Option<ConflictHint> {
     let reply = script.append_entries(args.leader_id, args.clone());
     script.expect(

@@ -28,7 +28,7 @@ pub(super) fn commit_index_stays(script: &mut Script) {
         rule::SERVICE_NEVER_GOES_BACK,
         "S0, which has committed entry 6, ignores a snapshot up to entry 2",
     );
-    // The leader sent these when only entry 3 was committed, and the earlier messages overtook them.
+    // The leader sent these messages when only entry 3 was committed, and the messages above overtook them.
     script.append_entries(1, append(TERM, 1, NO_ENTRY, &[TERM; 3], 3));
     script.install_snapshot(1, snapshot(TERM, 1, entry_id(5, TERM)));
     script.append_entries(1, append(NEXT, 1, entry_id(6, TERM), &[NEXT], 7));

@@ -1,4 +1,4 @@
-//! Fingerprints: the bytes by which an operation is recognized in a log entry.
+//! Fingerprints: the bytes that identify an operation in a log entry.
 //!
 //! Only the student's service can decode its commands, so the harness searches for bytes that any encoding must
 //! contain: the written value, which is unique in the run. A get or a swap is recognized by its client ID, sequence

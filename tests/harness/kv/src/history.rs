@@ -50,7 +50,7 @@ impl Invocation {
         }
     }
 
-    /// The value to write, by which its command can be recognized; `None` for a get or a swap.
+    /// The value to write, which identifies the operation's command; `None` for a get or a swap.
     pub fn value(&self) -> Option<&String> {
         match &self.input {
             KvInput::Get => None,
@@ -70,7 +70,7 @@ impl Display for Invocation {
 pub struct History {
     operations: KvHistory,
     world: World,
-    /// The events of the run, if it is recorded.
+    /// The run's events, if the run is being recorded.
     trace: OpenTrace,
     /// See [`History::calls_during`].
     calls: BTreeMap<OpId, (NodeId, Range<u64>)>,
@@ -82,7 +82,7 @@ pub struct History {
     returned: BTreeMap<OpId, Duration>,
     /// All keys, in the order of their first use.
     keys: Vec<String>,
-    /// The number of values generated so far, which makes the next one unique.
+    /// The number of values generated so far, used to make each value unique.
     values: u64,
 }
 
@@ -184,7 +184,8 @@ impl History {
         self.last.get(&client).copied()
     }
 
-    /// The node of an operation's client, and the range of call IDs issued by all nodes while it was pending.
+    /// The node on which an operation's client runs, and the range of call IDs that all nodes issued while the
+    /// operation was pending.
     pub fn calls_during(&self, id: OpId) -> (NodeId, Range<u64>) {
         self.calls[&id].clone()
     }

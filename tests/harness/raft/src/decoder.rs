@@ -95,7 +95,7 @@ fn reply(body: &dyn Body) -> Option<ReplyOutline> {
     Some(ReplyOutline { term: reply.term(), is_positive: reply.is_positive(), log_end })
 }
 
-/// Decodes a saved state. The first `kept` entries of its log were already on disk.
+/// Decodes a saved state. The first `kept` entries of the saved log were already on disk.
 fn saved(body: &dyn Body, kept: usize) -> Option<Saved> {
     let PersistentState { current_term: term, voted_for: vote, last_included, log } =
         body.as_any().downcast_ref()?;

@@ -23,8 +23,8 @@ pub(crate) fn previous_entry(args: &AppendEntriesArgs) -> EntryId {
     entry_id(args.prev_log_index, args.prev_log_term)
 }
 
-/// The last entry in the message, or the preceding entry if the message has none. A faulty message may specify any
-/// index there.
+/// The last entry in the message, or the preceding entry if the message has none. A faulty message may specify an
+/// arbitrary `prev_log_index`.
 #[inline]
 pub(crate) fn last_sent_entry(args: &AppendEntriesArgs) -> EntryId {
     let term = args.entries.last().map_or(args.prev_log_term, |entry| entry.term);

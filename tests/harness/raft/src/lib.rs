@@ -12,7 +12,7 @@ mod message;
 mod checks;
 mod monitor;
 
-// A student's Raft on its node, run either in a cluster or among scripted peers.
+// A student's Raft on its node, run either in a cluster or against scripted peers.
 mod cluster;
 mod script;
 mod server;

@@ -29,7 +29,7 @@ pub struct Monitor {
 
 struct Inner {
     checkers: Checkers,
-    /// The requests of all calls so far. The request of call n is at index n - 1.
+    /// The request of each call so far. Call n's request is at index n - 1.
     requests: Vec<Option<RaftRequest>>,
 }
 
@@ -51,7 +51,7 @@ impl Checkers {
 }
 
 impl Monitor {
-    /// A monitor for the servers of `context`. The caller must pass it their events.
+    /// Creates a monitor for the servers of `context`. The caller must forward those servers' events to it.
     pub fn new(context: &Context) -> Rc<Monitor> {
         let (world, nodes, scope) = (context.world(), context.nodes(), context.scope());
         let checkers = Checkers {
@@ -169,7 +169,7 @@ impl Monitor {
         self.inner.borrow_mut().checkers.information_flow.moment_of(node)
     }
 
-    /// The leader that all servers follow, and since when they have done so without a fault.
+    /// The leader that all servers follow, and the start of the fault-free period in which they have followed it.
     pub fn stable_leader(&self) -> Option<(ServerId, Duration)> {
         self.costs.borrow().stable_leader()
     }
@@ -203,9 +203,9 @@ impl Monitor {
         f(&self.inner.borrow().checkers.elections)
     }
 
-    /// Records a snapshot from a service under test. Its calls to `snapshot` are not observed, but a server that
-    /// saves or sends a new snapshot must have got it from its own service or another server's. It may send a
-    /// snapshot before saving it, because a snapshot covers only committed entries.
+    /// Records a snapshot from a service under test. The service's calls to `snapshot` are not observed, but a server
+    /// that saves or sends a new snapshot must have received it from its own service or another server's. A server
+    /// may send a snapshot before saving it, because a snapshot covers only committed entries.
     fn note_snapshot(&self, index: Index, snapshot: &Bytes) {
         if self.context.scope() == Scope::Service && !snapshot.is_empty() {
             self.snapshotted(None, index, snapshot);

@@ -37,7 +37,7 @@ pub(crate) enum Messages {
     Custom,
 }
 
-/// The functions of a server that the harness calls.
+/// The server functions that the harness calls.
 #[derive(Clone, Copy, Debug)]
 enum Function {
     Make,
@@ -66,7 +66,7 @@ impl Function {
     }
 }
 
-/// Holds the Raft of the current incarnation, or nothing while the server is down.
+/// Holds the current incarnation's Raft, or nothing while the server is down.
 ///
 /// The type is erased so that no other harness type depends on the layout of the student's `Raft`. Otherwise each new
 /// field in `Raft` would recompile most of this crate.
@@ -99,8 +99,8 @@ impl Server {
         self.nodes.of(self.id)
     }
 
-    /// Starts the server from the state on its disk. Then calls `serve` on its node, which
-    /// starts the service on top of it and returns the service's handlers.
+    /// Starts the server from the state on its disk. Then calls `serve` on the server's node to start the service and
+    /// obtain the service's handlers.
     ///
     /// # Errors
     ///
@@ -135,7 +135,7 @@ impl Server {
         }
     }
 
-    /// Drops the Raft of a crashed incarnation.
+    /// Drops a crashed incarnation's Raft.
     pub(crate) fn forget(&self) {
         *self.raft.0.lock() = None;
         self.shown.set(None);
@@ -163,7 +163,7 @@ impl Server {
     ///
     /// # Errors
     ///
-    /// If a `start` does not return.
+    /// If any `start` call does not return.
     pub(crate) fn start_together(
         &self,
         world: &World,
@@ -229,7 +229,7 @@ impl Server {
         }
     }
 
-    /// Calls a function of the server on a thread of its node, and waits up to `limit`.
+    /// Calls a server function on a thread on the server's node, and waits up to `limit`.
     fn call<T: 'static>(
         &self,
         world: &World,
@@ -279,8 +279,8 @@ impl Server {
         });
     }
 
-    /// Calls `read_index` on a thread of the server's node, without waiting. The thread passes any index to
-    /// `on_index`.
+    /// Calls `read_index` on a thread of the server's node, without waiting. If the call returns an index, the thread
+    /// passes it to `on_index`.
     pub(crate) fn begin_read(&self, world: &World, on_index: impl FnOnce(Index) + 'static) -> Read {
         let (slot, node, told) = (self.raft.clone(), self.node(), world.clone());
         Task::spawn_polled(world, node, Function::ReadIndex.name(), self.id, move || {

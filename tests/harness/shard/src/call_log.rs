@@ -1,4 +1,4 @@
-//! Logs the calls of clients and controllers: `migrations.rs` checks them, and reports quote them.
+//! Logs client and controller calls. `migrations.rs` checks the calls, and reports quote them.
 
 use std::any::Any;
 use std::cell::{Ref, RefCell};
@@ -42,13 +42,13 @@ pub(super) struct Call {
     pub(super) by: NodeId,
     pub(super) to: NodeId,
     pub(super) asked: Asked,
-    /// A one-word summary of its reply.
+    /// A one-word summary of the reply.
     pub(super) answer: Option<&'static str>,
 }
 
 #[derive(Clone)]
 pub(super) enum Asked {
-    /// A read of the configuration log, by a get or by this swap.
+    /// A read of the configuration log: a get, or the given swap.
     List(Option<SwapArgs>),
     Operation(ExecuteArgs),
     MoveRequest(MoveRequest),
@@ -57,9 +57,9 @@ pub(super) enum Asked {
 /// An operation, tracked from its first request.
 struct Operation {
     args: ExecuteArgs,
-    /// The latest Freeze of its shard that was acknowledged before the operation began.
+    /// The latest Freeze for the operation's shard that was acknowledged before the operation began.
     frozen: Option<MoveRequest>,
-    /// The groups to which it was sent.
+    /// The groups to which the operation was sent.
     groups: BTreeSet<GroupId>,
 }
 
@@ -112,7 +112,7 @@ impl CallLog {
         self.names.borrow()[node.0 as usize].clone()
     }
 
-    /// A node as the subject of a sentence. Requests from the `config` node are the test's own.
+    /// A node's name, for use as the subject of a sentence. Requests from the `config` node are the test's own.
     pub(super) fn actor(&self, node: NodeId) -> String {
         let name = self.name(node);
         if name == CONFIG_NODE { "the test".into() } else { name }
@@ -272,7 +272,7 @@ impl CallLog {
         }
     }
 
-    /// Checks that some group could have executed an operation. It need not be the group that replied, because
+    /// Checks that some group could have executed an operation. That group need not be the one that replied, because
     /// sessions migrate.
     fn operation_answered(
         &self,

@@ -11,7 +11,7 @@ use labshard::Directory;
 
 use crate::ShardCluster;
 
-/// A pending call of a client or a controller.
+/// A pending call into a client or a controller.
 pub type Job<T> = Task<T, Description>;
 
 /// How a report describes a call that does not return.
@@ -19,7 +19,7 @@ pub type Job<T> = Task<T, Description>;
 pub struct Description {
     /// The call as source code, with the name of its node.
     what: String,
-    /// The rule that requires it to return.
+    /// The rule that requires the call to return.
     rule: Rule,
 }
 
@@ -71,7 +71,7 @@ impl ShardCluster {
         result
     }
 
-    /// Waits for the condition `is`, with the same time limit as for `job`.
+    /// Waits until `is` returns true, with the same time limit as for `job`.
     pub(super) fn wait_until<T>(&self, job: &Job<T>, is: impl Fn() -> bool) {
         self.keep_waiting(job, || {
             self.sleep_ms(1);

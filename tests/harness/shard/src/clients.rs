@@ -100,7 +100,7 @@ impl ShardCluster {
         (0..count).map(|_| self.new_client()).collect()
     }
 
-    /// Invokes an append of a unique value on a client without waiting. The job returns the latency.
+    /// Invokes an append of a unique value on a client without waiting. The job returns the append's latency.
     pub fn begin_append(&self, client: &Client, shard: ShardId) -> Job<Duration> {
         self.begin_operation(client, &format!("k{shard}"), KvInput::Append(()))
     }
@@ -110,7 +110,7 @@ impl ShardCluster {
         shards.into_iter().map(|shard| self.wait(self.begin_append(client, shard))).sum()
     }
 
-    /// Measures a client's mean write latency on these shards, after it has found their leaders.
+    /// Measures a client's mean write latency on these shards, after it has found the leaders of their groups.
     pub fn measure_speed(&mut self, client: &Client, shards: &[ShardId]) {
         const WRITES: usize = 24;
         self.append(client, shards.iter().copied());

@@ -114,7 +114,7 @@ impl ShardCluster {
         listed().expect("it was appended")
     }
 
-    /// Picks a random set of groups that differs from the newest configuration's.
+    /// Picks a random set of groups that differs from the set in the newest configuration.
     pub fn other_groups(&self) -> Vec<GroupId> {
         let now = BTreeSet::from_iter(self.listed().into_iter().flat_map(|config| config.owners));
         loop {
@@ -127,8 +127,8 @@ impl ShardCluster {
     }
 }
 
-/// Checks that a configuration is done when `call` returns. With the student's own store, the `done` line is not
-/// visible to the harness until it is read.
+/// Checks that a configuration is done when `call` returns. With the student's own store, the harness cannot see the
+/// `done` line until some node reads it.
 fn check_done(call_log: &CallLog, call: &str, number: u64) {
     let missing = call_log.migrations().missing(number);
     let why = match missing {

@@ -102,7 +102,7 @@ impl Memory {
         }
     }
 
-    /// Records a migration step. Returns true if it is the latest.
+    /// Records a migration step. Returns true if it is the group's latest step for this shard.
     fn reach(&mut self, group: GroupId, shard: ShardId, step: (u64, Step)) -> bool {
         let latest = self.steps.entry((group, shard)).or_insert(step);
         *latest = step.max(*latest);

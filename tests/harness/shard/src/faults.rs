@@ -1,4 +1,4 @@
-//! Faults of whole groups, of the network between them, and of controllers. For faults within a group, see `Cluster`.
+//! Faults in whole groups, in the network between them, and in controllers. For faults within a group, see `Cluster`.
 
 use std::time::Duration;
 
@@ -82,7 +82,7 @@ impl ShardCluster {
         change
     }
 
-    /// Crashes a controller right after its `nth` message from now. The seed decides whether that message is
+    /// Crashes a controller right after it sends its `nth` message from now. The seed decides whether that message is
     /// delivered.
     pub fn crash_after(&self, controller: &Controller, nth: u64) {
         let in_flight = if self.random().chance(0.5) { InFlight::Delivered } else { InFlight::Lost };
@@ -96,12 +96,12 @@ impl ShardCluster {
         self.world.resume(controller.node);
     }
 
-    /// True if some server of a group has a snapshot on its disk.
+    /// True if any server in a group has a snapshot on its disk.
     pub fn has_snapshot(&self, group: GroupId) -> bool {
         self.nodes[&group].all().any(|node| !Disk::simulated(node).read_blob().is_empty())
     }
 
-    /// The first server of a group whose snapshot contains `text`.
+    /// The first server in a group whose snapshot contains `text`.
     pub fn snapshot_with(&self, group: GroupId, text: &str) -> Option<String> {
         let has_it =
             |node: &NodeId| String::from_utf8_lossy(&Disk::simulated(*node).read_blob()).contains(text);
@@ -109,7 +109,7 @@ impl ShardCluster {
     }
 
     /// Runs a separate storm against each group for `span`, under a client workload and with controllers starting and
-    /// crashing. Afterwards every call must return. A storm must be the whole test, because it assumes that its
+    /// crashing. Afterwards every call must return. The test must do nothing else, because the storm assumes that its
     /// clients are the first to be created.
     pub fn storm(&mut self, span: Duration) {
         let count = self.random().range(1..7) as usize;

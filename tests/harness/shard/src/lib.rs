@@ -88,7 +88,7 @@ impl Setup {
     /// Three groups simulated by the harness.
     pub const PLAYED: Setup = Setup { is_played: true, ..Setup::of(&[X, Y, Z]) };
 
-    /// Groups of the student's servers, without snapshots.
+    /// A setup in which these groups run the student's servers, without snapshots.
     pub const fn of(groups: &'static [GroupId]) -> Setup {
         Setup { groups, limit: None, is_played: false }
     }
@@ -98,7 +98,7 @@ impl Setup {
         self.groups.len() * SERVERS
     }
 
-    /// The nodes of each group. The `config` node comes between them and the clients.
+    /// The nodes of each group. The `config` node is numbered after the groups' nodes and before the clients.
     fn nodes(self) -> impl Iterator<Item = (GroupId, Nodes)> {
         self.groups.iter().enumerate().map(move |(place, &group)| {
             let (offset, before_clients) = (place * SERVERS, self.servers() + 1);
@@ -123,7 +123,7 @@ pub struct ShardCluster {
     fakes: FakeServers,
     call_log: Rc<CallLog>,
     history: Rc<RefCell<History>>,
-    /// The number of clients and of controllers created so far.
+    /// The numbers of clients and controllers created so far.
     clients: Cell<usize>,
     controllers: Cell<usize>,
     random: RefCell<Stream>,
@@ -244,7 +244,7 @@ impl ShardCluster {
     }
 }
 
-/// Dispatches each event to the monitor of the group that it concerns, and to the call log unless it is internal to a
+/// Dispatches each event to the relevant group's monitor, and also to the call log unless the event is internal to a
 /// group.
 struct Dispatcher {
     monitors: Vec<Rc<Monitor>>,

@@ -1,8 +1,8 @@
 //! The configuration log and the shard migrations that it requires, with the checks on them.
 //!
 //! A step may take effect as soon as a controller *sends* it, and has certainly taken effect once a group
-//! *acknowledges* it. Each check uses the more permissive of the two, so delayed and duplicate messages and
-//! concurrent controllers never cause a false alarm.
+//! *acknowledges* it. Each check uses whichever of the two events is more permissive, so delayed and duplicate
+//! messages and concurrent controllers never cause a false alarm.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display, Formatter};
@@ -17,9 +17,9 @@ use crate::balance::{check_even, check_few_moves};
 pub(super) enum Step {
     /// The old group stops serving the shard.
     Freeze,
-    /// The new group starts serving it.
+    /// The new group starts serving the shard.
     Install,
-    /// The old group drops it.
+    /// The old group drops the shard.
     Delete,
 }
 
@@ -61,7 +61,7 @@ impl Migrations {
         self.configs.last().copied()
     }
 
-    /// The number of the newest configuration, if it is done.
+    /// The newest configuration number, if that configuration is done.
     pub(super) fn settled(&self) -> Option<u64> {
         self.newest().map(|config| config.number).filter(|&number| number == self.done)
     }
@@ -196,8 +196,8 @@ impl Migrations {
         Ok(())
     }
 
-    /// Returns what was expected instead of `request`, and why. `needed` is the steps that the configuration requires
-    /// for its shard.
+    /// Returns what was expected instead of `request`, and why. `needed` lists the steps that the configuration
+    /// requires for the request's shard.
     fn instead_of(&self, request: MoveRequest, needed: &[MoveRequest]) -> (String, String) {
         let Some(config) = self.config(request.number) else {
             let why = format!("the configuration log has no configuration {}", request.number);

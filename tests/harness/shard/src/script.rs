@@ -18,8 +18,8 @@ use crate::call_log::call_of;
 const READER: u64 = 0xce;
 const FILLER: u64 = 0xcf;
 
-/// The number of attempts per operation. A server may reject a request without going through the log, and so reject
-/// it wrongly while catching up.
+/// The number of attempts per operation. A server may reject a request without going through the log, so it may
+/// wrongly reject a request while catching up.
 const ATTEMPTS: usize = 3;
 
 /// S0 as the leader of a group.
@@ -29,7 +29,7 @@ pub struct GroupScript<'a> {
     pub term: Term,
     /// The last sequence number used by the script's own clients.
     number: u64,
-    /// The role that S0 has had since its disk was wiped, if it was.
+    /// The role that S0 has had since its disk was wiped; `None` if the disk was never wiped.
     role: Option<&'static str>,
 }
 

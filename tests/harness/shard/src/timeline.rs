@@ -75,8 +75,8 @@ impl CallLog {
         )
     }
 
-    /// The events up to `end` that concern a shard: all those that `label` maps to an operation, plus the events
-    /// around the first of them. If none is labelled, the latest events.
+    /// The events up to `end` that concern a shard: all events that `label` maps to an operation, plus the events
+    /// around the first labelled event. If no event is labelled, returns the latest events.
     fn timeline(
         &self,
         shard: Option<ShardId>,

@@ -84,7 +84,7 @@ pub(super) fn causal_path(trace: &Trace, end: Duration, requested: &[Requested<'
     Timeline { title: None, lines, told }
 }
 
-/// A line, and whether it is about a server rather than an operation.
+/// A timeline line, and whether it describes a server's state change rather than an operation.
 #[derive(Clone)]
 struct Step {
     /// The event's position in the trace.
@@ -98,7 +98,7 @@ struct Steps<'a> {
     traced_operations: &'a [TracedOperation],
     servers: usize,
     steps: Vec<Step>,
-    /// The last request to each server for each operation, until a step is added for it.
+    /// Each operation's last request to each server, retained until a step is added for that request.
     asked: BTreeMap<(OpId, ServerId), (usize, Duration)>,
     /// The entries that contain each operation.
     entries: BTreeSet<(OpId, EntryId)>,

@@ -25,7 +25,7 @@ pub(crate) type Slot = Arc<Mutex<Option<Arc<labkv::Client>>>>;
 ///
 /// # Errors
 ///
-/// If its `make` does not return.
+/// If the client's `make` does not return.
 pub(crate) fn start_client(
     world: &World,
     number: usize,

@@ -34,8 +34,8 @@ impl RequestLog {
     }
 }
 
-/// Explains an illegal history from the messages of the witness operations in `requested`. `end` is when the last of
-/// them returned. Returns `None` if the messages add nothing to the history.
+/// Explains an illegal history using the messages sent for the witness operations in `requested`. `end` is when the
+/// last of those operations returned. Returns `None` if the messages add nothing to the history.
 pub(crate) fn diagnose(
     witness: &KvWitness,
     requested: &[Requested<'_>],
@@ -179,8 +179,8 @@ impl Requested<'_> {
              another request that was applied at the same index."
         } else if times > 1 {
             "a duplicate request got a different reply than the original. Cache each reply with its \
-             sequence number, including replies to gets. Or the server replied before it had applied all \
-             committed entries."
+             sequence number, including replies to gets. Another possible cause: the server replied \
+             before it had applied all committed entries."
         } else if leader.is_some() {
             "the leader replied from its local state before it had applied all committed entries. Or a \
              write was acknowledged too early and then lost."

@@ -48,9 +48,9 @@ pub struct KvCluster {
     /// The clients' requests and their replies.
     calls: Rc<RequestLog>,
     checks: Rc<ServiceChecks>,
-    /// For the report of a history that is not linearizable: see [`KvCluster::explain`].
+    /// Extra text for the report if the history is not linearizable: see [`KvCluster::explain`].
     explanation: Cow<'static, str>,
-    /// Counts the calls of [`KvCluster::work`], each of which has its own random streams.
+    /// Counts the calls to [`KvCluster::work`], each of which has its own random streams.
     workloads: u64,
 }
 
@@ -89,8 +89,8 @@ impl KvCluster {
         (0..self.clients.len()).for_each(|client| self.connect_client(Client(client), &all));
     }
 
-    /// Adds `explanation` to the report if the history is not linearizable. It describes what this test does that
-    /// may have caused the failure.
+    /// Adds `explanation` to the report if the history is not linearizable. The explanation describes the part of the
+    /// test's scenario that may have triggered the failure.
     pub fn explain(&mut self, explanation: impl Into<Cow<'static, str>>) {
         self.explanation = explanation.into();
     }
@@ -196,13 +196,13 @@ impl KvCluster {
         self.wait(&pending).unwrap_or_default()
     }
 
-    /// Puts a value that is unique in the run through `client`, and waits for the put to return.
+    /// Puts a unique value through `client`, and waits for the put to return.
     pub fn put(&mut self, client: Client, key: &str) {
         let pending = self.begin_put(client, key);
         self.wait(&pending);
     }
 
-    /// Appends a value that is unique in the run through `client`, and waits for the append to return.
+    /// Appends a unique value through `client`, and waits for the append to return.
     pub fn append(&mut self, client: Client, key: &str) {
         let pending = self.begin_append(client, key);
         self.wait(&pending);
@@ -293,7 +293,7 @@ impl KvCluster {
         );
     }
 
-    /// Fails the run if an operation that a correct service would have completed is still pending. Call this
+    /// Fails the run if an operation is still pending when a correct service would have completed it. Call this
     /// repeatedly while a test waits for an operation.
     fn check_operations(&mut self) {
         let Some(fair) = self.servers.fault_free_since() else { return };
@@ -343,9 +343,9 @@ impl KvCluster {
         violation.with(Details { line: line.map(str::to_owned), timeline, ..Details::default() })
     }
 
-    /// The server threads that block these requests: their handlers, and threads that have long been waiting for a
-    /// lock or on a full channel. If there are none, returns all long-waiting threads on the servers that received
-    /// the requests.
+    /// The server threads that block these requests: the requests' handlers, and threads that have been blocked for a
+    /// long time on a lock or a full channel. If there are none, returns all long-waiting threads on the servers that
+    /// received the requests.
     fn blockers(&self, asked: &[SentRequest]) -> Vec<Stuck> {
         const SHOWN: usize = 6;
         /// Longer than any thread waits while its server is making progress.

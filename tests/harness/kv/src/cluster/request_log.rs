@@ -1,7 +1,7 @@
 //! A log of client requests and server replies.
 //!
 //! A history contains only what the client functions returned. If a result is wrong or an operation never returns,
-//! the report explains why from the messages between the client and the servers.
+//! the report uses the messages between the client and the servers to explain why.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -35,8 +35,8 @@ struct State {
     /// The first client node to use each pair of client ID and sequence number.
     named: BTreeMap<(u64, u64), NodeId>,
     duplicate_id: Option<DuplicateId>,
-    /// The leader of each term, as of its first message. A leader is omitted if the leader of a higher term was
-    /// observed first.
+    /// The leader of each term, recorded when it sends its first message. A leader is omitted if the leader of a
+    /// higher term was observed first.
     leaders: Vec<Leadership>,
 }
 
@@ -136,13 +136,13 @@ impl RequestLog {
         self.seen.borrow().leaders.iter().rev().find(|leads| leads.at <= at).copied()
     }
 
-    /// The first server to become leader after `from`, up to `to`.
+    /// The first server to become leader after `from` and no later than `to`.
     pub(crate) fn next_leader(&self, from: Duration, to: Duration) -> Option<Leadership> {
         self.seen.borrow().leaders.iter().find(|leads| leads.at > from && leads.at <= to).copied()
     }
 
-    /// The position of a request among those of its kind that its server is handling, oldest first, and how
-    /// many there are. `None` if the server is not handling it.
+    /// A request's position (oldest first) among the requests of the same kind that its server is handling, and the
+    /// number of such requests. `None` if the server is not handling the request.
     pub(crate) fn handler_position(&self, asked: &SentRequest) -> Option<(usize, usize)> {
         let seen = self.seen.borrow();
         let of_kind = |work: &&InProgress| work.server == asked.server && work.kind == asked.kind;

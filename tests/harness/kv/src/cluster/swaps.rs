@@ -15,10 +15,10 @@ use labrpc::{Request, Stream};
 use super::{Client, KvCluster, Pending};
 use crate::history::{History, Invocation};
 
-/// The key of the counter.
+/// The counter's key.
 const COUNTER: &str = "count";
 
-/// The number of keys that the workload swaps, and the number that it only reads and appends to.
+/// The number of keys that the workload swaps, and the number of keys that it only reads and appends to.
 const SWAPPED: u64 = 2;
 const WRITTEN: u64 = 2;
 
@@ -58,7 +58,7 @@ impl Generator for Increments {
     }
 }
 
-/// The number in a counter's value.
+/// Parses the count from a counter value.
 fn count_in(value: &str) -> u64 {
     value.split(' ').next().and_then(|count| count.parse().ok()).unwrap_or_default()
 }

@@ -41,7 +41,7 @@ impl KvCluster {
         self.wait(pending);
     }
 
-    /// Waits up to `limit` for an operation to return. It is not a failure if it does not.
+    /// Waits up to `limit` for an operation to return. A timeout does not fail the run.
     pub fn give_time(&mut self, pending: &Pending, limit: Duration) {
         let deadline = self.servers.now() + limit;
         while !pending.is_over() && self.servers.now() < deadline {

@@ -14,7 +14,7 @@ use labrpc::{Disk, Purpose, Request};
 use super::{Client, KvCluster};
 use crate::history::{ClientLoad, History, Invocation};
 
-/// The requests that the faults of a storm target.
+/// The request kinds targeted by a storm's faults.
 pub(crate) const REQUESTS: [&str; 2] = [PutAppendArgs::KIND, GetArgs::KIND];
 
 /// A generator of operations on the store.
@@ -30,7 +30,7 @@ impl<G: Generator<Operation = Invocation, Output = Option<String>> + 'static> Kv
 pub struct Use {
     /// The number of clients.
     pub clients: usize,
-    /// Their operations.
+    /// The clients' operation mix.
     pub load: Load,
     /// True if the network delays messages and drops 10% in each direction.
     pub unreliable: bool,
@@ -171,7 +171,7 @@ impl KvCluster {
         });
     }
 
-    /// Like [`KvCluster::storm_under_load`], but the fraction `gets` of the operations are gets.
+    /// Like [`KvCluster::storm_under_load`], but `gets` sets the fraction of operations that are gets.
     pub fn storm_over_reads(&mut self, span: Duration, count: usize, gets: f64) {
         let (clients, load) = Load::draw(self.servers.faults());
         let load = Load { gets, ..load };
@@ -182,7 +182,8 @@ impl KvCluster {
         });
     }
 
-    /// Runs a storm under a workload. A quarter of the clients crash after a random number of `writes` requests.
+    /// Runs a storm under a workload. A quarter of the clients crash after sending a random number of requests of
+    /// kind `writes`.
     pub(super) fn storm_under<G: KvGenerator>(
         &mut self,
         (span, count): (Duration, usize),

@@ -57,7 +57,7 @@ enum Phase {
 #[derive(Clone, Copy)]
 pub(super) struct Before {
     phase: Phase,
-    /// The highest token that any `acquire` has returned.
+    /// The highest token that any `acquire` call has returned.
     highest: Option<Token>,
 }
 
@@ -82,7 +82,7 @@ impl LockHistory {
         self.record(program, what.clone(), || self.context.world().note_of(node, &what));
     }
 
-    /// Runs `happen`, an event that the simulator adds to the trace itself, and records it for reports.
+    /// Runs `happen`, whose event the simulator already adds to the trace, and records the event for reports.
     pub(super) fn record(&self, program: usize, what: impl Into<String>, happen: impl FnOnce()) {
         let place = self.context.trace().lock().trace().events.len();
         happen();
@@ -201,7 +201,7 @@ impl LockHistory {
         self.set_unreachable(program, false);
     }
 
-    /// The client that acquired the lock last, its token, and the time of acquisition.
+    /// The most recent lock holder, its token, and the time of acquisition.
     pub(super) fn latest(&self) -> Option<(usize, Token, Duration)> {
         self.entries.lock().tokens.last_key_value().map(|(&token, &(program, at))| (program, token, at))
     }

@@ -81,7 +81,7 @@ impl Programs<'_> {
         self.all.len()
     }
 
-    /// True if there are none.
+    /// True if there are no clients.
     pub fn is_empty(&self) -> bool {
         self.all.is_empty()
     }
@@ -91,7 +91,7 @@ impl Programs<'_> {
         self.all.iter().for_each(|program| program.asks_all_the_time.set(true));
     }
 
-    /// Lets virtual time pass.
+    /// Sleeps for `span` of virtual time.
     pub fn sleep(&mut self, span: Duration) {
         let end = self.kv.servers.now() + span;
         while self.kv.servers.now() < end {
@@ -200,8 +200,8 @@ impl Programs<'_> {
         }
     }
 
-    /// Checks that no other client acquires the lock for `span`, since `holder` holds it and is healthy. A failure is
-    /// reported as a violation of `rule`.
+    /// Checks that no other client acquires the lock for `span`, because `holder` still holds it and is healthy. A
+    /// failure is reported as a violation of `rule`.
     pub fn check_keeps(&mut self, holder: usize, span: Duration, rule: Rule) {
         let (_, _, since) = self.history.latest().expect("the holder has a token");
         let end = self.kv.servers.now() + span;
@@ -225,8 +225,8 @@ impl Programs<'_> {
         }
     }
 
-    /// Checks that an `acquire` does not return for `span`. Its client acquired the lock, but lost it before the
-    /// reply arrived.
+    /// Checks that an `acquire` call stays blocked for `span`. The calling client acquired the lock, but lost it
+    /// before the reply arrived.
     pub fn check_waits(&mut self, doing: &Doing<Token>, span: Duration) {
         self.sleep(span);
         if doing.is_over() {
@@ -263,7 +263,7 @@ impl Programs<'_> {
         }
     }
 
-    /// Fails the run if a client is still waiting for the lock when a correct lock would have been acquired.
+    /// Fails the run if a client is still waiting for the lock after a correct implementation would have granted it.
     fn check_progress(&mut self) {
         let Some(fair) = self.kv.servers.fault_free_since() else { return };
         let recovers =

@@ -10,10 +10,10 @@ use super::Programs;
 use super::program::{LEASE, Program};
 use crate::cluster::REQUESTS;
 
-/// The longest that a client sleeps during a turn or between turns.
+/// The maximum time that a client sleeps during a turn or between turns.
 const REST: Duration = Duration::from_millis(400);
 
-/// Generates turns. Each operation is how long the client holds the lock before it writes.
+/// Generates turns. Each operation specifies how long the client holds the lock before it writes.
 struct Turns;
 
 impl Generator for Turns {

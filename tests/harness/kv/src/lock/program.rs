@@ -19,7 +19,7 @@ const NAME: &str = "lock";
 /// The interval between calls to `is_held`, and between attempts to reach the resource.
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// The lease of every lock: hundreds of times the latency of a store operation.
+/// The lease duration of every lock: hundreds of times the latency of a store operation.
 pub const LEASE: Duration = Duration::from_secs(2);
 
 /// A lock client on its own node.

@@ -91,7 +91,7 @@ impl Resource {
         Ok(self.number)
     }
 
-    /// Checks that a token is rejected only after a higher one has been accepted.
+    /// Checks that a token is rejected only after a higher token has been accepted.
     fn check_refusal(&self, program: usize, token: Token, history: &LockHistory) {
         if self.highest.is_none_or(|(_, highest)| highest <= token) {
             history.fail(

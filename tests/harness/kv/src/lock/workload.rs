@@ -33,7 +33,7 @@ impl Program {
         Turn { program: self.number, token, read: self.read(token) }
     }
 
-    /// Writes the incremented value and releases the lock. Returns false if the resource rejected the client.
+    /// Writes the incremented value and releases the lock. Returns false if the resource rejected the client's token.
     fn end_turn(&self, Turn { token, read, .. }: Turn) -> bool {
         let written = read.and_then(|number| self.write(token, number + 1));
         self.release();
@@ -63,7 +63,7 @@ impl Programs<'_> {
     }
 
     /// Ends a client's turn: writes the incremented value and releases the lock. Returns false if the resource
-    /// rejects the client.
+    /// rejects the client's token.
     pub fn end_turn(&mut self, turn: Turn) -> bool {
         let doing = self.begin_end_turn(turn);
         self.wait(&doing)
@@ -74,7 +74,7 @@ impl Programs<'_> {
         self.begin(turn.program, move |program| program.end_turn(turn))
     }
 
-    /// Runs a full turn on a client. Returns false if the resource rejects the client.
+    /// Runs a full turn on a client. Returns false if the resource rejects the client's token.
     pub fn take_turn(&mut self, program: usize) -> bool {
         let turn = self.begin_turn(program);
         self.end_turn(turn)

@@ -20,11 +20,11 @@ type ClientNumber = usize;
 /// How a scripted server responds to requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// It acts as leader and replies `Ok`.
+    /// The server acts as leader and replies `Ok`.
     Ok,
-    /// It replies `WrongLeader`.
+    /// The server replies `WrongLeader`.
     Refusal,
-    /// Its replies are lost.
+    /// The server's replies are lost.
     Silence,
 }
 
@@ -33,7 +33,7 @@ pub enum Answer {
 pub struct Tried {
     /// The server.
     pub server: ServerId,
-    /// The written value, by which scripts tell operations apart.
+    /// The written value, which scripts use to tell operations apart.
     pub value: String,
     /// The client ID in the request.
     pub client: ClientId,
@@ -43,7 +43,7 @@ pub struct Tried {
     pub answer: Answer,
 }
 
-/// Clients among scripted servers.
+/// The student's clients, connected to scripted servers.
 pub struct ClientScript {
     context: Context,
     servers: usize,
@@ -80,8 +80,8 @@ impl ClientScript {
         &mut self.random
     }
 
-    /// Starts a client that is connected to all servers, and returns its index. Fails the run if its `make` does not
-    /// return.
+    /// Starts a client that is connected to all servers, and returns its index. Fails the run if the client's `make`
+    /// does not return.
     pub fn new_client(&mut self) -> ClientNumber {
         let number = self.clients.len();
         let started = start_client(self.context.world(), number, self.servers);
@@ -112,8 +112,8 @@ impl ClientScript {
     }
 
     /// Appends `value`, which must be unique in the run, through a client and waits for the operation to return.
-    /// Returns the requests that the servers received for it. Fails the run if the operation does not return, or
-    /// returns before a server has replied Ok.
+    /// Returns the requests that the servers received for the operation. Fails the run if the operation does not
+    /// return, or returns before a server has replied Ok.
     pub fn append(&self, client: ClientNumber, value: &str) -> Vec<Tried> {
         let text = value.to_owned();
         let operation = format!("C{client} append(\"k\", {value:?})");

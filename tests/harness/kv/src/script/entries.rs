@@ -1,4 +1,4 @@
-//! The log entries that S0's service proposes, and a new leader that overwrites one.
+//! Observes the log entries that S0's service proposes, and simulates a new leader that overwrites an entry.
 
 use std::time::Duration;
 
@@ -32,20 +32,20 @@ impl ServiceScript {
         })
     }
 
-    /// Elects S0, which executes the `first` request. Then a new leader's entry overwrites the entry for the
+    /// Elects S0, which executes the request `first`. Then a new leader overwrites the entry for the request
     /// `second`. Returns S0's reply to the second request.
     pub fn displace<T: Clone + 'static, R>(&mut self, what: &str, first: &R, second: &R) -> R::Reply
     where
         R: Request<Reply = Result<T, WrongLeader>> + Clone,
     {
         let led = self.raft.elect();
-        // Only the student's server can encode a command, so this one is reused. Duplicates in the log are legal.
+        // Only the student's server can encode a command, so reuse the first request's. Duplicate commands are legal.
         self.ask(first);
         let (done, Entry { command, .. }) = self.next_logged(what, 0);
         [1, 2].iter().for_each(|&peer| self.raft.silence(peer));
         let own = self.send(second);
         let (taken, _) = self.next_logged(what, done);
-        // S1 is now leader, and its log has a duplicate of the first request at the index of the second.
+        // S1 is now leader, and its log has a duplicate of the first request at the second request's index.
         self.raft.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
         let term = led + 10;
         let committed = AppendEntriesArgs {

@@ -9,7 +9,7 @@ use labraft::ApplyMsg;
 use labrpc::channel::{self, Receiver};
 use labrpc::{World, thread};
 
-/// Messages pass while it is open.
+/// A gate that lets messages through only while it is open.
 #[derive(Clone, Default)]
 pub(super) struct Gate {
     is_closed: Rc<Cell<bool>>,

@@ -1,4 +1,4 @@
-//! A single server or client of the service among scripted peers, for checkpoints.
+//! Runs a single server or client of the service against scripted peers, for checkpoints.
 //!
 //! `server.rs` runs a real server on a Raft with scripted peers, and `client.rs` runs real clients against scripted
 //! servers. Both check only messages: a server's replies and a client's requests.

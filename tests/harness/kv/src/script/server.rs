@@ -25,7 +25,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 pub struct ServiceScript {
     /// S0's Raft, and its peers.
     pub raft: Script,
-    /// The node of all clients.
+    /// The node that all scripted clients share.
     clients: NodeId,
     /// The log size at which S0 takes a snapshot. A change takes effect at the next restart.
     pub limit: Rc<Cell<Option<usize>>>,
@@ -37,7 +37,7 @@ pub struct ServiceScript {
 pub type Sent<T> = Task<Option<T>, String>;
 
 impl ServiceScript {
-    /// Starts S0, with the service above it, and its scripted peers.
+    /// Starts S0, the service on top of it, and its scripted peers.
     pub fn new(context: &Context, make: MakeService, limit: Option<usize>) -> ServiceScript {
         let limit = Rc::new(Cell::new(limit));
         let gate: Rc<RefCell<Option<Gate>>> = Rc::default();
@@ -97,8 +97,8 @@ impl ServiceScript {
         }
     }
 
-    /// Waits for S0's reply and returns it. Fails the run if S0 keeps the client waiting although it cannot execute
-    /// the operation; `why` gives the reason.
+    /// Waits for S0's reply and returns it. Fails the run if S0 keeps the client waiting even though S0 cannot
+    /// execute the operation; `why` gives the reason.
     pub fn wait_let_go<T: Clone>(&self, sent: &Sent<T>, why: &str) -> T {
         self.raft.wait_until(LET_GO_WITHIN, POLL_INTERVAL, || sent.is_over());
         sent.answer().unwrap_or_else(|| {
@@ -114,7 +114,8 @@ impl ServiceScript {
         })
     }
 
-    /// Blocks S0's apply channel from its next restart: Raft commits entries, but the service receives none.
+    /// Blocks S0's apply channel, starting with S0's next restart: Raft commits entries, but the service receives
+    /// none.
     pub fn hold_service(&self) {
         self.gate.borrow_mut().get_or_insert_default().close();
     }

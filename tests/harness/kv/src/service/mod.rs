@@ -112,7 +112,7 @@ impl ServiceChecks {
         // The client's first operation may have to find the leader.
         let counts = is_timed && previous > stable_since && !self.monitor.nodes().all().any(is_cut);
         if counts && writes.add(world.now() - called) {
-            // The report on slow writes shows what happened before the slowest of them returned.
+            // The report on slow writes shows the events that preceded the slowest write's response.
             world.note_fact(NodeId::TESTER, || Fact::Measured(WRITE_SPREAD.into()));
         }
     }

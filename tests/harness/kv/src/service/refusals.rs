@@ -14,7 +14,7 @@ use labrpc::{Event, Leg, Message, Observer, What};
 
 use super::Service;
 
-/// A write that arrives earlier in a leader's tenure may have been sent under the previous leader.
+/// A write that arrives within this time of a leader taking over may have been sent under the previous leader.
 const STABLE_FOR: Duration = Duration::from_secs(1);
 
 /// The rejections in one cluster.
@@ -22,7 +22,7 @@ pub(super) struct Refusals {
     /// Weak, because the monitor owns this observer.
     monitor: Weak<Monitor>,
     service: Service,
-    /// The calls that are writes.
+    /// The call IDs of write requests.
     writes: RefCell<BTreeSet<u64>>,
     count: Cell<u64>,
 }
@@ -65,7 +65,7 @@ fn too_many(leader: ServerId) -> Violation {
         format!("S{leader}, the leader, executes the write and replies Ok"),
         format!(
             "S{leader} rejected a write with WrongLeader although it was leader and there were no faults. \
-             This is the {}th time.\nDoes the handler wait until the write has been applied?",
+             This has happened {} times.\nDoes the handler wait until the write has been applied?",
             REFUSALS_MAX + 1
         ),
     )

@@ -7,7 +7,7 @@ use harness_core::{Context, rule};
 use labraft::ServerId;
 use labrpc::{Disk, Event, Observer, What, thread};
 
-/// After this time every server has applied all committed entries: the next heartbeat announces them.
+/// After this time every server has applied all committed entries, because a heartbeat carries the commit index.
 const SETTLED_AFTER: Duration = Duration::from_secs(2);
 
 /// The maximum log size, as a multiple of the snapshot limit. The classic tests use the same factor.
@@ -41,8 +41,8 @@ impl Snapshots {
         Snapshots { context: context.clone(), limit, servers }
     }
 
-    /// Records that a server installed a snapshot from another server. It is saved like the server's own snapshots,
-    /// but does not count.
+    /// Records that a server installed another server's snapshot. Such a snapshot is saved like the server's own, but
+    /// is not counted.
     pub(super) fn installed(&self, server: ServerId) {
         self.servers.borrow_mut()[server].in_a_row = 0;
     }

@@ -18,8 +18,8 @@ pub(super) struct WriteLatency {
 }
 
 impl WriteLatency {
-    /// Records that a client's operation just returned. Returns when its previous one returned, or zero if there was
-    /// none.
+    /// Records that a client's operation just returned. Returns the time at which the client's previous operation
+    /// completed, or zero if there was none.
     pub(super) fn returned(&mut self, client: NodeId, now: Duration) -> Duration {
         self.returned.insert(client, now).unwrap_or_default()
     }

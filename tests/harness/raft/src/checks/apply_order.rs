@@ -12,7 +12,7 @@ use super::raft_event::RaftEvent;
 
 #[derive(Default)]
 pub(super) struct ApplyOrder {
-    /// The last index that the service of each incarnation has received.
+    /// The last index that each incarnation's service has received.
     last: PerIncarnation<Index>,
     /// The command at each index, as received by the first service to apply it.
     first_seen: Recent<Index, Command>,

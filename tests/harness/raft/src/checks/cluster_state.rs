@@ -1,6 +1,6 @@
 //! Cluster state shared by several checks.
 //!
-//! The checks see the state that preceded an event; then the event is applied to it.
+//! The checks see the state as it was before an event; the event is then applied to the state.
 
 use harness_core::{Incarnation, Scope, Violation};
 use labraft::{AppendEntriesArgs, ApplyMsg, Bytes, EntryId, Index, PersistentState, ServerId, Term};
@@ -52,7 +52,7 @@ impl DiskImage {
         entry_id(covered.index + self.state.log.len(), term)
     }
 
-    /// Applies a save. The first `kept` entries of its log were already on disk.
+    /// Applies a save. The first `kept` entries of the saved log were already on disk.
     fn update(&mut self, state: &PersistentState, kept: usize, snapshot: Option<&Bytes>) {
         let known = &mut self.state;
         known.current_term = state.current_term;
@@ -83,7 +83,7 @@ fn term_at(state: &PersistentState, index: Index) -> Option<Term> {
 }
 
 impl ClusterState {
-    /// For servers that use the standard messages.
+    /// Creates the state for servers that use the standard messages.
     pub(crate) fn new(servers: usize, scope: Scope) -> ClusterState {
         ClusterState {
             servers,
@@ -99,7 +99,7 @@ impl ClusterState {
         }
     }
 
-    /// For servers that use custom messages.
+    /// Creates the state for servers that use custom messages.
     pub(crate) fn opaque(servers: usize, scope: Scope) -> ClusterState {
         ClusterState { is_readable: false, ..ClusterState::new(servers, scope) }
     }
@@ -116,7 +116,8 @@ impl ClusterState {
         self.is_readable || self.scope < Scope::Service
     }
 
-    /// The snapshots that services have taken at `index`. They differ only if the services differ.
+    /// The snapshots that services have taken at `index`. They differ only if the services' states or encodings
+    /// differ.
     pub(crate) fn snapshots_at(&self, index: Index) -> &[Bytes] {
         self.snapshots.get(index).map_or(&[], Vec::as_slice)
     }

@@ -26,7 +26,7 @@ pub(crate) struct Committed {
 pub(crate) struct CommitHistory {
     entries: Vec<Committed>,
     accepted: Recent<Term, Accepted>,
-    /// For each server, the last committed entry that it has accepted in the entry's term.
+    /// For each server, the last committed entry that the server accepted in that entry's own term.
     kept: Vec<Index>,
 }
 
@@ -59,13 +59,13 @@ impl CommitHistory {
         self.at(entry.index).is_some_and(|committed| committed.term == entry.term)
     }
 
-    /// The last committed entry that `server` has accepted in the term in which it was committed. The server
-    /// must never lose it.
+    /// The last committed entry that `server` accepted in the term in which the entry was committed. The server must
+    /// never lose this entry.
     pub(crate) fn kept_by(&self, server: ServerId) -> Index {
         self.kept[server]
     }
 
-    /// The servers that have accepted `entry` or a later one in the term of `entry`.
+    /// The servers that have accepted `entry`, or a later entry, in `entry`'s term.
     pub(crate) fn acceptors(&self, entry: EntryId) -> Vec<ServerId> {
         let lasts = self.accepted.get(entry.term).map_or(&[][..], |accepted| &accepted.lasts);
         (0..lasts.len()).filter(|server| lasts[*server] >= entry.index).collect()

@@ -10,7 +10,7 @@ use super::cluster_state::ClusterState;
 use crate::entry_id::{entry_id, last_sent_entry};
 
 impl ClusterState {
-    /// Checks the `leader_commit` of a leader's message.
+    /// Checks `leader_commit` in a leader's message.
     pub(super) fn check_leaders_commit(
         &mut self,
         leader: ServerId,
@@ -60,9 +60,9 @@ impl ClusterState {
         ))
     }
 
-    /// The term of entry `index` in the log of the leader that sent `args`, if known. It is derived from `args` and
-    /// the entries known to precede them, from an entry of the leader's own term (which no other server can have
-    /// created), or from the leader's disk.
+    /// The term of entry `index` in the log of the leader that sent `args`, if known. The term is derived from `args`
+    /// and the entries known to precede those in `args`, from an entry of the leader's own term (which no other
+    /// server can have created), or from the leader's disk.
     fn term_in_log_of(&self, leader: ServerId, args: &AppendEntriesArgs, index: Index) -> Option<Term> {
         let last = last_sent_entry(args);
         if last.index < index {

@@ -1,6 +1,6 @@
 //! Vector-backed maps for dense keys: call numbers, servers, incarnations and terms.
 //!
-//! The checks do a lookup on nearly every event, and these maps make that cost only a few instructions.
+//! The checks do a lookup on nearly every event, and with these maps a lookup costs only a few instructions.
 
 use std::cmp::Ordering;
 
@@ -34,13 +34,13 @@ pub(super) struct Few<T> {
 }
 
 impl<V: Default> PerIncarnation<V> {
-    /// The value of `incarnation`, if it has one.
+    /// The value for `incarnation`, if any.
     #[inline]
     pub(super) fn get(&self, incarnation: Incarnation) -> Option<&V> {
         self.0.get(incarnation.server)?.get(incarnation.number as usize)
     }
 
-    /// The value of `incarnation`, initialised to the default.
+    /// The value for `incarnation`, inserting the default if there is none.
     #[inline]
     pub(super) fn of(&mut self, incarnation: Incarnation) -> &mut V {
         place_of(place_of(&mut self.0, incarnation.server), incarnation.number as usize)
@@ -62,7 +62,7 @@ impl<K: Ord, V> Recent<K, V> {
         self.find(&key).ok().map(|place| &self.items[place].1)
     }
 
-    /// The value of `key`, inserting `make()` if there is none.
+    /// The value for `key`, inserting `make()` if there is none.
     #[inline]
     pub(super) fn get_or_insert_with(&mut self, key: K, make: impl FnOnce() -> V) -> &mut V {
         let place = self.find(&key).unwrap_or_else(|place| {

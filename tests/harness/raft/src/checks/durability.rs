@@ -153,8 +153,8 @@ fn lost(server: ServerId, entry: EntryId, state: &PersistentState, why: &str) ->
     )
 }
 
-/// A server that reports a match at `prev_log_index` has that entry (Raft 5.3): it was on disk at some point
-/// after the request arrived, it came in a leader's message, or the server itself sent or created it.
+/// A server that reports a match at `prev_log_index` has that entry (Raft 5.3): the entry was on disk at some point
+/// after the request arrived, was received in a leader's message, or was sent or created by the server itself.
 #[derive(Default)]
 pub(super) struct TrueMatch {
     /// Delivered AppendEntries requests that have no reply yet.

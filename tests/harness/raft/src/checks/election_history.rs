@@ -34,7 +34,7 @@ impl ElectionHistory {
         }
     }
 
-    /// The terms since the last leader in which one of `servers` started an election after `start`.
+    /// The terms after the last leader's term in which one of `servers` started an election later than `start`.
     pub(crate) fn failed_since(&self, start: Duration, servers: &[ServerId]) -> Vec<Term> {
         let in_vain = |&((term, server), at): &((Term, ServerId), Duration)| {
             (term > self.last_led && at >= start && servers.contains(&server)).then_some(term)
@@ -49,7 +49,7 @@ impl ElectionHistory {
         servers.iter().filter_map(|server| self.last_sign.get(*server)).max().copied().unwrap_or_default()
     }
 
-    /// The first candidacy of one of `servers` after `start`: its time, server and term.
+    /// The time, server and term of the first election that any of `servers` started after `start`.
     pub(crate) fn election_after(
         &self,
         start: Duration,

@@ -34,10 +34,10 @@ struct Asked {
     last: EntryId,
 }
 
-/// The last entry observed on a server.
+/// The last log entry observed on a server.
 #[derive(Clone, Copy, Default)]
 struct Shown {
-    /// The term in which it was observed. The leader of a higher term may truncate the entry.
+    /// The term in which the entry was observed. The leader of a higher term may truncate the entry.
     term: Term,
     last: EntryId,
 }

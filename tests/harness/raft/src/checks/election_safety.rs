@@ -41,8 +41,8 @@ impl OneLeader {
 }
 
 /// A leader has votes from a majority of *all* servers, requested in its term: the votes delivered to its current
-/// incarnation, plus its own once that is persisted. It has also persisted its term, because a leader that forgot its
-/// term in a crash could win the same term again with different entries.
+/// incarnation, plus its own vote once that is persisted. The leader has also persisted its term, because a leader
+/// that forgot its term in a crash could win the same term again with different entries.
 pub(super) struct JustifiedWin {
     servers: usize,
     /// The servers whose votes have reached each candidate.

@@ -53,7 +53,7 @@ impl InformationFlow {
         }
     }
 
-    /// A moment in a node's execution that no other node knows of yet, such as just before the harness calls it.
+    /// A new moment in a node's execution that no other node knows of yet, such as just before a harness call.
     pub(crate) fn moment_of(&mut self, node: NodeId) -> Option<Stamp> {
         self.clocks.moment_of(node)
     }
@@ -65,7 +65,7 @@ impl InformationFlow {
         Some(moment)
     }
 
-    /// Records that a server called at `asked` reported `term`, so its term at that moment was no higher.
+    /// Records that a server reported `term` in a call made at `asked`, so its term at that moment was no higher.
     pub(crate) fn answered(&mut self, server: ServerId, asked: Option<Stamp>, term: Term) {
         if let Some(asked) = asked {
             self.was_in.insert((server, term), asked);
@@ -92,13 +92,13 @@ impl InformationFlow {
         }
     }
 
-    /// True if the harness observes all commands and snapshots. It does not observe those of a service under test.
+    /// True if the harness observes all commands and snapshots, which is not the case with a service under test.
     fn is_told_of_commands(&self) -> bool {
         (Scope::Logs..=Scope::Snapshots).contains(&self.scope)
     }
 
-    /// Checks that, since it was last seen in a lower term, a leader has requested votes and heard back from a
-    /// majority.
+    /// Checks that a leader has requested votes and heard back from a majority since it was last seen in a lower
+    /// term.
     fn check_leader(&mut self, leader: Incarnation, term: Term) -> Result<(), Violation> {
         if !self.judged.add((term, leader)) {
             return Ok(());
@@ -130,7 +130,7 @@ impl InformationFlow {
         ))
     }
 
-    /// Checks that a server that applies a command has received it, and has learned that a majority has it.
+    /// Checks that a server that applies a command has received the command and learned that a majority stores it.
     fn check_command(&self, server: ServerId, index: Index, command: &Command) -> Result<(), Violation> {
         let origins = || self.offered.get(&command.0).into_iter().flat_map(Few::iter);
         let node = self.nodes.of(server);
@@ -187,7 +187,7 @@ impl InformationFlow {
         ))
     }
 
-    /// Checks a completed write: it has reached a majority of the servers, and the client can know that.
+    /// Checks that a completed write has reached a majority of the servers, and that the client could know this.
     pub(crate) fn written(
         &self,
         client: NodeId,

@@ -32,7 +32,7 @@ struct Leader {
 enum Log {
     /// The whole log.
     Saved(PersistentState),
-    /// Its last entry only.
+    /// Only the last entry.
     Last(EntryId),
 }
 

@@ -27,7 +27,7 @@ struct Known {
 /// All entries observed so far.
 #[derive(Debug, Default)]
 pub(crate) struct ObservedEntries {
-    /// Entries with index i are at i - 1.
+    /// Entries with log index i are stored at position i - 1.
     known: Vec<Vec<Known>>,
     /// The entries that `start` has returned.
     started: BTreeSet<EntryId>,
@@ -190,7 +190,7 @@ impl ObservedEntries {
         Ok(())
     }
 
-    /// The violation reported when `by` has `command` at an entry for which `shown_by` had `first`.
+    /// The violation reported when server `by` has `command` in an entry where server `shown_by` had `first`.
     fn conflict(
         &self,
         by: ServerId,
@@ -211,8 +211,8 @@ impl ObservedEntries {
         Violation::new(rule::LOG_MATCHING, expected, seen)
     }
 
-    /// The violation for an entry at the wrong index on `by`, if its command was observed at another index in some
-    /// log.
+    /// The violation reported when server `by` has an entry at the wrong index, that is, when its command was
+    /// observed at another index in some log.
     fn misplaced(&self, by: ServerId, entry: EntryId, command: &Command) -> Option<Violation> {
         let EntryId { index, term } = entry;
         let is_it = |known: &Known| {

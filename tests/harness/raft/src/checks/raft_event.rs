@@ -61,8 +61,8 @@ pub(crate) enum RaftEvent<'a> {
     Crashed {
         incarnation: Incarnation,
     },
-    /// A save is durable, along with its new snapshot, if any. The first `kept` entries of its log were already on
-    /// disk.
+    /// A save is durable, along with its new snapshot, if any. The first `kept` entries of the saved log were already
+    /// on disk.
     Saved {
         by: Incarnation,
         state: &'a PersistentState,
@@ -74,7 +74,7 @@ pub(crate) enum RaftEvent<'a> {
         by: Incarnation,
         message: &'a ApplyMsg,
     },
-    /// A service passes this to `snapshot`. `by` is `None` for a service under test, whose calls are not observed.
+    /// A service calls `snapshot`. `by` is `None` for a service under test, whose calls are not observed.
     Snapshotted {
         by: Option<Incarnation>,
         index: Index,

@@ -1,7 +1,7 @@
 //! A read that bypasses the log sees every preceding write (Raft 8).
 //!
-//! The harness records which entries services had received when it called `read_index`. It does not require the index
-//! to cover everything that a majority had stored by then, because a correct leader may not know about that yet.
+//! The harness records which entries services had received when it called `read_index`. The returned index need not
+//! cover everything that a majority had stored by then, because a correct leader may not yet know of those replicas.
 
 use harness_core::{Violation, rule};
 

@@ -1,8 +1,8 @@
 //! A server that has voted in a higher term accepts no more entries from a stale leader (Raft 5.1, 5.4.1).
 //!
-//! Its vote asserts that the candidate has every entry that may be committed. If it then acknowledges another entry,
-//! the stale leader may commit that entry, and the candidate may become leader without it. This happens when a server
-//! compares terms, releases its lock, and then stores the entries.
+//! The vote asserts that the candidate has every entry that may be committed. If the voter then acknowledges another
+//! entry, the stale leader may commit that entry, and the candidate may become leader without it. This happens when a
+//! server compares terms, releases its lock, and then stores the entries.
 
 use harness_core::{Violation, rule};
 use labraft::{EntryId, ServerId, Term};
@@ -16,7 +16,7 @@ use crate::message::{RaftReply, RaftRequest};
 /// A server does not acknowledge entries after voting for a candidate that lacks them.
 #[derive(Default)]
 pub(super) struct NoStaleAppends {
-    /// For each server, its vote in the highest term.
+    /// For each server, the vote that it cast in the highest term in which it voted.
     votes: Vec<Option<Vote>>,
 }
 

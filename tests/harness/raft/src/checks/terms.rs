@@ -14,13 +14,13 @@ use crate::message::{RaftReply, RaftRequest};
 /// The highest term that each server has revealed.
 #[derive(Default)]
 pub(super) struct MonotonicTerms {
-    /// From promises that survive a crash: votes, acknowledged entries, and a leader's messages.
+    /// Terms revealed by promises that survive a crash: votes, acknowledged entries, and a leader's messages.
     promised: Vec<Term>,
-    /// From statements that bind only the current incarnation: vote requests and `get_state`.
+    /// Terms revealed by vote requests and `get_state`, which bind only the current incarnation.
     spoken: PerIncarnation<Term>,
-    /// The term that `get_state` returned last.
+    /// The term that `get_state` most recently returned.
     stated: PerIncarnation<Term>,
-    /// For each request delivery, indexed by number, the highest term that the receiver had revealed.
+    /// For each request, indexed by delivery number, the highest term that the receiver had revealed.
     floors: Vec<Term>,
 }
 

@@ -16,16 +16,16 @@ use super::dense_maps::place_of;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stamp {
     node: usize,
-    /// The number of this incarnation among all incarnations of the run.
+    /// The incarnation's index among all incarnations in the run.
     incarnation: usize,
-    /// Counts the moments of the incarnation, from 1.
+    /// The moment's position within the incarnation, counting from 1.
     tick: u32,
 }
 
-/// For each incarnation of the run, its last known moment; 0 or absent if none is known.
+/// For each incarnation in the run, its last known moment; 0 or absent if none is known.
 type Reach = Vec<u32>;
 
-/// The knowledge of all nodes of a run.
+/// The knowledge of every node in a run.
 ///
 /// Most messages carry nothing new, so a node's knowledge is recorded in a new row only when it changes, and messages
 /// and disks refer to that row.
@@ -37,15 +37,15 @@ pub(crate) struct VectorClocks {
     rows: Rows,
     /// The number of incarnations that have begun.
     incarnations: usize,
-    /// The knowledge in each request, indexed by call number.
+    /// The knowledge that each request carries, indexed by call number.
     requests: Vec<Option<Carried>>,
-    /// The knowledge in each reply, indexed by the delivery number of its request.
+    /// The knowledge that each reply carries, indexed by its request's delivery number.
     replies: Vec<Option<Carried>>,
 }
 
 #[derive(Debug, Default)]
 struct Node {
-    /// The moments that it can know of.
+    /// The moments that this node can know of.
     moments: Reach,
     /// For each server incarnation, the latest row of moments that this node can attribute to it.
     others: Reach,
@@ -70,7 +70,7 @@ struct Written {
 /// The knowledge that a message carries.
 #[derive(Clone, Copy, Debug)]
 struct Carried {
-    /// The incarnation of its sender.
+    /// The sender's incarnation.
     incarnation: usize,
     known: Written,
 }
@@ -175,8 +175,8 @@ impl VectorClocks {
         self.known_of(node, other).any(|moments| at(moments, stamp.incarnation) >= stamp.tick)
     }
 
-    /// True if `node` can know that `other` has heard from the moment's node since that moment, in the same
-    /// incarnation or a later one.
+    /// True if `node` can know that, since `stamp`, `other` has heard from the node that `stamp` belongs to, in the
+    /// same incarnation or a later one.
     pub(crate) fn knows_heard_since(&self, node: NodeId, other: NodeId, stamp: Stamp) -> bool {
         let incarnations = &self.nodes[stamp.node].incarnations;
         let is_since = |moments: &[u32]| {
@@ -227,7 +227,7 @@ impl Rows {
         &self.cells[start..self.ends[place]]
     }
 
-    /// Returns the number of `row`: `last` if the row is unchanged, otherwise a new number.
+    /// Returns the row number for `row`: `last` if the row is unchanged, otherwise a new row number.
     fn put(&mut self, row: &[u32], last: u32) -> u32 {
         if self.get(last) == row {
             return last;

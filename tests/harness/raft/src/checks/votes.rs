@@ -10,10 +10,10 @@ use crate::message::RaftRequest;
 /// Each server's vote in each term.
 ///
 /// A reply that grants a vote counts for the requesting candidate, in the *request's* term. Acting as leader counts
-/// as a vote for oneself. Starting an election also does, with two limits. First, it binds only the current
+/// as a self-vote. So does starting an election, with two limits. First, that self-vote binds only the current
 /// incarnation: a server may request votes while its own vote is still being saved, crash, and then vote for another
-/// server. Second, it binds only until the server hears from the term's leader: it can then no longer win that term,
-/// so another vote is harmless.
+/// server. Second, it binds only until the server hears from the term's leader: the server can then no longer win
+/// that term, so another vote is harmless.
 #[derive(Default)]
 pub(super) struct OneVote {
     granted: Recent<(Term, ServerId), ServerId>,

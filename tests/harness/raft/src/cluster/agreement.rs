@@ -19,7 +19,7 @@ enum Waited {
     Lost,
 }
 
-/// A point at which every log ends with the most recently submitted command, and every server has applied it.
+/// A point in the run at which every log ends with the latest submitted command, and every server has applied it.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Everywhere {
     /// The index of that entry; 0 before the first command.
@@ -61,7 +61,7 @@ impl Cluster {
     /// returns the entries that the server accepted.
     pub fn start_together(&mut self, server: ServerId, commands: &[Command]) -> Vec<EntryId> {
         let of = self.incarnation(server);
-        // None of the calls has begun at the first of these moments.
+        // Use the first of these moments, which precedes all of the calls.
         let asked: Vec<_> = commands.iter().map(|command| self.monitor.offered(server, command)).collect();
         let asked = asked.first().copied().flatten();
         let started = self.members[server].server.start_together(self.world(), commands);
@@ -280,8 +280,8 @@ impl Cluster {
         self.connected().contains(&leader) && self.get_state(leader) == Some((term, true))
     }
 
-    /// Fails the run if a test has waited for an entry since `begun`, and a correct cluster would have
-    /// applied it everywhere by now.
+    /// Fails the run if a test has been waiting for an entry since `begun`, and a correct cluster would have applied
+    /// the entry on every server by now.
     fn check_in_time(&mut self, begun: Duration, index: Index, servers: usize, what: impl Fn() -> String) {
         let since = self.fault_free_since().map(|fair| fair.max(begun));
         if since.is_some_and(|since| self.now() - since > self.bound_for(index)) {
@@ -311,7 +311,8 @@ impl Cluster {
         )
     }
 
-    /// Describes a server whose log ends before the logs of the servers that applied `index` begin.
+    /// Describes a server that needs a snapshot, because every server that applied `index` has compacted its log past
+    /// the end of this server's log.
     fn needs_snapshot(&self, index: Index) -> Option<String> {
         if self.context().scope() < Scope::Snapshots {
             return None;
@@ -333,7 +334,7 @@ impl Cluster {
 }
 
 impl Everywhere {
-    /// The current point, immediately after [`Cluster::one`] returned `index` for all servers.
+    /// Captures the current point. Call this immediately after [`Cluster::one`] returns `index` for all servers.
     pub fn now(cluster: &Cluster, index: Index) -> Everywhere {
         Everywhere { index, taken: cluster.n_taken() }
     }

@@ -18,8 +18,8 @@ enum Waited {
 }
 
 impl Cluster {
-    /// Commits fresh commands until `follower` has applied one. Fails the run if only the follower stays behind;
-    /// `explain` then builds the violation from the follower's last applied index and that of the other servers.
+    /// Commits fresh commands until `follower` has applied one of them. Fails the run if only the follower lags;
+    /// `explain` then builds the violation from the follower's and the other servers' last applied indexes.
     pub fn check_catches_up(&mut self, follower: ServerId, explain: impl Fn(Index, Index) -> Violation) {
         let begun = self.now();
         while self.now() - begun < AGREED_AT_LAST {

@@ -40,7 +40,7 @@ impl Cluster {
             if let Some(started) = self.start(leader, &command) {
                 break (begun, started);
             }
-            // The leader was just deposed. Wait for the next one, and fail the run if it also rejects commands.
+            // The leader was just deposed. Wait for the next leader, and fail the run if it also rejects commands.
             self.one(servers);
         };
         while self.n_committed(started.index) < servers {

@@ -51,7 +51,7 @@ impl Cluster {
         self.control.add_rule(rule)
     }
 
-    /// Removes a rule. The messages that it holds stay held.
+    /// Removes a rule. Messages that the rule is holding are not released.
     pub fn remove_rule(&mut self, rule: LinkRuleId) {
         self.control.remove_rule(rule);
     }
@@ -61,7 +61,7 @@ impl Cluster {
         self.control.make_unreliable();
     }
 
-    /// Drops the requests of all other servers, so that only `servers` can win elections.
+    /// Drops all other servers' requests, so that only `servers` can win elections.
     pub fn favour(&mut self, servers: &[ServerId]) -> Vec<LinkRuleId> {
         self.control.favour(servers)
     }
@@ -81,7 +81,7 @@ impl Cluster {
         self.is_readable().then_some(leg)
     }
 
-    /// The moment after a server sends such a message. With custom messages, the message is identified by behaviour:
+    /// The moment after a server sends a message of this leg and kind. Custom messages are identified by behaviour:
     /// a reply is the first message after a save, and a request is any message.
     pub fn sent(&self, leg: Leg, kind: &'static str) -> Moment {
         if self.is_readable() { Moment::Sent { leg, kind } } else { sent_opaque(leg) }

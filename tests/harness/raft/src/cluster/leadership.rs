@@ -17,7 +17,7 @@ struct Poll {
 }
 
 impl Cluster {
-    /// Waits until a connected server is leader in the highest term of any connected server, and returns it.
+    /// Waits until a connected server is leader in the highest term among connected servers, and returns the leader.
     pub fn check_one_leader(&mut self) -> ServerId {
         let leader = self.wait_for_leader();
         self.context().note_checked(format_args!("S{leader} is leader"));

@@ -42,12 +42,12 @@ const PROTOCOL: Protocol = Protocol {
     snapshot: InstallSnapshotArgs::KIND,
 };
 
-/// A running cluster, and everything that a test can do to it.
+/// A running cluster, with all the operations that a test can perform on it.
 pub struct Cluster {
     monitor: Rc<Monitor>,
     control: FaultControl,
     services: Rc<Services>,
-    /// The service under test above each server; `None` for the stub, which only counts.
+    /// The service under test that runs on each server; `None` for the stub, which only counts entries.
     tested: Option<Rc<Serve>>,
     members: Vec<Member>,
     faults: Stream,
@@ -60,13 +60,13 @@ pub struct Cluster {
 }
 
 /// Starts the service on top of a server. Runs on the server's node, once per incarnation. The last argument is the
-/// log size at which the service takes a snapshot. Returns the handlers that it exposes to other nodes.
+/// log size at which the service takes a snapshot. Returns the handlers that the service exposes to other nodes.
 pub type Serve = dyn Fn(Incarnation, &Arc<Raft>, Receiver<ApplyMsg>, Persister, Option<usize>) -> Handlers;
 
 struct Member {
     server: Server,
-    /// The log size in bytes at which the service under test takes a snapshot; `None` for never. Takes effect at its
-    /// next start.
+    /// The log size in bytes at which the service under test takes a snapshot; `None` for never. A change takes
+    /// effect when the service next starts.
     limit: Option<usize>,
 }
 

@@ -110,7 +110,7 @@ fn never_read(leader: ServerId, term: Term) -> Violation {
 
 /// The random stream of a reader thread.
 fn stream_of(world: &World, incarnation: u32, reader: u64) -> labrpc::Stream {
-    /// All other workload streams have lower numbers.
+    /// All other workload streams have lower stream numbers.
     const FIRST: u64 = 1 << 32;
     world.stream(Purpose::Workload, FIRST + (u64::from(incarnation) << 8) + reader)
 }

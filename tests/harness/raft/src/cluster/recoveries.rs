@@ -1,4 +1,4 @@
-//! Tracks which servers have restored their state. Bugs in that code surface only when such a server becomes leader.
+//! Tracks which servers have restored their state. Recovery bugs surface only when such a server becomes leader.
 
 use std::cell::RefCell;
 

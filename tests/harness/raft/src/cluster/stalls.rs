@@ -46,7 +46,7 @@ impl Cluster {
     /// meantime, which exposes a server that makes progress only when the next command arrives.
     ///
     /// Only a leader that has committed an entry in its own term is guaranteed to propagate its commit index. If
-    /// there is no such leader, this commits a fresh command instead.
+    /// there is no such leader, this method commits a fresh command instead.
     pub fn check_committed_is_applied(&mut self) {
         let begun = self.now();
         loop {

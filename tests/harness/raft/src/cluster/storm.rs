@@ -20,15 +20,15 @@ const STREAM: (usize, Duration) = (400, Duration::from_millis(1));
 /// The number of commands in the burst that follows the stream.
 const BURST: usize = 150;
 
-/// Only one seed in this many runs that load, because it costs more than the storm itself.
+/// The stream and burst run on only one in this many seeds, because they cost more than the storm itself.
 const LOADED: u64 = 4;
 
 /// Several election timeouts.
 const QUIET_FOR: Duration = Duration::from_secs(2);
 
 impl Cluster {
-    /// Injects up to `count` random faults that begin within `span`, while commands arrive if the stage has any. Then ends
-    /// all faults, and checks that the cluster recovers.
+    /// Injects up to `count` random faults that begin within `span`, and submits commands if the stage uses them.
+    /// Then ends all faults, and checks that the cluster recovers.
     pub fn storm(&mut self, span: Duration, count: usize, mix: Mix) {
         let recovered = self.run_nemesis(Storm::new(span, count, mix));
         self.check_recovery(&recovered);
@@ -81,8 +81,8 @@ impl Cluster {
         }
     }
 
-    /// Helps a server become leader by dropping the requests of all others until it wins. Gives up after a while,
-    /// because servers with more up-to-date logs deny their votes.
+    /// Helps a server become leader by dropping all other servers' requests until it wins. Gives up after a while,
+    /// because servers with more up-to-date logs will not vote for it.
     pub fn have_lead(&mut self, server: ServerId) {
         if !self.is_readable() {
             return;

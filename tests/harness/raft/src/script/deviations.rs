@@ -11,14 +11,14 @@ use labrpc::Stuck;
 
 use super::{S0, STANDS_WITHIN, Script, command};
 
-/// No server ignores vote requests after this long without a leader. It exceeds the longest election timeout in use.
+/// After this long without a leader, no server ignores vote requests. This exceeds any election timeout in use.
 const SILENCE: Duration = Duration::from_secs(3);
 
 impl Script {
     /// True if S0 has stepped down since it accepted the script's last command, and is now leader again.
     ///
     /// A leader may step down when it does not hear from a majority. After winning a higher term, it can commit its
-    /// existing entries only together with a new one (5.4.2), so this submits a command.
+    /// existing entries only together with a new entry (5.4.2), so this method submits a command.
     pub(super) fn leads_again(&self) -> bool {
         let Some(term) = self.started_in.get() else { return false };
         let has_won = || self.message_log.has_led_again_after(term);
@@ -72,8 +72,8 @@ impl Script {
     /// The violation to report instead, if the failure is caused by the rule at the end of section 6 of the paper: a
     /// server that hears from its leader ignores vote requests.
     ///
-    /// S0 implements that rule if it ignored the last request, but handles one sent after a long period without a
-    /// leader.
+    /// S0 implements that rule if it ignored the last vote request, but handles a request sent after a long period
+    /// without a leader.
     fn ignores_candidates(&self) -> Option<Violation> {
         let ignored = self.ignored.take()?;
         let at = self.now();

@@ -39,13 +39,13 @@ struct State {
 /// The highest term in which S0 has sent messages as leader.
 struct Led {
     term: Term,
-    /// The highest `leader_commit` that it has sent.
+    /// The highest `leader_commit` that S0 has sent.
     commit: Index,
-    /// The last entry that it has sent.
+    /// The last entry that S0 has sent.
     sent: Index,
     /// The last entry that each peer has acknowledged.
     stored: BTreeMap<ServerId, EntryId>,
-    /// Its last rejected request in this term.
+    /// S0's last rejected request in this term.
     refused: Option<(ServerId, AppendEntriesArgs)>,
 }
 
@@ -57,7 +57,7 @@ struct Followed {
     commit: Index,
 }
 
-/// A reason why S0's service should have received more.
+/// A reason why S0's service should have received more entries.
 pub(crate) struct Reason {
     /// The rule that S0 has broken.
     pub(crate) rule: Rule,

@@ -24,24 +24,24 @@ pub fn terms_of(disk: &PersistentState) -> Vec<Term> {
     disk.log.iter().map(|entry| entry.term).collect()
 }
 
-/// The last entry that a service has after it has received `message`.
+/// The last index that `message` delivers to a service.
 pub fn index_of(message: &ApplyMsg) -> Index {
     match message {
         ApplyMsg::Command { index, .. } | ApplyMsg::Snapshot { index, .. } => *index,
     }
 }
 
-/// The vote request of a candidate with an empty log.
+/// A vote request from a candidate with an empty log.
 pub fn vote_request(term: Term, candidate_id: ServerId) -> RequestVoteArgs {
     vote_request_with(term, candidate_id, NO_ENTRY)
 }
 
-/// The vote request of a candidate whose log ends with the entry `last`.
+/// A vote request from a candidate whose log ends with the entry `last`.
 pub fn vote_request_with(term: Term, candidate_id: ServerId, last: EntryId) -> RequestVoteArgs {
     RequestVoteArgs { term, candidate_id, last_log_index: last.index, last_log_term: last.term }
 }
 
-/// The heartbeat of a leader with an empty log.
+/// A heartbeat from a leader with an empty log.
 pub fn heartbeat(term: Term, leader_id: ServerId) -> AppendEntriesArgs {
     append(term, leader_id, NO_ENTRY, &[], 0)
 }
@@ -76,12 +76,12 @@ pub struct FollowerLog {
 }
 
 impl FollowerLog {
-    /// A follower with entries of these terms that returns no conflict hints.
+    /// A follower whose entries have these terms, and which returns no conflict hints.
     pub fn new(terms: &[Term]) -> FollowerLog {
         FollowerLog { terms: terms.to_vec(), hints: false }
     }
 
-    /// A follower with entries of these terms that returns conflict hints.
+    /// A follower whose entries have these terms, and which returns conflict hints.
     pub fn with_hints(terms: &[Term]) -> FollowerLog {
         FollowerLog { hints: true, ..FollowerLog::new(terms) }
     }

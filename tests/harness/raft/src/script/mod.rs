@@ -60,7 +60,7 @@ const STANDS_WITHIN: Duration = SILENCE_MAX;
 /// Starts a service on top of S0, and returns the handlers that it exposes.
 pub type StartService = Rc<dyn Fn(&Arc<Raft>, Receiver<ApplyMsg>, Persister) -> Handlers>;
 
-/// The student's server S0 among scripted peers.
+/// The student's server, S0, and its scripted peers.
 pub struct Script {
     context: Context,
     server: Server,
@@ -82,7 +82,7 @@ pub struct Script {
 
 impl Script {
     /// Starts S0 and `servers - 1` scripted peers, which initially deny votes and accept every leader. S0 runs a stub
-    /// service, unless `above` starts a different one.
+    /// service, unless `above` starts a different service.
     pub fn new(context: &Context, above: Option<StartService>) -> Script {
         let (world, nodes) = (context.world(), context.nodes());
         let servers = nodes.servers;
@@ -244,7 +244,7 @@ impl Script {
         }
     }
 
-    /// Elects S0 with the votes of all peers, and returns its term. Fails the run if it does not become leader.
+    /// Elects S0 with the votes of all peers, and returns its term. Fails the run if S0 does not become leader.
     pub fn elect(&mut self) -> Term {
         self.elect_after(0)
     }
@@ -379,8 +379,8 @@ impl Script {
         self.service.snapshot_at.set(index);
     }
 
-    /// Makes the service sleep for `span` after receiving entry `index`, before it takes a snapshot there or receives
-    /// anything else.
+    /// Makes the service sleep for `span` after receiving entry `index`, before it takes a snapshot at that index or
+    /// receives anything else.
     pub fn slow_at(&self, index: Index, span: Duration) {
         self.service.slow_at.set((index, span));
     }

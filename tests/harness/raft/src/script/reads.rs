@@ -14,8 +14,7 @@ impl Script {
     }
 
     /// Waits for a read to complete, and returns its index; `None` if the read must go through the log. Fails the run
-    /// if
-    /// `read_index` does not return.
+    /// if `read_index` does not return.
     pub fn wait_read(&self, read: &Read) -> Option<Index> {
         let end = read.begun + ANSWER_WITHIN;
         if !self.wait_until(end.saturating_sub(self.now()), SCRIPT_POLL, || read.is_over()) {

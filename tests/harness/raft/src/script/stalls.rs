@@ -1,4 +1,4 @@
-//! Stalls of S0's threads, which make it act on stale state.
+//! Stalls S0's threads, so that they act on stale state.
 
 use std::time::Duration;
 
@@ -14,8 +14,8 @@ use super::{S0, Script};
 const LOOK: Duration = Duration::from_millis(100);
 
 impl Script {
-    /// Stalls about half of the threads of S0 that receive such a message while `meanwhile` runs. Each stalls for
-    /// `stall` at one of its next steps.
+    /// While `meanwhile` runs, stalls about half of S0's threads that receive a message of this leg and kind. Each
+    /// thread stalls for `stall` at one of its next steps.
     pub fn stall_over(&self, leg: Leg, kind: &'static str, stall: Duration, meanwhile: impl FnOnce()) {
         let target = StallTarget { node: node_of(S0), kind, leg, span: stall };
         self.targeted_stalls.begin(target);

@@ -1,5 +1,4 @@
-//! The stub service on top of S0. It reads the apply channel, and takes a snapshot or sleeps when the script requests
-//! it.
+//! The stub service on top of S0. It reads the apply channel, and takes a snapshot or sleeps at the script's request.
 
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
@@ -12,9 +11,9 @@ use super::messages::index_of;
 #[derive(Default)]
 pub(super) struct Service {
     pub(super) applied: RefCell<Vec<ApplyMsg>>,
-    /// The index after which it takes a snapshot; 0 for none.
+    /// The index after which the service takes a snapshot; 0 for none.
     pub(super) snapshot_at: Cell<Index>,
-    /// The index at which it sleeps, and for how long.
+    /// The index at which the service sleeps, and for how long.
     pub(super) slow_at: Cell<(Index, Duration)>,
 }
 

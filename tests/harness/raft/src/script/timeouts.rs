@@ -1,10 +1,10 @@
 //! Scripts for a server whose election timeouts are unknown.
 //!
-//! Students choose their own timeouts, and a dozen samples may not include a short one. Suppose that they range from
-//! 150 to 1,500 ms, and that the server sleeps until an old deadline before it checks the new one: in one run out of
-//! four, the shortest of twelve samples is then 600 ms or more. A script therefore always sends at least as often as
-//! the shortest timeouts in use require. Observed timeouts can only raise that rate, for a server with unusually
-//! short timeouts.
+//! Students choose their own timeouts, and a dozen samples may not include a short one. Suppose that the timeouts
+//! range from 150 to 1,500 ms, and that the server sleeps until an old deadline before it checks the new one: in one
+//! run out of four, the shortest of twelve samples is then 600 ms or more. A script therefore always sends messages
+//! often enough for the shortest timeouts in use. Observed timeouts can only raise that rate, for a server with
+//! unusually short timeouts.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use labraft::{ServerId, Term};
 use super::messages::heartbeat;
 use super::{STANDS_WITHIN, Script};
 
-/// The shortest timeout in use: the paper's, which the chapter also mentions.
+/// The shortest timeout in use. This is the paper's value, which the chapter also mentions.
 const SHORTEST_IN_USE: Duration = Duration::from_millis(150);
 
 /// The number of election timeouts to sample.
@@ -25,13 +25,13 @@ const TRIES: usize = 12;
 pub struct Timeouts {
     shortest: Duration,
     longest: Duration,
-    /// The last term observed on S0. It may have started another election since.
+    /// The last term observed on S0. S0 may have started another election since then.
     pub term: Term,
 }
 
 impl Timeouts {
-    /// A server that hears from its leader at this interval never starts an election. It is a quarter of the
-    /// shortest timeout, in use or observed.
+    /// A server that hears from its leader at this interval never starts an election. The interval is a quarter of
+    /// the shortest timeout, in use or observed.
     ///
     /// A correct server with timeouts of 150 ms or more cannot time out: 38 ms plus a 4 ms round trip is less than a
     /// third of that. Only a server that has timeouts below 42 ms, but showed none below 150 ms, could time out.
@@ -73,9 +73,9 @@ impl Script {
         seen
     }
 
-    /// Checks that S0 does not start an election while S1 is leader and `speak` sends S0 messages. They arrive often
-    /// enough to suppress any election, and for longer than S0's longest observed timeout. `rule` and `what` are used
-    /// in the report.
+    /// Checks that S0 does not start an election while S1 is leader and `speak` sends messages to S0. The messages
+    /// arrive often enough to suppress any election, and for longer than S0's longest observed timeout. `rule` and
+    /// `what` are used in the report.
     pub fn check_holds_off(&mut self, rule: Rule, what: &HeardOften, speak: impl Fn(&Script, Term)) {
         let timeouts = self.watch_timeouts();
         let (interval, term) = (timeouts.interval(), timeouts.term + 10);

@@ -18,7 +18,7 @@ pub(super) struct Save<'a> {
     pub(super) snapshot: Option<&'a Bytes>,
 }
 
-/// The saves of one server.
+/// Save statistics for one server.
 #[derive(Debug, Default)]
 pub(super) struct Saves {
     /// The current contents of the disk.
@@ -30,17 +30,17 @@ pub(super) struct Saves {
     idle: u64,
     /// The number of saves since the server last sent or received a message, excluding saves for commands.
     in_a_row: u64,
-    /// How many of those changed nothing.
+    /// How many of those saves changed nothing.
     idle_in_a_row: u64,
     /// Submitted commands, each of which may need a save, and requests that the server is still handling.
     offered: u64,
     open: u64,
-    /// The number of changes and calls up to the last redundant save. Some servers save after every one.
+    /// The number of state changes and calls up to the last redundant save. Some servers save after each of them.
     reasons: u64,
     /// The number of distinct snapshots, and the total bytes written for the first time.
     snapshots: u64,
     new_bytes: u64,
-    /// The number and total bytes of snapshots that were rewritten although already on disk.
+    /// The number and total size of snapshots that were rewritten even though they were already on disk.
     snapshots_again: u64,
     bytes_again: u64,
 }

@@ -8,7 +8,7 @@ use super::nanos::Nanos;
 pub(super) struct FirstTimeout {
     /// When each server started; cleared when it starts its first election.
     started: Vec<Option<Nanos>>,
-    /// The shortest wait of the run.
+    /// The shortest first timeout observed in the run.
     least: Option<Nanos>,
 }
 
@@ -27,7 +27,7 @@ impl FirstTimeout {
         }
     }
 
-    /// The shortest wait of the run, in seconds. `None` if no server started an election.
+    /// The shortest first timeout observed in the run, in seconds. `None` if no server started an election.
     pub(super) fn least(&self) -> Option<f64> {
         self.least.map(|least| least as f64 / 1e9)
     }

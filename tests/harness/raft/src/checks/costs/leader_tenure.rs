@@ -30,7 +30,7 @@ pub(super) struct NeedlessElection {
     pub(super) fault_free: Nanos,
     /// The time since the leader last sent anything to the candidate.
     pub(super) silence: Nanos,
-    /// A blocked thread of the leader that may be responsible for sending heartbeats.
+    /// A blocked thread on the leader that may be responsible for sending heartbeats.
     pub(super) busy: Option<Stuck>,
 }
 
@@ -39,13 +39,13 @@ impl LeaderTenure {
         LeaderTenure { followers: vec![false; servers], ..LeaderTenure::default() }
     }
 
-    /// The time since which all servers have followed one leader.
+    /// When the servers began following a single leader.
     #[inline]
     pub(super) fn settled(&self) -> Option<Nanos> {
         self.settled
     }
 
-    /// The leader that all servers follow, and since when.
+    /// The leader that all servers follow, and when they began following it.
     pub(super) fn settled_leader(&self) -> Option<(ServerId, Nanos)> {
         self.leader.zip(self.settled)
     }

@@ -26,8 +26,8 @@ pub(super) struct Link {
     loads: Window,
     /// Reasons to send a heartbeat early, timed by `clock`.
     reasons: SlidingWindow,
-    /// The time during which the server has been sending. It stops while the server is paused, because reasons that
-    /// arise during a pause must still count when the server resumes.
+    /// The total time for which the server has been sending. This clock stops while the server is paused, because
+    /// reasons that arise during a pause must still count when the server resumes.
     clock: Nanos,
     /// When the last request was sent.
     last: Nanos,
@@ -38,7 +38,7 @@ pub(super) struct Link {
 struct Window {
     end: Nanos,
     sent: u64,
-    /// The highest number of heartbeats without a reason in any such window.
+    /// The highest number of unjustified heartbeats in any such window.
     most: u64,
 }
 
@@ -101,7 +101,7 @@ impl Link {
         self.last
     }
 
-    /// The peak number of heartbeats without a reason, per burst and per second.
+    /// The peak number of unjustified heartbeats, per burst and per second.
     pub(super) fn most(&self) -> (u64, u64) {
         (self.burst.most, self.rate.most)
     }

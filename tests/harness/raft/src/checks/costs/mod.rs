@@ -1,8 +1,8 @@
 //! Cost checks: every run compares the resources that servers use with the work that they do.
 //!
-//! A correct server may still cost a thousand times what it should, and no rule in the paper forbids that. Each file
-//! here tracks one cost and the work that justifies it. Exceeding a limit fails the run; `limits.rs` in the core
-//! defines and explains the limits.
+//! A correct server may still use a thousand times the resources it needs, and no rule in the paper forbids that.
+//! Each file here tracks one cost and the work that justifies it. Exceeding a limit fails the run; `limits.rs` in the
+//! core harness defines and explains the limits.
 
 mod disk_writes;
 mod first_timeout;
@@ -61,7 +61,7 @@ struct ServerCosts {
 }
 
 impl Costs {
-    /// The costs of the servers on `nodes`.
+    /// Creates a cost tracker for the servers on `nodes`.
     pub(crate) fn new(world: World, nodes: Nodes, scope: Scope) -> Costs {
         let servers = nodes.servers;
         let costs = || ServerCosts { links: vec![Link::default(); servers], ..ServerCosts::default() };
@@ -92,7 +92,7 @@ impl Costs {
         self.servers[to].saves.offer();
     }
 
-    /// The leader that all servers follow, and since when they have done so without a fault.
+    /// The leader that all servers follow, and the start of the fault-free period in which they have followed it.
     pub(crate) fn stable_leader(&self) -> Option<(ServerId, Duration)> {
         let (leader, settled) = self.tenure.settled_leader()?;
         Some((leader, self.fault_free.since()?.max(Duration::from_nanos(settled))))

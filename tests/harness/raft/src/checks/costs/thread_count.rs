@@ -10,8 +10,8 @@ use labrpc::{NodeId, World};
 pub(super) struct ThreadCount {
     /// The number of calls that the server had made and received at each of the last two counts.
     calls: (u64, u64),
-    /// The peak number of threads that are not waiting for a reply, handling a request, or possibly left over from
-    /// either.
+    /// The peak number of threads, excluding those that are waiting for a reply or handling a request, and those that
+    /// may be left over from a recent call.
     pub(super) most: usize,
 }
 
@@ -38,7 +38,7 @@ pub(super) fn calls_of(node: NodeId, world: &World) -> u64 {
 fn too_many(server: ServerId, node: NodeId, threads: usize, recent: u64, world: &World) -> Violation {
     let waiting = world.waiting_threads(node);
     let alike = |line: &str| waiting.iter().filter(|stuck| stuck.place.line == line).count();
-    // The oldest thread at the line where the most threads are waiting.
+    // Pick the source line where the most threads are waiting, and show the oldest thread there.
     let most = waiting.iter().rev().max_by_key(|stuck| alike(&stuck.place.line));
     let shown = most.map_or_else(String::new, |stuck| {
         format!("\n{} of them are waiting at the same line:\n  {stuck}", alike(&stuck.place.line))
