@@ -122,7 +122,7 @@ fn rounds<T>(run: impl Fn() -> T) -> Vec<f64> {
     times
 }
 
-/// Prints how many histories are linearizable, illegal and undecided, and how long that took.
+/// Prints how many histories are linearizable, illegal and undecided, and how long the checks took.
 fn row(name: &str, [ok, illegal, undecided]: [usize; 3], times: &[f64]) {
     let (median, best) = (times[times.len() / 2], times[0]);
     println!("{name:<52} {ok:>5} {illegal:>8} {undecided:>10} {median:>10.2} {best:>9.2}");

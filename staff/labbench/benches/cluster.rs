@@ -42,7 +42,7 @@ fn idle(cluster: &mut Cluster) {
     cluster.sleep(SPAN);
 }
 
-/// An idle cluster on a network that delays messages by up to 26 ms and drops a tenth in each direction.
+/// An idle cluster on a network that delays messages by up to 26 ms and drops 10% of them in each direction.
 fn lossy(cluster: &mut Cluster) {
     cluster.make_unreliable();
     cluster.sleep(SPAN);

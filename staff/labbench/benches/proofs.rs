@@ -51,8 +51,8 @@ fn main() {
 }
 
 /// Checks histories until enough of them are illegal. `pair` generates a correct history and a faulty one. `check`
-/// returns the verdict, with the size of the proof, and the report if requested. Otherwise it returns the anomaly's
-/// name, if known.
+/// returns the verdict, with the proof's size, and a string: the report if requested, otherwise the anomaly's name,
+/// if known.
 fn measure<T>(
     name: &str,
     reports: usize,

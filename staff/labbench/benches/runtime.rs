@@ -17,7 +17,7 @@ struct Row {
     name: &'static str,
     /// Number of operations in a round.
     operations: u64,
-    /// Runs this many operations.
+    /// Runs the given number of operations.
     round: fn(u64),
 }
 

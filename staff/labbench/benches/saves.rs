@@ -1,4 +1,4 @@
-//! Measures how the cost of a save grows with the log. Each save follows one new entry.
+//! Measures how the cost of a save grows with the log. One entry is appended before each save.
 //!
 //! `cargo bench -p labbench --bench saves` measures an optimized build; with `--profile dev`, it measures the build that
 //! `cargo lab` runs. The number of bytes written does not grow with the log, because no entry is encoded
@@ -35,7 +35,7 @@ fn state(length: usize) -> PersistentState {
     PersistentState { current_term: 3, log: (0..length).map(entry).collect(), ..PersistentState::default() }
 }
 
-/// Returns the time for one save after one more entry, in microseconds.
+/// Returns how long a save takes after one entry is appended, in microseconds.
 fn time_saves(length: usize) -> f64 {
     let persister = Persister::new(Disk::in_memory());
     let mut state = state(length);
@@ -48,7 +48,7 @@ fn time_saves(length: usize) -> f64 {
     (cpu_time() - before).as_secs_f64() * 1e6 / SAVES as f64
 }
 
-/// Returns the number of bytes that a save writes after one more entry: the entry itself and the new header.
+/// Returns how many bytes a save writes after one entry is appended: the entry itself and the new header.
 fn bytes_of_save(length: usize) -> usize {
     let disk = Disk::in_memory();
     let persister = Persister::new(disk.clone());

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use harness::{Script, repeat_report};
 
-/// A test that depends on a memory address: the address of a box decides how long the test sleeps.
+/// A test whose sleep time depends on the memory address of a box.
 fn sleeps_by_address(script: &mut Script) {
     let address = Box::into_raw(Box::new(0_u64)) as usize;
     script.sleep(Duration::from_micros((address as u64 >> 4) % 1_000_000));

@@ -10,7 +10,7 @@
 ///
 /// # Errors
 ///
-/// Describes the first invalid operation.
+/// Returns a description of the first invalid operation.
 pub(crate) fn certify<T>(
     operations: &[T],
     order: &[u32],

@@ -27,7 +27,7 @@ pub(crate) trait Objects<'a> {
     /// Returns true if a write of `written` could have produced the value `read`.
     fn makes(&self, read: &str, written: &str) -> bool;
 
-    /// Returns the value that an operation observed, if a write of that value explains it.
+    /// Returns the value that an operation observed, if a write of that value would explain the observation.
     fn found(&self, op: &Op<'a>) -> Option<&'a str> {
         (!op.is_write()).then_some(op.value)
     }

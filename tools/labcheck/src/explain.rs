@@ -17,7 +17,7 @@ pub(crate) fn explain<'a>(
     let ops: Vec<&Op<'a>> = witness.iter().map(|&op| &key.ops[op]).collect();
     let no_order = || Proof::NoOrder { operations: ops.iter().map(|op| op.id).collect() };
     let complete = ops.iter().copied().filter(|op| op.is_complete());
-    // The last operation to complete is the one that went wrong.
+    // The last operation to complete is the offending one.
     let Some(last) = complete.max_by_key(|op| op.response) else { return no_order() };
     let others: Vec<&Op<'a>> = ops.iter().copied().filter(|op| op.id != last.id).collect();
     let can_make = |write: &Op<'a>, read: &Op<'a>| {
@@ -25,8 +25,8 @@ pub(crate) fn explain<'a>(
         write.is_write() && write.id != read.id && is_made
     };
     let sources = || key.ops.iter().filter(|op| can_make(op, last));
-    // True if no write that could produce the value of `second` was open between the invocation of `first` and the
-    // response of `second`.
+    // True if no write that could produce the value of `second` was pending between the invocation of `first` and
+    // the response of `second`.
     let is_closed = |first: &Op<'a>, second: &Op<'a>| {
         let is_open = |op: &Op<'a>| op.response >= first.invocation && op.invocation <= second.response;
         !key.ops.iter().any(|op| can_make(op, second) && is_open(op))

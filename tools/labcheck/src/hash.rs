@@ -1,6 +1,6 @@
 //! A hash map that is fast and behaves the same on every machine.
 //!
-//! It does not defend against crafted keys: histories are not hostile.
+//! It does not defend against crafted keys, because histories are trusted input.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, Hasher};
@@ -8,7 +8,7 @@ use std::hash::{BuildHasherDefault, Hasher};
 /// A map for lookups only. Its order is arbitrary, so never iterate over it.
 pub(crate) type FastMap<K, V> = HashMap<K, V, BuildHasherDefault<FastHasher>>;
 
-/// Multiplies and folds each word.
+/// A multiply-and-fold hasher that processes one word at a time.
 #[derive(Default)]
 pub(crate) struct FastHasher(u64);
 

@@ -12,7 +12,7 @@ use std::fmt;
 /// defines the happens-before relation; no clock is involved. An operation whose outcome is never recorded is treated
 /// as having an unknown outcome.
 ///
-/// A client may have several open operations at a time. They count as concurrent.
+/// A client may have several pending operations at a time. They count as concurrent.
 ///
 /// ```
 /// use labcheck::{KvHistory, KvInput, check_kv};
@@ -31,7 +31,7 @@ pub struct KvHistory {
     expected: BTreeMap<OpId, String>,
     /// The number of events.
     events: u64,
-    /// Labels in event order, each with the first event it applies to.
+    /// Labels in event order, each with the first event that it applies to.
     stamps: Vec<(u64, String)>,
 }
 
@@ -65,7 +65,7 @@ pub struct KvOperation {
     pub outcome: KvOutcome,
     /// The event number of its invocation.
     pub invocation: u64,
-    /// The event number of its outcome; `None` while it is open.
+    /// The event number of its outcome; `None` while it is pending.
     pub response: Option<u64>,
 }
 
@@ -148,7 +148,7 @@ impl KvHistory {
         self.end(id, KvOutcome::Unknown);
     }
 
-    /// Labels all events from now until the next label with a time such as `1.234 s`.
+    /// Sets the label, a time such as `1.234 s`, for all subsequent events until the next call.
     ///
     /// Reports show the label instead of the event's number. Verdicts do not depend on it.
     pub fn stamp(&mut self, time: String) {

@@ -9,13 +9,13 @@ use crate::history::{KvInput, OpId};
 /// The operations on one key, and their events.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct KeyHistory<'a> {
-    /// In the order of invocation. Every get is complete; writes may still be open.
+    /// In the order of invocation. Every get is complete; writes may still be pending.
     pub(crate) ops: Vec<Op<'a>>,
     /// In chronological order.
     pub(crate) events: Vec<Event>,
 }
 
-/// An operation that took effect or may have.
+/// An operation that took effect or may have taken effect.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Op<'a> {
     /// The request. The value that it writes is in `value`.
@@ -32,20 +32,20 @@ pub(crate) struct Op<'a> {
     pub(crate) id: OpId,
 }
 
-/// The response of a write with an unknown outcome: later than every event.
+/// The response time of a write with an unknown outcome. It is later than every event.
 pub(crate) const NEVER: u32 = u32::MAX;
 
 /// Partitions a history by key, in order of first use.
 ///
 /// Takes the operations in invocation order, each with its key. `None` represents an operation that cannot affect the
-/// verdict but whose key still counts. All event numbers are less than `events`.
+/// verdict; its key is still included in the result. All event numbers are less than `events`.
 pub(crate) fn split_by_key<'a>(
     operations: impl Iterator<Item = (&'a str, Option<Op<'a>>)>,
     events: usize,
 ) -> Vec<(&'a str, KeyHistory<'a>)> {
     let mut numbers: FastMap<&str, usize> = FastMap::default();
     let mut keys: Vec<(&str, KeyHistory<'_>)> = Vec::new();
-    // Each event with the number of its key; `None` where nothing relevant happened.
+    // Each event with its key's index; `None` for events that cannot affect the verdict.
     let mut all_events: Vec<Option<(u32, Event)>> = vec![None; events];
     for (key, op) in operations {
         let number = *numbers.entry(key).or_insert(keys.len());
@@ -69,7 +69,7 @@ pub(crate) fn split_by_key<'a>(
 
 impl<'a> KeyHistory<'a> {
     /// Returns the history up to but excluding event number `end`. Operations that had not completed by then are
-    /// open.
+    /// pending.
     pub(crate) fn prefix(&self, end: u32) -> KeyHistory<'a> {
         let mut new_index = vec![0; self.ops.len()];
         let mut prefix = KeyHistory::default();

@@ -30,8 +30,8 @@ pub struct KvWitness {
 
 /// Checks a history within the default [`Limits`].
 ///
-/// Keys with unique written values are always decided quickly, regardless of their number and concurrency. Values are
-/// unique if none is empty, written twice, or a prefix of another; prefixes matter only on keys with appends. The
+/// Keys with unique written values are always decided quickly, regardless of history length and concurrency. Values
+/// are unique if none is empty, written twice, or a prefix of another; prefixes matter only on keys with appends. The
 /// search interleaves all other keys, so that a hard key does not hide a violation on another.
 ///
 /// ```

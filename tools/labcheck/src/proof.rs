@@ -56,8 +56,8 @@ pub(crate) enum Proof {
     /// The value of `get` contains `put` after other data.
     PutInside { put: OpId, get: OpId },
     /// The values of `first` and `second` share a prefix and then diverge: one continues with `shown_first`, the
-    /// other with `shown_second`. If either write completed before the get that missed it was invoked, that write is
-    /// `lost`.
+    /// other with `shown_second`. If either write completed before the get that missed it was invoked, `lost`
+    /// identifies that write.
     Disagreement {
         first: OpId,
         second: OpId,
@@ -78,14 +78,14 @@ pub(crate) enum Proof {
     WriteOrder { first: OpId, second: OpId, get: OpId },
     /// `write` came between two operations of an epoch that it is not part of.
     ///
-    /// Without `before`, that epoch is the initial one. If `after` is a write, the get `shown_by` observed it. If it
-    /// is a get that observed nothing newer than `write`, it may simply be a stale read.
+    /// If `before` is `None`, that epoch is the initial one. If `after` is a write, the get `shown_by` observed it.
+    /// If `after` is a get that observed nothing newer than `write`, it may simply be a stale read.
     Lost { write: OpId, before: Option<OpId>, after: OpId, shown_by: Option<OpId>, is_stale_read: bool },
     /// `seen` completed before `last` was invoked, but `last` belongs to an epoch that had already ended.
     ///
-    /// It had ended because the first operation in `earlier`, from that epoch, completed before the second, from the
-    /// epoch of `seen`, was invoked. The initial epoch needs no such pair. `puts` start the two epochs, and the gets
-    /// in `shown_by` establish which epoch each write belongs to.
+    /// `earlier` proves that the epoch had ended: its first operation, from that epoch, completed before the
+    /// invocation of its second, from `seen`'s epoch. The initial epoch needs no such pair. `puts` start the two
+    /// epochs, and the gets in `shown_by` establish which epoch each write belongs to.
     OldEpoch {
         earlier: Option<(OpId, OpId)>,
         seen: OpId,
@@ -97,10 +97,10 @@ pub(crate) enum Proof {
     /// `others` prove that `last` returned a value that was already overwritten or not yet written. If `last` is a
     /// swap, it also replaced that value.
     ///
-    /// With `in_order`, `others` is a single operation that completed before `last` was invoked. With `is_overlap`,
-    /// it is a concurrent read, and no write that could produce either value was in progress during the two. The
-    /// remaining fields are writes of the value: the latest `before` all these operations, one that was `open` during
-    /// them, and the first `after` them.
+    /// If `in_order` is set, `others` is a single operation that completed before `last` was invoked. If `is_overlap`
+    /// is set, `others` is a concurrent read, and no write that could produce either value overlapped the two reads.
+    /// The remaining fields are writes of the value: the latest one before all these operations (`before`), one that
+    /// was pending during them (`open`), and the first one after them (`after`).
     Gone {
         others: Vec<OpId>,
         last: OpId,

@@ -20,8 +20,8 @@ pub(crate) struct Swaps<'a> {
 pub(crate) struct SwapModel<'a> {
     /// False if there are no appends. Each value then comes from a single write, which speeds up the search.
     has_appends: bool,
-    /// All values observed by gets and swaps, sorted. Other values are indistinguishable to them. `None` keeps every
-    /// value.
+    /// All values observed by gets and swaps, sorted. The model merges unobserved values into one state; if this is
+    /// `None`, it keeps all values distinct.
     found: Option<Vec<&'a str>>,
 }
 
@@ -31,7 +31,7 @@ pub(crate) enum SwapInput<'a> {
     Get,
     Put(&'a str),
     Append(&'a str),
-    /// Replaces the first value with the second. A swap whose comparison failed is modelled as a get.
+    /// A swap with the expected value and the new value. A swap whose comparison failed is modelled as a get.
     Swap(&'a str, &'a str),
 }
 

@@ -36,8 +36,8 @@ pub enum Undecided {
 /// The limits of a search. They count steps and bytes, never seconds, so that verdicts do not depend on the machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The number of operations that a search may try to place, for all keys together. A step takes about a
-    /// microsecond, or about ten where many long values overlap.
+    /// The number of operations that a search may try to place, across all keys. A step takes about a
+    /// microsecond, or about ten microseconds if many long values overlap.
     pub steps: u64,
     /// The number of bytes that the search of each key may use.
     pub bytes: u64,

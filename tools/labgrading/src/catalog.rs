@@ -49,8 +49,8 @@ pub struct Test {
     pub step_limit: u64,
     /// Whether it is a checkpoint: a test of a single rule, whose function is in its stage's module `rules`.
     pub is_checkpoint: bool,
-    /// The first task in its stage's chapter after which it can pass. Every checkpoint has one; a test without one
-    /// may need the whole stage.
+    /// The first task in the stage's chapter after which the test can pass. Every checkpoint has a task; a test
+    /// without a task may need the whole stage.
     pub task: Option<u32>,
 }
 
@@ -94,7 +94,7 @@ impl Test {
         format!("stage_{}", self.id)
     }
 
-    /// Encodes the test as one line, which [`Test::from_line`] parses hundreds of times faster than the catalogue.
+    /// Encodes the test as one line. [`Test::from_line`] is hundreds of times faster than parsing the catalogue.
     pub fn to_line(&self) -> String {
         serde_json::to_string(self).expect("its fields are numbers and strings")
     }
@@ -143,7 +143,7 @@ impl Catalog {
         self.labs.iter().find(|lab| lab.id == id)
     }
 
-    /// The lab with this id and those it builds on, from the bottom up.
+    /// The lab with this id and the labs that it builds on, lowest layer first.
     pub fn up_to_lab(&self, id: &str) -> Vec<&Lab> {
         let mut labs: Vec<&Lab> =
             std::iter::successors(self.lab(id), |lab| self.lab(lab.builds_on.as_deref()?)).collect();

@@ -10,8 +10,8 @@ use std::{env, fs};
 use crate::{Catalog, Requirement, Stage};
 
 /// Generates the `#[test]` functions of a package with graded tests; call it from the build script. A stage's file
-/// includes them with `include!(concat!(env!("OUT_DIR"), "/raft_2a.rs"))`. With `#![cfg(in_catalog = "raft_2a")]`, it
-/// compiles to nothing, without warnings, if the catalogue lacks the stage.
+/// includes them with `include!(concat!(env!("OUT_DIR"), "/raft_2a.rs"))`. If the catalogue lacks the stage, a file
+/// marked `#![cfg(in_catalog = "raft_2a")]` compiles to nothing, without warnings.
 ///
 /// # Panics
 ///

@@ -40,13 +40,13 @@ impl Display for SeedRange {
 pub struct RunRequest {
     /// The prefix of each line that carries a record.
     pub nonce: String,
-    /// The seeds to run, in ascending order, up to the first one that fails.
+    /// The seeds to run, in ascending order. The process stops at the first failure.
     pub seeds: SeedRange,
     /// Whether to send the trace of every run.
     pub trace: bool,
-    /// For a fault storm, the numbers of the faults to keep; `None` keeps all of them.
+    /// For a fault storm, the IDs of the faults to keep; `None` keeps all of them.
     pub keep: Option<Vec<usize>>,
-    /// A suffix for the replay command in reports, which selects the same code again. Usually empty.
+    /// A suffix for the replay command in reports, so that the replay runs the same code. Usually empty.
     pub replay_suffix: String,
 }
 
@@ -120,8 +120,8 @@ pub struct FailureReport {
 /// behaviour visible to their services.
 pub const OWN_MESSAGES: &str = "own_messages";
 
-/// The name of the metric for the time from a server's startup to its first election, in seconds; the minimum over a
-/// run.
+/// The name of the metric for the shortest time in a run between a server's startup and its first election, in
+/// seconds.
 pub const FIRST_WAIT: &str = "first_wait_s";
 
 /// The outcome of one seed, or of a whole test.

@@ -81,8 +81,8 @@ pub fn note_todo(folders: &[&str]) {
     set_cfg("has_todo", code_in(folders).any(|code| code.contains("todo!(")));
 }
 
-/// Sets `cfg(name)` for the lab crate being built if students' code defines or calls `function`. For a method with a
-/// default body, neither the compiler nor a test can detect that.
+/// Sets `cfg(name)` for the lab crate being built if the student's code defines or calls `function`. Neither the
+/// compiler nor a test can detect whether a method with a default body has been overridden.
 ///
 /// # Panics
 ///

@@ -17,7 +17,7 @@ pub enum Encoding {
 
 const UTF8_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// Decodes a text. Returns `None` if the encoding cannot be identified with certainty.
+/// Decodes text. Returns `None` if the encoding cannot be identified with certainty.
 pub fn decode(bytes: &[u8]) -> Option<(String, Encoding)> {
     if let Some(little) = utf16_order(bytes) {
         let unit = |pair: &[u8]| {
@@ -35,7 +35,7 @@ pub fn decode(bytes: &[u8]) -> Option<(String, Encoding)> {
     Some((text.to_owned(), Encoding::Utf8 { mark: unmarked.is_some() }))
 }
 
-/// Encodes a text. UTF-16 always gets a byte-order mark.
+/// Encodes text. UTF-16 always gets a byte-order mark.
 pub fn encode(text: &str, encoding: Encoding) -> Vec<u8> {
     match encoding {
         Encoding::Utf8 { mark } => [if mark { UTF8_MARK } else { b"" }, text.as_bytes()].concat(),

@@ -1,8 +1,8 @@
 //! The causal history of a failure: the events that happened before it, in Lamport's sense.
 //!
-//! An event can depend only on earlier events of its server, and on what other servers did before they sent the
-//! messages that it has received. Reports show the latest of these events, omit routine ones, and mark the causal
-//! chain that ends with the failure.
+//! An event can depend only on earlier events on the same server, and on what other servers did before sending the
+//! messages that this server has received. Reports show the latest of these events, omit routine ones, and mark the
+//! causal chain that ends with the failure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,10 +23,10 @@ const LINES_MIN: usize = 6;
 /// received.
 const CHAIN_MAX: usize = 12;
 
-/// A message with a longer delay is shown when it is received rather than when it is sent.
+/// A message delayed by more than this is shown when it is received rather than when it is sent.
 const LATE: Duration = Duration::from_millis(40);
 
-/// The point of a failure.
+/// When and where a failure occurred.
 #[derive(Clone, Copy, Debug)]
 pub struct FailurePoint {
     /// Virtual time.
@@ -46,7 +46,7 @@ pub struct FailurePoint {
 pub struct CausalHistory {
     /// The lines of a report.
     pub lines: Vec<String>,
-    /// The events in these lines, each with its line without the timestamp.
+    /// The events shown in `lines`, each with its text minus the timestamp.
     pub told: Vec<(usize, String)>,
     /// The causal chain that ends with the failure, oldest first; empty if the failure is not a single event.
     pub chain: Vec<usize>,
@@ -66,9 +66,9 @@ enum Weight {
     None,
     /// It shows only that nothing has changed.
     Routine,
-    /// A server may act differently after it.
+    /// The event may change a server's behaviour.
     News,
-    /// It explains the failure, though no message links the two.
+    /// The event explains the failure, even though no message links it to the failure.
     Telling,
     /// It violated the rule, or is one of the causes of the violation.
     Key,
@@ -76,9 +76,9 @@ enum Weight {
 
 /// A line of the report, standing for one or more equivalent events.
 struct ReportedEvent {
-    /// The first of them.
+    /// The first of the equivalent events.
     first: usize,
-    /// The one that is shown.
+    /// The event that is shown.
     place: usize,
     weight: Weight,
     times: usize,
@@ -91,8 +91,8 @@ impl Trace {
         self.events_in(None, moment)
     }
 
-    /// Like [`Trace::events_before`], but only the events that concern `group`, if given. The terms and logs of other
-    /// groups are unrelated to its own.
+    /// Like [`Trace::events_before`], but restricted to the events that concern `group`, if given. Each group's terms
+    /// and logs are independent of the other groups'.
     pub fn events_in(&self, group: Option<Group>, moment: FailurePoint) -> CausalHistory {
         let is_foreign = |place: usize| group.is_some_and(|group| !self.concerns(group, place));
         let end = self.events.partition_point(|event| event.at <= moment.at);
@@ -131,7 +131,8 @@ impl Trace {
         }
     }
 
-    /// True if an event occurs within a group, between it and a client, or in its part of the network.
+    /// True if an event occurs within the group, between the group and a client, or in the group's part of the
+    /// network.
     fn concerns(&self, group: Group, place: usize) -> bool {
         let event = &self.events[self.send_event(place)];
         match &event.deed {
@@ -159,7 +160,7 @@ impl Trace {
         })
     }
 
-    /// The events up to `end` after which a server may act differently, excluding the test's own actions. Only the
+    /// The events up to `end` that may change a server's behaviour, excluding the test's own actions. Only the
     /// first of several equivalent events is included.
     pub(crate) fn notable_events(&self, end: Duration) -> Vec<usize> {
         let end = self.events.partition_point(|event| event.at <= end);
@@ -337,7 +338,7 @@ impl HistoryBuilder<'_> {
                 let is_new = disks.insert(event.node, promise) != Some(promise);
                 if is_new && self.crashes(event.node) { Weight::News } else { Weight::None }
             }
-            // Tests release held messages repeatedly, and usually there are none.
+            // Tests repeatedly release held messages, usually when none are held.
             EventKind::Network if event.text.starts_with("0 ") => Weight::None,
             EventKind::Took(_) | EventKind::Crashed | EventKind::Network => Weight::News,
             EventKind::Started(life) if *life > 1 => Weight::News,

@@ -132,7 +132,7 @@ impl Memory {
                 // A service passes a client's request to its Raft server without a trace event.
                 taken.or(self.asked).or(won)
             }
-            // A snapshot responds to a follower whose log ends before the leader's begins.
+            // A leader sends a snapshot in response to a follower whose log ends before the leader's log begins.
             _ => self.notable_events.or(won),
         }
     }

@@ -64,12 +64,12 @@ pub fn seconds(time: Duration) -> String {
 }
 
 impl Trace {
-    /// The line of an event.
+    /// Formats an event as a report line.
     pub(crate) fn line(&self, place: usize) -> Line {
         self.line_with(place, &self.names)
     }
 
-    /// The line of an event, using `names` for the nodes.
+    /// Formats an event as a report line, using `names` for the nodes.
     pub(crate) fn line_with(&self, place: usize, names: &[String]) -> Line {
         let event = &self.events[place];
         let name = |node: usize| names[node].as_str();

@@ -12,7 +12,7 @@ pub type Term = u64;
 /// A log index, counted from 1; 0 means none.
 pub type Index = usize;
 
-/// Shared bytes, such as a command's.
+/// A shared byte string, such as a command.
 pub type Bytes = Arc<[u8]>;
 
 /// Identifies a log entry.
@@ -92,7 +92,7 @@ pub enum EventKind {
     Called(Box<Call>),
     /// An operation returned.
     Returned {
-        /// Its number.
+        /// The operation's number.
         operation: usize,
     },
     /// One of the test's checks passed.
@@ -103,7 +103,7 @@ pub enum EventKind {
     Started(u32),
     /// The node crashed.
     Crashed,
-    /// A fault of the node, such as a pause, began or ended.
+    /// A fault on the node, such as a pause, began or ended.
     Fault,
     /// The test changed the network.
     Network,
@@ -118,7 +118,7 @@ pub enum EventKind {
 /// A message that was sent.
 #[derive(Clone, Debug)]
 pub struct Message {
-    /// The number of its call, shared by the request and all its replies.
+    /// The call ID, shared by the request and all its replies.
     pub call: u64,
     /// The receiver.
     pub to: usize,
@@ -139,7 +139,7 @@ pub enum Direction {
     Request,
     /// Back to the caller.
     Reply {
-        /// The index of the event at which the request arrived; `None` if the trace no longer has it.
+        /// The index of the event at which the request arrived; `None` if that event was dropped from the trace.
         to: Option<usize>,
     },
 }
@@ -175,7 +175,7 @@ pub struct Saved {
     pub covered: EntryId,
     /// The number of entries after the snapshot that were already on disk.
     pub kept: usize,
-    /// The terms and commands of the entries that follow those.
+    /// The terms and commands of the entries that follow the `kept` entries.
     pub log: Vec<(Term, Bytes)>,
 }
 
@@ -197,11 +197,11 @@ pub struct Stall {
     pub thread: String,
     /// The point at which it stalled, such as `after it released the lock it took at`.
     pub after: &'static str,
-    /// The line that completes `after`.
+    /// The source location that completes the phrase in `after`.
     pub line: String,
     /// When the thread could run again, in virtual time.
     pub until: Duration,
-    /// The line of its next operation; `None` if there was none.
+    /// The source location of the thread's next operation; `None` if there was none.
     pub then: Option<String>,
 }
 
@@ -240,7 +240,7 @@ impl Event {
     }
 }
 
-/// A time in microseconds, rounded as in reports so that the two agree.
+/// Converts a time to microseconds, with the same rounding as in reports.
 pub fn micros(time: Duration) -> u64 {
     (time + Duration::from_nanos(500)).as_micros() as u64
 }

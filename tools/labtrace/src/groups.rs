@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-/// The letter of a single cluster. Messages and saves also use it for the servers of any group.
+/// The server name prefix in a single cluster. Messages and saves also use it for the servers of any group.
 pub(crate) const PLAIN: char = 'S';
 
 /// A group of servers.
@@ -17,12 +17,12 @@ pub struct Group {
     pub letter: char,
     /// The node of its first server.
     pub first: usize,
-    /// The number of its servers.
+    /// The number of servers in the group.
     pub servers: usize,
 }
 
 impl Group {
-    /// The groups of the servers with these names, whose nodes are counted from 1.
+    /// Derives the groups from the server names. The servers' nodes are counted from 1.
     pub(crate) fn all(names: &[String]) -> impl Iterator<Item = Group> {
         let letter = |name: &String| name.chars().next().unwrap_or(PLAIN);
         let mut next = 1;
@@ -45,7 +45,7 @@ impl Group {
     }
 }
 
-/// Rewrites the server names in a text for the group with this letter: `S1` becomes `Y1`.
+/// Rewrites the server names in `text` for the group with this letter: `S1` becomes `Y1`.
 pub fn renamed(text: &str, letter: char) -> String {
     let mut renamed = String::with_capacity(text.len());
     for word in text.split_inclusive(|next: char| !next.is_alphanumeric()) {

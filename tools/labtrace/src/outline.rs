@@ -86,7 +86,7 @@ impl Entries {
         self.runs.is_empty()
     }
 
-    /// The entries in order. A buggy message may give any previous index, so the addition saturates.
+    /// The entries in order. A buggy implementation may send any previous index, so the addition saturates.
     pub(crate) fn ids(&self) -> impl Iterator<Item = EntryId> {
         let terms = self.runs.iter().flat_map(|&(term, times)| std::iter::repeat_n(term, times));
         terms

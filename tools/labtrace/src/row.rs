@@ -43,7 +43,7 @@ pub enum Kind {
     Started,
     /// A node crashed.
     Crashed,
-    /// A fault of a node, such as a pause, began or ended.
+    /// A fault on a node, such as a pause, began or ended.
     Fault,
     /// The test changed the network.
     Network,
@@ -54,7 +54,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// All kinds, by their numbers.
+    /// All kinds, indexed by their numbers.
     pub(crate) const ALL: [Kind; 20] = [
         Kind::Request,
         Kind::Reply,
@@ -130,13 +130,13 @@ pub struct Row<'a> {
     pub kind: Kind,
     /// The other end of a message or call.
     pub other: usize,
-    /// For the fate of a message, the index of its send event.
+    /// For a message's outcome, such as receipt or loss, the index of its send event.
     pub sent: Option<usize>,
     /// The first and last index of the log entries that it concerns; 0 if there are none.
     pub entries: (usize, usize),
     /// The kind of the request.
     pub(crate) name: &'a str,
-    /// The number of the call.
+    /// The call ID.
     pub(crate) call: u64,
     /// True if the message is a reply.
     pub(crate) is_reply: bool,

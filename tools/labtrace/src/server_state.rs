@@ -1,8 +1,8 @@
 //! Reconstructs each server's state after each event, as far as the run has revealed it.
 //!
-//! Messages, saves, `start`, `get_state`, the services and the servers' own `tracing` events each reveal a part.
-//! Nothing is guessed. `state_table.rs` formats the state at one point in time; the trace file has every change, with
-//! the rule from the paper that explains it.
+//! Messages, saves, `start`, `get_state`, the services and the servers' own `tracing` events each reveal part of the
+//! state. Nothing is guessed. `state_table.rs` formats the state at one point in time; the trace file records every
+//! change, with the rule from the paper that explains it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -56,7 +56,7 @@ pub(crate) struct ServerState {
 pub(crate) struct ServerStates {
     /// True if only persisted logs are tracked, as they are from 2C on.
     pub(crate) has_disks: bool,
-    /// True if the harness sees what servers apply. It does not if the service under test reads the apply channel
+    /// True if the harness can observe what servers apply. False if the service under test reads the apply channel
     /// directly.
     pub(crate) sees_applied: bool,
     /// The time of the last event.

@@ -27,8 +27,8 @@ impl Trace {
     /// Each shows where the thread stalled, what happened in the meantime, and how it continued. Stalls at lines in
     /// the folder `except` are ignored.
     ///
-    /// Stale state is harmful only when a thread acts on it. So stalls after which the thread caused one of the
-    /// events in `told` (by index) rank first, followed by those after which it immediately sent or saved anything.
+    /// Stale state is harmful only when a thread acts on it. Stalls therefore rank first if the thread then caused
+    /// one of the events in `told` (by index), and second if it immediately sent or saved anything.
     pub fn stalls_behind(&self, end: Duration, except: &str, told: &[usize]) -> Vec<String> {
         self.stalls_in(None, end, except, told)
     }

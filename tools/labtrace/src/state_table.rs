@@ -79,7 +79,7 @@ fn add_logs(rows: &mut [String], servers: &[ServerState], has_disks: bool) {
     let term = servers.iter().filter_map(|server| server.log.terms.values().max()).max();
     let cell = longest.to_string().len().max(term.map_or(1, |term| term.to_string().len())) + 1;
     let room = (WIDTH.saturating_sub(rows[0].len() + title.len()) / cell).max(2);
-    // One log may be far longer than the others. Showing only its tail would leave nothing to compare it with.
+    // One log may be far longer than the others. Showing only its tail would hide the other logs.
     let second = lasts.iter().rev().nth(1).copied().unwrap_or(longest);
     let last = longest.min(second + room / 2);
     let first = (last + 1).saturating_sub(room).max(1);

@@ -28,7 +28,7 @@ impl Script {
         self.writer.finish(["tester", "S0", "S1", "S2"].map(String::from).into())
     }
 
-    /// Sends a request from one server to another, and returns the number of the call.
+    /// Sends a request from one server to another, and returns the call ID.
     fn send(&mut self, ms: u64, from: usize, to: usize, outline: &Outline) -> u64 {
         self.calls += 1;
         let (kind, way) =
@@ -49,7 +49,7 @@ impl Script {
         self.writer.reply(at, from + 1, text, message, call);
     }
 
-    /// `candidate` requests a vote from `voter`, which grants it on arrival. Returns the call.
+    /// `candidate` requests a vote from `voter`, which grants it on arrival. Returns the call ID.
     fn vote(&mut self, ms: u64, candidate: usize, voter: usize, arrives: u64) -> u64 {
         let request = Outline::Vote { term: 1, last: NO_ENTRY };
         let call = self.send(ms, candidate, voter, &request);

@@ -11,10 +11,10 @@ use crate::outline::Outline;
 use crate::server_state::ServerStates;
 use crate::shards::ShardEvent;
 
-/// The maximum number of events in a trace. A run of a correct implementation has a tenth as many.
+/// The maximum number of events in a trace. A correct implementation produces about a tenth of this.
 pub(crate) const EVENTS_MAX: usize = 1 << 18;
 
-/// The latest events of a run, in order: all of them, or at least 131,072.
+/// A run's events, in order. A very long run retains only the latest ones, at least 131,072.
 #[derive(Clone, Debug, Default)]
 pub struct Trace {
     /// The events.
@@ -49,9 +49,9 @@ pub(crate) struct Act {
 /// Operations on one key, in an order in which a sequential store could have executed them.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Linearization {
-    /// Their numbers.
+    /// The operations' numbers.
     pub operations: Vec<usize>,
-    /// The value of the key after each of them, truncated if it is long.
+    /// The key's value after each operation, truncated if it is long.
     pub values: Vec<String>,
 }
 
@@ -59,7 +59,7 @@ pub struct Linearization {
 #[derive(Clone, Debug, Default)]
 pub struct Writer {
     trace: Trace,
-    /// The send event of each request, by call number.
+    /// The send event of each request, by call ID.
     requests: EventIndex,
     /// The receive event of each request, by delivery number.
     arrivals: EventIndex,
@@ -117,18 +117,18 @@ impl Trace {
         self.group_of(node).map_or(1, |group| group.first)
     }
 
-    /// The number, within its group, of the server on `node`.
+    /// The index of the server on `node` within its group.
     pub(crate) fn number_of(&self, node: usize) -> Option<usize> {
         node.checked_sub(self.first_peer(node))
     }
 
-    /// The nodes that a text mentions, in order.
+    /// The nodes that `text` mentions, in order.
     pub(crate) fn nodes_named_in(&self, text: &str) -> impl Iterator<Item = usize> {
         let words = text.split(|next: char| !next.is_alphanumeric());
         words.filter_map(|word| self.names.iter().position(|name| name == word))
     }
 
-    /// The group whose servers a text mentions, if there is exactly one.
+    /// The group whose servers `text` mentions, if there is exactly one.
     pub fn group_named_in(&self, text: &str) -> Option<Group> {
         let mut groups = self.nodes_named_in(text).filter_map(|node| self.group_of(node));
         groups.next().filter(|&first| groups.all(|group| group == first))
@@ -241,8 +241,8 @@ impl Writer {
         }
     }
 
-    /// Adds the fate of a message after it was sent. `delivery` is 0 for a request; for a reply, it is the delivery
-    /// being responded to. `deed` receives the index of the send event.
+    /// Adds the outcome of a sent message, such as receipt or loss. `delivery` is 0 for a request; for a reply, it is
+    /// the delivery being responded to. `deed` receives the index of the send event.
     pub fn fate(
         &mut self,
         at: Duration,
@@ -262,7 +262,7 @@ impl Writer {
         self.add(at, node, why, deed);
     }
 
-    /// Records the byte strings that identify the command of the latest operation of the client on `node`.
+    /// Records the byte strings that identify the latest command from the client on `node`.
     pub fn mark_operation(&mut self, node: usize, marks: Vec<Vec<u8>>) {
         let last = self.calls.get(node as u64).map(|place| &mut self.trace.events[place].deed);
         if let Some(EventKind::Called(call)) = last
@@ -305,7 +305,7 @@ impl Writer {
         }
     }
 
-    /// Records the first send or save by the thread of the stall with this number after it resumed.
+    /// Records the first send or save that a thread performed after the stall with this number.
     pub fn acted(&mut self, number: usize, at: Duration) {
         if let Some(Stall { thread, until, .. }) = self.stall(number) {
             let act = Act { thread: thread.clone(), until: *until, at };

@@ -1,6 +1,6 @@
 //! Parses one line of a history file as an EDN map.
 //!
-//! Only the subset of EDN found in such files is supported. Characters and the like are errors.
+//! Only the subset of EDN found in such files is supported. Other syntax, such as character literals, is rejected.
 //!
 //! An EDN library would be this crate's only dependency, and would slow down every first build of lab 3.
 

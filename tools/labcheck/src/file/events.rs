@@ -27,7 +27,7 @@ pub(super) struct FileHistory {
     /// The line number of each event, starting at 1.
     pub(super) lines: Vec<usize>,
     pub(super) object: Object,
-    /// The value that each compare-and-set expects. In the history, these are puts.
+    /// The value that each compare-and-set expects. The history records these operations as puts.
     pub(super) expected: BTreeMap<OpId, String>,
     /// Maps non-numeric register values to the numbers that represent them.
     words: BTreeMap<String, i64>,
@@ -82,7 +82,7 @@ struct Reader {
     /// The initial value of registers, and the registers initialised so far.
     first: Option<String>,
     started: BTreeSet<String>,
-    /// The open operation of each process.
+    /// The pending operation of each process.
     open: BTreeMap<u64, Open>,
     /// The kind of object, and the line that determined it.
     object: Option<(Object, usize)>,

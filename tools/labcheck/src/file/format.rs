@@ -14,11 +14,11 @@ const AFTER_LOGGER: [char; 4] = [' ', '\t', ':', '-'];
 
 /// Returns each event as an EDN map, with its line.
 ///
-/// If several events of a vector share a line, events are numbered instead of lines.
+/// If several events in a vector share a line, each event's position is returned instead of its line number.
 ///
 /// # Errors
 ///
-/// If the file is in no supported format, lists the formats along with the first line that does not match.
+/// If the format is not supported, the error lists the supported formats and the first line that does not match.
 pub(super) fn events(text: &str) -> Result<Vec<(usize, String)>, (usize, String)> {
     let lines = (1..).zip(text.lines().map(str::trim));
     // `#_` discards the event after it.
@@ -52,8 +52,8 @@ fn is_json(text: &str) -> bool {
     key.and_then(|key| key.split_once('"')).is_some_and(|(_, rest)| rest.trim_start().starts_with(':'))
 }
 
-/// Extracts the event from a log line: process, type, function and value, alone or after `jepsen.util` with the
-/// separator of any Jepsen release. Other lines are not events.
+/// Extracts the event from a log line: process, type, function and value, either alone or after `jepsen.util` and the
+/// separator used by any Jepsen release. Returns `None` for all other lines.
 fn in_log(line: &str) -> Option<String> {
     let event = match line.find("jepsen.") {
         Some(start) => {

@@ -39,10 +39,10 @@ pub struct FileReport {
 /// {:process 3, :type :ok, :f :get, :key "0", :value "x 9 0 y"}
 /// ```
 ///
-/// - `:process` is a non-negative integer. A process has one open operation at a time. Lines with a keyword
+/// - `:process` is a non-negative integer. A process has one pending operation at a time. Lines with a keyword
 ///   here, such as `:nemesis`, are skipped.
 /// - `:type` is `:invoke`, then `:ok`, `:fail` (it did not take effect) or `:info` (the outcome is unknown). Operations
-///   that are still open at the end count as `:info`.
+///   that are still pending at the end count as `:info`.
 /// - `:f` is `:get`, `:put` or `:append` for the keys of a store, which start out empty, or `:read`, `:write` or `:cas`
 ///   for registers, which start out as `nil`. A file contains one kind or the other.
 /// - `:key` is a string. Registers do not need one, and a completion event may omit it.

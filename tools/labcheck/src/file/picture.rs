@@ -18,7 +18,7 @@ pub struct FilePicture {
 /// An operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Drawn {
-    /// Its number.
+    /// The operation's ID.
     pub id: OpId,
     /// The process that invoked it.
     pub process: u64,

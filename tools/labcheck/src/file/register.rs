@@ -104,7 +104,7 @@ impl Source for Registers<'_> {
         Piece::Plain(self.quoted(value, usize::MAX))
     }
 
-    /// Numbers never need shortening.
+    /// Register values are never shortened.
     fn quoted(&self, value: &str, _: usize) -> String {
         if value.is_empty() { "nil" } else { value }.to_owned()
     }

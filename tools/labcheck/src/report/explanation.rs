@@ -336,7 +336,7 @@ fn old_epoch(proof: &Proof, source: &impl Source) -> Vec<String> {
     sentences
 }
 
-/// States that these operations, other than the put itself, are based on `put`.
+/// States that the given operations, other than `put` itself, belong to the epoch that `put` began.
 fn belong(source: &impl Source, ids: &[OpId], put: OpId) -> String {
     let mut others: Vec<OpId> = ids.iter().copied().filter(|id| *id != put).collect();
     others.sort_unstable();

@@ -23,7 +23,7 @@ pub(crate) struct Page<'a> {
     pub(crate) proof: &'a Proof,
     /// Describes the longest linearizable prefix, if it is known.
     pub(crate) prefix: Vec<String>,
-    /// Replaces the usual cause.
+    /// If set, replaces the usual cause in the report.
     pub(crate) background: Option<&'a Background>,
     /// The maximum number of columns.
     pub(crate) width: usize,
@@ -34,7 +34,7 @@ pub(crate) struct Page<'a> {
 pub struct Background {
     /// Additional observations, in full sentences.
     pub seen: String,
-    /// The likely cause, in full sentences. The first one follows a colon.
+    /// The likely cause, in full sentences. The first sentence is printed after a colon.
     pub cause: String,
 }
 
@@ -52,7 +52,7 @@ impl Page<'_> {
     /// Assembles the report.
     pub(crate) fn text(&self, source: &impl Source) -> String {
         let mut shown: Vec<Shown> = self.proof.mentioned().into_iter().map(|id| source.show(id)).collect();
-        // A search may leave too many operations to read. The latest ones show what went wrong.
+        // A search may return more operations than a reader can follow. The latest ones show what went wrong.
         let hidden = shown.len().saturating_sub(MOST_OPERATIONS);
         shown.drain(..hidden);
         let mut lines = self.title();

@@ -15,7 +15,7 @@ const LIMITS_PER_STATE: Limits = Limits { steps: 2_000, bytes: 64 << 20 };
 const SHOWN_STATES: usize = 5;
 const TRIED_STATES: usize = 60;
 
-/// Describes the prefix in up to two sentences, or in none if it takes too long to find. `label` names an event.
+/// Describes the prefix in up to two sentences; returns none if the search takes too long. `label` names an event.
 pub(super) fn sentences(
     history: &KvHistory,
     key: &KeyHistory<'_>,
@@ -87,7 +87,7 @@ fn could_return(history: &KvHistory, key: &KeyHistory<'_>, now: u32, state: &str
     kv::judge_key(history, &longer, LIMITS_PER_STATE).is_linearizable()
 }
 
-/// Guesses states: the values most recently read or put, alone or followed by one or two of the latest appends.
+/// Returns likely states: recently read or put values, alone or followed by one or two of the latest appends.
 fn likely_states(key: &KeyHistory<'_>) -> Vec<String> {
     let latest = |wanted: fn(&Op<'_>) -> bool, many: usize| {
         let mut ops: Vec<&Op<'_>> = key.ops.iter().filter(|op| wanted(op)).collect();

@@ -32,7 +32,7 @@ impl<'a> Tokens<'a> {
         if value.chars().count() + 2 <= room && quoted(value, room).chars().count() <= room {
             return quoted(value, room);
         }
-        // A value may be cut between two writes, or at its ends.
+        // A value may be cut only at a write boundary or at either end.
         let mut borders = vec![0];
         borders.extend(self.split(value).into_iter().map(|(_, end)| end));
         borders.push(value.len());

@@ -2,9 +2,9 @@
 //!
 //! Read `engine.rs` first.
 //!
-//! A read may depend on a write that starts its value: the put that is its prefix. Once all such writes are placed,
-//! the read is *anchored*. No later write can start its value, so it must stay reachable from every state until it is
-//! placed, however far ahead it is.
+//! A read may depend on a write that starts its value, that is, a put whose value is a prefix of the value read. Once
+//! all such writes are placed, the read is *anchored*. No later write can start its value, so the read must remain
+//! reachable from every state until it is placed, however far ahead it is.
 
 use super::model::Model;
 use super::states::States;
@@ -15,7 +15,7 @@ pub(super) struct Anchors {
     /// For each class of reads, the number of remaining writes that may start its value, and the number of remaining
     /// reads.
     left: Vec<(u32, u32)>,
-    /// The classes of anchored reads, which the current state must lead to.
+    /// The classes of anchored reads, which must be reachable from the current state.
     pub(super) anchored: Vec<u32>,
     /// The index of each class in `anchored`.
     place: Vec<u32>,

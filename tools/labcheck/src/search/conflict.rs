@@ -1,4 +1,4 @@
-//! Finds the operations that conflict with a state sequence that explains the kept operations.
+//! Finds the operations that conflict with the state sequence found for the kept operations.
 //!
 //! Read `shrink.rs` first. A sequence from `sweep.rs` starts at the first kept operation. Earlier states are taken
 //! from a linearization of the longest linearizable prefix.
@@ -10,7 +10,7 @@ use super::sweep::{ANYTHING, Cause, Moment, Span, Sweep};
 
 /// A linearization of the history up to just before an operation's response.
 pub(super) struct Prefix {
-    /// The event of that response.
+    /// The event number of that response.
     end: u32,
     steps: Vec<Step>,
 }
@@ -26,7 +26,7 @@ struct Step {
 }
 
 impl Prefix {
-    /// Replays a linearization. It ends just before `last` responds.
+    /// Replays a linearization that ends just before the response of `last`.
     pub(super) fn new<M: Model>(sweep: &mut Sweep<'_, M>, last: usize, order: Vec<usize>) -> Prefix {
         let (mut state, mut since) = (0, 0);
         let steps = order.into_iter().map(|op| {
@@ -52,8 +52,8 @@ impl Prefix {
             let mut known: Vec<Moment> =
                 way.iter().copied().filter(|moment| moment.state != ANYTHING).collect();
             let cut = self.join(sweep, &mut known, kept, limit);
-            // An operation that takes effect in `way` cannot also have done so earlier. Without it, earlier
-            // operations may no longer fit.
+            // An operation that takes effect in `way` cannot also take effect in the prefix. Removing it from the
+            // prefix may invalidate other steps.
             let mut needs_kept = false;
             let mut first = cut;
             for (at, step) in self.steps[..cut].iter().enumerate() {
@@ -109,7 +109,7 @@ impl Prefix {
         if let Some(at) = cut.checked_sub(1) {
             joint = Moment { from: steps[at].since, state: steps[at].state, ..joint };
         }
-        // A write that overwrites the whole state may also lead there.
+        // A write that overwrites the whole state may also produce a suitable state for the join.
         for op in 0..sweep.spans.len() {
             let Span { class, invocation, response, always_succeeds, .. } = sweep.spans[op];
             let time = response.min(until);
@@ -198,7 +198,7 @@ fn agrees<M: Model>(sweep: &mut Sweep<'_, M>, known: &[Moment], op: usize) -> bo
             return false;
         }
         let after = sweep.after(moment.state, op);
-        // It may also have produced the next state, or been overwritten by it immediately.
+        // The operation may also have produced the next state, or been overwritten immediately by that state's write.
         let is_change = next.is_some_and(|next| {
             let is_replaced = match next.cause {
                 Cause::Start => false,

@@ -7,24 +7,24 @@
 //! and C. Gong (1993), with G. Lowe's cache (*Testing for Linearizability*, 2017): once a set of operations has led
 //! to some state, it need not be tried again in another order. This implementation adds these optimisations:
 //!
-//! - States are interned, and a set of operations is represented by the XOR of one random 128-bit word per operation,
+//! - States are interned, and a set of operations is represented by the XOR of one random 128-bit key per operation,
 //!   so the cost of a step does not grow with the history. A verdict could be wrong only if two sets collided.
-//! - A read that matches the state is placed immediately and stays placed. It changes nothing, so any linearization
-//!   that places it later remains valid with it here.
+//! - A read that matches the state is placed immediately, with no alternative tried. It changes nothing, so any
+//!   linearization that places it later remains valid if the read is moved here.
 //! - Among operations with the same input and output, the one that completes first is placed first. They are
 //!   interchangeable in any linearization.
-//! - An open operation that would change nothing is not placed. Each cached state records the open operations
+//! - A pending operation that would change nothing is not placed. Each cached state records the pending operations
 //!   consumed to reach it, and a path that reaches the same state after consuming more of them is pruned.
 //! - Writes that always succeed, such as puts, can be *dropped* when their response is due: placed just before an
 //!   earlier write that overwrote the whole state, where no read could observe them. The search therefore never
 //!   permutes unobserved writes, and places a write only if it is due or something may depend on it.
-//! - A state is pruned if one of the next operations to complete can follow neither from it nor from a remaining
-//!   write. The same applies if an operation is invoked only after another one that needs such a write, and no such
-//!   write is left for it.
+//! - A state is pruned if one of the next operations to complete is reachable neither from that state nor from a
+//!   remaining write. It is also pruned if an operation is invoked after the state must have been overwritten, and no
+//!   remaining write can start the value that the operation needs.
 //! - A search that reaches a dead end restarts with a longer lookahead. A search that proves hard restarts with
 //!   *anchors* (`anchors.rs`): reads that must be reachable from the current state, however far ahead they are.
 //! - The operation that completes first is tried first, followed by the operations that enable it.
-//! - The search ends once all completed operations are placed. Open operations need not have taken effect.
+//! - The search ends once all completed operations are placed. Pending operations need not have taken effect.
 
 use super::anchors::Anchors;
 use super::lookahead::Lookahead;
@@ -65,7 +65,7 @@ pub(super) struct Search<'a, M: Model> {
     trail: Vec<u32>,
     /// The same operations as a set.
     placed: OpSet,
-    /// Writes that were invoked before this entry of the timeline may be dropped.
+    /// Writes that were invoked before this timeline entry may be dropped.
     covered: u32,
     /// The number of complete operations that are not placed. At 0, the trail is a linearization.
     missing: usize,
@@ -87,7 +87,7 @@ struct Frame {
     state: u32,
     /// The length of the trail before the operations that led here were placed.
     trail: usize,
-    /// The start of its choices, which end where the next frame's begin.
+    /// The index of the frame's first choice. Its choices end where the next frame's begin.
     choices: usize,
     next: usize,
     /// The operation that completes first.
@@ -108,15 +108,15 @@ enum Choice {
 /// Marks a dropped operation in the trail.
 const DROPPED: u32 = 1 << 31;
 
-/// The number of upcoming responses that a state is tested against, before and after the search reaches its first dead
-/// end. Many histories have none, and looking far ahead would take most of the time.
+/// The number of upcoming responses that a state is tested against, before and after the search reaches its first
+/// dead end. Many histories have no dead end, and for them a long lookahead would dominate the running time.
 const LOOK_AHEAD: usize = 2;
 const LOOK_FAR_AHEAD: usize = 16;
 
 /// The number of steps after which a search is hard enough for [`Anchors`] to pay off.
 const HARD: u64 = 1_000;
 
-/// Salts for the random words.
+/// Salts for the random Zobrist keys.
 const STATE: u64 = 2;
 const DROPPABLE: u64 = 3;
 
@@ -189,8 +189,8 @@ impl<'a, M: Model> Search<'a, M> {
 
     /// Returns the linearization, once it is found.
     pub(super) fn linearization(&self) -> Vec<u32> {
-        // Each dropped write belongs before the last overwriting write. In reverse order, it is encountered before
-        // that write.
+        // Each dropped write belongs before the preceding overwriting write. Walking the trail in reverse reaches the
+        // dropped write first.
         let (mut order, mut dropped) = (Vec::with_capacity(self.trail.len()), Vec::new());
         for &op in self.trail.iter().rev() {
             if op & DROPPED != 0 {
@@ -206,8 +206,8 @@ impl<'a, M: Model> Search<'a, M> {
         order
     }
 
-    /// After the search has ruled out every linearization, returns the operation whose response rules them out, or a
-    /// slightly later one.
+    /// Returns the operation whose response rules out every linearization, or a slightly later one. Call this only
+    /// after the search has failed.
     pub(super) fn blocker(&self) -> usize {
         self.blocker.unwrap_or_default() as usize
     }
@@ -235,7 +235,7 @@ impl<'a, M: Model> Search<'a, M> {
             return;
         }
         let Some(mut next) = self.states.step(state, class) else { return };
-        // An open write that changes nothing can still allow others to be dropped.
+        // A pending write that changes nothing can still allow others to be dropped.
         let covers = replaces && self.covered < self.timeline.deadline(urgent);
         if next == state && self.is_open(op) && !covers {
             return;
@@ -330,7 +330,8 @@ impl<'a, M: Model> Search<'a, M> {
                 droppable = self.timeline.invocation(event.op() as u32);
             }
             if self.states.is_read(class) && self.states.step(state, class).is_some() {
-                // The next entry may be its response, which leaves the timeline with it.
+                // The next entry may be this read's response, which is removed from the timeline along with its
+                // invocation.
                 self.place(event.op() as u32);
                 if entry != 0 && self.timeline.after(entry).0 == Event::response(event.op()) {
                     entry = self.timeline.after(entry).1;
@@ -348,12 +349,12 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     /// Collects the operations that may come next, most promising first. Returns the operation that completes first,
-    /// or `None` if one that completes soon is no longer reachable.
+    /// or `None` if an operation within the lookahead is no longer reachable.
     fn find_choices(&mut self, state: u32) -> Option<u32> {
         let first = self.choices.len();
         self.ahead.begin();
         let (mut most_urgent, mut responses, mut entry) = (None, 0, self.timeline.first());
-        // True once a write must have overwritten the state before the next invocation.
+        // True once it is certain that a write overwrites the state before the next invocation.
         let mut is_overwritten = false;
         while entry != 0 && responses < self.look_ahead {
             let (event, next) = self.timeline.after(entry);

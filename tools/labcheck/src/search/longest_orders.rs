@@ -36,7 +36,7 @@ pub(crate) fn longest_orders<M: Model>(
     let words = history.len().div_ceil(64);
     let mut placed = vec![0_u64; words];
     let mut tried = HashSet::new();
-    // The operations placed so far, each with the state before it and the entry of its invocation.
+    // The operations placed so far, each with the preceding state and its invocation's timeline entry.
     let mut stack: Vec<(u32, M::State, u32)> = Vec::new();
     let mut found = Found::new(history.len());
     let (mut state, mut entry, mut steps) = (model.initial(), timeline.first(), 0);

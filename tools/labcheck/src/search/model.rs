@@ -73,10 +73,10 @@ pub trait Model {
         false
     }
 
-    /// Returns the state after an operation if it is independent of the previous state. For a register, that is the
-    /// value written or read.
+    /// Returns the state after an operation if that state is independent of the previous one. For a register, this is
+    /// the value written or read.
     ///
-    /// Without it, the proof that a history is illegal may contain more operations than necessary.
+    /// Without this method, the proof that a history is illegal may contain more operations than necessary.
     fn state_after(&self, input: &Self::Input, output: Option<&Self::Output>) -> Option<Self::State> {
         let _ = (input, output);
         None
@@ -132,7 +132,7 @@ pub trait Model {
     }
 
     /// Returns true if an operation for which [`may_start`](Model::may_start) holds replaces the state completely, so
-    /// that an operation that needs a different start can no longer follow.
+    /// that operations that depend on the previous state can no longer follow.
     fn writes_overwrite(&self) -> bool {
         false
     }

@@ -24,7 +24,7 @@ pub enum RegisterInput {
     Read,
     /// Replaces the value.
     Write(i64),
-    /// Replaces the first value with the second if the register holds the first. If it held a different one, the
+    /// A compare-and-set with the expected value and the new value. If the register held a different value, the
     /// operation failed and does not belong in the history.
     Cas(i64, i64),
 }
@@ -89,7 +89,7 @@ impl<'a> Model for KvModel<'a> {
         *input != KvInput::Get
     }
 
-    /// Chains appends together until they reach the end of the value.
+    /// Checks whether a sequence of appends can produce the rest of the value.
     fn may_build(
         &self,
         state: Option<&Box<str>>,

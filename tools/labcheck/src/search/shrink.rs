@@ -26,7 +26,8 @@ use super::sweep::{MOST_KEPT, Outcome, Sweep};
 /// Proofs of up to this many operations have minimum size. Larger proofs merely contain no redundant operation.
 const MOST_OF_FEW: usize = 5;
 
-/// The maximum number of sets considered in the search for a minimum proof, and of operations tried per conflict.
+/// The maximum number of sets considered for a minimum proof, and the maximum number of operations tried per
+/// conflict.
 const SETS: u64 = 5_000;
 const CHOICES: usize = 64;
 
@@ -34,7 +35,7 @@ const CHOICES: usize = 64;
 const ONE_CHECK: u64 = 20_000;
 
 /// Returns the indices of contradictory operations, ascending. `ops` must already be non-linearizable at the response
-/// of `last`. The search takes approximately `steps` steps.
+/// of `last`. `steps` is the approximate step budget.
 pub(super) fn find<M: Model>(model: &M, ops: &[SearchOp<'_, M>], last: usize, steps: u64) -> Vec<usize> {
     let (last, order) = longest_prefix(model, ops, last, steps);
     let mut sweep = Sweep::new(model, ops);

@@ -10,7 +10,7 @@ use crate::hash::FastMap;
 /// The input and output of an operation. Operations with equal input and output form a class.
 pub(super) type Exchange<'a, M> = (&'a <M as Model>::Input, Option<&'a <M as Model>::Output>);
 
-/// The states and classes of a search, by number.
+/// A search's states and operation classes, indexed by ID.
 pub(super) struct States<'a, M: Model> {
     model: &'a M,
     classes: Vec<Class<'a, M>>,
@@ -37,11 +37,12 @@ struct Class<'a, M: Model> {
 
 const IMPOSSIBLE: u32 = u32::MAX;
 
-/// Represents all states that no read can follow, if writes always succeed. Only an overwriting write can leave it.
+/// Represents all states that no read can follow, if writes always succeed. Only an overwrite leads out of this
+/// state.
 pub(super) const DEAD_END: u32 = u32::MAX - 1;
 
 impl<'a, M: Model> States<'a, M> {
-    /// The initial state is number 0.
+    /// Creates the table. The initial state has ID 0.
     pub(super) fn new(model: &'a M) -> States<'a, M> {
         let mut states = States {
             model,
@@ -110,7 +111,7 @@ impl<'a, M: Model> States<'a, M> {
         self.classes[class as usize].always_succeeds
     }
 
-    /// Returns true if every state allows the writes of this class, and they replace it completely.
+    /// Returns true if the writes of this class are valid in every state and replace the state completely.
     pub(super) fn replaces(&self, class: u32) -> bool {
         self.always_succeeds(class) && self.after(class).is_some()
     }

@@ -28,7 +28,7 @@ pub(super) struct Sweep<'a, M: Model> {
     pub(super) steps: u64,
 }
 
-/// An operation, with the numbers of its events.
+/// An operation, with the event numbers of its invocation and response.
 pub(super) struct Span {
     pub(super) class: u32,
     pub(super) is_read: bool,
@@ -49,7 +49,7 @@ pub(super) enum Outcome {
     TooHard,
 }
 
-/// From event number `from` on, the object is in `state`, a number or [`ANYTHING`].
+/// From event number `from` on, the object is in `state`, which is a state ID or [`ANYTHING`].
 #[derive(Clone, Copy)]
 pub(super) struct Moment {
     pub(super) from: u32,
@@ -89,11 +89,11 @@ struct Config {
 /// The state of one walk along the events.
 struct Walk<'k> {
     kept: &'k [usize],
-    /// A bitmask of the kept operations that are open.
+    /// A bitmask of the kept operations that are pending.
     open: u32,
     /// The kept operations that never complete.
     endless: u32,
-    /// The number of open free writes per class, and the classes with a non-zero count.
+    /// The number of pending free writes per class, and the classes with a non-zero count.
     free: FastMap<u32, u32>,
     free_classes: Vec<u32>,
     configs: Vec<Config>,
@@ -101,7 +101,7 @@ struct Walk<'k> {
     alive: Vec<u32>,
     met: FastMap<u64, ()>,
     now: u32,
-    /// The number of steps at which it gives up.
+    /// The step count at which the walk gives up.
     limit: u64,
 }
 
@@ -166,7 +166,7 @@ impl<'a, M: Model> Sweep<'a, M> {
         Outcome::Possible(walk.way_to(walk.alive[0]))
     }
 
-    /// Returns the state after an operation, if it can take effect in this one.
+    /// Returns the state after an operation, or `None` if the operation cannot take effect in `state`.
     pub(super) fn after(&mut self, state: u32, op: usize) -> Option<u32> {
         let class = self.spans[op].class;
         if state == ANYTHING {
@@ -277,7 +277,7 @@ impl<'a, M: Model> Sweep<'a, M> {
         }
         let key = |placed: u32| u64::from(placed) << 32 | u64::from(state);
         let is_new = walk.met.insert(key(placed), ()).is_none();
-        // A configuration is dominated by one that has the same state and more writes to spare.
+        // A configuration is dominated by one that has the same state and more unused writes.
         let spare = (0..walk.kept.len()).filter(|bit| placed & walk.endless & 1 << bit != 0);
         let is_worse = spare.map(|bit| key(placed & !(1 << bit))).any(|key| walk.met.contains_key(&key));
         if is_new && !is_worse {
@@ -288,7 +288,7 @@ impl<'a, M: Model> Sweep<'a, M> {
 }
 
 impl Walk<'_> {
-    /// Records that a free write was invoked. Returns true if no other write of its class is open.
+    /// Records that a free write was invoked. Returns true if no other write of its class is pending.
     fn open_free(&mut self, class: u32) -> bool {
         let open = self.free.entry(class).or_default();
         *open += 1;

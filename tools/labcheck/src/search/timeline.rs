@@ -40,13 +40,13 @@ impl Timeline {
         self.links[0].next
     }
 
-    /// Returns the event at an entry other than 0, and the next entry.
+    /// Returns the event at `entry`, which must not be 0, and the next entry.
     pub(super) fn after(&self, entry: u32) -> (Event, u32) {
         let Link { next, event, .. } = self.links[entry as usize];
         (event, next)
     }
 
-    /// Ranks operations by their responses: later ones rank higher, and operations without one rank highest.
+    /// Ranks an operation by its response time. Later responses rank higher, and a missing response ranks highest.
     pub(super) fn deadline(&self, op: u32) -> u32 {
         match self.entries[op as usize][1] {
             0 => u32::MAX,

@@ -2,7 +2,7 @@
 //!
 //! Read `engine.rs` first.
 
-/// An open-addressed set of 128-bit keys, each with the open operations spent to reach it. The keys are already
+/// An open-addressed set of 128-bit keys, each with the pending operations consumed to reach it. The keys are already
 /// random, so they need no hashing.
 pub(super) struct KeySet {
     /// The length is a power of two. Key 0 marks an empty slot.
@@ -12,20 +12,20 @@ pub(super) struct KeySet {
 
 /// A set of operations, represented as a key and a `spent` mask for a [`KeySet`].
 pub(super) struct OpSet {
-    /// The XOR of its operations' words, excluding those in `spent`.
+    /// The XOR of the members' Zobrist keys, excluding the members in `spent`.
     pub(super) key: u128,
-    /// A bit for each open operation in it.
+    /// One bit for each pending operation in the set.
     pub(super) spent: u128,
-    /// The random word of each operation.
+    /// Each operation's random key, for Zobrist hashing.
     words: Vec<u128>,
-    /// The bit of each open operation. If there are too many, the earliest get no bit.
+    /// Each pending operation's bit in `spent`. If there are more than 128, the earliest ones have no bit.
     bits: Vec<u128>,
 }
 
-/// The salt of the operations' random words.
+/// The salt for the operations' Zobrist keys.
 const OPERATION: u64 = 1;
 
-/// Returns the random word for `index`. Each `salt` has its own words.
+/// Returns the pseudorandom key for `index`. Each `salt` yields a different sequence of keys.
 pub(super) fn random_word(salt: u64, index: u64) -> u128 {
     let seed = salt.wrapping_mul(0xd6e8_feb8_6659_fd93).wrapping_add(index.wrapping_mul(2));
     u128::from(mix(seed)) << 64 | u128::from(mix(seed.wrapping_add(1)))
@@ -53,8 +53,8 @@ impl KeySet {
         KeySet { slots: vec![(0, 0); 256], filled: 0 }
     }
 
-    /// Inserts a key with a bitmask of spent operations. Returns true unless the key was already seen with a subset
-    /// of those operations spent.
+    /// Inserts a key with a bitmask of consumed operations. Returns false if the key was already inserted with a
+    /// subset of those operations.
     pub(super) fn insert(&mut self, key: u128, spent: u128) -> bool {
         // 0 marks an empty slot, so the key 0 is stored as 1.
         let key = key.max(1);
@@ -106,7 +106,7 @@ fn mix(seed: u64) -> u64 {
     word ^ word >> 31
 }
 
-/// Assigns a bit to each of the last 128 open operations.
+/// Assigns a bit to each of the last 128 pending operations.
 fn bits(are_open: impl DoubleEndedIterator<Item = bool>) -> Vec<u128> {
     let mut next = 1;
     let bit = |is_open| {

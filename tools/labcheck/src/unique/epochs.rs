@@ -10,13 +10,13 @@ use crate::proof::Proof;
 /// A sentinel for no epoch or no operation.
 pub(super) const NONE: u32 = u32::MAX;
 
-/// The position of an operation: its epoch, and its rank there.
+/// An operation's position: its epoch, and its rank within that epoch.
 #[derive(Clone, Copy)]
 pub(super) struct Position {
-    /// The number of an epoch, or of the cluster of a single unobserved write; [`NONE`] if the operation belongs to
-    /// neither.
+    /// The index of its epoch, or of its own cluster if it is an unobserved write; [`NONE`] if the operation belongs
+    /// to neither.
     pub(super) cluster: u32,
-    /// Write number `p` of an epoch has rank `2p`. A get whose value ends with that write has `2p + 1`.
+    /// An epoch's write number `p` has rank `2p`. A get whose value ends with that write has rank `2p + 1`.
     pub(super) rank: u32,
 }
 
@@ -108,8 +108,8 @@ impl<'a> Reading<'a> {
         Ok(epoch)
     }
 
-    /// Counts the writes in its epoch that a get observed, extending the chain if it observed more than any earlier
-    /// get.
+    /// Counts the epoch's writes that a get observed, and extends the chain if the get observed more than any earlier
+    /// one.
     fn place(&mut self, get: usize, number: usize) -> Result<usize, Proof> {
         let text = self.ops[get].value;
         let epoch = &self.epochs[number];
@@ -215,7 +215,7 @@ impl<'a> Epoch<'a> {
         self.writes.len()
     }
 
-    /// Returns true if `text` starts with the epoch's first write, in which case it cannot start with any other.
+    /// Returns true if `text` starts with the epoch's first write, in which case it cannot belong to any other epoch.
     fn begins(&self, text: &str) -> bool {
         self.ends.first().is_some_and(|&end| text.as_bytes().starts_with(&self.chain.as_bytes()[..end]))
     }

@@ -14,8 +14,8 @@
 //!    agree, it returns a linearization.
 //! 4. `../certify.rs` replays the linearization.
 //!
-//! If only some values are unique, `partial.rs` checks whether those contradict each other. If they do not, there is no
-//! verdict.
+//! If only some values are unique, `partial.rs` checks whether those contradict each other. If they do not, there is
+//! no verdict.
 //!
 //! The proof that a history is illegal consists of the operations that contradict each other. A check takes O(n log n)
 //! steps for `n` operations and reads every byte a few times, regardless of concurrency.

@@ -105,9 +105,9 @@ fn in_order_of_first_response(clusters: &[Cluster]) -> Vec<u32> {
 
 /// Finds two clusters that must each come before the other.
 ///
-/// Any cycle implies a cycle of length two. Take the cluster `a` of a cycle whose first response is the earliest, the
-/// cluster `b` before it, and the cluster `c` before `b`. `a` responded before `c` did, and `c` before the last
-/// invocation of `b`: so `a` must come before `b`, and `b` before `a`.
+/// Any cycle implies a cycle of length two. Let `a` be the cycle's cluster with the earliest first response, `b` its
+/// predecessor, and `c` the predecessor of `b`. `a` responded before `c` did, and `c` responded before the last
+/// invocation in `b`. So `a` must come before `b`, and `b` before `a`.
 fn find_cycle(clusters: &[Cluster], by_response: &[u32]) -> Option<(u32, u32)> {
     // For each prefix of `by_response`, the cluster whose last invocation is the latest.
     let mut latest: Vec<u32> = Vec::with_capacity(by_response.len());
@@ -137,9 +137,9 @@ fn find_cycle(clusters: &[Cluster], by_response: &[u32]) -> Option<(u32, u32)> {
 /// Sorts all operations that belong to a cluster: by cluster, then by rank, then by invocation.
 ///
 /// Clusters are sorted by their first response or their last invocation, whichever is earlier. If `a` must
-/// come before `b`, but not `b` before `a`, then the first response of `a` precedes the last invocation of
-/// `b`, and the last invocation of `a` precedes the first response of `b`: whichever is earlier in `b`, `a`
-/// sorts first.
+/// come before `b`, but not `b` before `a`, then `a`'s first response precedes `b`'s last invocation, and
+/// `a`'s last invocation precedes `b`'s first response. So `a` sorts first, whichever of those two events
+/// is `b`'s sort key.
 fn emit(ops: &[Op<'_>], reading: &Reading<'_>, clusters: &[Cluster], mut order: Vec<u32>) -> Vec<u32> {
     order.sort_by_key(|&number| {
         let cluster = &clusters[number as usize];
@@ -215,7 +215,7 @@ fn explain_cycle(
     let span = clusters[epoch as usize];
     let longest = reading.epochs[epoch as usize].longest;
     let optional = |op: u32| (op != NONE).then(|| reading.id(op));
-    // The initial epoch needs no operation to begin.
+    // The initial epoch begins implicitly, without an operation.
     let begun = if epoch == 0 { None } else { optional(span.first) };
     if write >= epochs {
         let unseen = clusters[write as usize].last;
@@ -257,7 +257,7 @@ fn explain_epochs(
         .into_iter()
         .filter(|(_, claimed)| claimed.iter().any(needs_proof))
         .map(|(epoch, _)| reading.id(reading.epochs[epoch as usize].longest));
-    // First the old epoch, then the newer one, then the old one again.
+    // Check whether the operations alternate: the old epoch, then the newer one, then the old one again.
     let in_turns = is_late || op(newer).response < op(old.last).invocation;
     Proof::OldEpoch {
         earlier,

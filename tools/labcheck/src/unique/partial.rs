@@ -1,4 +1,4 @@
-//! Refutes a history with repeated values when its unique values suffice.
+//! Refutes a history with repeated values if its unique values alone are contradictory.
 //!
 //! Read `mod.rs`, `epochs.rs` and `order.rs` first: this file performs the subset of their checks that still applies.
 //!
@@ -32,11 +32,11 @@ struct Epoch {
     longest: Option<u32>,
 }
 
-/// The position of an operation, if it is known: its epoch, and its rank there. Write number `p` has rank `2p + 2`, and
-/// a get that observed `n` writes has `2n + 1`.
+/// An operation's position, if known: its epoch, and its rank within that epoch. Write number `p` has rank `2p + 2`,
+/// and a get that observed `n` writes has rank `2n + 1`.
 type Position = Option<(usize, u32)>;
 
-/// Proves the history of a key illegal, if the values that were written only once are enough for that.
+/// Tries to prove a key's history illegal using only the values that were written once.
 pub(super) fn refute(key: &KeyHistory<'_>) -> Option<Proof> {
     let texts = Texts::new(&key.ops)?;
     let mut epochs = vec![Epoch::default()];
@@ -128,8 +128,8 @@ impl<'a> Texts<'a> {
         Ok(shown)
     }
 
-    /// Refutes a get on its own, if possible. `times` is scratch space with one counter per string, all zero before
-    /// and after.
+    /// Tries to refute a get from its value alone. `times` is scratch space with one counter per string; all counters
+    /// are zero on entry and on return.
     fn refute(&self, ops: &[Op<'_>], get: &Op<'_>, shown: &[usize], times: &mut [usize]) -> Option<Proof> {
         // A value that starts with a put cannot contain a write that completed before that put was invoked.
         let begun_by = shown.first().map(|&first| &self.0[first]).filter(|text| text.appends == 0);
@@ -190,7 +190,7 @@ impl Text<'_> {
         let may_be_shown =
             |write: &&Op<'_>| !get.precedes(write) && begun_by.is_none_or(|put| !write.precedes(put));
         let writes = self.writes.iter().map(|&write| &ops[write as usize]).filter(may_be_shown);
-        // If none could, another proof is more informative.
+        // If no write could have contributed, another proof is more informative.
         if !(1..times).contains(&writes.clone().count()) {
             return None;
         }

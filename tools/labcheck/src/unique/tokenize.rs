@@ -14,7 +14,7 @@ pub(super) struct Tokenizer<'a> {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Token<'a> {
-    /// The first bytes as a number, which decides most comparisons without reading the text.
+    /// The first bytes packed into an integer, which decides most comparisons without reading the text.
     head: u64,
     text: &'a str,
     op: u32,

@@ -294,9 +294,9 @@ fn a_witness_of_another_history_does_not_panic() {
 #[test]
 fn injected_faults_are_named() {
     use Anomaly::{Disagreement, DuplicateAppend, FutureRead, Interleaved, LostWrite, StaleRead};
-    // A value that is read too early may never be written, or only after others. Writes in the wrong order may
-    // contradict real time, or begin with the wrong put. If nothing was written after a lost write, the next read looks
-    // stale.
+    // A value that is read too early may never be written, or be written only after other values. Reordered writes
+    // may contradict real time, or begin with the wrong put. If nothing was written after a lost write, the next read
+    // looks stale.
     const OTHERS: &[Anomaly] = &[
         Anomaly::NeverWritten,
         Anomaly::PutInside,

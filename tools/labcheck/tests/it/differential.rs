@@ -146,7 +146,7 @@ fn assert_witness_is_enough(history: &KvHistory, witness: &KvWitness, seed: u64)
     let range = match witness.anomaly {
         Anomaly::NeverWritten => 1..=1,
         Anomaly::NoOrder | Anomaly::StaleRead => 1..=9,
-        // It includes every write of the value.
+        // The witness includes every write of the value.
         Anomaly::DuplicateAppend => 2..=9,
         Anomaly::Interleaved => 2..=6,
         _ => 2..=4,
@@ -224,7 +224,7 @@ fn register_history(rng: &mut Rng) -> Vec<RegisterOperation> {
             RegisterInput::Read => output = value,
             RegisterInput::Write(new) => value = Some(new),
             RegisterInput::Cas(old, new) if value == Some(old) => value = Some(new),
-            // It failed and does not belong in the history. A faulty register may claim that it succeeded.
+            // The compare-and-set failed, so it is omitted from the history. A faulty register may report success.
             RegisterInput::Cas(..) if !is_faulty || !rng.one_in(4) => continue,
             RegisterInput::Cas(..) => {}
         }

@@ -21,8 +21,8 @@ enum Request {
     Swap(String, String),
 }
 
-/// Runs a store with one key. A faulty store executes some swaps twice or against a stale value. Returns the history
-/// and the IDs of its operations.
+/// Simulates a store with one key. A faulty store executes some swaps twice or against a stale value. Returns the
+/// history and the IDs of its operations.
 fn run(rng: &mut Rng) -> (KvHistory, Vec<OpId>) {
     let (is_faulty, has_appends) = (!rng.one_in(3), rng.one_in(3));
     let (clients, operations) = (1 + rng.below(4), 3 + rng.below(7));

@@ -153,7 +153,7 @@ pub(super) fn parse(text: &str) -> Result<Catalog, CatalogError> {
     Ok(catalog)
 }
 
-/// The labs of the file, each of which may build on an earlier one.
+/// Converts the file's lab entries. Each lab may build on an earlier one.
 fn labs(text: &str, entries: Vec<LabEntry>) -> Result<Vec<Lab>, CatalogError> {
     let mut labs: Vec<Lab> = Vec::new();
     for entry in entries {
@@ -206,7 +206,7 @@ impl TestEntry {
     }
 }
 
-/// An error in a test that the TOML parser cannot detect. `catalog` contains the preceding tests.
+/// Checks a test for errors that the TOML parser cannot detect. `catalog` contains the preceding tests.
 fn mistake_in(test: &Test, catalog: &Catalog) -> Option<String> {
     let is_of_name = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '_';
     let name = test.function();
@@ -225,7 +225,7 @@ fn mistake_in(test: &Test, catalog: &Catalog) -> Option<String> {
     }
 }
 
-/// The first task of a stage that has no test, although a later task has one.
+/// The stage's first task that has no test but is followed by a task that has one.
 fn task_without_test(catalog: &Catalog, stage: &str) -> Option<u32> {
     let tasks: BTreeSet<u32> = catalog.tests_of(stage).filter_map(|test| test.task).collect();
     (1..).zip(&tasks).find(|(expected, task)| expected != *task).map(|(expected, _)| expected)

@@ -1,9 +1,9 @@
-//! Defaults for the catalogues of earlier releases, which omit settings that were then built into the kit.
+//! Defaults for catalogues from earlier releases, which omit settings that used to be built into the kit.
 
 use super::lab::Lab;
 use super::stage::{Requirement, Scope};
 
-/// The labs of a catalogue that lists none.
+/// The default labs, for a catalogue that lists none.
 pub(super) fn labs() -> Vec<Lab> {
     let lab = |id: &str, title: &str, package: &str, modules: &[&str], builds_on: Option<&str>| Lab {
         id: id.into(),
@@ -28,7 +28,7 @@ pub(super) fn scope(stage: &str) -> Option<Scope> {
     }
 }
 
-/// The requirements of a stage that lists none.
+/// The default requirements, for a stage that lists none.
 pub(super) fn requires(stage: &str) -> Vec<Requirement> {
     let read_index = |package: &str, file: &str, todo: &str| Requirement {
         flag: format!("{package}::HAS_READ_INDEX"),

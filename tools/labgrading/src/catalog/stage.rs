@@ -11,9 +11,9 @@ pub struct Stage {
     pub id: String,
     /// Its title.
     pub title: String,
-    /// Its chapter of the handouts, relative to the kit.
+    /// Its handout chapter, as a path relative to the kit.
     pub chapter: String,
-    /// The student's file to start in, relative to the kit.
+    /// The file in which the student starts, relative to the kit.
     pub file: String,
     /// The binary that contains its tests.
     pub binary: String,
@@ -24,7 +24,7 @@ pub struct Stage {
     pub is_further: bool,
     /// How much of Raft its tests may check.
     pub scope: Scope,
-    /// Code without which the stage is reported as not started.
+    /// Code that must exist; otherwise the stage is reported as not started.
     pub requires: Vec<Requirement>,
 }
 
@@ -52,7 +52,7 @@ pub enum Scope {
     Service,
 }
 
-/// Code that a stage requires, but whose absence no `todo!` reveals, such as a method with a default body.
+/// Code that a stage requires but that has no `todo!` placeholder, such as a method with a default body.
 #[derive(Clone, Debug, Deserialize, PartialEq, Eq)]
 #[serde(deny_unknown_fields)]
 pub struct Requirement {

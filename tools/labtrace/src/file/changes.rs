@@ -45,7 +45,7 @@ enum Part {
     Log,
 }
 
-/// The rule from the paper that explains a change, as a number in a trace file. The viewer has a sentence for each.
+/// The rule from the paper that explains a change, as a number in a trace file. The viewer describes each rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 enum Rule {
@@ -83,7 +83,7 @@ impl Changes {
         let mut changes = Changes::default();
         let mut now = trace.earlier.clone();
         let mut last = 0;
-        // A trace whose oldest events were dropped still has the servers' state at its start.
+        // A trace whose oldest events were dropped still records the servers' state before its first event.
         for node in 1..=trace.servers {
             if let Some(state) = trace.earlier.get(node) {
                 let new = brief(Some(state));
@@ -112,7 +112,7 @@ impl Changes {
                 changes.add_log(distance, event.node, first, terms, rule(Part::Log));
             }
             if changes.event.len() > count {
-                // All but the first change of an event have distance 0.
+                // Every change after an event's first has a delta of 0.
                 changes.event[count + 1..].fill(0);
                 last = place;
             }
@@ -215,7 +215,7 @@ fn brief(state: Option<&ServerState>) -> (Known, Index) {
     state.map_or_else(|| (ServerState::default().known, 0), |state| (state.known, state.log.covered))
 }
 
-/// `me` is the number of the server in its group.
+/// `me` is the server's index within its group.
 fn rule_of(what: Part, event: &Event, me: Option<usize>, before: &Known, after: &Known) -> Rule {
     let votes_for_itself = after.vote == me;
     match (&event.deed, what) {

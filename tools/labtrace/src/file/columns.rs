@@ -67,7 +67,7 @@ impl Columns {
             columns.link.push(ago(link));
             columns.cause.push(if cause == link { 0 } else { ago(cause) });
             let (first, last) = row.entries;
-            // A reply concerns either the entries of its request or none.
+            // A reply refers either to its request's entries or to no entries.
             let is_derived = row.kind == Kind::Reply && link.is_some();
             columns.first.push(match (first as i64, is_derived) {
                 (0, _) => 0,

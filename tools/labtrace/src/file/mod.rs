@@ -1,6 +1,6 @@
 //! The trace file: one run, in a columnar format.
 //!
-//! `cargo lab` writes one for every failing run, and on request for any other. It is a gzip-compressed JSON object.
+//! `cargo lab` writes a trace file for every failing run, and for other runs on request. It is gzip-compressed JSON.
 //! Nothing in it depends on the machine: the same seed produces the same file, byte for byte.
 //!
 //! The top-level fields identify the run and its outcome; see [`TraceFile`]. `events` has one list per property, and
@@ -14,9 +14,9 @@
 //! | `other` | the receiver of a request; otherwise 0 |
 //! | `name` | the kind of a request, as an index into `requests`, counted from 1; otherwise 0 |
 //! | `text` | the full description, as a reference into `texts`; see `string_table.rs` |
-//! | `link` | for a reply, how many events ago the request arrived; for the fate of a message, how many events ago it was sent; otherwise 0 |
+//! | `link` | for a reply, how many events ago the request arrived; for a message's outcome (such as receipt or loss), how many events ago it was sent; otherwise 0 |
 //! | `cause` | how many events ago its cause occurred; 0 means the event at `link`, or no cause if there is no link |
-//! | `first`, `count` | the first log entry that it concerns, as a delta from that of the last event with a `count`, and the number of entries. A reply has 1 and 0 if it concerns the entries of its request. A stall has 0 and its duration in virtual microseconds, plus 1 |
+//! | `first`, `count` | the first log entry that the event concerns, as a delta from the `first` of the last event with a `count`, and the number of entries. A reply stores 1 and 0 if it concerns its request's entries. A stall stores 0, and its duration in virtual microseconds plus 1 |
 //!
 //! Each request starts a call; calls are numbered from 1 in file order.
 //!
@@ -25,7 +25,7 @@
 //!
 //! | list | value |
 //! |---|---|
-//! | `event` | the event, as a delta from that of the previous change |
+//! | `event` | the event index, as a delta from the previous change's |
 //! | `server` | the server's node |
 //! | `what` | 0 up (1) or down (0), 1 term, 2 role (0 follower, 1 candidate, 2 leader), 3 vote (a server, or -1), 4 commit index (or -1), 5 last applied, 6 last index covered by the snapshot, 7 servers that it is partitioned from (one bit each), 8 log |
 //! | `value` | the delta from the old value; for a log, the next element of `logs` |
@@ -34,8 +34,8 @@
 //! `logs` lists the changes to logs. `5 3*2 4` means that, starting at index 5, a log now has two entries of term 3
 //! and one of term 4.
 //!
-//! Only a run with groups has `groups`, `stays` and `shard_story`. In such a run, votes and the bits of `what` 7
-//! number the servers within their group.
+//! Only a run with groups has `groups`, `stays` and `shard_story`. In such a run, votes and partition bits (`what` 7)
+//! identify servers by their index within the group.
 //!
 //! A reader must reject an unknown `version`.
 
@@ -80,7 +80,7 @@ pub struct TraceFile {
     pub verdict: Option<Verdict>,
     /// The clients' operations, in invocation order.
     pub operations: Vec<Operation>,
-    /// Linearizations that explain some of them.
+    /// Linearizations that explain some of the operations.
     pub orders: Vec<Linearization>,
     /// The groups of the servers; empty for a single cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -109,7 +109,7 @@ pub struct Run {
     pub hash: String,
     /// Its length in virtual microseconds.
     pub length_us: u64,
-    /// True if times represent the lines of a file, at 1,000 microseconds per line.
+    /// True if times represent line numbers in a history file, at 1,000 microseconds per line.
     pub counts_lines: bool,
 }
 
@@ -155,7 +155,7 @@ pub struct Operation {
     pub order: Option<usize>,
 }
 
-/// Why a text cannot be read as a trace file.
+/// Why the input cannot be read as a trace file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unreadable {
     /// It is not a trace file.
@@ -210,7 +210,7 @@ impl TraceFile {
     ///
     /// # Errors
     ///
-    /// If it is not a trace file, or one that this kit cannot read.
+    /// If the text is not a trace file, or is a trace file that this kit cannot read.
     // Inline, so that the caller compiles the deserializers. Optimizing them here would double the build time of this crate.
     #[inline]
     pub fn read(text: &str) -> Result<TraceFile, Unreadable> {

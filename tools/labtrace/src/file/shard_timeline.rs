@@ -19,10 +19,10 @@ pub struct ShardTimeline {
     pub shard: usize,
     /// Its requests and replies, by their send events.
     pub messages: BTreeSet<usize>,
-    /// The numbers of the operations to which these belong, and of those that prove the history non-linearizable.
+    /// The numbers of the operations that these messages belong to, or that prove the history non-linearizable.
     pub operations: BTreeSet<usize>,
-    /// Its key times, in virtual microseconds. Diagrams space them evenly, because a migration takes milliseconds,
-    /// whereas the hang that follows lasts half a minute.
+    /// The significant moments, in virtual microseconds. Diagrams space them evenly, because a migration takes
+    /// milliseconds, whereas the hang that follows lasts half a minute.
     pub moments_us: BTreeSet<u64>,
 }
 
@@ -66,7 +66,7 @@ impl ShardTimeline {
     }
 }
 
-/// The ownership period that ends with the shard's first migration that is incomplete at `at_us`.
+/// The ownership period ended by the shard's first migration that has not completed by `at_us`.
 fn next_move(stays: &[ShardOwnership], shard: usize, at_us: u64) -> Option<&ShardOwnership> {
     stays.iter().find(|stay| stay.shard == shard && stay.deleted_us.is_none_or(|deleted| deleted > at_us))
 }

@@ -1,18 +1,18 @@
-//! The string table of a trace file, which stores each text once.
+//! The string table of a trace file, which stores each string once.
 //!
-//! Events refer to a text by number: 0 for no text, 1 for the next new one, and `n + 1` for the `n`th most recently
-//! introduced one. Most events introduce a new text or repeat a recent one, so most numbers are small.
+//! Events refer to a string by number: 0 for none, 1 for the next new string, and `n + 1` for the `n`th most recently
+//! introduced string. Most events introduce a new string or repeat a recent one, so most numbers are small.
 
 use std::collections::BTreeMap;
 
-/// Collects texts while a file is written.
+/// Collects strings while a file is written.
 #[derive(Debug, Default)]
 pub(super) struct StringTable {
     places: BTreeMap<Box<str>, usize>,
 }
 
 impl StringTable {
-    /// The number of a text at this point of the file.
+    /// Adds a string if it is new, and returns the number that refers to it at this point in the file.
     pub(super) fn add(&mut self, text: &str) -> u32 {
         if text.is_empty() {
             return 0;
@@ -27,7 +27,7 @@ impl StringTable {
         }
     }
 
-    /// All texts, in order of first use.
+    /// All strings, in order of first use.
     pub(super) fn into_list(self) -> Vec<String> {
         let mut list = vec![String::new(); self.places.len()];
         self.places.into_iter().for_each(|(text, place)| list[place] = text.into());
@@ -35,10 +35,10 @@ impl StringTable {
     }
 }
 
-/// Resolves text numbers, which must be read in the order in which they were written.
+/// Resolves string references, which must be read in the order in which they were written.
 pub(super) struct Reader<'a> {
     texts: &'a [String],
-    /// The number of texts introduced so far.
+    /// The number of strings introduced so far.
     used: usize,
 }
 
@@ -58,7 +58,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// True if each of these numbers refers to an existing text.
+    /// True if each of these numbers refers to an existing string.
     pub(super) fn are_there(numbers: impl Iterator<Item = u32>, texts: usize) -> bool {
         let mut used = 0;
         numbers.into_iter().all(|number| {

@@ -33,7 +33,7 @@ impl Rng {
         (self.next() % end as u64) as usize
     }
 
-    /// Returns true once in `n` calls, on average.
+    /// Returns true with probability 1/`n`.
     pub(crate) fn one_in(&mut self, n: usize) -> bool {
         self.below(n) == 0
     }

@@ -9,11 +9,11 @@ use super::{RegisterOperation, Rng};
 pub(crate) struct RegisterPlan {
     pub(crate) clients: usize,
     pub(crate) operations: usize,
-    /// An idle client invokes an operation once in this many turns. Higher values mean less concurrency.
+    /// On each turn, an idle client invokes an operation with probability 1/n. Higher values mean less concurrency.
     pub(crate) rests: usize,
-    /// The outcome of one in this many operations stays unknown; 0 for none.
+    /// Each operation has an unknown outcome with probability 1/n; 0 disables this.
     pub(crate) unknown: usize,
-    /// All reads in a run of this many consecutive operations return a wrong value.
+    /// The length of a window of consecutive operations in which every read returns a wrong value.
     pub(crate) wrong_reads: usize,
 }
 
@@ -31,7 +31,7 @@ enum Client {
     Executed(usize, Option<i64>),
 }
 
-/// Runs a register. Its clients read, write and compare-and-set equally often.
+/// Simulates a register. Its clients read, write and compare-and-set equally often.
 pub(crate) fn run(rng: &mut Rng, plan: RegisterPlan) -> Vec<RegisterOperation> {
     let RegisterPlan { operations, rests, unknown, .. } = plan;
     let mut value: Option<i64> = None;

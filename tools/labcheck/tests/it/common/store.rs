@@ -8,7 +8,7 @@ use super::Rng;
 #[derive(Clone, Copy)]
 pub(crate) struct Plan {
     pub(crate) clients: usize,
-    /// An idle client invokes an operation once in this many turns. Higher values mean less concurrency.
+    /// On each turn, an idle client invokes an operation with probability 1/n. Higher values mean less concurrency.
     pub(crate) rests: usize,
     pub(crate) operations: usize,
     pub(crate) keys: usize,
@@ -17,9 +17,9 @@ pub(crate) struct Plan {
     pub(crate) gets: usize,
     /// The number of puts per ten writes.
     pub(crate) puts: usize,
-    /// The outcome of one in this many operations stays unknown; 0 for none.
+    /// Each operation has an unknown outcome with probability 1/n; 0 disables this.
     pub(crate) unknown: usize,
-    /// One in this many operations fails; 0 for none.
+    /// Each operation fails with probability 1/n; 0 disables this.
     pub(crate) failed: usize,
     pub(crate) fault: Option<Fault>,
     /// The fault occurs exactly once, near the end.
@@ -97,7 +97,7 @@ struct Store<'a> {
     rng: &'a mut Rng,
     plan: Plan,
     history: KvHistory,
-    /// For each key, all values that it has held, the current one last.
+    /// For each key, all values that it has held, ending with the current one.
     held: Vec<Vec<String>>,
     written: Vec<String>,
     /// Operations with an unknown outcome that may still take effect.
@@ -107,7 +107,7 @@ struct Store<'a> {
     promised: Option<Request>,
 }
 
-/// Runs a store, interleaving invocations, executions and responses at random.
+/// Simulates a store, interleaving invocations, executions and responses at random.
 pub(crate) fn run(rng: &mut Rng, plan: Plan) -> KvHistory {
     let mut store = Store {
         rng,
