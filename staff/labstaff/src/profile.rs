@@ -14,7 +14,7 @@ pub(crate) enum Profile {
     Unoptimized,
     /// The profile that students use.
     Dev,
-    /// For long sweeps: link-time optimization within each crate, and the whole harness at level 3.
+    /// For long sweeps: each lab and its part of the harness is optimized as a single codegen unit.
     Optimized,
 }
 
@@ -29,16 +29,16 @@ impl Profile {
         // Each lab has its own crate and a part of the harness, and `harness` has the test programs.
         let of_labs =
             labs().iter().flat_map(|lab| [lab.package.clone(), format!("harness-{}", lab.short_name())]);
-        let rebuilt = of_labs.chain(["harness".into()]);
         let set = |package: &str, setting| format!("profile.dev.package.{package}.{setting}");
         kit.clone().with_cargo_config(match self {
             Profile::Unoptimized => {
+                let rebuilt = of_labs.chain(["harness".into()]);
                 rebuilt.flat_map(|name| [set(&name, "opt-level=0"), set(&name, "debug=false")]).collect()
             }
             Profile::Dev => Vec::new(),
             Profile::Optimized => {
-                let hot = rebuilt.chain(["harness-core".into(), "labcheck".into()]);
-                hot.map(|name| set(&name, "opt-level=3")).chain(["profile.dev.lto=false".into()]).collect()
+                let settings = ["opt-level=2", "codegen-units=1", "incremental=false"];
+                of_labs.flat_map(|name| settings.map(|setting| set(&name, setting))).collect()
             }
         })
     }

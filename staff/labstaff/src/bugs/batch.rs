@@ -9,7 +9,7 @@ use lab::terminal::progress::Progress;
 use lab::terminal::{BAD, GOOD, painted, put};
 use labgrading::Catalog;
 
-use super::bundle::{self, Member};
+use super::bundle::{self, Bundle, Member};
 use super::collection::Collection;
 use super::grader::{Grader, Options};
 use super::outcome::Outcome;
@@ -40,10 +40,10 @@ struct Job<'a> {
 struct Group<'a> {
     jobs: Vec<Job<'a>>,
     /// Their shared build, if the group has several jobs.
-    bundle: Option<Overlay>,
+    bundle: Option<Bundle>,
 }
 
-/// Bundles the Raft variants among `jobs`, and gives every other job a group of its own. Bundles come last.
+/// Bundles the Raft variants among `jobs`, and gives every other job a group of its own.
 fn groups<'a>(tree: &WorkTree, jobs: Vec<Job<'a>>) -> Vec<Group<'a>> {
     let mut groups = Vec::new();
     let mut bundles: BTreeMap<bool, (Vec<Job<'a>>, Vec<Member>)> = BTreeMap::new();
@@ -57,10 +57,11 @@ fn groups<'a>(tree: &WorkTree, jobs: Vec<Job<'a>>) -> Vec<Group<'a>> {
             None => groups.push(Group { jobs: vec![job], bundle: None }),
         }
     }
-    groups.extend(bundles.into_values().map(|(jobs, members)| {
-        let bundle = (jobs.len() > 1).then(|| bundle::overlay(members));
-        Group { jobs, bundle }
-    }));
+    for (jobs, members) in bundles.into_values() {
+        let bundle = (jobs.len() > 1).then(|| bundle::of(members));
+        // The first group runs alone. Bundles come next, so that their long builds overlap with other work.
+        groups.insert(groups.len().min(1), Group { jobs, bundle });
+    }
     groups
 }
 

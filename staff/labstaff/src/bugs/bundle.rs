@@ -64,15 +64,22 @@ impl Member {
     }
 }
 
-/// The overlay that replaces the reference Raft with all `members`.
-pub(super) fn overlay(members: Vec<Member>) -> Overlay {
+pub(super) struct Bundle {
+    /// Replaces the reference Raft with all members.
+    pub(super) overlay: Overlay,
+    /// The number of members.
+    pub(super) size: u64,
+}
+
+pub(super) fn of(members: Vec<Member>) -> Bundle {
+    let size = members.len() as u64;
     let entry = |member: &Member| format!("{:?} => {}", member.name, module_name(&member.name));
     let list = Vec::from_iter(members.iter().map(entry)).join(", ");
     let root =
         (Path::new(RAFT).join("mod.rs"), DISPATCHER.replace("VARIABLE", VARIABLE).replace("VARIANTS", &list));
     let mut overlay: Overlay = members.into_iter().flat_map(Member::into_module).chain([root]).collect();
     overlay.without.push(RAFT.into());
-    overlay
+    Bundle { overlay, size }
 }
 
 fn module_name(variant: &str) -> String {
@@ -89,6 +96,7 @@ fn with_extension_trait(code: &str, name: &str) -> Option<String> {
     let padded = format!("\n{block}");
     let signatures = padded.split("\n    fn ").skip(1).filter_map(|method| method.split_once(" {\n"));
     let signatures = String::from_iter(signatures.map(|(signature, _)| format!("    fn {signature};\n")));
+    let signatures = signatures.replace("use<>", "use<Self>");
     Some(format!(
         "{before}\nimpl {name} for PersistentState {{\n{block}\n}}\n{after}pub(crate) trait {name} {{\n{signatures}}}\n"
     ))
@@ -117,7 +125,7 @@ impl PersistentState {
     #[test]
     fn each_variant_is_a_module_with_its_own_methods_on_the_shared_state() {
         let members = ["one", "two"].map(|name| member(name, "staff/solutions/raft/mod.rs").unwrap());
-        let files = BTreeMap::from_iter(overlay(members.into()).files);
+        let files = BTreeMap::from_iter(of(members.into()).overlay.files);
         let code = |path: &str| str::from_utf8(&files[&Path::new(RAFT).join(path)]).unwrap();
         assert_eq!(files.len(), 5);
         assert!(code("mod.rs").contains(r#""one" => variant_one, "two" => variant_two"#));

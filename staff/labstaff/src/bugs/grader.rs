@@ -12,6 +12,7 @@ use labgrading::{Catalog, SeedRange, Test};
 use lablauncher::code::SOLUTION;
 
 use super::builder::Builder;
+use super::bundle::Bundle;
 use super::collection::Bug;
 use super::detection::{self, Detection};
 use super::outcome::{Outcome, TableEntry};
@@ -76,11 +77,15 @@ impl Grader<'_> {
         tree: &WorkTree,
         subject: &Subject,
         overlay: &Overlay,
-        bundle: Option<&Overlay>,
+        bundle: Option<&Bundle>,
     ) -> Result<Outcome, Error> {
-        let (catalog, profile, seeds) = (self.catalog, self.profile(subject), self.options.seeds);
+        let (catalog, seeds) = (self.catalog, self.options.seeds);
+        let profile = match bundle {
+            Some(bundle) => Profile::for_seeds(seeds.unwrap_or(VARIANT_SEEDS).saturating_mul(bundle.size)),
+            None => self.profile(subject),
+        };
         let id = subject.id();
-        let bundle = bundle.map(|bundle| (bundle, id.as_str()));
+        let bundle = bundle.map(|bundle| (&bundle.overlay, id.as_str()));
         let builder = |replay_suffix| Builder { catalog, tree, profile, overlay, bundle, replay_suffix };
         match subject {
             Subject::Bug(bug) if self.options.reports_only => {

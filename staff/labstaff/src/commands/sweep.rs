@@ -88,7 +88,10 @@ struct Failed {
 pub(crate) fn sweep(catalog: &Catalog, kit: &Kit, arguments: &SweepArguments) -> Result<bool, Error> {
     let shard = arguments.shard.unwrap_or(Shard::WHOLE);
     let Some(seeds) = part_of(arguments.seeds, shard) else {
-        return Err(Error::Usage(format!("{} seeds are not enough for {} shards", arguments.seeds, shard.of)));
+        return Err(Error::Usage(format!(
+            "{} seeds are not enough for {} shards",
+            arguments.seeds, shard.of
+        )));
     };
     let (names, profile) = (&arguments.names, Profile::for_seeds(seeds.count()));
     let (tests, failures) = if let Some(name) = &arguments.variant {
@@ -178,7 +181,11 @@ pub(crate) fn collect(out: &Path) -> Result<Option<bool>, Error> {
         .map(|shard| shard.to_string())
         .collect();
     if !missing.is_empty() {
-        return Err(Error::Kit(format!("some of the {} shards are missing: {}", first.of, missing.join(","))));
+        return Err(Error::Kit(format!(
+            "some of the {} shards are missing: {}",
+            first.of,
+            missing.join(",")
+        )));
     }
     tell(&parts);
     Ok(Some(parts.iter().all(|part| part.failures.is_empty())))

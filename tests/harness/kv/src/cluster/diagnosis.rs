@@ -182,7 +182,7 @@ impl Requested<'_> {
              sequence number, including replies to gets. Another possible cause: the server replied \
              before it had applied all committed entries."
         } else if leader.is_some() {
-            "the leader replied from its local state before it had applied all committed entries. Or a \
+            "the leader replied from its local state before it had applied all committed entries, or a \
              write was acknowledged too early and then lost."
         } else {
             "a server replied from its local state while it was not the leader, or before it had applied \
