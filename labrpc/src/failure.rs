@@ -184,6 +184,10 @@ impl Display for Cause {
             }
             Cause::Stuck { place, blocked: false, frames } => {
                 write!(f, "{} is in an endless loop{}", place.thread, at_frames(frames))?;
+                // Only on Linux can the watchdog tell a loop from a blocked thread.
+                if !cfg!(target_os = "linux") {
+                    f.write_str(", or is blocked on a lock or channel from std")?;
+                }
                 write!(f, "\n  its last call into labrpc was at {}", place.line)
             }
             Cause::Stuck { place, blocked: true, frames } => {

@@ -1,7 +1,7 @@
 //! The watchdog: detects a simulation that neither makes progress nor ends.
 //!
-//! One OS thread watches all simulations in the process. It never relies on wall-clock time, which depends on machine
-//! load. A simulation is stuck in any of three cases:
+//! One OS thread watches all simulations in the process. On Linux, it never relies on wall-clock time, which depends on
+//! machine load. A simulation is stuck in any of three cases:
 //!
 //! - Its OS thread has used a lot of CPU time without calling into labrpc. This is an endless loop.
 //! - Its OS thread was asleep in the operating system at every check, and used no CPU time. This is a real lock, held
@@ -9,12 +9,13 @@
 //! - Its OS thread slept repeatedly, for longer than virtual time advanced. This is a real-time wait, such as a
 //!   timeout on a std channel, in a loop that does call into labrpc.
 //!
-//! Only Linux provides this information about another thread. On other platforms, such a program hangs.
+//! Only Linux provides this information about another thread. On other platforms, a simulation is stuck once it has
+//! not called into labrpc for 15 seconds of real time.
 //!
 //! A stuck thread cannot be unwound, so the watchdog terminates the process. The report goes to the hook set with
 //! [`on_fatal`].
 
-// On other platforms, nothing reads the vitals.
+// On other platforms, a stuck thread is not asked to report.
 #![cfg_attr(not(target_os = "linux"), allow(dead_code, unused_imports))]
 
 use std::cell::RefCell;
@@ -161,20 +162,54 @@ impl Drop for Watched {
     }
 }
 
-#[cfg(not(target_os = "linux"))]
-fn start() {}
-
-#[cfg(target_os = "linux")]
 fn start() {
     static STARTED: Once = Once::new();
     STARTED.call_once(|| {
         let thread = std::thread::Builder::new().name("watchdog".into());
-        thread.spawn(linux::watch).expect("the operating system can start one more thread");
+        thread.spawn(platform::watch).expect("the operating system can start one more thread");
     });
 }
 
+#[cfg(not(target_os = "linux"))]
+mod platform {
+    use std::sync::{Arc, PoisonError};
+    use std::thread;
+
+    use super::{LOOK_EVERY, Vitals, WATCHED, end_process};
+    use crate::failure::{Cause, Failure};
+    use crate::location::{self, Place};
+
+    /// The number of checks without progress after which a simulation is stuck. Counting checks instead of reading
+    /// the clock ignores the time spent at a breakpoint or in standby.
+    const STUCK_AFTER: u32 = 150;
+
+    pub(super) fn watch() {
+        // Each simulation with its last count of beats, and the number of checks since that changed.
+        let mut samples: Vec<(Arc<Vitals>, u64, u32)> = Vec::new();
+        loop {
+            thread::sleep(LOOK_EVERY);
+            let watched = WATCHED.lock().unwrap_or_else(PoisonError::into_inner).clone();
+            let sample = |vitals: Arc<Vitals>| {
+                let beats = vitals.pulse.beats();
+                let unchanged =
+                    samples.iter().find(|(other, last, _)| Arc::ptr_eq(other, &vitals) && *last == beats);
+                let checks = unchanged.map_or(0, |(.., checks)| checks + 1);
+                (vitals, beats, checks)
+            };
+            samples = watched.into_iter().map(sample).collect();
+            if let Some((vitals, ..)) = samples.iter().find(|(.., checks)| *checks >= STUCK_AFTER) {
+                let line =
+                    vitals.pulse.last_operation.load().map_or("an unknown line".into(), location::line);
+                let place = Place { thread: "a thread".into(), line };
+                let cause = Cause::Stuck { place, blocked: false, frames: Vec::new() };
+                end_process(&vitals.fatal(Failure { at: vitals.pulse.now(), cause }));
+            }
+        }
+    }
+}
+
 #[cfg(target_os = "linux")]
-mod linux {
+mod platform {
     use std::collections::BTreeMap;
     use std::fs;
     use std::sync::atomic::Ordering;

@@ -1,9 +1,13 @@
 //! A counter through which the watchdog, on another OS thread, monitors a simulation's progress.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-#[cfg(target_os = "linux")]
 use std::time::Duration;
 
+#[cfg(not(target_os = "linux"))]
+use crossbeam_utils::atomic::AtomicCell;
+
+#[cfg(not(target_os = "linux"))]
+use crate::location::CallSite;
 use crate::units::Nanos;
 
 /// Counts how often control has returned to the kernel, and publishes the virtual time.
@@ -11,6 +15,9 @@ use crate::units::Nanos;
 pub(crate) struct ProgressCounter {
     beats: AtomicU64,
     now: AtomicU64,
+    /// The line of the last operation. On Linux, the stuck thread reports it instead.
+    #[cfg(not(target_os = "linux"))]
+    pub(crate) last_operation: AtomicCell<Option<CallSite>>,
 }
 
 impl ProgressCounter {
@@ -20,11 +27,7 @@ impl ProgressCounter {
         self.beats.store(self.beats.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
         self.now.store(now, Ordering::Relaxed);
     }
-}
 
-/// Accessors for the watchdog, which exists only on Linux.
-#[cfg(target_os = "linux")]
-impl ProgressCounter {
     pub(crate) fn beats(&self) -> u64 {
         self.beats.load(Ordering::Relaxed)
     }

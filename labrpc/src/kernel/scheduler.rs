@@ -50,6 +50,8 @@ impl Kernel {
     #[inline]
     pub(crate) fn step(&self, at: CallSite) -> Mode {
         self.running.at.set(at);
+        #[cfg(not(target_os = "linux"))]
+        self.pulse.last_operation.store(Some(at));
         self.now.set(self.now.get() + OPERATION_NANOS);
         self.stall_point(StallPoint::OPERATION, at);
         let left = self.running.until_preempted.get();

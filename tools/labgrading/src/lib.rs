@@ -24,4 +24,5 @@ pub use self::record::{
 };
 pub use self::source::{
     bytes_hash, file_hash, files_under, note, note_lab, note_todo, note_used, note_written, source_hash,
+    sources_under,
 };

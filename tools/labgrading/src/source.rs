@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 pub fn source_hash(root: &Path, folders: &[&str]) -> io::Result<String> {
     let mut files = Vec::new();
     for folder in folders {
-        files.extend(files_under(&root.join(folder))?);
+        files.extend(sources_under(&root.join(folder))?);
     }
     files.sort();
     let mut hash = Fnv::new();
@@ -129,7 +129,8 @@ fn is_stub(code: &str, function: &str) -> bool {
 /// Students' code in `folders`, file by file, without line comments. Skips `lib.rs`, which contains the kit's
 /// contract.
 fn code_in(folders: &[&str]) -> impl Iterator<Item = String> {
-    let files = |folder: &&str| files_under(&root().join(folder)).expect("the crate's own files can be read");
+    let files =
+        |folder: &&str| sources_under(&root().join(folder)).expect("the crate's own files can be read");
     folders.iter().flat_map(files).filter(|file| !file.ends_with("lib.rs")).map(|file| {
         let code = fs::read(file).expect("the crate's own files can be read");
         let code = String::from_utf8_lossy(&code);
@@ -176,6 +177,20 @@ pub fn files_under(folder: &Path) -> io::Result<Vec<PathBuf>> {
             files.push(path);
         }
     }
+    Ok(files)
+}
+
+/// Like [`files_under`], but without the files that file managers and editors leave behind, such as `.DS_Store`.
+///
+/// # Errors
+///
+/// If a folder cannot be read.
+pub fn sources_under(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut files = files_under(folder)?;
+    files.retain(|file| {
+        let name = file.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
+        !(name.starts_with('.') || name.ends_with('~') || ["thumbs.db", "desktop.ini"].contains(&&*name))
+    });
     Ok(files)
 }
 

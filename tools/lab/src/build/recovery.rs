@@ -94,7 +94,11 @@ fn remove_since(folder: &Path, since: SystemTime, but: &Path) -> Result<(), Erro
         if metadata.is_dir() {
             remove_since(&path, since, but)?;
         } else if path != but && metadata.modified().is_ok_and(|modified| modified >= since) {
-            remove(&path)?;
+            match remove(&path) {
+                // Windows cannot delete a running program, such as this one. It runs, so it is complete.
+                Err(_) if path.extension().is_some_and(|extension| extension == "exe") => {}
+                removed => removed?,
+            }
         }
     }
     Ok(())

@@ -105,12 +105,11 @@ pub(super) fn run_once(
 /// The seed of a test's last failing run, and the storm faults selected by its `--keep` option.
 fn last_failure(kit: &Kit, test: &Test) -> Result<(u64, Option<Vec<usize>>), Error> {
     let last = saved_grades::read(kit)?.tests.remove(&test.id);
-    let failed = last.filter(|last| last.class.is_some()).and_then(|last| last.seed);
-    let Some(seed) = failed else {
+    let failed = last.filter(|last| last.class.is_some());
+    let Some(seed) = failed.as_ref().and_then(|last| last.seed) else {
         let id = &test.id;
-        return Err(Error::Usage(format!(
-            "{id} did not fail when it last ran; specify a seed: {id} --seed 1"
-        )));
+        let why = if failed.is_some() { "failed without a trace" } else { "did not fail" };
+        return Err(Error::Usage(format!("{id} {why} when it last ran; specify a seed: {id} --seed 1")));
     };
     let kept = traces::kept(kit, test)?.filter(|(_, trace)| trace.run.seed == seed);
     Ok((seed, kept.and_then(|(_, trace)| kept_faults(&trace.run.options))))

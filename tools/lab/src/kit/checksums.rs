@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;
 
-use labgrading::{bytes_hash, file_hash, files_under};
+use labgrading::{bytes_hash, file_hash, sources_under};
 
 use crate::error::Error;
 use crate::kit::Kit;
@@ -111,7 +111,7 @@ fn hashes(kit: &Kit) -> Result<BTreeMap<String, String>, Error> {
     let mut hashes = BTreeMap::new();
     for owned in owned() {
         let path = kit.root().join(owned);
-        let files = if path.is_dir() { files_under(&path) } else { Ok(vec![path.clone()]) };
+        let files = if path.is_dir() { sources_under(&path) } else { Ok(vec![path.clone()]) };
         for file in files.map_err(|error| Error::file("read", &path, &error))? {
             let name = file.strip_prefix(kit.root()).unwrap_or(&file).to_string_lossy().replace('\\', "/");
             // Missing files are detected later, by the comparison.

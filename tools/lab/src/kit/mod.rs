@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use labgrading::text::{Encoding, decode};
-use labgrading::{Lab, files_under, source_hash};
+use labgrading::{Lab, source_hash, sources_under};
 
 use crate::error::Error;
 use crate::os::sandbox::Sandbox;
@@ -173,7 +173,7 @@ impl Kit {
         for module in modules {
             let (folder, _) = module.rsplit_once('/').expect("every module is in a folder");
             let folder = self.root.join(folder);
-            let mut all = files_under(&folder).map_err(|error| Error::file("read", &folder, &error))?;
+            let mut all = sources_under(&folder).map_err(|error| Error::file("read", &folder, &error))?;
             all.sort();
             for file in all {
                 let path =

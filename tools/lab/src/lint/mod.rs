@@ -18,7 +18,7 @@ mod tokens;
 use std::fmt::{self, Display, Write as _};
 
 use self::names::Names;
-use self::rules::{OnFinding, RULES, Reason, Verdict, verdict_on};
+use self::rules::{HASH_ORDER, OnFinding, RULES, Reason, Verdict, verdict_on};
 use self::tokens::tokens_of;
 use crate::students::SourceFile;
 
@@ -40,6 +40,10 @@ pub struct Finding {
 }
 
 impl Finding {
+    fn is_about_hash_order(&self) -> bool {
+        HASH_ORDER.iter().any(|(item, _)| *item == self.item)
+    }
+
     /// Describes what is wrong with the item, or what it can do.
     pub fn problem(&self) -> &'static str {
         match self.verdict {
@@ -86,7 +90,13 @@ pub fn describe(refusals: &[Finding]) -> String {
 
 /// Warns about uses of real time, threads and locks, for which the simulator has its own replacements.
 pub(crate) fn warnings(files: &[SourceFile]) -> Vec<String> {
-    first_lines(&found_in(files, |verdict| matches!(verdict, Verdict::Warn(..))))
+    warnings_for(files, cfg!(target_os = "linux"))
+}
+
+fn warnings_for(files: &[SourceFile], is_hash_order_fixed: bool) -> Vec<String> {
+    let mut found = found_in(files, |verdict| matches!(verdict, Verdict::Warn(..)));
+    found.retain(|finding| !(is_hash_order_fixed && finding.is_about_hash_order()));
+    first_lines(&found)
 }
 
 /// Finds the lines that an instructor should review. This is a heuristic, and a determined student can evade it.
@@ -134,7 +144,8 @@ fn in_file(file: &SourceFile) -> Vec<Finding> {
         let path: Vec<&str> = names.path(place).take(PATH_SEARCHED).collect();
         // Earlier segments have already been checked, unless they come from an import.
         let ends = if name.before.is_none() { path.len() } else { 1 };
-        for (item, verdict) in RULES.iter().filter(|(_, verdict)| !matches!(verdict, Verdict::Refuse(_))) {
+        let rules = RULES.iter().chain(&HASH_ORDER);
+        for (item, verdict) in rules.filter(|(_, verdict)| !matches!(verdict, Verdict::Refuse(_))) {
             let is_at = |end| item.rsplit("::").zip(end..).all(|(part, at)| path.get(at) == Some(&part));
             if (0..ends).any(is_at) {
                 find(tokens[name.at].line, item, *verdict);
@@ -303,6 +314,19 @@ mod tests {
     }
 
     #[test]
+    fn a_hash_table_gets_a_warning_only_where_its_order_is_random() {
+        let files = file("use std::collections::{BTreeSet, HashMap};\n");
+        assert_eq!(warnings_for(&files, true), Vec::<String>::new());
+        assert_eq!(
+            warnings_for(&files, false),
+            [
+                "raft.rs:1: `std::collections::HashMap` iterates in random order on this platform, so seeds may not \
+              replay; use `std::collections::BTreeMap`"
+            ]
+        );
+    }
+
+    #[test]
     fn an_instructor_sees_the_lines_that_reach_out() {
         let numbers =
             |text: &str| -> Vec<usize> { notes(&file(text)).iter().map(|note| note.line).collect() };
@@ -337,7 +361,9 @@ mod tests {
             let all = if place.is_file() { vec![place] } else { labgrading::files_under(&place).unwrap() };
             for path in all.into_iter().filter(|path| path.extension().is_some_and(|end| end == "rs")) {
                 let text = std::fs::read_to_string(&path).unwrap();
-                assert_eq!(in_file(&SourceFile { path: path.display().to_string(), text }), []);
+                let mut found = in_file(&SourceFile { path: path.display().to_string(), text });
+                found.retain(|finding| !finding.is_about_hash_order());
+                assert_eq!(found, []);
                 count += 1;
             }
         }

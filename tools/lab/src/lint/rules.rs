@@ -75,6 +75,12 @@ pub(super) const RULES: [(&str, Verdict); 43] = [
     ("include_bytes", Note("includes another file")),
 ];
 
+/// Additional warnings for platforms on which the simulator cannot fix the iteration order of std's hash tables.
+pub(super) const HASH_ORDER: [(&str, Verdict); 2] = [
+    ("std::collections::HashMap", Warn(UNORDERED, "std::collections::BTreeMap")),
+    ("std::collections::HashSet", Warn(UNORDERED, "std::collections::BTreeSet")),
+];
+
 /// The items that a server may use from otherwise restricted crates. `tracing` is restricted because it can store a
 /// process-wide subscriber.
 pub(super) const ALLOWED: [(&str, &str); 2] = [
@@ -131,6 +137,7 @@ const RANDOM: Reason = Reason {
              Use `labrpc::rng`, which is derived from the seed.",
 };
 
+const UNORDERED: &str = "iterates in random order on this platform, so seeds may not replay";
 const STOPS: &str = "blocks all servers in real time";
 const UNSEEN: &str = "starts a thread outside the simulator";
 const CLOCK: &str = "reads the machine's clock, not the server's";

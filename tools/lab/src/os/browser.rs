@@ -2,7 +2,7 @@
 //!
 //! Runs the system's own opener, because an extra crate would slow down every first build.
 
-use std::path::Path;
+use std::path::{self, Path};
 use std::process::{Command, Stdio};
 
 /// Opens a file with its default program. Returns false if there is none.
@@ -14,5 +14,7 @@ pub(crate) fn open(file: &Path) -> bool {
     } else {
         "xdg-open"
     };
+    // On Windows, this also replaces `/`, which Explorer would take for the start of an option.
+    let Ok(file) = path::absolute(file) else { return false };
     Command::new(opener).arg(file).stdout(Stdio::null()).stderr(Stdio::null()).spawn().is_ok()
 }

@@ -2,8 +2,8 @@
 //!
 //! A compiler that outlived cargo would keep writing during the next build. So cargo starts as the leader of its own
 //! process group: Ctrl-C in a terminal does not reach it, `interrupt.rs` terminates the whole group, and the command
-//! waits until the last compiler has exited. Groups and limits exist only on Unix. Elsewhere only cargo is
-//! terminated, and its compilers exit when they notice.
+//! waits until the last compiler has exited. Groups exist only on Unix, and limits only on Linux. On Windows,
+//! `taskkill` terminates cargo and its descendants.
 
 use std::io;
 use std::process::{Child, Command};
@@ -143,8 +143,15 @@ fn exists(id: u32) -> bool {
     group.is_some_and(|group| test_kill_process_group(group).is_ok())
 }
 
+/// Only running builds are terminated. The other callers pass the ID of a process that has exited, whose descendants
+/// Windows does not track, and whose ID may have been reused.
 #[cfg(not(unix))]
-fn signal(_id: u32, _farewell: Stop) {}
+fn signal(id: u32, stop: Stop) {
+    if matches!(stop, Stop::Terminate) {
+        // The process may already have exited.
+        let _ = Command::new("taskkill").args(["/T", "/F", "/PID", &id.to_string()]).output();
+    }
+}
 
 #[cfg(not(unix))]
 fn exists(_id: u32) -> bool {

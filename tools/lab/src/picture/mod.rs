@@ -37,7 +37,7 @@ pub(crate) fn show(
     open: bool,
 ) -> Result<(), Error> {
     let name = page_name(&run.test, Some(run.seed));
-    let file = file.map_or_else(|| kit.target().join("lab/pages").join(name), Path::to_owned);
+    let file = file.map_or_else(|| kit.target().join("lab").join("pages").join(name), Path::to_owned);
     disk::write(&file, page(trace))?;
     let what = if open && browser::open(&file) { "opening" } else { "the diagram is in" };
     put(format_args!("{what} {}\n", file.display()));

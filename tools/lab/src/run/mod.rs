@@ -5,6 +5,7 @@
 //! what the student should do next.
 
 pub(crate) mod binaries;
+mod early_exit;
 pub mod grade;
 pub(crate) mod next_step;
 pub(crate) mod process;

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
-use std::process::{Child, ChildStderr, ChildStdout, Command, ExitStatus, Stdio};
+use std::process::{Child, ChildStderr, ChildStdout, Command, Stdio};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
@@ -18,6 +18,7 @@ use labgrading::{
 use labtrace::TraceFile;
 
 use super::binaries::Binaries;
+use super::early_exit;
 use crate::error::Error;
 use crate::os::sandbox::Task;
 use crate::os::{nonce, process_group};
@@ -47,6 +48,9 @@ pub(crate) fn is_skipped(failure: &FailureReport) -> bool {
 
 /// The time within which a binary must reach its tests; it normally takes milliseconds.
 const START: Duration = Duration::from_secs(120);
+
+/// The environment variable that names an emulator, such as `wine`, for tests that were cross-compiled.
+const RUNNER: &str = "LAB_TEST_RUNNER";
 
 /// The run of a test on one seed.
 #[derive(Clone, Debug)]
@@ -171,7 +175,11 @@ pub(crate) fn run(
     }
     run.has_died = verdict.is_none();
     run.outcome = match verdict {
-        None => Outcome::Failed(ended_early(test, &run, status, &errors, &order.replay_suffix)),
+        None => {
+            let seed = run.seeds.last().map_or(order.seeds.first, |last| last.seed.saturating_add(1));
+            let seed = (seed <= order.seeds.last).then_some(seed);
+            Outcome::Failed(early_exit::report(test, seed, status, &errors, &order.replay_suffix))
+        }
         Some((outcome, source)) if source == binaries.source(test) => outcome,
         Some(_) => {
             return Err(Error::Kit(format!(
@@ -315,7 +323,14 @@ pub(crate) fn source_of(test: &Test, binaries: &Binaries) -> Result<String, Erro
 /// Starts a test process and sends it the run request.
 fn start(test: &Test, binaries: &Binaries, order: &RunRequest) -> Result<Child, Error> {
     let program = binaries.program(test.stage());
-    let mut command = Command::new(program);
+    let mut command = match std::env::var_os(RUNNER) {
+        Some(runner) => {
+            let mut command = Command::new(runner);
+            command.arg(program);
+            command
+        }
+        None => Command::new(program),
+    };
     // Backtraces show paths relative to the current folder.
     command.current_dir(&binaries.root);
     command.args(["--exact", &test.path(), "--nocapture", "--test-threads=1"]).env("LAB_ORDER_ON_STDIN", "1");
@@ -336,36 +351,6 @@ fn start(test: &Test, binaries: &Binaries, order: &RunRequest) -> Result<Child, 
     // The write fails if the process has died. The reader then sees that there is no verdict.
     let _ = writeln!(stdin, "{}", serde_json::to_string(order).expect("a request consists of plain data"));
     Ok(child)
-}
-
-/// The failure of a process that exited without a verdict.
-fn ended_early(
-    test: &Test,
-    run: &TestRun,
-    status: ExitStatus,
-    errors: &str,
-    replay_suffix: &str,
-) -> FailureReport {
-    let last = run.seeds.last().map(|run| run.seed);
-    let summary = format!("the test process exited without a verdict ({status})");
-    let mut report = format!("FAIL {}  ({})\n  {summary}\n", test.id, Class::Safety);
-    match last {
-        Some(seed) => report.push_str(&format!("  seed {seed} was the last to finish\n")),
-        None => report.push_str("  no seed finished\n"),
-    }
-    report.push_str("  expected  the servers never terminate the process, by `exit`, `abort` or otherwise\n");
-    for line in errors.lines().rev().take(5).collect::<Vec<_>>().into_iter().rev() {
-        report.push_str(&format!("  output    {line}\n"));
-    }
-    if let Some(seed) = last {
-        report.push_str(&format!(
-            "  replay    cargo lab replay {} --seed {}{}\n",
-            test.id,
-            seed + 1,
-            replay_suffix
-        ));
-    }
-    FailureReport { class: Class::Safety, cause: summary.clone(), evidence: Evidence::Act, summary, report }
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Grades a test on its seeds: finds a failing run, explains it, and keeps the report short.
 
 use std::collections::BTreeMap;
+use std::iter;
 
 use labgrading::{FailureReport, Outcome, SeedRange};
 use labtrace::{CausalHistory, Run, TraceFile, Verdict};
@@ -17,6 +18,13 @@ use crate::violation::Violation;
 /// To detect nondeterministic code, the first seed and every `REPEAT_EVERY`th seed after it are run twice if they
 /// pass.
 const REPEAT_EVERY: u64 = 100;
+
+/// Only on Linux does the seed determine the iteration order of std's hash tables. Elsewhere, a correct server that
+/// serializes one diverges when a run is repeated, so divergence is not a failure.
+const IS_HASH_ORDER_FIXED: bool = cfg!(target_os = "linux");
+
+/// How often a run is repeated in search of a divergence or a failure.
+const TRIES: usize = 5;
 
 /// The runs whose traces are reported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,7 +71,7 @@ impl Grader<'_> {
                     for (name, value) in measured {
                         metrics.entry(name.clone()).or_default().push((*value, seed));
                     }
-                    if seed % REPEAT_EVERY == seeds.first % REPEAT_EVERY {
+                    if IS_HASH_ORDER_FIXED && seed % REPEAT_EVERY == seeds.first % REPEAT_EVERY {
                         self.check_repeatable(&seed_run)
                     } else {
                         Judged::passed()
@@ -87,7 +95,7 @@ impl Grader<'_> {
 
     /// Repeats a failed seed, and reports the violation without the events that led to it.
     fn verdict(self, first: &SeedRun, violation: &Violation) -> Judged {
-        if run_seed(self.run, first.seed).trace_hash != first.trace_hash {
+        if IS_HASH_ORDER_FIXED && run_seed(self.run, first.seed).trace_hash != first.trace_hash {
             return self.not_repeatable(first.seed);
         }
         self.describe(first, violation, None, None, self.replay_suffix)
@@ -99,7 +107,10 @@ impl Grader<'_> {
     fn explain(self, first: &SeedRun, violation: &Violation) -> Judged {
         let again = record_seed(self.run, first.seed);
         if again.trace_hash != first.trace_hash {
-            return self.not_repeatable(first.seed);
+            return match IS_HASH_ORDER_FIXED {
+                true => self.not_repeatable(first.seed),
+                false => self.unreplayable(first, violation, again),
+            };
         }
         // Both runs ended with the same violation, but only the recorded one shows what led to it.
         let violation = again.outcome.as_ref().err().unwrap_or(violation);
@@ -115,6 +126,26 @@ impl Grader<'_> {
             Err(violation) => with_fewer.failed(&shrunk, violation, &suffix),
             Ok(_) => self.failed(&again, violation, self.replay_suffix),
         }
+    }
+
+    /// Reports a failure whose seed produced a different run when it was repeated as `again`. The events come from
+    /// a recorded run that also fails; if none does, the report has only the original violation.
+    fn unreplayable(self, first: &SeedRun, violation: &Violation, again: SeedRun) -> Judged {
+        const NOTE: &str = "  note      this seed produces a different run each time, so a replay may pass.
+            Replace `HashMap` and `HashSet` with `BTreeMap` and `BTreeSet`, and
+            take time and random numbers only from `labrpc`.
+";
+        let mut runs =
+            iter::once(again).chain(iter::repeat_with(|| record_seed(self.run, first.seed))).take(TRIES);
+        let failing = runs.find_map(|run| Some((run.outcome.clone().err()?, run)));
+        let (violation, run) =
+            failing.as_ref().map_or((violation, first), |(violation, run)| (violation, run));
+        let mut judged =
+            self.describe(run, violation, self.history(run, violation), None, self.replay_suffix);
+        if let Outcome::Failed(failure) = &mut judged.outcome {
+            failure.report.push_str(NOTE);
+        }
+        judged
     }
 
     /// The storm faults needed to violate the same rule again, minimized as far as the budget allows.
@@ -137,7 +168,6 @@ impl Grader<'_> {
 
     /// The failure of a run that depends on more than its seed. The report shows the first event that differs.
     fn not_repeatable(self, seed: u64) -> Judged {
-        const TRIES: usize = 5;
         let first = record_seed(self.run, seed);
         let rows =
             |seed_run: &SeedRun| seed_run.trace.as_ref().map(labtrace::Trace::lines).unwrap_or_default();

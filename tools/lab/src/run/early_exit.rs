@@ -1,0 +1,78 @@
+//! Explains a test process that exited without a verdict.
+//!
+//! On Linux, the simulator catches a stack overflow and reports it itself. Elsewhere, the operating system kills the
+//! process, and the cause is inferred here.
+
+use std::process::ExitStatus;
+
+use labgrading::{Class, Evidence, FailureReport, Test};
+
+/// The number of lines of standard error that the report shows.
+const LINES_SHOWN: usize = 5;
+
+/// The failure of a process that exited while it ran `seed`; `None` if all seeds had finished.
+pub(super) fn report(
+    test: &Test,
+    seed: Option<u64>,
+    status: ExitStatus,
+    errors: &str,
+    replay_suffix: &str,
+) -> FailureReport {
+    let (summary, expected) = match is_stack_overflow(status, errors) {
+        true => (
+            "a thread overflowed its stack".to_owned(),
+            "no unbounded recursion, and no very large local variables",
+        ),
+        false => (
+            format!("the test process exited without a verdict ({status})"),
+            "the servers never terminate the process, by `exit` or otherwise",
+        ),
+    };
+    let of_seed = seed.map(|seed| format!("  seed {seed}")).unwrap_or_default();
+    let mut report =
+        format!("FAIL {}{of_seed}  ({})\n  {summary}\n  expected  {expected}\n", test.id, Class::Safety);
+    let lines = Vec::from_iter(errors.lines().filter(|line| !line.trim().is_empty()));
+    for line in &lines[lines.len().saturating_sub(LINES_SHOWN)..] {
+        report.push_str(&format!("  output    {line}\n"));
+    }
+    if let Some(seed) = seed {
+        report.push_str(&format!("  replay    cargo lab replay {} --seed {seed}{replay_suffix}\n", test.id));
+    }
+    FailureReport { class: Class::Safety, cause: summary.clone(), evidence: Evidence::Act, summary, report }
+}
+
+fn is_stack_overflow(status: ExitStatus, errors: &str) -> bool {
+    /// Windows's `STATUS_STACK_OVERFLOW`.
+    const EXIT_CODE: u32 = 0xc000_00fd;
+
+    // Rust's runtime does not recognize a coroutine's guard page on macOS. Safe code has no other way to fault.
+    #[cfg(target_os = "macos")]
+    if let Some(signal) = std::os::unix::process::ExitStatusExt::signal(&status) {
+        use rustix::process::Signal;
+        if [Signal::SEGV, Signal::BUS].iter().any(|fault| fault.as_raw() == signal) {
+            return true;
+        }
+    }
+    status.code() == Some(EXIT_CODE.cast_signed()) || errors.contains("has overflowed its stack")
+}
+
+#[cfg(test)]
+mod tests {
+    use labgrading::Catalog;
+
+    use super::*;
+
+    #[test]
+    fn a_stack_overflow_is_not_blamed_on_exit() {
+        let test = &Catalog::load().unwrap().tests[0];
+        let of = |errors| report(test, Some(7), ExitStatus::default(), errors, "");
+        let overflow = of("\nthread 'main' has overflowed its stack\n");
+        assert_eq!(overflow.summary, "a thread overflowed its stack");
+        assert!(
+            !overflow.report.contains("`exit`") && overflow.report.ends_with(" --seed 7\n"),
+            "{}",
+            overflow.report
+        );
+        assert!(of("").summary.starts_with("the test process exited without a verdict"));
+    }
+}
