@@ -1,0 +1,57 @@
+# Grades the reference on real runners, and checks that every platform produces the same trace hashes.
+name: platforms
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  grade:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { os: ubuntu-24.04, rust: stable }
+          - { os: ubuntu-24.04, rust: "1.89" }
+          - { os: ubuntu-24.04-arm, rust: stable }
+          - { os: macos-15, rust: stable }
+          - { os: windows-2025, rust: stable }
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    env:
+      RUSTUP_TOOLCHAIN: ${{ matrix.rust }}
+    steps:
+      - uses: actions/checkout@v4
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy
+      - name: Clippy
+        if: matrix.rust == 'stable'
+        run: cargo clippy --locked --workspace --all-targets --features kits -- -D warnings
+      - name: Grade the reference
+        run: |
+          cargo lab test --solution --seeds 5 --json >grades.json
+          jq -c '.tests[] | .id as $id | .seeds[] | [$id, .seed, .trace_hash]' grades.json | tr -d '\r' >hashes.txt
+      - name: Grade a service with a HashMap in its snapshot
+        run: |
+          cp staff/variants/one_thread_kv/*.rs staff/solutions/kv/
+          cargo lab test 3b --solution --seeds 2
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.os }}-${{ matrix.rust }}
+          path: hashes.txt
+
+  compare:
+    needs: grade
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/download-artifact@v4
+      - run: |
+          test -s ubuntu-24.04-stable/hashes.txt
+          for file in */hashes.txt; do diff ubuntu-24.04-stable/hashes.txt "$file"; done
