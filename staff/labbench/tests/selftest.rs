@@ -16,10 +16,7 @@ fn a_run_that_does_not_repeat_is_reported_with_the_first_event_that_differs() {
     let report =
         repeat_report("2a::vote_table", 3, sleeps_by_address).expect("the run differs from its repetition");
     let lines: Vec<&str> = report.lines().map(str::trim).collect();
-    assert_eq!(
-        lines[1],
-        "the run diverged when it was repeated with the same seed; the first event that differs:"
-    );
+    assert_eq!(lines[1], "a repeat of the same seed diverged; the first event that differs:");
     assert!(lines[2].starts_with("t=") && lines[3].starts_with("t=") && lines[2] != lines[3], "{report}");
     assert_eq!(lines[4], "checked   a run is a function of its seed");
 }

@@ -2,8 +2,10 @@
 //!
 //! `handouts/src/glossary.md` defines the terms that replaced them.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
+use std::sync::LazyLock;
 
 use walkdir::WalkDir;
 
@@ -33,6 +35,17 @@ const RETIRED: &[(&str, &str)] = &[
     ("模拟世界", "模拟器"),
     ("参选", "发起选举"),
 ];
+
+/// The English phrases, keyed by each word that they can start with.
+static BY_FIRST_WORD: LazyLock<BTreeMap<&str, Vec<(&str, &str)>>> = LazyLock::new(|| {
+    let mut index = BTreeMap::<_, Vec<_>>::new();
+    for &(phrase, replacement) in RETIRED.iter().filter(|(phrase, _)| phrase.is_ascii()) {
+        for word in phrase.split(' ').take(1).flat_map(|first| first.split('|')) {
+            index.entry(word).or_default().push((phrase, replacement));
+        }
+    }
+    index
+});
 
 /// The files and folders to check. In source files, this includes the comments.
 const CHECKED: &[&str] = &[
@@ -64,19 +77,20 @@ fn retired_in(text: &str) -> Vec<(usize, &'static str, &'static str)> {
         let parts = line.split(|letter: char| !letter.is_alphanumeric() && !"_-".contains(letter));
         words.extend(parts.filter(|word| !word.is_empty()).map(|word| (number, word)));
     }
-    let matches = |pattern: &str, word: &str| match pattern {
-        "*" => true,
-        // Chinese has no spaces between words.
-        _ if !pattern.is_ascii() => word.contains(pattern),
-        _ => pattern.split('|').any(|option| option == word),
-    };
+    let matches =
+        |pattern: &str, word: &str| pattern == "*" || pattern.split('|').any(|option| option == word);
     let mut found = Vec::new();
-    for &(phrase, replacement) in RETIRED {
-        let patterns: Vec<&str> = phrase.split(' ').collect();
-        for window in words.windows(patterns.len()) {
-            if patterns.iter().zip(window).all(|(pattern, (_, word))| matches(pattern, word)) {
-                found.push((window[0].0, phrase, replacement));
+    for (position, &(number, word)) in words.iter().enumerate() {
+        for &(phrase, replacement) in BY_FIRST_WORD.get(word).into_iter().flatten() {
+            let mut rest = words[position..].iter();
+            if phrase.split(' ').all(|pattern| rest.next().is_some_and(|(_, word)| matches(pattern, word))) {
+                found.push((number, phrase, replacement));
             }
+        }
+        // Chinese has no spaces between words.
+        if !word.is_ascii() {
+            let contained = RETIRED.iter().filter(|(phrase, _)| !phrase.is_ascii() && word.contains(phrase));
+            found.extend(contained.map(|&(phrase, replacement)| (number, phrase, replacement)));
         }
     }
     found

@@ -172,7 +172,7 @@ impl Grader<'_> {
         let rows =
             |seed_run: &SeedRun| seed_run.trace.as_ref().map(labtrace::Trace::lines).unwrap_or_default();
         let expected = rows(&first);
-        let mut seen = String::from("the run diverged when it was repeated with the same seed");
+        let mut seen = String::from("a repeat of the same seed diverged");
         for _ in 0..TRIES {
             let again = rows(&record_seed(self.run, seed));
             let differs = expected.iter().zip(&again).position(|(first, again)| first != again);
