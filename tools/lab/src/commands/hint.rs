@@ -22,7 +22,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, id: Option<&str>) -> Result<(), 
         None => match Work::read(catalog, kit, &last, &[Code::STUDENT])?.test() {
             Some(test) => test,
             None => {
-                put("Every stage is complete, so there are no more hints.\n");
+                put("No test failed when it was last graded, so there are no more hints.\n");
                 return Ok(());
             }
         },

@@ -128,9 +128,13 @@ impl<'a> Work<'a> {
 
     /// True if any grade is for files that have since changed.
     pub(crate) fn has_old_grades(&self) -> bool {
-        let is_old =
-            |stage: &Stage| self.last.of_stage(&stage.id).any(|last| !self.is_fresh(stage.lab(), last));
-        self.catalog.stages.iter().any(is_old)
+        self.catalog.stages.iter().any(|stage| self.is_old(stage))
+    }
+
+    /// True if one of the stage's tests was last graded on files that have since changed.
+    fn is_old(&self, stage: &Stage) -> bool {
+        let mut grades = self.catalog.tests_of(&stage.id).filter_map(|test| self.last.tests.get(&test.id));
+        grades.any(|last| !self.is_fresh(stage.lab(), last))
     }
 
     /// True if a grade matches the current files.
@@ -154,21 +158,7 @@ impl<'a> Work<'a> {
 
     /// Describes the next step. `suffix` is appended to commands, to select code that is not graded by default.
     pub(crate) fn describe(&self, suffix: &str) -> String {
-        let (Some(stage), Some(test)) = (self.stage(), self.test()) else {
-            let optional = self.catalog.stages.iter().filter(|stage| !self.last.counts(stage));
-            let optional = optional.filter(|stage| !self.is_given(stage)).map(|stage| {
-                format!(
-                    "      cargo lab test {0}{suffix} starts an optional stage: {1}\n",
-                    stage.id, stage.title
-                )
-            });
-            return format!(
-                "Every stage is complete.\n\
-                 Next: cargo lab test --seeds 1000{suffix} looks for rare failures\n      \
-                 cargo lab submit packs your work for submission\n{}",
-                optional.collect::<String>()
-            );
-        };
+        let (Some(stage), Some(test)) = (self.stage(), self.test()) else { return self.finished(suffix) };
         let mut text = self.completed(stage, suffix);
         let mut put = |line: &str| writeln!(text, "{line}").expect("writing to a String cannot fail");
         let task = test.task.map(|task| format!("task {task} of ")).unwrap_or_default();
@@ -205,6 +195,29 @@ impl<'a> Work<'a> {
         text
     }
 
+    /// Describes the next step when no test is open. The work is complete only if the current files have passed.
+    fn finished(&self, suffix: &str) -> String {
+        let stages = || self.catalog.stages.iter().filter(|stage| !self.is_given(stage));
+        let old: Vec<&str> = stages().filter(|stage| self.is_old(stage)).map(|stage| &*stage.id).collect();
+        if !old.is_empty() {
+            return format!(
+                "Every stage has passed, but some only before your last edit.\n\
+                 Next: cargo lab test {}{suffix}\n",
+                old.join(" ")
+            );
+        }
+        let optional =
+            stages().filter(|stage| !self.last.counts(stage)).map(|Stage { id, title, .. }| {
+                format!("      cargo lab test {id}{suffix} starts an optional stage: {title}\n")
+            });
+        format!(
+            "Every stage is complete.\n\
+             Next: cargo lab test --seeds 1000{suffix} looks for rare failures\n      \
+             cargo lab submit packs your work for submission\n{}",
+            optional.collect::<String>()
+        )
+    }
+
     /// Suggests follow-up steps for the stage before `stage`, if that stage has just been completed.
     fn completed(&self, stage: &Stage, suffix: &str) -> String {
         let stages = &self.catalog.stages;
@@ -213,7 +226,8 @@ impl<'a> Work<'a> {
         };
         let is_untouched = |last: &SavedGrade| last.class == Some(Class::NotStarted);
         let is_new = |test: &Test| self.last.tests.get(&test.id).is_none_or(is_untouched);
-        let is_complete = open_tests(self.catalog, self.last, before).next().is_none();
+        let is_complete =
+            open_tests(self.catalog, self.last, before).next().is_none() && !self.is_old(before);
         if !is_complete || self.is_given(before) || !self.catalog.tests_of(&stage.id).all(is_new) {
             return String::new();
         }
@@ -362,6 +376,22 @@ mod tests {
         assert!(next(&grades).contains("It failed before your last edit.\n      cargo lab test 2a\n"));
         grades.tests.insert("2b::resends".into(), last(Some(Class::Liveness), "nothing came"));
         assert!(next(&grades).contains("Next: 2b::resends, "), "a new failure comes before an old one");
+    }
+
+    #[test]
+    fn results_from_older_code_complete_nothing() {
+        let (mut catalog, mut grades) = (Catalog::load().unwrap(), SavedGrades::default());
+        let old = SavedGrade { source: "before".into(), ..last(None, "") };
+        grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
+        grades.tests.insert("2a::re_election".into(), old.clone());
+        assert!(work(&catalog, &grades, "").describe("").starts_with("Next: 2b::"));
+        catalog.stages.iter_mut().for_each(|stage| stage.is_further = stage.id != "2a");
+        let text = work(&catalog, &grades, "").describe("");
+        assert!(!text.contains("complete") && text.ends_with("Next: cargo lab test 2a\n"), "{text}");
+        grades.tests.insert("2a::re_election".into(), last(None, ""));
+        // A test that is no longer in the catalogue can never be graded again.
+        grades.tests.insert("2a::removed".into(), old);
+        assert!(work(&catalog, &grades, "").describe("").starts_with("Every stage is complete."));
     }
 
     #[test]
