@@ -14,14 +14,16 @@
 //! ```text
 //! file/                            the trace file
 //! divergence                       where two runs diverge
+//! anomalies                        unusual behaviour that the events prove
 //! causal_history  stalls           what led to an event
 //! row  state_table  group_table    one event, and the servers' state at one moment, as text
 //! causes  server_state  describe   each event's cause, its effect on the servers, and its description
 //! trace                            all events in order, and how they are recorded
 //! groups  shards                   which servers form a group, and which shards they own
-//! event  outline                   the events
+//! event  outline  setup            the events, and what was unusual about the run
 //! ```
 
+mod anomalies;
 mod causal_history;
 mod causes;
 mod compat;
@@ -34,6 +36,7 @@ mod groups;
 mod outline;
 mod row;
 mod server_state;
+mod setup;
 mod shards;
 mod stalls;
 mod state_table;

@@ -274,7 +274,7 @@ impl Log {
         self.put(last);
     }
 
-    fn save(&mut self, saved: &Saved) {
+    pub(crate) fn save(&mut self, saved: &Saved) {
         let first_new = saved.covered.index + saved.kept + 1;
         if self.covered != saved.covered.index {
             self.covered = saved.covered.index;

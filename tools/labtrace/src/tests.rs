@@ -1,5 +1,6 @@
 //! Tests of traces, using scripted runs with known output.
 
+mod anomalies;
 mod groups;
 
 use std::sync::Arc;

@@ -9,6 +9,7 @@ use crate::event::{Direction, Event, EventKind, Message, Payload, Stall};
 use crate::groups::{Group, renamed};
 use crate::outline::Outline;
 use crate::server_state::ServerStates;
+use crate::setup::Setup;
 use crate::shards::ShardEvent;
 
 /// The maximum number of events in a trace. A correct implementation produces about a tenth of this.
@@ -35,6 +36,8 @@ pub struct Trace {
     pub(crate) acts: Vec<Act>,
     /// The state of the servers before the first of these events.
     pub(crate) earlier: ServerStates,
+    /// What was unusual about the run.
+    pub(crate) setup: Setup,
 }
 
 /// The first time that a thread sent or saved something after a stall.
@@ -94,6 +97,11 @@ impl Trace {
     /// tracked. `sees_applied` is false if the harness does not see what servers apply.
     pub fn new(servers: usize, has_disks: bool, sees_applied: bool) -> Trace {
         Trace { servers, earlier: ServerStates::new(has_disks, sees_applied), ..Trace::default() }
+    }
+
+    /// What was unusual about the run at time `at`, as clauses: the facts that were noted, and inexact clocks.
+    pub fn setup_at(&self, at: Duration) -> Vec<String> {
+        self.setup.describe(at, &self.names)
     }
 
     /// True if a node is a server.
@@ -275,6 +283,16 @@ impl Writer {
     /// Records the node names so far. They are needed to identify groups, and the run may never finish.
     pub fn named(&mut self, names: Vec<String>) {
         self.trace.names = names;
+    }
+
+    /// Records something unusual about the run, unless it has already been recorded.
+    pub fn note_setup(&mut self, at: Duration, fact: String) {
+        self.trace.setup.note(at, fact);
+    }
+
+    /// Records that a node's clock now advances by `rate` nanoseconds per millisecond.
+    pub fn clock_rate(&mut self, at: Duration, node: usize, rate: u64) {
+        self.trace.setup.set_clock_rate(at, node, rate);
     }
 
     /// Adds a migration step.

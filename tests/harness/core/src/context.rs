@@ -128,6 +128,15 @@ impl Context {
         self.world.note_fact(NodeId::TESTER, || Fact::Checked(self.nodes.renamed(&what.to_string())));
     }
 
+    /// Adds something unusual about this run to the `setup` line of its report, such as "S1 was restarted without a
+    /// snapshot limit". `fact` is called only if the run is recorded, and the run is not affected.
+    pub fn note_setup(&self, fact: impl FnOnce() -> String) {
+        if self.world.is_recording() {
+            let fact = self.nodes.renamed(&fact());
+            self.trace().lock().note_setup(self.world.now(), fact);
+        }
+    }
+
     /// Fails the run with a violation of `rule`.
     pub fn fail(&self, rule: Rule, expected: impl Display, seen: impl Display) -> ! {
         self.end_run(Violation::new(rule, expected, seen))

@@ -145,8 +145,11 @@ fn enter(trace: &mut Writer, decoder: &Decoder, event: &Event<'_>, text: &mut St
         What::NodePaused { node }
         | What::NodeResumed { node }
         | What::NodeSlowed { node, .. }
-        | What::NodeStalls { node, .. }
-        | What::ClockRate { node, .. } => {
+        | What::NodeStalls { node, .. } => {
+            trace.add(at, place(node), &event.what.describe(), EventKind::Fault);
+        }
+        What::ClockRate { node, rate } => {
+            trace.clock_rate(at, place(node), rate);
             trace.add(at, place(node), &event.what.describe(), EventKind::Fault);
         }
     }

@@ -1,9 +1,10 @@
 //! Failure reports.
 //!
-//! A report gives the violated rule, the expected and observed behaviour, the events that led to the failure, the
-//! state of the servers at that point, and the command that replays the run.
+//! A report gives the observed behaviour, the violated rule, what was unusual about the run, the events that led to
+//! the failure, the state of the servers at that point, and the command that replays the run.
 
 use std::fmt::Write as _;
+use std::time::Duration;
 
 use labgrading::{Class, Test};
 use labtrace::{CausalHistory, FailurePoint, Group, Trace, seconds};
@@ -20,6 +21,15 @@ const HARNESS: &str = "tests/harness";
 
 /// The width at which sentences wrap.
 const WIDTH: usize = 80;
+
+/// A longer list of faults follows the events, so that it does not push them off the screen.
+const FEW_FAULTS: usize = 3;
+
+/// The size of most clusters, which a report does not mention.
+const USUAL_SERVERS: usize = 3;
+
+/// The longest time that a script takes to check the reply to one of its requests.
+const CHECKED_WITHIN: Duration = Duration::from_millis(1);
 
 /// The parts of a run that a report shows besides the violation.
 #[derive(Clone, Copy, Default)]
@@ -48,7 +58,8 @@ pub(super) fn report(
     let time = seconds(violation.at);
     let mut put = |line: &str| writeln!(text, "{line}").expect("writing to a String cannot fail");
     put(&format!("FAIL {}  seed {seed}  t={time}s  ({})", test.id, violation.rule.class));
-    for line in violation.seen.lines() {
+    let anomalies = details.trace.map(|trace| anomalies(violation, trace, details.is_scripted));
+    for line in with_anomalies(violation, &anomalies.unwrap_or_default()) {
         match violation.details.is_laid_out {
             true => put(format!("  {line}").trim_end()),
             false => wrap(&format!("  {line}"), 4).iter().for_each(|line| put(line)),
@@ -65,33 +76,85 @@ pub(super) fn report(
     }
     wrap(&format!("  checked   {}", violation.rule), 12).iter().for_each(|line| put(line));
     wrap(&format!("  expected  {}", violation.expected), 12).iter().for_each(|line| put(line));
-    if !details.faults.is_empty() {
-        put("  faults    injected by the storm");
-        for (number, fault) in details.faults {
-            wrap(&format!("    {number:>2}  {fault}"), 8).iter().for_each(|line| put(line));
-        }
+    let setup = details.trace.map(|trace| setup(trace, violation.at)).unwrap_or_default();
+    if !setup.is_empty() {
+        wrap(&format!("  setup     {}", setup.join("; ")), 12).iter().for_each(|line| put(line));
     }
-    if let Some((trace, history)) = details.trace.zip(details.history) {
-        for (title, lines) in sections(violation, trace, history, details) {
-            if !lines.is_empty() {
-                put(&format!("  {title}"));
-                lines.iter().for_each(|line| put(&format!("    {line}")));
-            }
-        }
+    let sections = match details.trace.zip(details.history) {
+        Some((trace, history)) => sections(violation, trace, history, details),
+        None => vec![faults(details.faults)],
+    };
+    for (title, lines) in sections.iter().filter(|(_, lines)| !lines.is_empty()) {
+        put(&format!("  {title}"));
+        lines.iter().for_each(|line| put(&format!("    {line}")));
     }
     put(&format!("  replay    cargo lab replay {} --seed {seed}{replay_suffix}", test.id));
     put(&format!("  diagram   cargo lab view {} --seed {seed}{replay_suffix}", test.id));
     text
 }
 
+/// What the trace proves about the real servers that the violation concerns.
+fn anomalies(violation: &Violation, trace: &Trace, is_scripted: bool) -> Vec<String> {
+    if matches!(violation.rule.class, Class::NotStarted | Class::NotJudged | Class::KitFault) {
+        return Vec::new();
+    }
+    let nodes = match group_concerned(violation, trace) {
+        Some(group) => group.nodes(),
+        None if is_scripted => 1..2,
+        None => 1..trace.servers + 1,
+    };
+    trace.anomalies(nodes, violation.at, violation.rule.class != Class::Safety)
+}
+
+/// The lines that open a report: the observed behaviour, with the anomalies before any indented list, such as a list
+/// of blocked threads.
+fn with_anomalies<'a>(violation: &'a Violation, anomalies: &'a [String]) -> Vec<&'a str> {
+    let mut lines: Vec<&str> = violation.seen.lines().collect();
+    let list = lines.iter().position(|line| line.starts_with(' '));
+    let place = match list.filter(|_| !violation.details.is_laid_out) {
+        Some(list) if list > 1 && lines[list - 1].ends_with(':') => list - 1,
+        _ => lines.len(),
+    };
+    lines.splice(place..place, anomalies.iter().map(String::as_str));
+    lines
+}
+
+/// What was unusual about the run at time `at`, as clauses.
+fn setup(trace: &Trace, at: Duration) -> Vec<String> {
+    let size = |servers: usize| match servers {
+        0 | USUAL_SERVERS => None,
+        1 => Some("a single server".to_owned()),
+        _ => Some(format!("{servers} servers")),
+    };
+    let of_group = |group: Group| Some(format!("group {} has {}", group.letter, size(group.servers)?));
+    let sizes: Vec<String> = match has_groups(trace) {
+        true => trace.groups().filter_map(of_group).collect(),
+        false => size(trace.servers).into_iter().collect(),
+    };
+    [sizes, trace.setup_at(at)].concat()
+}
+
+/// A titled part of a report. It is omitted if it has no lines.
+type Section = (String, Vec<String>);
+
+fn faults(faults: &[(usize, String)]) -> Section {
+    // Wrap each line with the indentation that the report will add.
+    let lines = faults.iter().flat_map(|(number, fault)| wrap(&format!("    {number:>2}  {fault}"), 8));
+    ("faults    injected by the storm".into(), lines.map(|line| line[4..].to_owned()).collect())
+}
+
 /// The events that led to a violation.
 pub(super) fn causal_history(violation: &Violation, trace: &Trace, is_scripted: bool) -> CausalHistory {
     let group = group_concerned(violation, trace);
     let is_between_groups = has_groups(trace) && group.is_none();
+    let node = failed_node(violation, trace);
+    // If a script waits before it checks, the last event need not be the one that broke the rule.
+    let last = trace.events.iter().rfind(|event| event.node > 0 && event.at <= violation.at);
+    let has_waited = is_scripted && last.is_some_and(|event| violation.at - event.at > CHECKED_WITHIN);
     let moment = FailurePoint {
         at: violation.at,
-        node: failed_node(violation, trace),
-        is_silence: violation.rule.class != Class::Safety,
+        node,
+        is_silence: violation.rule.class != Class::Safety || (has_waited && node.is_none()),
         // The tester's node comes before the servers.
         is_about_clients: is_between_groups || (is_scripted && trace.names.len() > trace.servers + 1),
         rival: violation.details.rival.map(|(server, term)| (node_of(server).0 as usize, term)),
@@ -123,13 +186,13 @@ fn group_concerned(violation: &Violation, trace: &Trace) -> Option<Group> {
     trace.group_named_in(text).filter(|_| violation.details.timeline.title.is_none())
 }
 
-/// The parts of a report that come from a recorded run, each with its title.
+/// The sections of the report for a recorded run.
 fn sections(
     violation: &Violation,
     trace: &Trace,
     history: &CausalHistory,
     details: RunDetails<'_>,
-) -> [(String, Vec<String>); 5] {
+) -> Vec<Section> {
     let told: Vec<usize> =
         history.told.iter().map(|(place, _)| *place).chain(history.chain.clone()).collect();
     let timeline = &violation.details.timeline;
@@ -150,13 +213,17 @@ fn sections(
     };
     let passing_run =
         details.passing_run.map(|passing_run| (passing_run.title(), passing_run.lines.to_vec()));
-    [
+    let (few_faults, many_faults) =
+        details.faults.split_at(if details.faults.len() <= FEW_FAULTS { details.faults.len() } else { 0 });
+    vec![
+        faults(few_faults),
         (
             "stalled   by the operating system before the failure".into(),
             trace.stalls_in(group, violation.at, HARNESS, &told),
         ),
         (format!("events    {title}"), events),
         passing_run.unwrap_or_default(),
+        faults(many_faults),
         ("groups    and their shards at the time of the failure".into(), trace.groups_at(violation.at)),
         ("servers   at the time of the failure".into(), servers),
     ]
@@ -180,4 +247,38 @@ fn wrap(line: &str, indent: usize) -> Vec<String> {
     let margin = if pieces.is_empty() { start } else { indent };
     pieces.push(format!("{:margin$}{piece}", "").trim_end().to_owned());
     pieces
+}
+
+#[cfg(test)]
+mod tests {
+    use labgrading::Catalog;
+
+    use super::*;
+
+    /// The labels of the report for a run with this many servers and faults.
+    fn labels(servers: usize, faults: usize) -> Vec<String> {
+        let catalog = Catalog::load().unwrap();
+        let violation = Violation::new(rule::LEADER_ELECTED, "a leader", "none");
+        let trace = Trace::new(servers, false, true);
+        let history = CausalHistory { lines: vec!["an event".into()], ..CausalHistory::default() };
+        let faults: Vec<_> = (1..=faults).map(|number| (number, "a fault".to_owned())).collect();
+        let (trace, history) = (Some(&trace), Some(&history));
+        let details = RunDetails { trace, history, faults: &faults, ..RunDetails::default() };
+        let text = report(&catalog.tests[0], 1, &violation, details, "");
+        let words = text.lines().filter_map(|line| line.split_whitespace().next());
+        words.filter(|word| ["setup", "faults", "events"].contains(word)).map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn the_setup_comes_first_and_many_faults_follow_the_events() {
+        assert_eq!(labels(3, 0), ["events"]);
+        assert_eq!(labels(3, FEW_FAULTS), ["faults", "events"]);
+        assert_eq!(labels(1, FEW_FAULTS + 1), ["setup", "events", "faults"]);
+    }
+
+    #[test]
+    fn anomalies_precede_a_list_of_threads() {
+        let violation = Violation::new(rule::LEADER_ELECTED, "", "It hangs.\nThreads:\n  one");
+        assert_eq!(with_anomalies(&violation, &["Odd.".into()]), ["It hangs.", "Odd.", "Threads:", "  one"]);
+    }
 }
