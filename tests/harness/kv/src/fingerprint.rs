@@ -1,8 +1,7 @@
-//! Fingerprints: the bytes that identify an operation in a log entry.
+//! Fingerprints: the bytes by which a diagram matches a pending get or swap to a log entry.
 //!
-//! Only the student's service can decode its commands, so the harness searches for bytes that any encoding must
-//! contain: the written value, which is unique in the run. A get or a swap is recognized by its client ID, sequence
-//! number and key, provided that they are encoded in the usual way.
+//! A fingerprint consists of the client ID, sequence number and key, in their usual encoding. Another command may
+//! contain the same bytes, so reports do not rely on it: see `values.rs`.
 
 use labkv::{GetArgs, SwapArgs};
 use labrpc::Body;
@@ -18,10 +17,7 @@ pub(crate) fn fingerprint_of(body: &dyn Body) -> Option<Vec<Vec<u8>>> {
 }
 
 /// The fingerprint of an operation: its client ID and sequence number, if given, and these strings.
-pub(crate) fn fingerprint<'a>(
-    name: Option<(u64, u64)>,
-    texts: impl IntoIterator<Item = &'a str>,
-) -> Vec<Vec<u8>> {
+fn fingerprint<'a>(name: Option<(u64, u64)>, texts: impl IntoIterator<Item = &'a str>) -> Vec<Vec<u8>> {
     let named = name.into_iter().flat_map(|(client, number)| {
         let digits = number.to_le_bytes();
         let used = digits.iter().rposition(|&digit| digit > 0).map_or(1, |last| last + 1);

@@ -5,7 +5,7 @@
 //! writes preceded it.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display, Formatter};
 use std::ops::Range;
 use std::rc::Rc;
@@ -16,14 +16,14 @@ use harness_core::{
     Context, Details, Fact, Generator, Load, OpenTrace, Operation, OperationKind, Timeline, Violation,
 };
 use labcheck::{
-    Anomaly, Background, Explained, KvHistory, KvInput, KvVerdict, KvWitness, OpId, Verdict, check_kv,
-    explain_kv, report_kv_in,
+    Anomaly, Background, Explained, KvHistory, KvInput, KvOperation, KvVerdict, KvWitness, OpId, Verdict,
+    check_kv, explain_kv,
 };
 use labgrading::Class;
 use labrpc::{NodeId, Stream, World};
 
-/// The width of the checker's part of a report, which is indented by two columns.
-const REPORT_WIDTH: usize = 78;
+use crate::report::report;
+use crate::values::value_of;
 
 /// An operation for a client to run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,6 +78,8 @@ pub struct History {
     last: BTreeMap<usize, OpId>,
     /// The pending operations, with their invocation times.
     open: BTreeMap<OpId, (Invocation, Duration)>,
+    /// When each operation was invoked, in invocation order.
+    invoked: Vec<Duration>,
     /// When each operation returned.
     returned: BTreeMap<OpId, Duration>,
     /// All keys, in the order of their first use.
@@ -96,6 +98,7 @@ impl History {
             calls: BTreeMap::new(),
             last: BTreeMap::new(),
             open: BTreeMap::new(),
+            invoked: Vec::new(),
             returned: BTreeMap::new(),
             keys: Vec::new(),
             values: 0,
@@ -127,7 +130,7 @@ impl History {
     /// A value that is unique in the run.
     pub fn new_value(&mut self, client: usize) -> String {
         self.values += 1;
-        format!("x {client} {} y", self.values)
+        value_of(client, self.values)
     }
 
     fn note_key(&mut self, key: &str) {
@@ -152,6 +155,7 @@ impl History {
             _ => self.operations.invoke(client as u64, &key, input),
         };
         self.open.insert(id, (operation.clone(), now));
+        self.invoked.push(now);
         self.calls.insert(id, (node, self.world.calls_made() + 1..u64::MAX));
         self.world.note_fact(node, || Fact::Called {
             operation: id.number(),
@@ -204,7 +208,8 @@ impl History {
     }
 
     /// Checks the history. Returns `None` if it is linearizable. Otherwise calls `explain` with the witness and the
-    /// time at which the witness was complete; `explain` returns the probable cause and the events that led to it.
+    /// time at which the witness was complete; `explain` returns what it observed, one fact per line, and the
+    /// events that led to the failure. It leaves the cause empty unless the run proves it.
     pub fn judge(
         &self,
         explain: impl FnOnce(&History, &KvWitness, Duration) -> (Option<Background>, Timeline),
@@ -219,9 +224,9 @@ impl History {
             Verdict::Illegal(witness) => {
                 let end = self.seen_at(witness);
                 let (known, timeline) = explain(self, witness, end);
-                let report = report_kv_in(&self.operations, &verdict, known.as_ref(), REPORT_WIDTH);
+                let report = report(&self.operations, &verdict, known.as_ref());
                 let (rule, what) = broken_by(witness.anomaly);
-                let violation = Violation::new(rule, expected, report.trim_end());
+                let violation = Violation::new(rule, expected, report);
                 let summary = Some(format!("{}: {what}", witness.anomaly));
                 Some(Violation {
                     at: end,
@@ -240,6 +245,54 @@ impl History {
     fn seen_at(&self, witness: &KvWitness) -> Duration {
         let times = witness.operations.iter().filter_map(|id| self.returned.get(id));
         times.max().copied().unwrap_or_default()
+    }
+}
+
+/// Queries for reports.
+impl History {
+    /// When an operation was invoked.
+    pub fn invoked_at(&self, id: OpId) -> Duration {
+        self.invoked[id.number() - 1]
+    }
+
+    /// All operations, in invocation order.
+    pub fn ids(&self) -> impl Iterator<Item = OpId> + '_ {
+        self.calls.keys().copied()
+    }
+
+    /// The value that a put, an append or a swap writes.
+    pub fn written(&self, id: OpId) -> Option<&str> {
+        match &self.operations.get(id)?.input {
+            KvInput::Get => None,
+            KvInput::Put(value) | KvInput::Append(value) => Some(value),
+        }
+    }
+
+    /// The value of a put or an append, and the time until which no other operation can have overwritten it.
+    pub fn lasting_value(&self, id: OpId) -> Option<(&str, Duration)> {
+        let value = self.written(id).filter(|_| self.operations.expected_by(id).is_none())?;
+        let write = self.operations.get(id)?;
+        let may_overwrite = |other: &KvOperation| {
+            other.key == write.key
+                && matches!(other.input, KvInput::Put(_))
+                && other.response.is_none_or(|response| response > write.invocation)
+        };
+        let first =
+            self.ids().find(|&other| other != id && self.operations.get(other).is_some_and(may_overwrite));
+        Some((value, first.map_or(Duration::MAX, |other| self.invoked_at(other))))
+    }
+
+    /// Names an operation with the sequence numbers of its requests: `#7 (seq 1, C2's first operation)`.
+    pub fn label(&self, id: OpId, numbers: impl IntoIterator<Item = u64>) -> String {
+        let numbers = Vec::from_iter(BTreeSet::from_iter(numbers).iter().map(u64::to_string));
+        let client_of = |id| self.operations.get(id).map(|operation| operation.client);
+        let is_first = self.ids().find(|&other| client_of(other) == client_of(id)) == Some(id);
+        let first = client_of(id).filter(|_| is_first).map(|client| format!(", C{client}'s first operation"));
+        match &numbers[..] {
+            [] => id.to_string(),
+            [low, _, _, .., high] => format!("{id} ({} sequence numbers, {low} to {high})", numbers.len()),
+            _ => format!("{id} (seq {}{})", numbers.join(" and "), first.unwrap_or_default()),
+        }
     }
 }
 
@@ -297,7 +350,9 @@ fn broken_by(anomaly: Anomaly) -> (Rule, &'static str) {
             (rule::READS_WHAT_WAS_WRITTEN, "a get missed a write that had already completed")
         }
         Anomaly::DeniedSwap => (rule::SWAPS_THE_EXPECTED, "a swap took effect but reported failure"),
-        Anomaly::WrongSwap => (rule::SWAPS_THE_EXPECTED, "a swap succeeded against an overwritten value"),
+        Anomaly::WrongSwap => {
+            (rule::SWAPS_THE_EXPECTED, "a swap reported success, but the value did not match")
+        }
         Anomaly::LostWrite => (rule::WRITES_STAY, "an acknowledged write was lost"),
         _ => (rule::LINEARIZABLE, "no order of the operations explains their results"),
     }

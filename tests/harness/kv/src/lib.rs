@@ -6,7 +6,9 @@
 // Shared by every lab that runs a service on Raft.
 mod fingerprint;
 mod history;
+mod report;
 mod service;
+mod values;
 
 // The key-value service with its clients, and a single server or client among scripted peers.
 mod cluster;
@@ -23,7 +25,8 @@ pub use self::lock::{Doing, LEASE, Program, Programs, Refused, Turn};
 pub use self::script::{
     Answer, ClientScript, Sent, ServiceScript, Tried, append_of, get_of, put_of, swap_of,
 };
-pub use self::service::{KV_SERVICE, MakeService, Service, ServiceChecks};
+pub use self::service::{KV_SERVICE, MakeService, Service, ServiceChecks, SnapshotHistory};
+pub use self::values::{has_value, shows_values};
 
 /// The decoder for runs of the service.
 pub const DECODER: Decoder = Decoder { fingerprint: fingerprint::fingerprint_of, ..harness_raft::DECODER };

@@ -35,6 +35,17 @@ pub(super) struct CallLog {
     confirmed: RefCell<BTreeSet<NodeId>>,
     /// Empty unless the run is recorded.
     pub(super) notes: RefCell<Vec<Note>>,
+    /// The first acknowledgement of each migration step. Empty unless the run is recorded.
+    pub(super) steps: RefCell<Vec<Acknowledged>>,
+}
+
+/// A server's acknowledgement of a migration step.
+pub(super) struct Acknowledged {
+    pub(super) at: Duration,
+    pub(super) node: NodeId,
+    pub(super) request: MoveRequest,
+    /// The shard data that a Freeze returned.
+    pub(super) content: Option<Content>,
 }
 
 /// A request.
@@ -89,7 +100,7 @@ pub(super) enum Topic {
 
 impl CallLog {
     pub(super) fn new(context: &Context, groups: BTreeMap<GroupId, Nodes>, fakes: FakeServers) -> CallLog {
-        let (names, migrations, list, calls, operations, confirmed, notes) = Default::default();
+        let (names, migrations, list, calls, operations, confirmed, notes, steps) = Default::default();
         CallLog {
             context: context.clone(),
             groups,
@@ -101,6 +112,7 @@ impl CallLog {
             operations,
             confirmed,
             notes,
+            steps,
         }
     }
 
@@ -293,8 +305,15 @@ impl CallLog {
         let impossible =
             self.operations.borrow().get(&message.to).filter(is_impossible).map(|known| known.frozen);
         let topic = impossible.map_or(Topic::Answer(message.to, message.call), |_| Topic::Move(shard));
-        self.note(message, topic, || format!("confirms {}", call_of(args)));
+        self.note(message, topic, || format!("confirms {}, seq {}", call_of(args), args.number));
         let Some(frozen) = impossible else { return "Executed" };
+        // The shard may have moved again since it left this group, so the latest Freeze can be another group's.
+        let (group, latest) = (self.group_of(message.from.node), frozen.map_or(0, |request| request.number));
+        let is_own = |request: &&MoveRequest| {
+            (request.step, request.shard, Some(request.group)) == (Step::Freeze, shard, group)
+                && request.number <= latest
+        };
+        let frozen = self.migrations().answered.iter().rfind(is_own).copied();
         let why = frozen.map_or(format!("shard {shard} was never installed on its group"), |request| {
             format!(
                 "its group no longer serves shard {shard}.\n{} had acknowledged {request} before the \
@@ -337,6 +356,10 @@ impl CallLog {
                 Step::Delete => ShardChange::Deleted,
             };
             self.draw(shown, change);
+            if self.context.world().is_recording() {
+                let (at, node, content) = (self.context.world().now(), message.from.node, content.cloned());
+                self.steps.borrow_mut().push(Acknowledged { at, node, request: shown, content });
+            }
         }
         "Ok"
     }

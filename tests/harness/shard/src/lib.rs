@@ -6,6 +6,7 @@
 // Observing, checking and reporting messages.
 mod balance;
 mod call_log;
+mod diagnosis;
 mod migrations;
 mod timeline;
 
@@ -217,8 +218,10 @@ impl ShardCluster {
     fn conclude(mut self) {
         self.heal();
         self.read_all();
-        let illegal =
-            self.history.borrow().judge(|history, witness, end| self.call_log.explain(history, witness, end));
+        let illegal = self
+            .history
+            .borrow()
+            .judge(|history, witness, end| self.call_log.explain(&self.checks, history, witness, end));
         if let Some(violation) = illegal {
             self.call_log.context.end_run(violation);
         }

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use harness_core::{Timeline, Violation};
-use harness_kv::History;
-use labcheck::{Anomaly, Background, KvWitness};
+use harness_kv::SnapshotHistory;
 use labrpc::NodeId;
 use labshard::{SHARDS, ShardId, shard_of};
 use labtrace::{Line, in_columns};
@@ -22,65 +21,29 @@ const LINES_BEFORE: usize = 4;
 impl CallLog {
     /// Ends the run with a violation about a shard or, if `shard` is `None`, about the configuration log.
     pub(super) fn fail(&self, mut violation: Violation, shard: Option<ShardId>) -> ! {
+        let now = self.context.world().now();
+        // If a server's reply caused the violation, its state may have come from a snapshot.
+        let last = self.notes.borrow().last().filter(|note| note.at == now).map(|note| note.node);
+        let server = last.filter(|&node| self.group_of(node).is_some());
+        if let Some(server) = server {
+            let writer = self.context.trace().lock();
+            let restored = SnapshotHistory::of(writer.trace()).restored(server, Duration::ZERO..now);
+            violation.seen.extend(restored.map(|restored| format!("\n{restored}")));
+        }
+        let servers = Vec::from_iter(server.map(|server| (server, now)));
         violation.details.timeline =
-            self.timeline(shard.filter(|&shard| shard < SHARDS), self.context.world().now(), |_| None);
+            self.timeline(shard.filter(|&shard| shard < SHARDS), now, &servers, |_| None);
         self.context.end_run(violation)
     }
 
-    /// The probable cause of an illegal history, if the key's shard migrated during it, and the events up to `end`.
-    pub(super) fn explain(
-        &self,
-        history: &History,
-        witness: &KvWitness,
-        end: Duration,
-    ) -> (Option<Background>, Timeline) {
-        let shard = shard_of(&witness.key);
-        let operations = Vec::from_iter(witness.operations.iter().map(|&id| (id, history.calls_during(id))));
-        let label = |topic| {
-            let Topic::Answer(client, call) = topic else { return None };
-            let operation = operations.iter().find(|(_, (by, calls))| *by == client && calls.contains(&call));
-            operation.map(|(id, _)| id.to_string())
-        };
-        let notes = self.notes.borrow();
-        let since = notes.iter().position(|note| label(note.topic).is_some()).unwrap_or(0);
-        let is_step = |note: &&Note| {
-            note.at <= end && [Topic::Move(shard), Topic::InstalledAgain(shard)].contains(&note.topic)
-        };
-        let steps = Vec::from_iter(notes[since..].iter().filter(is_step).map(|note| note.topic));
-        let has_moved = self.migrations().last_answered(Step::Freeze, shard).is_some();
-        let cause = match witness.anomaly {
-            Anomaly::DuplicateAppend | Anomaly::ExecutedAgain if has_moved => {
-                "a duplicate request was not detected. Sessions must migrate with their shard and be \
-                 included in snapshots."
-            }
-            Anomaly::DuplicateAppend | Anomaly::ExecutedAgain => {
-                "a duplicate request was not detected by its client ID and sequence number."
-            }
-            _ if steps.contains(&Topic::InstalledAgain(shard)) => {
-                "a duplicate Install was executed and overwrote newer values. If your server ignores \
-                 duplicate Installs, look for a write that is executed after the shard data was copied."
-            }
-            _ => {
-                "a migration lost a write. Either the shard data was copied before Freeze was applied, or \
-                 the write was executed after Freeze."
-            }
-        };
-        let seen = format!(
-            "{:?} is in shard {shard}; the events below show that shard's migration steps.",
-            witness.key
-        );
-        (
-            (!steps.is_empty()).then(|| Background { seen, cause: cause.into() }),
-            self.timeline(Some(shard), end, label),
-        )
-    }
-
     /// The events up to `end` that concern a shard: all events that `label` maps to an operation, plus the events
-    /// around the first labelled event. If no event is labelled, returns the latest events.
-    fn timeline(
+    /// around the first labelled event. If no event is labelled, returns the latest events. Also shows the snapshots of
+    /// each of `servers` before the given time.
+    pub(super) fn timeline(
         &self,
         shard: Option<ShardId>,
         end: Duration,
+        servers: &[(NodeId, Duration)],
         label: impl Fn(Topic) -> Option<String>,
     ) -> Timeline {
         let notes = self.notes.borrow();
@@ -129,9 +92,17 @@ impl CallLog {
         }
         let title = shard.map_or("of the configuration log".into(), |shard| format!("of shard {shard}"));
         let left_out = rows.len() - first - lines.len();
+        let gap = lines.get(LINES - 1).filter(|_| left_out > 0).map(|line| line.at);
+        for (event, line) in SnapshotHistory::of(trace.trace()).lines(servers.iter().copied()) {
+            told.push((event, line.without_time()));
+            lines.push(line);
+        }
+        told.sort_by_key(|(event, _)| *event);
+        lines.sort_by_key(|line| line.at);
+        let gap = gap.map(|at| lines.partition_point(|line| line.at <= at));
         let mut lines = in_columns(&lines);
-        if left_out > 0 {
-            lines.insert(LINES, format!("... {left_out} omitted; see the diagram"));
+        if let Some(gap) = gap {
+            lines.insert(gap, format!("... {left_out} omitted; see the diagram"));
         }
         Timeline { title: Some(title), lines, told }
     }

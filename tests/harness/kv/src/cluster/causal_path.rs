@@ -4,17 +4,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use harness_core::Timeline;
+use harness_core::{Timeline, node_of};
 use labcheck::{KvInput, OpId};
 use labraft::ServerId;
 use labtrace::{
-    Direction, EntryId, Event, EventKind, Index, Line, Outline, Payload, Saved, Term, Trace, has_marks,
+    Bytes, Direction, EntryId, Event, EventKind, Index, Line, Message, Outline, Payload, Saved, Term, Trace,
     in_columns,
 };
 
 use super::diagnosis::Requested;
-use super::request_log::SentRequest;
-use crate::fingerprint::fingerprint;
+use crate::service::SnapshotHistory;
+use crate::values::has_value;
 
 /// The number of lines that a report shows, and how many of them come from the start of the path.
 const LINES: usize = 14;
@@ -27,51 +27,16 @@ const CHANGES: usize = 3;
 /// Identical events on several servers within this interval share a line.
 const TOGETHER: Duration = Duration::from_millis(20);
 
-/// An operation to trace.
-struct TracedOperation {
-    id: OpId,
-    client: u64,
-    /// The IDs of the RPCs that the client sent for it.
-    calls: BTreeSet<u64>,
-    /// The bytes that its command contains.
-    marks: Vec<Vec<u8>>,
-}
-
-impl TracedOperation {
-    fn new(Requested { id, operation, expected, asked }: &Requested<'_>) -> TracedOperation {
-        let written = match &operation.input {
-            KvInput::Get => None,
-            KvInput::Put(value) | KvInput::Append(value) => Some(value.as_str()),
-        };
-        let marks = match (written, expected, asked.first()) {
-            (Some(value), None, _) => fingerprint(None, [value]),
-            (new, expected, Some(SentRequest { by: Some(by), number, .. })) => {
-                let texts = [Some(operation.key.as_str()), *expected, new];
-                fingerprint(Some((by.0, *number)), texts.into_iter().flatten())
-            }
-            _ => Vec::new(),
-        };
-        TracedOperation {
-            id: *id,
-            client: operation.client,
-            calls: asked.iter().map(|asked| asked.call).collect(),
-            marks,
-        }
-    }
-
-    fn is_in(&self, command: &[u8]) -> bool {
-        has_marks(command, &self.marks)
-    }
-}
-
 /// Returns the path of these operations in chronological order. Empty if no trace was recorded.
 pub(super) fn causal_path(trace: &Trace, end: Duration, requested: &[Requested<'_>]) -> Timeline {
-    let traced_operations = &Vec::from_iter(requested.iter().map(TracedOperation::new));
-    let mut steps = Steps { traced_operations, servers: trace.servers, ..Steps::default() };
+    let mut steps = Steps { requested, servers: trace.servers, ..Steps::default() };
     let events = trace.events.iter().enumerate();
     events.take_while(|(_, event)| event.at <= end).for_each(|(place, event)| steps.see(place, event));
     let mut steps = steps.without_long_runs();
-    steps.sort_by_key(|step| step.line.at);
+    let replies = requested.iter().filter_map(|one| one.replied).map(|(server, at)| (node_of(server), at));
+    let snapshots = SnapshotHistory::of(trace).lines(replies);
+    steps.extend(snapshots.into_iter().map(|(place, line)| Step { place, line, is_change: true }));
+    steps.sort_by_key(|step| step.place);
     let left_out = steps.len().saturating_sub(LINES);
     let first = FIRST_LINES.min(steps.len());
     steps.drain(first..first + left_out);
@@ -95,19 +60,18 @@ struct Step {
 
 #[derive(Default)]
 struct Steps<'a> {
-    traced_operations: &'a [TracedOperation],
+    requested: &'a [Requested<'a>],
     servers: usize,
     steps: Vec<Step>,
-    /// Each operation's last request to each server, retained until a step is added for that request.
-    asked: BTreeMap<(OpId, ServerId), (usize, Duration)>,
+    /// The position, time and sequence number of each operation's last request to each server, until it has a step.
+    asked: BTreeMap<(OpId, ServerId), (usize, Duration, u64)>,
     /// The entries that contain each operation.
     entries: BTreeSet<(OpId, EntryId)>,
     /// The servers that have each operation in their logs, and at which index.
     held: BTreeSet<(OpId, Index, ServerId)>,
     executed: BTreeSet<(OpId, Index)>,
-    /// The servers that received each operation on the apply channel, or a snapshot that may cover it.
+    /// The servers that may have applied each write: they received its value on the apply channel, or have a snapshot.
     informed: BTreeSet<(OpId, ServerId)>,
-    covered: BTreeSet<(OpId, Index)>,
     term: Term,
 }
 
@@ -118,53 +82,70 @@ impl Steps<'_> {
             EventKind::Sent(parcel) => match &parcel.said {
                 Payload::Request(request) => self.led(place, event, request),
                 Payload::Reply { .. } => {}
-                Payload::Other => {
-                    let Some(traced) =
-                        self.traced_operations.iter().find(|traced| traced.calls.contains(&parcel.call))
-                    else {
-                        return;
-                    };
-                    if parcel.way == Direction::Request {
-                        self.asked.insert((traced.id, parcel.to - 1), (place, event.at));
-                    } else if event.text.starts_with("Ok") {
-                        let server = event.node - 1;
-                        self.tell_request(traced, server);
-                        let who = format!("S{server} -> C{}", traced.client);
-                        let is_early = !self.informed.contains(&(traced.id, server));
-                        let early = if is_early { " without having applied it" } else { "" };
-                        let what = format!("replies to {}{early}: {}", traced.id, event.text);
-                        self.tell(place, event.at, who, what);
-                    }
-                }
+                Payload::Other => self.sent(place, event, parcel),
             },
             EventKind::Saved(saved) => self.saved(place, event, saved),
-            EventKind::AppliedSnapshot(_) => {
-                let informed = self.traced_operations.iter().map(|traced| (traced.id, event.node - 1));
-                self.informed.extend(informed);
-            }
-            EventKind::Applied { index, command } => {
-                let server = event.node - 1;
-                for traced in self.traced_operations {
-                    let (is_its, has_it) = (traced.is_in(command), (traced.id, *index, server));
-                    let what = if is_its {
-                        self.informed.insert((traced.id, server));
-                        format!("receives {} on the apply channel, at index {index}", traced.id)
-                    } else {
-                        format!("receives an operation other than {} at index {index}", traced.id)
-                    };
-                    if (is_its && self.executed.insert((traced.id, *index)))
-                        || (!is_its && self.held.remove(&has_it))
-                    {
-                        self.tell(place, event.at, format!("S{server}"), what);
-                    }
-                }
-            }
+            EventKind::AppliedSnapshot(_) => self.has_snapshot(event.node - 1),
+            EventKind::Applied { index, command } => self.applied(place, event, *index, command),
             EventKind::Crashed if is_server => self.tell_change(place, event, "crashes", "crash"),
             EventKind::Started(incarnation) if is_server && *incarnation > 1 => {
                 self.tell_change(place, event, "restarts", "restart");
             }
             _ => {}
         }
+    }
+
+    /// Handles a message between a client and a server.
+    fn sent(&mut self, place: usize, event: &Event, message: &Message) {
+        let mut requests =
+            self.requested.iter().flat_map(|one| one.asked.iter().map(move |asked| (one, asked)));
+        let Some((one, asked)) = requests.find(|(_, asked)| asked.call == message.call) else { return };
+        let (id, server) = (one.id, asked.server);
+        if message.way == Direction::Request {
+            self.asked.insert((id, server), (place, event.at, asked.number));
+        } else if event.text.starts_with("Ok") {
+            // A reply to a late duplicate has no effect: the client already has its result.
+            if one.replied.is_some_and(|(_, at)| at < event.at) {
+                return;
+            }
+            self.tell_request(one, server);
+            // Unless the operation was found in a log, its encoding is unknown, and nothing can be said.
+            let is_logged = self.entries.iter().any(|(logged, _)| *logged == id);
+            let is_early = is_logged && !self.informed.contains(&(id, server));
+            let early = if is_early { " without having applied it" } else { "" };
+            let who = format!("S{server} -> C{}", one.operation.client);
+            self.tell(place, event.at, who, format!("replies to {id}{early}: {}", event.text));
+        }
+    }
+
+    fn applied(&mut self, place: usize, event: &Event, index: Index, command: &Bytes) {
+        let server = event.node - 1;
+        for one in self.requested.iter().filter(|one| !one.commands.is_empty()) {
+            let (KvInput::Put(value) | KvInput::Append(value)) = &one.operation.input else { continue };
+            let (id, who) = (one.id, format!("S{server}"));
+            if has_value(command, value) {
+                self.informed.insert((id, server));
+                if one.commands.contains(command) && self.executed.insert((id, index)) {
+                    self.tell(
+                        place,
+                        event.at,
+                        who,
+                        format!("receives {id} on the apply channel, at index {index}"),
+                    );
+                }
+            } else if self.held.remove(&(id, index, server)) {
+                self.tell(
+                    place,
+                    event.at,
+                    who,
+                    format!("receives an operation other than {id} at index {index}"),
+                );
+            }
+        }
+    }
+
+    fn has_snapshot(&mut self, server: ServerId) {
+        self.informed.extend(self.requested.iter().map(|one| (one.id, server)));
     }
 
     /// Adds a step for a new leader.
@@ -180,34 +161,25 @@ impl Steps<'_> {
         let (at, server, covered) = (event.at, event.node - 1, saved.covered.index);
         for (index, (term, command)) in (covered + saved.kept + 1..).zip(&saved.log) {
             let id = EntryId { index, term: *term };
-            for traced in self.traced_operations.iter().filter(|traced| traced.is_in(command)) {
-                self.held.insert((traced.id, index, server));
-                if self.entries.insert((traced.id, id)) {
-                    self.tell_request(traced, server);
-                    let what = format!("appends {} to its log as entry {id}", traced.id);
+            for one in self.requested.iter().filter(|one| one.commands.contains(command)) {
+                self.held.insert((one.id, index, server));
+                if self.entries.insert((one.id, id)) {
+                    self.tell_request(one, server);
+                    let what = format!("appends {} to its log as entry {id}", one.id);
                     self.tell(place, at, format!("S{server}"), what);
                 }
             }
         }
-        let under = |(_, entry): &&(OpId, EntryId)| entry.index <= covered;
-        let under: Vec<(OpId, EntryId)> = self.entries.iter().filter(under).copied().collect();
-        for (id, entry) in under {
-            if self.covered.insert((id, entry.index)) {
-                let what = format!("has a snapshot that covers {id}, at index {}", entry.index);
-                self.tell(place, at, format!("S{server}"), what);
-            }
+        if covered > 0 {
+            self.has_snapshot(server);
         }
     }
 
     /// Adds a step for an operation's last request to a server, unless one was already added.
-    fn tell_request(&mut self, traced: &TracedOperation, server: ServerId) {
-        if let Some((place, at)) = self.asked.remove(&(traced.id, server)) {
-            self.tell(
-                place,
-                at,
-                format!("C{} -> S{server}", traced.client),
-                format!("requests {}", traced.id),
-            );
+    fn tell_request(&mut self, one: &Requested<'_>, server: ServerId) {
+        if let Some((place, at, number)) = self.asked.remove(&(one.id, server)) {
+            let who = format!("C{} -> S{server}", one.operation.client);
+            self.tell(place, at, who, format!("requests {}, seq {number}", one.id));
         }
     }
 
@@ -216,16 +188,14 @@ impl Steps<'_> {
     fn tell_change(&mut self, place: usize, event: &Event, what: &str, several: &str) {
         let who = format!("S{}", event.node - 1);
         match self.steps.last_mut() {
-            None => {}
+            None if self.asked.is_empty() => {}
             Some(Step { line, is_change: true, .. })
                 if [what, several].contains(&line.what.as_str()) && event.at - line.at <= TOGETHER =>
             {
                 line.who.push_str(&format!(" {who}"));
                 line.what = several.into();
             }
-            Some(_) => {
-                self.steps.push(Step { place, line: line(event.at, who, what.into()), is_change: true })
-            }
+            _ => self.steps.push(Step { place, line: line(event.at, who, what.into()), is_change: true }),
         }
     }
 

@@ -1,18 +1,27 @@
-//! The probable cause of a history that is not linearizable.
+//! What the harness observed about the operations that make a history non-linearizable.
 //!
-//! The checker sees only what the client functions returned. The harness also observes which server was leader, how
-//! often a client retried, and what each server replied. That is enough to distinguish a client that gave up from a
-//! write that was lost in a leader change, and a stale leader from one that mishandles a duplicate request. A
-//! diagnosis claims only what was observed.
+//! The checker sees only what the client functions returned. The harness also sees requests, replies, logs and
+//! snapshots. A client's mistakes show in its messages, so they are reported as the cause. A server's state is hidden,
+//! and many different bugs look alike from outside, so for servers the report only lists facts.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use labcheck::{Anomaly, Background, KvOperation, KvOutcome, KvWitness, OpId};
+use harness_core::node_of;
+use labcheck::{Anomaly, Background, KvInput, KvOperation, KvOutcome, KvWitness, OpId};
 use labkv::SwapArgs;
+use labraft::ServerId;
 use labrpc::Request;
+use labtrace::{Bytes, Event, EventKind, Index, Trace};
 
-use super::request_log::{Leadership, Outcome, RequestLog, SentRequest, tally};
+use super::commands::{commands_of, committed};
+use super::request_log::{Outcome, RequestLog, SentRequest, tally};
 use crate::history::History;
+use crate::service::{ServiceChecks, SnapshotHistory};
+use crate::values::has_value;
+
+/// The maximum number of operations, and of duplicates of one operation, that are described.
+const SHOWN: usize = 4;
 
 /// An operation, and the requests that its client sent for it.
 pub(crate) struct Requested<'a> {
@@ -21,212 +30,209 @@ pub(crate) struct Requested<'a> {
     /// The expected value, if it is a swap.
     pub(crate) expected: Option<&'a str>,
     pub(crate) asked: Vec<SentRequest>,
+    /// The log commands that are known to contain it.
+    pub(crate) commands: BTreeSet<Bytes>,
+    /// The server whose Ok reply reached the client last, and when it sent that reply.
+    pub(crate) replied: Option<(ServerId, Duration)>,
 }
 
-impl RequestLog {
+/// The records of a run.
+pub(super) struct Evidence<'a> {
+    pub(super) history: &'a History,
+    pub(super) calls: &'a RequestLog,
+    pub(super) checks: &'a ServiceChecks,
+    pub(super) trace: &'a Trace,
+}
+
+impl Evidence<'_> {
     /// Returns these operations, each with its requests.
-    pub(super) fn requested<'a>(&self, history: &'a History, ids: &[OpId]) -> Vec<Requested<'a>> {
+    pub(super) fn requested(&self, ids: &[OpId]) -> Vec<Requested<'_>> {
+        let Evidence { history, calls, trace, .. } = *self;
         let one = |&id: &OpId| {
             let (operation, expected) = (history.operations().get(id)?, history.operations().expected_by(id));
-            Some(Requested { id, operation, expected, asked: self.of_operation(history, id) })
+            let asked = calls.of_operation(history, id);
+            let replied =
+                last_ok(&asked).and_then(|asked| Some((asked.server, reply_sent_at(trace, asked)?)));
+            Some(Requested {
+                id,
+                operation,
+                expected,
+                asked,
+                commands: commands_of(trace, history, id),
+                replied,
+            })
         };
         ids.iter().filter_map(one).collect()
     }
-}
 
-/// Explains an illegal history using the messages sent for the witness operations in `requested`. `end` is when the
-/// last of those operations returned. Returns `None` if the messages add nothing to the history.
-pub(crate) fn diagnose(
-    witness: &KvWitness,
-    requested: &[Requested<'_>],
-    calls: &RequestLog,
-    end: Duration,
-) -> Option<Background> {
-    if let Some(gave_up) = requested.iter().find(|one| one.returned_without_answer()) {
-        return Some(gave_up.gave_up());
+    /// Describes the witness operations in `requested`. `end` is when the last of them returned.
+    pub(super) fn diagnose(
+        &self,
+        witness: &KvWitness,
+        requested: &[Requested<'_>],
+        end: Duration,
+    ) -> Background {
+        let cause = requested.iter().find_map(|one| one.client_mistake(witness.anomaly)).unwrap_or_default();
+        let (snapshots, log) = (SnapshotHistory::of(self.trace), committed(self.trace, end));
+        let lacking = requested.iter().find_map(|one| {
+            let ((value, until), (server, at)) = (self.history.lasting_value(one.id)?, one.replied?);
+            snapshots.lacking(self.checks, value, node_of(server), at..until.min(end))
+        });
+        let mut facts = Vec::from_iter(lacking.iter().flat_map(|text| text.lines()).map(str::to_owned));
+        let shown = &requested[requested.len().saturating_sub(SHOWN)..];
+        for one in shown {
+            facts.push(self.summary(one, requested, &log));
+            facts.extend(self.writes_between_duplicates(one, &log));
+        }
+        let begun = requested.iter().map(|one| self.history.invoked_at(one.id)).min().unwrap_or_default();
+        for (server, at) in shown.iter().filter_map(|one| one.replied) {
+            let restored =
+                snapshots.restored(node_of(server), begun..at).filter(|fact| !facts.contains(fact));
+            facts.extend(restored);
+        }
+        Background { seen: facts.join("\n"), cause }
     }
-    if let Some(changed) = requested.iter().find_map(Requested::returned_another_value) {
-        return Some(changed);
+
+    /// An operation's sequence number, its place in the committed `log`, and the state of the server that replied.
+    fn summary(&self, one: &Requested<'_>, all: &[Requested<'_>], log: &[(Index, &Bytes)]) -> String {
+        let label = self.history.label(one.id, one.asked.iter().map(|asked| asked.number));
+        let indexes = Vec::from_iter(one.indexes_in(log).iter().map(Index::to_string));
+        let place = match &indexes[..] {
+            [] => String::new(),
+            [index] => format!("committed at index {index}; "),
+            _ if indexes.len() <= SHOWN => format!("committed at indexes {}; ", indexes.join(", ")),
+            [first, .., last] => format!("committed {} times, from index {first} to {last}; ", indexes.len()),
+        };
+        let Some((server, at)) = one.replied else {
+            return format!("{label}: {place}{}.", tally(&one.asked).replacen("it", "the client", 1));
+        };
+        let mut text = format!("{label}: {place}S{server} replied");
+        if indexes.is_empty()
+            && let Some(index) = applied_by(self.trace, server, at)
+        {
+            text += &format!(" with the log applied up to index {index}");
+            // A server that reads too early misses a write that it applies while it handles the request.
+            let before = last_ok(&one.asked).and_then(|asked| applied_by(self.trace, server, asked.at));
+            let mut writes =
+                all.iter().filter(|write| write.precedes(one)).flat_map(|write| write.indexes_in(log));
+            if let Some(before) =
+                before.filter(|&before| writes.any(|write| before < write && write <= index))
+            {
+                text += &format!(" (only up to {before} when the request was sent)");
+            }
+        }
+        if let Some(leader) = self.calls.leader_at(at).filter(|leader| leader.server != server) {
+            text += &format!(", after S{} had become leader of term {}", leader.server, leader.term);
+        }
+        let is_alone =
+            last_ok(&one.asked).is_some_and(|asked| asked.is_answered_alone && asked.arrivals == 1);
+        if is_alone && self.trace.servers > 1 {
+            text +=
+                &format!(". S{server} received no message from another server while handling the request");
+        }
+        if one.asked.iter().any(|asked| asked.end == Outcome::Unanswered && asked.arrivals > 0) {
+            text += ". Another attempt was delivered, but the client got no reply";
+        }
+        text + "."
     }
-    let culprit = requested.iter().find(|one| Some(one.id) == witness.culprit())?;
-    match witness.anomaly {
-        Anomaly::StaleRead => culprit.stale(calls),
-        Anomaly::LostWrite => culprit.lost(calls, end),
-        Anomaly::DeniedSwap => Some(culprit.denied()),
-        Anomaly::WrongSwap => culprit.wrong(calls),
-        _ => None,
+
+    /// Lists the client's other writes that directly precede a duplicate of `one` in the committed `log`. They show
+    /// what the client's session had last seen.
+    fn writes_between_duplicates(&self, one: &Requested<'_>, log: &[(Index, &Bytes)]) -> Option<String> {
+        let (history, client) = (self.history, one.operation.client);
+        let is_own = |&id: &OpId| history.operations().get(id).is_some_and(|other| other.client == client);
+        let own = Vec::from_iter(history.ids().filter(is_own));
+        let write_in = |&(index, command): &(Index, &Bytes)| {
+            let is_in =
+                |id| history.written(id).is_some_and(|value| !value.is_empty() && has_value(command, value));
+            let id = own
+                .iter()
+                .copied()
+                .find(|&id| is_in(id) && commands_of(self.trace, history, id).contains(command))?;
+            Some((index, self.calls.of_operation(history, id).first()?.number))
+        };
+        let number = one.asked.first()?.number;
+        let before_duplicate = |pair: &[Index]| {
+            let mut between = log.iter().rev().filter(|(index, _)| pair[0] < *index && *index < pair[1]);
+            let (index, other) = between.find_map(write_in)?;
+            Some(format!("seq {other} at index {index}, then seq {number} again at {}", pair[1]))
+        };
+        let pairs = Vec::from_iter(one.indexes_in(log).windows(2).filter_map(before_duplicate).take(SHOWN));
+        (!pairs.is_empty())
+            .then(|| format!("C{client}'s writes were committed out of order: {}.", pairs.join("; ")))
     }
 }
 
 impl Requested<'_> {
-    fn client(&self) -> String {
-        format!("C{}", self.operation.client)
+    fn precedes(&self, other: &Requested<'_>) -> bool {
+        self.operation.response.is_some_and(|response| response < other.operation.invocation)
     }
 
-    /// The last request that got an `Ok` reply, with the value and time of the reply.
-    fn answer(&self) -> Option<(&SentRequest, &Option<String>, Duration)> {
-        self.asked.iter().rev().find_map(|asked| match &asked.end {
-            Outcome::Ok { value, at } => Some((asked, value, *at)),
-            _ => None,
-        })
+    fn indexes_in(&self, log: &[(Index, &Bytes)]) -> Vec<Index> {
+        log.iter().filter(|(_, command)| self.commands.contains(*command)).map(|(index, _)| *index).collect()
     }
 
-    fn returned_without_answer(&self) -> bool {
-        matches!(self.operation.outcome, KvOutcome::Ok(_)) && self.answer().is_none()
-    }
-
-    fn gave_up(&self) -> Background {
-        let (client, id) = (self.client(), self.id);
-        Background {
-            seen: format!(
-                "{client} returned from {id} although no server had replied Ok: {}.",
-                tally(&self.asked)
-            ),
-            cause: "the client gave up. It may return only after a server has replied Ok. Until then the \
-                    outcome of the operation is unknown, so the client must keep retrying."
-                .into(),
+    /// A mistake of the client that its messages prove, and that explains the anomaly.
+    fn client_mistake(&self, anomaly: Anomaly) -> Option<String> {
+        let Requested { id, operation, asked, .. } = self;
+        let KvOutcome::Ok(returned) = &operation.outcome else { return None };
+        let client = operation.client;
+        let has_returned_value =
+            |asked: &SentRequest| matches!(&asked.end, Outcome::Ok { value, .. } if value == returned);
+        let delivered = asked.iter().filter(|asked| asked.arrivals > 0);
+        let names = BTreeSet::from_iter(delivered.map(|asked| (asked.by, asked.number)));
+        let is_repeated =
+            matches!(anomaly, Anomaly::DuplicateAppend | Anomaly::ExecutedAgain | Anomaly::DeniedSwap);
+        if last_ok(asked).is_none() {
+            Some(format!(
+                "the client gave up. C{client} returned from {id} although no server had replied Ok. Until \
+                 then the outcome is unknown, so the client must keep retrying."
+            ))
+        } else if self.expected.is_some() && asked.iter().all(|asked| asked.kind != SwapArgs::KIND) {
+            Some(format!(
+                "C{client} sent no Swap request for {id}. The server must compare and swap atomically."
+            ))
+        } else if returned.is_some() && !asked.iter().any(has_returned_value) {
+            Some(format!("no server replied to {id} with the value that C{client} returned."))
+        } else if is_repeated && names.len() > 1 && operation.input != KvInput::Get {
+            Some(format!(
+                "C{client} retried {id} with a different sequence number or client ID, so the servers cannot \
+                 detect the duplicate. Keep both until the operation completes."
+            ))
+        } else {
+            None
         }
-    }
-
-    fn returned_another_value(&self) -> Option<Background> {
-        let KvOutcome::Ok(Some(returned)) = &self.operation.outcome else { return None };
-        let was_answered = |asked: &SentRequest| matches!(&asked.end, Outcome::Ok { value: Some(value), .. } if value == returned);
-        if self.asked.iter().any(was_answered) {
-            return None;
-        }
-        let (client, id) = (self.client(), self.id);
-        Some(Background {
-            seen: format!("no server replied to {client}'s {id} with the value that the client returned."),
-            cause: "the client did not return the value that it received.".into(),
-        })
-    }
-
-    /// Explains a swap that took effect but returned a value other than the expected one.
-    fn denied(&self) -> Background {
-        let (client, id) = (self.client(), self.id);
-        let mut numbers: Vec<u64> = self.asked.iter().map(|asked| asked.number).collect();
-        numbers.dedup();
-        let arrivals: usize = self.asked.iter().map(|asked| asked.arrivals).sum();
-        let (seen, cause) = if numbers.len() > 1 {
-            let numbers: Vec<String> = numbers.iter().map(u64::to_string).collect();
-            (
-                format!("{client} sent {id} with sequence numbers {}.", numbers.join(", ")),
-                "the client uses a new sequence number for each attempt, so the servers treat a retry as a \
-                 new operation and execute it again. Keep the sequence number until the operation \
-                 completes.",
-            )
-        } else if arrivals > 1 {
-            (
-                format!("the request arrived {arrivals} times: {}.", tally(&self.asked)),
-                "a duplicate request was executed again and saw its own write. Cache the reply to each \
-                 client's last operation, including swaps, and include it in snapshots.",
-            )
-        } else {
-            (
-                format!("the request arrived once, so it was not executed again: {}.", tally(&self.asked)),
-                "a swap must return the previous value, whether or not it replaces it.",
-            )
-        };
-        Background { seen, cause: cause.into() }
-    }
-
-    /// Explains a swap that succeeded although the key did not have the expected value.
-    fn wrong(&self, calls: &RequestLog) -> Option<Background> {
-        let (answered, _, at) = self.answer()?;
-        let (server, id) = (answered.server, self.id);
-        let seen = format!("S{server} replied Ok to {id}{}.", while_leading(server, calls.leader_at(at)));
-        let cause = if answered.kind != SwapArgs::KIND {
-            "the client built the swap from separate operations, and another write slipped in between \
-             them. The server must compare and swap atomically."
-        } else if answered.is_answered_alone {
-            "the server replied from its local state: it received no message from another server while \
-             handling the request. A swap must go through the log, like a put."
-        } else {
-            "the server compared the value before the swap's entry was applied, and another write slipped \
-             in between. Compare and swap atomically, when the committed command is applied."
-        };
-        Some(Background { seen, cause: cause.into() })
-    }
-
-    /// Explains a stale read.
-    fn stale(&self, calls: &RequestLog) -> Option<Background> {
-        let (answered, value, at) = self.answer()?;
-        let (server, id) = (answered.server, self.id);
-        let leader = calls.leader_at(at);
-        let times = self.asked.iter().filter(|asked| asked.number == answered.number).count();
-        let what = if value.as_ref().is_some_and(String::is_empty) { "Ok(\"\")" } else { "Ok" };
-        let seen = format!("S{server} replied {what} to {id}{}.", while_leading(server, leader));
-        let repeated = match times {
-            0 | 1 => String::new(),
-            _ => format!(" The client had tried {times} times: {}.", tally(&self.asked)),
-        };
-        // An earlier attempt may have been executed and its reply cached.
-        let is_first = |asked: &SentRequest| asked.call == answered.call || asked.end == Outcome::Refused;
-        let cause = if answered.is_answered_alone && self.asked.iter().all(is_first) {
-            match labkv::HAS_READ_INDEX {
-                false => {
-                    "the server replied from its local state: it received no message from another server \
-                     while handling the request. A get must go through the log, like a write."
-                }
-                true => {
-                    "the server replied from its local state: it received no message from another server \
-                     while handling the request, so a new leader could have been elected. Check how your \
-                     `read_index` rules that out."
-                }
-            }
-        } else if leader.is_some_and(|leads| leads.server != server) {
-            "a server that was not the leader replied, either from its local state or with the result of \
-             another request that was applied at the same index."
-        } else if times > 1 {
-            "a duplicate request got a different reply than the original. Cache each reply with its \
-             sequence number, including replies to gets. Another possible cause: the server replied \
-             before it had applied all committed entries."
-        } else if leader.is_some() {
-            "the leader replied from its local state before it had applied all committed entries, or a \
-             write was acknowledged too early and then lost."
-        } else {
-            "a server replied from its local state while it was not the leader, or before it had applied \
-             all committed entries."
-        };
-        Some(Background { seen: format!("{seen}{repeated}"), cause: cause.into() })
-    }
-
-    /// Explains an acknowledged write that no client observed.
-    fn lost(&self, calls: &RequestLog, end: Duration) -> Option<Background> {
-        let (answered, _, at) = self.answer()?;
-        let (server, id) = (answered.server, self.id);
-        let leader = calls.leader_at(at)?;
-        let seen = format!("S{server} replied Ok to {id}{}", while_leading(server, Some(leader)));
-        Some(match calls.next_leader(at, end) {
-            Some(next) => Background {
-                seen: format!(
-                    "{seen}; then S{} became leader of term {}, at {:.3} s.",
-                    next.server,
-                    next.term,
-                    next.at.as_secs_f64()
-                ),
-                cause: "the write was acknowledged before it was committed, and was lost when the leader \
-                        changed. Or the reply belonged to another entry at the same index."
-                    .into(),
-            },
-            None => Background {
-                seen: format!("{seen}, and no other server became leader after that."),
-                cause: "the write was acknowledged without being applied: the reply belonged to another \
-                        request, or was sent when the handler timed out. Or it was applied, and its effect \
-                        was lost in a restart or a snapshot."
-                    .into(),
-            },
-        })
     }
 }
 
-/// Describes who was leader when a server replied; empty if unknown.
-fn while_leading(server: usize, leader: Option<Leadership>) -> String {
-    match leader {
-        Some(Leadership { term, server: leads, .. }) if leads == server => {
-            format!(" as leader of term {term}")
+/// The last request that got an `Ok` reply.
+fn last_ok(asked: &[SentRequest]) -> Option<&SentRequest> {
+    asked.iter().rfind(|asked| matches!(asked.end, Outcome::Ok { .. }))
+}
+
+/// When the reply that the client received for a request was sent.
+fn reply_sent_at(trace: &Trace, asked: &SentRequest) -> Option<Duration> {
+    let at_client = trace.events.iter().filter(|event| event.node == asked.client.0 as usize);
+    let mut received = at_client.filter_map(|event| match event.deed {
+        EventKind::Received { sent } => Some(&trace.events[sent]),
+        _ => None,
+    });
+    let is_reply = |sent: &Event| sent.message().is_some_and(|message| message.call == asked.call);
+    received.rfind(|sent| is_reply(sent) && sent.text.starts_with("Ok")).map(|sent| sent.at)
+}
+
+/// The last index that a server's service had received by `at`, on the apply channel or in its initial snapshot.
+fn applied_by(trace: &Trace, server: ServerId, at: Duration) -> Option<Index> {
+    let (mut on_disk, mut applied) = (0, None);
+    let events = trace.events.iter().take_while(|event| event.at <= at);
+    for event in events.filter(|event| event.node == node_of(server).0 as usize) {
+        match &event.deed {
+            EventKind::Saved(saved) => on_disk = saved.covered.index,
+            EventKind::Started(_) => applied = Some(on_disk),
+            EventKind::Applied { index, .. } => applied = Some(*index),
+            EventKind::AppliedSnapshot(covered) => applied = Some(covered.index),
+            _ => {}
         }
-        Some(Leadership { term, server: leads, .. }) => format!(" while S{leads} was leader of term {term}"),
-        None => String::new(),
     }
+    applied
 }

@@ -6,6 +6,7 @@
 
 mod causal_path;
 mod client;
+mod commands;
 mod diagnosis;
 mod request_log;
 mod swaps;
@@ -32,8 +33,9 @@ use self::causal_path::causal_path;
 use self::client::ClientNode;
 pub use self::client::{Client, Pending};
 pub(crate) use self::client::{Slot, start_client};
-use self::diagnosis::diagnose;
-use self::request_log::{Outcome, RequestLog, SentRequest, tally};
+use self::diagnosis::Evidence;
+use self::request_log::tally;
+pub(crate) use self::request_log::{Outcome, RequestLog, SentRequest};
 pub(crate) use self::workload::REQUESTS;
 pub use self::workload::Use;
 use crate::history::{History, Invocation};
@@ -46,7 +48,7 @@ pub struct KvCluster {
     clients: Vec<ClientNode>,
     history: Rc<RefCell<History>>,
     /// The clients' requests and their replies.
-    calls: Rc<RequestLog>,
+    pub(crate) calls: Rc<RequestLog>,
     checks: Rc<ServiceChecks>,
     /// Extra text for the report if the history is not linearizable: see [`KvCluster::explain`].
     explanation: Cow<'static, str>,
@@ -110,11 +112,11 @@ impl KvCluster {
         let reader = self.new_client();
         self.read_all(reader);
         let illegal = self.history.borrow().judge(|history, witness, end| {
-            let requested = self.calls.requested(history, &witness.operations);
-            (
-                diagnose(witness, &requested, &self.calls, end),
-                causal_path(self.context().trace().lock().trace(), end, &requested),
-            )
+            let writer = self.context().trace().lock();
+            let evidence =
+                Evidence { history, calls: &self.calls, checks: &self.checks, trace: writer.trace() };
+            let requested = evidence.requested(&witness.operations);
+            (Some(evidence.diagnose(witness, &requested, end)), causal_path(evidence.trace, end, &requested))
         });
         if let Some(violation) = illegal {
             let parts = [violation.seen.as_str(), &self.explanation];
@@ -334,12 +336,9 @@ impl KvCluster {
             ),
         );
         let line = blocking_line(if blockers.is_empty() { &shown } else { &blockers });
-        let history = self.history.borrow();
-        let timeline = causal_path(
-            self.context().trace().lock().trace(),
-            self.servers.now(),
-            &self.calls.requested(&history, &[id]),
-        );
+        let (history, writer) = (&*self.history.borrow(), self.context().trace().lock());
+        let evidence = Evidence { history, calls: &self.calls, checks: &self.checks, trace: writer.trace() };
+        let timeline = causal_path(evidence.trace, self.servers.now(), &evidence.requested(&[id]));
         violation.with(Details { line: line.map(str::to_owned), timeline, ..Details::default() })
     }
 

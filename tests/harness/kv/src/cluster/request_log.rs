@@ -47,6 +47,8 @@ pub(crate) struct SentRequest {
     pub(crate) server: ServerId,
     pub(crate) kind: &'static str,
     pub(crate) call: u64,
+    /// When it was sent.
+    pub(crate) at: Duration,
     /// The client ID in the request.
     pub(crate) by: Option<ClientId>,
     /// The sequence number in the request.
@@ -136,11 +138,6 @@ impl RequestLog {
         self.seen.borrow().leaders.iter().rev().find(|leads| leads.at <= at).copied()
     }
 
-    /// The first server to become leader after `from` and no later than `to`.
-    pub(crate) fn next_leader(&self, from: Duration, to: Duration) -> Option<Leadership> {
-        self.seen.borrow().leaders.iter().find(|leads| leads.at > from && leads.at <= to).copied()
-    }
-
     /// A request's position (oldest first) among the requests of the same kind that its server is handling, and the
     /// number of such requests. `None` if the server is not handling the request.
     pub(crate) fn handler_position(&self, asked: &SentRequest) -> Option<(usize, usize)> {
@@ -191,6 +188,7 @@ impl RequestLog {
                     server: server_of(message.to),
                     kind: message.kind,
                     call: message.call,
+                    at,
                     by,
                     number: number.unwrap_or(0),
                     end: Outcome::Open,

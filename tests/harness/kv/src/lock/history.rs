@@ -29,6 +29,8 @@ struct State {
     programs: Vec<Entry>,
     /// Which client acquired each token, and when.
     tokens: BTreeMap<Token, (usize, Duration)>,
+    /// What each `acquire` read before it returned its token. Empty unless the run is recorded.
+    waits: BTreeMap<Token, String>,
     /// When the lock last changed hands or was released.
     changed: Duration,
     /// The times at which clients became unresponsive.
@@ -69,6 +71,7 @@ impl LockHistory {
             lease,
             programs: vec![program; programs],
             tokens: BTreeMap::new(),
+            waits: BTreeMap::new(),
             changed: since,
             faults: Vec::new(),
             lines: Vec::new(),
@@ -145,6 +148,16 @@ impl LockHistory {
         entries.changed = now;
     }
 
+    /// Records what an `acquire` read before it returned `token`.
+    pub(super) fn note_wait(&self, token: Token, wait: String) {
+        self.entries.lock().waits.insert(token, wait);
+    }
+
+    /// That record, as an additional line of a report; empty if there is none.
+    pub(super) fn wait_before(&self, token: Token) -> String {
+        self.entries.lock().waits.get(&token).map(|wait| format!("\n{wait}")).unwrap_or_default()
+    }
+
     /// Records that a client is about to call `release`.
     pub(super) fn releases(&self, program: usize) {
         self.enter(program, Phase::Releases { since: self.context.world().now() });
@@ -169,11 +182,14 @@ impl LockHistory {
                 let (other, at) = self.entries.lock().tokens[&highest];
                 let seen = format!(
                     "C{program}'s `is_held` returned true, but another client holds the lock\nC{program} \
-                     has token {}, and C{other} acquired the lock at {:.3} s with token {}",
+                     has token {}, and C{other} acquired the lock at {:.3} s with token {}.{}",
                     token.0,
                     at.as_secs_f64(),
-                    highest.0
+                    highest.0,
+                    self.wait_before(highest)
                 );
+                // Either client may be at fault.
+                let expected = format!("{expected}, or C{other} waits until C{program}'s lease has expired");
                 self.fail(rule::HELD_BY_ONE, expected, seen);
             }
             (Phase::Rests { .. }, _) => {

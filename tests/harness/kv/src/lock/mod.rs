@@ -67,6 +67,7 @@ impl Programs<'_> {
             resource,
             world: world.clone(),
             history: history.clone(),
+            calls: kv.calls.clone(),
             servers: kv.servers.len(),
             asks_all_the_time: Rc::default(),
             lock: Rc::default(),
@@ -217,9 +218,10 @@ impl Programs<'_> {
                 format!("C{other} waits until C{holder} releases the lock"),
                 format!(
                     "two clients hold the lock\nC{other} acquired it with token {}, {after:.3} s after \
-                     C{holder}, which is healthy and has not released it. The lease is {} s.",
+                     C{holder}, which is healthy and has not released it. The lease is {} s.{}",
                     token.0,
-                    LEASE.as_secs()
+                    LEASE.as_secs(),
+                    self.history.wait_before(token)
                 ),
             );
         }

@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use harness_core::limits::ANSWER_WITHIN;
 use harness_core::{Task, node_of};
-use labkv::{KvLock, Lock, Token};
+use labkv::{GetArgs, KvLock, Lock, Token};
 use labrpc::sync::Arc;
-use labrpc::{Handlers, NodeId, Peer, World, thread};
+use labrpc::{Handlers, NodeId, Peer, Request, World, thread};
 
 use super::history::LockHistory;
 use super::resource::{Access, Refused};
+use crate::cluster::{Outcome, RequestLog, SentRequest};
 
 /// The name of the lock, which is its key in the store.
 const NAME: &str = "lock";
@@ -30,6 +31,7 @@ pub struct Program {
     pub(super) resource: NodeId,
     pub(super) world: World,
     pub(super) history: LockHistory,
+    pub(super) calls: Rc<RequestLog>,
     /// The number of servers in the store.
     pub(super) servers: usize,
     /// True if a background thread polls `is_held` continuously.
@@ -67,10 +69,39 @@ impl Program {
     pub fn acquire(&self) -> Token {
         self.note("requests the lock");
         let before = self.history.acquires(self.number);
+        let first_call = self.world.calls_made() + 1;
         let token = self.lock().acquire();
+        if self.world.is_recording()
+            && let Some(wait) = self.describe_wait(first_call)
+        {
+            self.history.note_wait(token, wait);
+        }
         self.note(format!("acquires the lock with token {}", token.0));
         self.history.acquired(self.number, before, token);
         token
+    }
+
+    /// Describes what an `acquire` that has just returned read from the store since call `first_call`. If two clients
+    /// hold the lock, this shows whether the second one waited long enough.
+    fn describe_wait(&self, first_call: u64) -> Option<String> {
+        let requests = self.calls.of_client(self.node, first_call..u64::MAX);
+        let gets = requests.iter().filter(|request| request.kind == GetArgs::KIND);
+        let replies = gets.filter_map(|request| match &request.end {
+            Outcome::Ok { value, at } => Some((request, value, *at)),
+            _ => None,
+        });
+        let (_, last, _) = replies.clone().next_back()?;
+        let (get, _, at) = replies.rev().take_while(|(_, value, _)| *value == last).last()?;
+        let is_attempt = |request: &&SentRequest| (request.by, request.number) == (get.by, get.number);
+        let sent = requests.iter().find(is_attempt)?.at;
+        Some(format!(
+            "When C{}'s `acquire` returned, its gets had been returning the same value for {:.3} s of simulated \
+             time; a lease is {} s on its own clock. The first of those gets took {:.3} s.",
+            self.number,
+            (self.world.now() - at).as_secs_f64(),
+            LEASE.as_secs(),
+            (at - sent).as_secs_f64()
+        ))
     }
 
     /// Releases the lock.

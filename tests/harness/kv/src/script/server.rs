@@ -42,7 +42,14 @@ impl ServiceScript {
         let limit = Rc::new(Cell::new(limit));
         let gate: Rc<RefCell<Option<Gate>>> = Rc::default();
         let (of_start, before, told) = (limit.clone(), gate.clone(), context.world().clone());
+        let (run, first_limit) = (context.clone(), limit.get());
         let above = Rc::new(move |raft: &_, applied, persister| {
+            if of_start.get() != first_limit {
+                run.note_setup(|| match of_start.get() {
+                    None => "S0 was restarted without a snapshot limit".into(),
+                    Some(limit) => format!("S0 was restarted with a snapshot limit of {limit} bytes"),
+                });
+            }
             let applied = match &*before.borrow() {
                 Some(gate) => gate.behind(&told, applied),
                 None => applied,

@@ -1,6 +1,7 @@
 //! A student's service on a Raft cluster, and the checks that apply to such a service in any lab.
 
 mod refusals;
+mod snapshot_history;
 mod snapshots;
 mod write_latency;
 
@@ -21,6 +22,7 @@ use labrpc::sync::Arc;
 use labrpc::{Handlers, NodeId};
 
 use self::refusals::Refusals;
+pub use self::snapshot_history::SnapshotHistory;
 use self::snapshots::Snapshots;
 use self::write_latency::WriteLatency;
 

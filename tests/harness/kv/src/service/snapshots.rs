@@ -1,6 +1,7 @@
 //! Checks that a service takes snapshots when its log reaches the limit, and only then.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use harness_core::{Context, rule};
@@ -23,6 +24,8 @@ pub(super) struct Snapshots {
     /// The log size in bytes at which servers should take a snapshot; `None` for never.
     pub(super) limit: Option<usize>,
     servers: RefCell<Vec<Counted>>,
+    /// The saved snapshots, by time and node. Empty unless the run is recorded.
+    pub(super) blobs: RefCell<BTreeMap<(Duration, usize), Vec<u8>>>,
 }
 
 #[derive(Clone, Default)]
@@ -38,7 +41,7 @@ struct Counted {
 impl Snapshots {
     pub(super) fn new(context: &Context, limit: Option<usize>) -> Snapshots {
         let servers = RefCell::new(vec![Counted::default(); context.nodes().servers]);
-        Snapshots { context: context.clone(), limit, servers }
+        Snapshots { context: context.clone(), limit, servers, blobs: RefCell::default() }
     }
 
     /// Records that a server installed another server's snapshot. Such a snapshot is saved like the server's own, but
@@ -107,6 +110,11 @@ impl Observer for Snapshots {
     fn observe(&self, event: &Event<'_>) {
         let What::Saved { node, blob, .. } = event.what else { return };
         let Some(server) = self.context.nodes().server_on(*node) else { return };
+        if let Some(blob) = blob
+            && self.context.world().is_recording()
+        {
+            self.blobs.borrow_mut().insert((event.at, node.0 as usize), blob.to_vec());
+        }
         let counted = &mut self.servers.borrow_mut()[server];
         let before = counted.log_bytes;
         counted.log_bytes = Disk::simulated(*node).bytes_without_blob();

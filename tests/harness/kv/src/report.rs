@@ -1,0 +1,69 @@
+//! The text of a report on a history that is not linearizable.
+
+use labcheck::{Background, KvHistory, KvVerdict, report_kv_in};
+
+/// The width of the text, which a report indents by two columns.
+const WIDTH: usize = 78;
+
+/// The checker's report, with what the harness observed. `known.seen` has one fact per line, and `known.cause` is empty
+/// unless the run proves it.
+///
+/// The checker sees only the history, so the usual cause that it names is a guess, and is left out.
+pub(crate) fn report(history: &KvHistory, verdict: &KvVerdict, known: Option<&Background>) -> String {
+    let text = report_kv_in(history, verdict, None, WIDTH);
+    let (head, body) = text.split_once("\n\n").unwrap_or((&text, ""));
+    let title = head.split("\nUsual cause:").next().unwrap_or(head);
+    let (operations, proof) = body.split_once("\n\n").unwrap_or((body, ""));
+    let mut lines = vec![title.to_owned()];
+    let cause = known.map(|known| &known.cause).filter(|cause| !cause.is_empty());
+    lines.extend(cause.map(|cause| wrap("Cause:", cause)));
+    lines.push(operations.to_owned());
+    if let Some(known) = known.filter(|known| !known.seen.is_empty()) {
+        lines.push("Observed in this run:".into());
+        lines.extend(known.seen.lines().map(|fact| wrap(" ", fact)));
+    }
+    format!("{}\n\n{}", lines.join("\n"), proof.trim_end())
+}
+
+/// Appends the words of `text` to `start`, and wraps them like the checker's sentences.
+fn wrap(start: &str, text: &str) -> String {
+    let mut lines = vec![start.to_owned()];
+    for word in text.split(' ') {
+        match lines.last_mut().filter(|line| line.len() + 1 + word.len() <= WIDTH) {
+            Some(line) => *line += &format!(" {word}"),
+            None => lines.push(format!("     {word}")),
+        }
+    }
+    lines.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use labcheck::{KvInput, check_kv};
+
+    use super::*;
+
+    fn stale_read(known: Option<&Background>) -> String {
+        let mut history = KvHistory::new();
+        let put = history.invoke(0, "k", KvInput::Put("a".into()));
+        history.ok(put, None);
+        let get = history.invoke(1, "k", KvInput::Get);
+        history.ok(get, Some(String::new()));
+        report(&history, &check_kv(&history), known)
+    }
+
+    #[test]
+    fn a_cause_is_printed_only_if_it_is_known() {
+        let mut known = Background { seen: "S0 replied to #2.".into(), cause: String::new() };
+        for text in [stale_read(None), stale_read(Some(&known))] {
+            assert!(text.contains("STALE READ") && !text.to_lowercase().contains("cause:"), "{text}");
+        }
+        known.cause = "the client gave up.".into();
+        let text = stale_read(Some(&known));
+        assert_eq!(text.lines().nth(1), Some("Cause: the client gave up."));
+        assert!(
+            text.contains("\nObserved in this run:\n  S0 replied to #2.\n\nWhy no valid order"),
+            "{text}"
+        );
+    }
+}

@@ -1,0 +1,44 @@
+//! Finds written values in commands, snapshots and shard data.
+//!
+//! Only the student's service can decode these, but the usual encodings store a string verbatim, and each generated
+//! value is unique in the run.
+
+/// The value that `client` writes as the run's `count`th.
+pub(crate) fn value_of(client: usize, count: u64) -> String {
+    format!("x {client} {count} y")
+}
+
+/// True if `bytes` contain `value`, which must not be empty.
+pub fn has_value(bytes: &[u8], value: &str) -> bool {
+    bytes.windows(value.len()).any(|window| window == value.as_bytes())
+}
+
+/// True if `bytes` contain any generated value. A missing value proves nothing unless the encoding shows others.
+pub fn shows_values(bytes: &[u8]) -> bool {
+    values_in(bytes).next().is_some()
+}
+
+/// The generated values in `bytes`.
+pub(crate) fn values_in(bytes: &[u8]) -> impl Iterator<Item = &str> {
+    fn after_number(bytes: &[u8]) -> Option<&[u8]> {
+        let digits = bytes.iter().take_while(|byte| byte.is_ascii_digit()).count();
+        bytes[digits..].strip_prefix(b" ").filter(|_| digits > 0)
+    }
+    (0..bytes.len()).filter_map(move |start| {
+        let rest = after_number(after_number(bytes[start..].strip_prefix(b"x ")?)?)?.strip_prefix(b"y")?;
+        std::str::from_utf8(&bytes[start..bytes.len() - rest.len()]).ok()
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_complete_values_are_found() {
+        let bytes = [&b"\xff\x07"[..], value_of(0, 12).as_bytes(), b"x 1 yx  2 yx 10 3 yx 4 5"].concat();
+        assert_eq!(Vec::from_iter(values_in(&bytes)), ["x 0 12 y", "x 10 3 y"]);
+        assert!(!has_value(&bytes, &value_of(0, 3)));
+        assert!(!shows_values(b"x 1 y"));
+    }
+}
