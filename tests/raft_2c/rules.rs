@@ -92,7 +92,7 @@ pub(super) fn entries_survive(test: Graded) {
         let term = script.lead(1);
         script.expect(
             rule::STORED_IS_KEPT,
-            "S0 still has entry 3 of term 5 after a crash",
+            "S0 still has entry 3 of term 5 after a crash and a new leader's heartbeat",
             script.append_entries(1, append(term, 1, entry_id(3, 5), &[5], 0)).success,
             "S0 rejected an entry that follows entry 3",
         );

@@ -160,7 +160,8 @@ fn old_entries_are_replaced(script: &mut Script) {
 pub(super) fn check_applied_up_to(script: &Script, most: usize, rule: Rule, why: &str) {
     if let Some(message) = script.applied().get(most) {
         let what = if most == 0 { "no entry".into() } else { format!("no entry after index {most}") };
-        script.fail(
+        script.fail_on_applied(
+            message,
             rule,
             format_args!("S0 applies {what}, because {why}"),
             format_args!("S0 applied {message:?}"),

@@ -32,7 +32,8 @@ pub(super) fn refusal_changes_nothing(script: &mut Script) {
         refuse(script, args, why);
         script.sleep(Duration::from_millis(30));
         if let Some(message) = script.applied().get(1) {
-            script.fail(
+            script.fail_on_applied(
+                message,
                 rule::REFUSAL_CHANGES_NOTHING,
                 format_args!("S0 keeps its commit index at 1 when it rejects {args:?}: {why}"),
                 format_args!("S0 rejected the request, but then applied {message:?}"),

@@ -4,7 +4,7 @@ use labraft::{
     AppendEntriesArgs, AppendEntriesReply, InstallSnapshotArgs, InstallSnapshotReply, RequestVoteArgs,
     RequestVoteReply, Term,
 };
-use labrpc::Body;
+use labrpc::{Body, Request};
 
 /// A request between servers.
 #[derive(Clone, Debug)]
@@ -39,6 +39,15 @@ impl RaftRequest {
             return Some(RaftRequest::Vote(args.clone()));
         }
         body.downcast_ref::<InstallSnapshotArgs>().map(|args| RaftRequest::Snapshot(args.clone()))
+    }
+
+    /// The name of the RPC.
+    pub(crate) fn kind(&self) -> &'static str {
+        match self {
+            RaftRequest::Vote(_) => RequestVoteArgs::KIND,
+            RaftRequest::Append(_) => AppendEntriesArgs::KIND,
+            RaftRequest::Snapshot(_) => InstallSnapshotArgs::KIND,
+        }
     }
 
     /// The sender's term.

@@ -120,10 +120,8 @@ pub const ONLY_CONFLICTS_GO: Rule = safety(
 pub const HINT_IN_RANGE: Rule =
     safety("the index in a conflict hint is between 1 and the index of the mismatch", "end of Raft 5.3");
 pub const LEADER_BACKS_UP: Rule = liveness("a leader backtracks until the two logs match", "Raft 5.3");
-pub const LEADER_BACKS_UP_SOON: Rule = performance(
-    "a backtracking leader retries immediately after each rejection",
-    "end of Raft 5.3; median over all seeds",
-);
+pub const LEADER_BACKS_UP_SOON: Rule =
+    performance("a leader repairs a follower's log without delay", "end of Raft 5.3; median over all seeds");
 pub const TERMS_RISE_ALONG_LOG: Rule = safety("terms never decrease along a log", "Raft 5.3");
 pub const LOG_MATCHING: Rule = safety(
     "if two logs contain an entry with the same index and term, they are identical up to that entry",

@@ -100,6 +100,10 @@ impl JustifiedWin {
                 if voters.len() >= majority(self.servers) {
                     return Ok(());
                 }
+                let votes = match voters[..] {
+                    [] => "without any votes".into(),
+                    _ => format!("with votes from {} only", names(&voters)),
+                };
                 Err(Violation::new(
                     rule::MAJORITY_OF_VOTES,
                     format!(
@@ -107,11 +111,7 @@ impl JustifiedWin {
                         majority(self.servers),
                         self.servers
                     ),
-                    format!(
-                        "S{} is leader in term {term} with votes from {} only",
-                        from.server,
-                        names(&voters)
-                    ),
+                    format!("S{} sent {} as leader of term {term} {votes}", from.server, request.kind()),
                 ))
             }
             _ => Ok(()),

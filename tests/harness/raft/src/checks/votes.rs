@@ -29,14 +29,14 @@ impl OneVote {
         match *seen {
             RaftEvent::RequestLeft { from, request } if request.is_leaders() => {
                 self.led.add((request.term(), from.server));
-                self.check_own(from, request.term())
+                self.check_own(from, request)
             }
-            RaftEvent::RequestLeft { from, request: RaftRequest::Vote(args) } => {
+            RaftEvent::RequestLeft { from, request: request @ RaftRequest::Vote(args) } => {
                 self.stood.add((args.term, from));
                 if self.heard_leader.contains((args.term, from)) {
                     return Ok(());
                 }
-                self.check_own(from, args.term)
+                self.check_own(from, request)
             }
             RaftEvent::RequestDelivered { to, request, .. } if request.is_leaders() => {
                 self.heard_leader.add((request.term(), to));
@@ -61,13 +61,22 @@ impl OneVote {
         candidate || self.led.contains((term, voter.server))
     }
 
-    /// Checks a server that has just voted for itself.
-    fn check_own(&self, voter: Incarnation, term: Term) -> Result<(), Violation> {
-        match self.granted.get((term, voter.server)) {
-            Some(&other) if other != voter.server => Err(two_votes(voter.server, term, other, voter.server)),
+    /// Checks a server whose request implies a vote for itself.
+    fn check_own(&self, voter: Incarnation, request: &RaftRequest) -> Result<(), Violation> {
+        match self.granted.get((request.term(), voter.server)) {
+            Some(&other) if other != voter.server => Err(implied_vote(voter.server, other, request)),
             _ => Ok(()),
         }
     }
+}
+
+/// The violation for a server that sends `request` after voting for `other`. No second vote has been observed.
+fn implied_vote(voter: ServerId, other: ServerId, request: &RaftRequest) -> Violation {
+    let (term, kind) = (request.term(), request.kind());
+    let role = if request.is_leaders() { "leader of" } else { "a candidate in" };
+    let seen =
+        format!("S{voter} voted for S{other} in term {term}, but then sent {kind} as {role} that term");
+    Violation { seen, ..two_votes(voter, term, other, voter) }
 }
 
 fn two_votes(voter: ServerId, term: Term, first: ServerId, second: ServerId) -> Violation {

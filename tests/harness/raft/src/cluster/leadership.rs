@@ -167,7 +167,11 @@ impl Cluster {
         let reason = if is_heard && failed.len() >= FAILED_ELECTIONS_MAX {
             format!("elections in {} consecutive terms had no winner", failed.len())
         } else if is_heard && now - last_sign.max(start) >= SILENCE_MAX {
-            format!("no server has started an election for {} s", SILENCE_MAX.as_secs())
+            // Only requests are observed. A server may start an election without sending any.
+            match self.len() {
+                1 => format!("S0 has not become leader in {} s", SILENCE_MAX.as_secs()),
+                _ => format!("no connected server has requested votes for {} s", SILENCE_MAX.as_secs()),
+            }
         } else if now - start >= LEADER_AT_LAST {
             format!("{} s have passed", LEADER_AT_LAST.as_secs())
         } else {

@@ -37,6 +37,7 @@ use labraft::{
 use labrpc::channel::Receiver;
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Disk, Handlers, InFlight, LinkRuleId, Moment, Peer, Purpose, Stream, World, thread};
+use labtrace::{Event, EventKind};
 
 use self::message_log::{MessageLog, Reason};
 pub use self::messages::{
@@ -171,6 +172,24 @@ impl Script {
         self.end_run(Violation::new(rule, expected, seen))
     }
 
+    /// Fails the run because S0 applied `message`. The report ends with that event, however much later the script
+    /// noticed it.
+    pub fn fail_on_applied(
+        &self,
+        message: &ApplyMsg,
+        rule: Rule,
+        expected: impl Display,
+        seen: impl Display,
+    ) -> ! {
+        let is_meant = |event: &&Event| match event.deed {
+            EventKind::Applied { index, .. } => index == index_of(message),
+            EventKind::AppliedSnapshot(last) => last.index == index_of(message),
+            _ => false,
+        };
+        let at = self.context.trace().lock().trace().events.iter().rfind(is_meant).map(|event| event.at);
+        self.end_run(Violation { at: at.unwrap_or_default(), ..Violation::new(rule, expected, seen) })
+    }
+
     /// The simulator.
     pub fn world(&self) -> &World {
         self.context.world()
@@ -239,7 +258,7 @@ impl Script {
             _ => self.fail(
                 rule::STANDS_WITHOUT_LEADER,
                 format_args!("S0 requests votes within {:.1} s", limit.as_secs_f64()),
-                "S0 did not start an election, although it heard from no leader".to_string(),
+                "S0 did not request votes, although it heard from no leader".to_string(),
             ),
         }
     }
