@@ -15,6 +15,7 @@ mod storm;
 mod stub_service;
 
 use std::fmt::Display;
+use std::mem;
 use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
@@ -68,6 +69,8 @@ struct Member {
     /// The log size in bytes at which the service under test takes a snapshot; `None` for never. A change takes
     /// effect when the service next starts.
     limit: Option<usize>,
+    /// The limit with which the service last started.
+    limit_in_use: Option<usize>,
 }
 
 impl Cluster {
@@ -76,11 +79,12 @@ impl Cluster {
     pub fn new(monitor: Rc<Monitor>, tested: Option<Rc<Serve>>, limit: Option<usize>) -> Cluster {
         let (context, nodes, notified) = (monitor.context(), monitor.nodes(), monitor.clone());
         let on_change = move |is_degraded| notified.note_change(is_degraded);
+        let member = |id| Member { server: Server::new(nodes, id), limit, limit_in_use: limit };
         let mut cluster = Cluster {
             control: FaultControl::new(context, PROTOCOL, monitor.before.clone(), on_change),
             services: Rc::new(Services::new(nodes.servers)),
             tested,
-            members: (0..nodes.servers).map(|id| Member { server: Server::new(nodes, id), limit }).collect(),
+            members: (0..nodes.servers).map(member).collect(),
             faults: context.world().stream(Purpose::Faults, 0),
             recoveries: None,
             has_readers: false,
@@ -220,6 +224,14 @@ impl SystemUnderTest for Cluster {
     fn boot(&mut self, server: ServerId) {
         let (world, services, monitor) = (self.world().clone(), self.services.clone(), self.monitor.clone());
         let (tested, limit) = (self.tested.clone(), self.members[server].limit);
+        if mem::replace(&mut self.members[server].limit_in_use, limit) != limit {
+            self.context().note_setup(|| {
+                let limit = limit.map_or("without a snapshot limit".into(), |bytes| {
+                    format!("with a snapshot limit of {bytes} bytes")
+                });
+                format!("S{server} was restarted {limit} at t={:.3}s", self.now().as_secs_f64())
+            });
+        }
         let serve = move |raft: &_, messages, persister| {
             let incarnation = Incarnation { server, number: world.incarnation(monitor.nodes().of(server)) };
             if let Some(serve) = tested {
