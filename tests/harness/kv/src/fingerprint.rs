@@ -1,4 +1,4 @@
-//! Fingerprints: the bytes by which a diagram matches a pending get or swap to a log entry.
+//! Fingerprints: the bytes that a diagram uses to match a pending get or swap to a log entry.
 //!
 //! A fingerprint consists of the client ID, sequence number and key, in their usual encoding. Another command may
 //! contain the same bytes, so reports do not rely on it: see `values.rs`.
@@ -16,7 +16,7 @@ pub(crate) fn fingerprint_of(body: &dyn Body) -> Option<Vec<Vec<u8>>> {
     Some(fingerprint(Some((client.0, *number)), [key, expected, new].map(String::as_str)))
 }
 
-/// The fingerprint of an operation: its client ID and sequence number, if given, and these strings.
+/// Builds an operation's fingerprint from its client ID and sequence number, if given, and from `texts`.
 fn fingerprint<'a>(name: Option<(u64, u64)>, texts: impl IntoIterator<Item = &'a str>) -> Vec<Vec<u8>> {
     let named = name.into_iter().flat_map(|(client, number)| {
         let digits = number.to_le_bytes();

@@ -39,7 +39,7 @@ pub struct Invocation {
 }
 
 impl Invocation {
-    /// The call as source code, without the client: `get("k1")`.
+    /// The call formatted as source code, without the receiver: `get("k1")`.
     pub fn call(&self) -> String {
         let Invocation { key, input, expected, .. } = self;
         match (input, expected) {
@@ -188,7 +188,7 @@ impl History {
         self.last.get(&client).copied()
     }
 
-    /// The node on which an operation's client runs, and the range of call IDs that all nodes issued while the
+    /// The node on which an operation's client runs, and the range of call IDs issued across all nodes while the
     /// operation was pending.
     pub fn calls_during(&self, id: OpId) -> (NodeId, Range<u64>) {
         self.calls[&id].clone()
@@ -208,7 +208,7 @@ impl History {
     }
 
     /// Checks the history. Returns `None` if it is linearizable. Otherwise calls `explain` with the witness and the
-    /// time at which the witness was complete; `explain` returns what it observed, one fact per line, and the
+    /// time at which its last operation returned. `explain` returns what it observed, one fact per line, and the
     /// events that led to the failure. It leaves the cause empty unless the run proves it.
     pub fn judge(
         &self,
@@ -268,7 +268,7 @@ impl History {
         }
     }
 
-    /// The value of a put or an append, and the time until which no other operation can have overwritten it.
+    /// The value written by a put or an append, and the earliest time at which it could have been overwritten.
     pub fn lasting_value(&self, id: OpId) -> Option<(&str, Duration)> {
         let value = self.written(id).filter(|_| self.operations.expected_by(id).is_none())?;
         let write = self.operations.get(id)?;
@@ -282,7 +282,7 @@ impl History {
         Some((value, first.map_or(Duration::MAX, |other| self.invoked_at(other))))
     }
 
-    /// Names an operation with the sequence numbers of its requests: `#7 (seq 1, C2's first operation)`.
+    /// Labels an operation with the sequence numbers of its requests: `#7 (seq 1, C2's first operation)`.
     pub fn label(&self, id: OpId, numbers: impl IntoIterator<Item = u64>) -> String {
         let numbers = Vec::from_iter(BTreeSet::from_iter(numbers).iter().map(u64::to_string));
         let client_of = |id| self.operations.get(id).map(|operation| operation.client);
@@ -334,7 +334,7 @@ fn orders(history: &KvHistory) -> Vec<labtrace::Linearization> {
     explain_kv(history).into_iter().map(order).collect()
 }
 
-/// The IDs of the operations that prove a history illegal.
+/// The IDs of the operations that prove that a history is not linearizable.
 fn proof(verdict: &KvVerdict) -> Vec<usize> {
     let operations = verdict.witness().into_iter().flat_map(|witness| &witness.operations);
     operations.map(|id| id.number()).collect()

@@ -1,4 +1,4 @@
-//! The harness of lab 3: a replicated service with its clients, the history of their operations, and the lock.
+//! The lab 3 harness: a replicated service and its clients, the history of their operations, and the lock.
 //!
 //! Read `cluster/mod.rs` first: it has the methods that tests call. The groups of modules below are layers; each
 //! depends only on the ones listed before it.

@@ -1,14 +1,14 @@
-//! The text of a report on a history that is not linearizable.
+//! Formats the report for a non-linearizable history.
 
 use labcheck::{Background, KvHistory, KvVerdict, report_kv_in};
 
-/// The width of the text, which a report indents by two columns.
+/// The text width, excluding the report's two-column indent.
 const WIDTH: usize = 78;
 
-/// The checker's report, with what the harness observed. `known.seen` has one fact per line, and `known.cause` is empty
-/// unless the run proves it.
+/// Combines the checker's report with the harness's observations. `known.seen` has one fact per line, and
+/// `known.cause` is empty unless the run proves the cause.
 ///
-/// The checker sees only the history, so the usual cause that it names is a guess, and is left out.
+/// The checker sees only the history, so the cause that it suggests is only a guess and is omitted.
 pub(crate) fn report(history: &KvHistory, verdict: &KvVerdict, known: Option<&Background>) -> String {
     let text = report_kv_in(history, verdict, None, WIDTH);
     let (head, body) = text.split_once("\n\n").unwrap_or((&text, ""));
@@ -25,7 +25,7 @@ pub(crate) fn report(history: &KvHistory, verdict: &KvVerdict, known: Option<&Ba
     format!("{}\n\n{}", lines.join("\n"), proof.trim_end())
 }
 
-/// Appends the words of `text` to `start`, and wraps them like the checker's sentences.
+/// Appends the words of `text` to `start`, wrapping lines the same way as the checker.
 fn wrap(start: &str, text: &str) -> String {
     let mut lines = vec![start.to_owned()];
     for word in text.split(' ') {

@@ -3,7 +3,7 @@
 //! Only the student's service can decode these, but the usual encodings store a string verbatim, and each generated
 //! value is unique in the run.
 
-/// The value that `client` writes as the run's `count`th.
+/// The `count`th value generated in the run, to be written by `client`.
 pub(crate) fn value_of(client: usize, count: u64) -> String {
     format!("x {client} {count} y")
 }
@@ -13,7 +13,7 @@ pub fn has_value(bytes: &[u8], value: &str) -> bool {
     bytes.windows(value.len()).any(|window| window == value.as_bytes())
 }
 
-/// True if `bytes` contain any generated value. A missing value proves nothing unless the encoding shows others.
+/// True if `bytes` contain any generated value. A value's absence proves nothing unless other values are visible.
 pub fn shows_values(bytes: &[u8]) -> bool {
     values_in(bytes).next().is_some()
 }

@@ -20,7 +20,7 @@ pub(crate) enum RaftFact {
     Took { entry: labraft::EntryId, command: Command },
     /// `get_state` has returned a different result than before.
     State { term: Term, is_leader: bool },
-    /// `read_index` has returned: the index, or `None` for an error.
+    /// `read_index` has returned this index, or an error (`None`).
     ReadIndex(Option<Index>),
     /// The service has received this message.
     Applied(ApplyMsg),

@@ -29,7 +29,7 @@ pub enum RaftReply {
 }
 
 impl RaftRequest {
-    /// The request with this body; `None` if it is not one of the standard messages between servers.
+    /// Decodes a request body; `None` if it is not one of the standard messages between servers.
     pub(crate) fn of(body: &dyn Body) -> Option<RaftRequest> {
         let body = body.as_any();
         if let Some(args) = body.downcast_ref::<AppendEntriesArgs>() {
@@ -68,7 +68,7 @@ impl RaftRequest {
 }
 
 impl RaftReply {
-    /// The reply with this body; `None` in the same cases as for [`RaftRequest::of`].
+    /// Decodes a reply body; `None` in the same cases as [`RaftRequest::of`].
     pub(crate) fn of(body: &dyn Body) -> Option<RaftReply> {
         let body = body.as_any();
         if let Some(reply) = body.downcast_ref::<AppendEntriesReply>() {
@@ -95,7 +95,7 @@ impl RaftReply {
         matches!(self, RaftReply::Vote(reply) if reply.vote_granted)
     }
 
-    /// True for a granted vote and for accepted entries.
+    /// True if the reply grants a vote or accepts entries.
     #[inline]
     pub fn is_positive(&self) -> bool {
         match self {

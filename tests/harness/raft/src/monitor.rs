@@ -29,7 +29,7 @@ pub struct Monitor {
 
 struct Inner {
     checkers: Checkers,
-    /// The request of each call so far. Call n's request is at index n - 1.
+    /// The request for every call so far. The request for call n is at index n - 1.
     requests: Vec<Option<RaftRequest>>,
 }
 
@@ -146,7 +146,7 @@ impl Monitor {
         self.inner.borrow_mut().checkers.information_flow.offered(to, command)
     }
 
-    /// Checks the result of `start`, which was called at `asked` and accepted the command.
+    /// Checks the result of a successful `start` call made at `asked`.
     pub(crate) fn started(&self, of: Incarnation, asked: Option<Stamp>, started: EntryId, command: &Command) {
         self.started.set(self.started.get() + 1);
         self.check(&RaftEvent::Started { of, started, command });
@@ -164,12 +164,12 @@ impl Monitor {
         self.check(&RaftEvent::ReadIndex { of, received, index });
     }
 
-    /// A new moment in the execution of a node, which no other node can know of.
+    /// Creates a moment in a node's execution that no other node can know of yet.
     pub fn moment_of(&self, node: NodeId) -> Option<Stamp> {
         self.inner.borrow_mut().checkers.information_flow.moment_of(node)
     }
 
-    /// The leader that all servers follow, and the start of the fault-free period in which they have followed it.
+    /// The leader that all servers follow, and the time since which they have followed it without any faults.
     pub fn stable_leader(&self) -> Option<(ServerId, Duration)> {
         self.costs.borrow().stable_leader()
     }
@@ -198,7 +198,7 @@ impl Monitor {
         self.check(&RaftEvent::Snapshotted { by, index, snapshot });
     }
 
-    /// Calls `f` with the elections so far.
+    /// Calls `f` with the election history.
     pub(crate) fn elections<R>(&self, f: impl FnOnce(&ElectionHistory) -> R) -> R {
         f(&self.inner.borrow().checkers.elections)
     }

@@ -1,8 +1,8 @@
 //! What the harness observed about the operations that make a history non-linearizable.
 //!
 //! The checker sees only what the client functions returned. The harness also sees requests, replies, logs and
-//! snapshots. A client's mistakes show in its messages, so they are reported as the cause. A server's state is hidden,
-//! and many different bugs look alike from outside, so for servers the report only lists facts.
+//! snapshots. A client's mistakes are visible in its messages, so they are reported as the cause. A server's state is
+//! hidden, and many different bugs look alike from the outside, so for servers the report only lists facts.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::history::History;
 use crate::service::{ServiceChecks, SnapshotHistory};
 use crate::values::has_value;
 
-/// The maximum number of operations, and of duplicates of one operation, that are described.
+/// The maximum number of operations to describe, and of duplicates to describe per operation.
 const SHOWN: usize = 4;
 
 /// An operation, and the requests that its client sent for it.
@@ -32,11 +32,11 @@ pub(crate) struct Requested<'a> {
     pub(crate) asked: Vec<SentRequest>,
     /// The log commands that are known to contain it.
     pub(crate) commands: BTreeSet<Bytes>,
-    /// The server whose Ok reply reached the client last, and when it sent that reply.
+    /// The server that sent the last `Ok` reply to reach the client, and when it sent that reply.
     pub(crate) replied: Option<(ServerId, Duration)>,
 }
 
-/// The records of a run.
+/// The data recorded during a run.
 pub(super) struct Evidence<'a> {
     pub(super) history: &'a History,
     pub(super) calls: &'a RequestLog,
@@ -93,7 +93,7 @@ impl Evidence<'_> {
         Background { seen: facts.join("\n"), cause }
     }
 
-    /// An operation's sequence number, its place in the committed `log`, and the state of the server that replied.
+    /// Describes an operation's sequence number and position in the committed `log`, and the responder's state.
     fn summary(&self, one: &Requested<'_>, all: &[Requested<'_>], log: &[(Index, &Bytes)]) -> String {
         let label = self.history.label(one.id, one.asked.iter().map(|asked| asked.number));
         let indexes = Vec::from_iter(one.indexes_in(log).iter().map(Index::to_string));
@@ -172,7 +172,7 @@ impl Requested<'_> {
         log.iter().filter(|(_, command)| self.commands.contains(*command)).map(|(index, _)| *index).collect()
     }
 
-    /// A mistake of the client that its messages prove, and that explains the anomaly.
+    /// Returns a client mistake that is evident from the client's messages and explains the anomaly.
     fn client_mistake(&self, anomaly: Anomaly) -> Option<String> {
         let Requested { id, operation, asked, .. } = self;
         let KvOutcome::Ok(returned) = &operation.outcome else { return None };
@@ -210,7 +210,7 @@ fn last_ok(asked: &[SentRequest]) -> Option<&SentRequest> {
     asked.iter().rfind(|asked| matches!(asked.end, Outcome::Ok { .. }))
 }
 
-/// When the reply that the client received for a request was sent.
+/// The send time of the reply that the client received for a request.
 fn reply_sent_at(trace: &Trace, asked: &SentRequest) -> Option<Duration> {
     let at_client = trace.events.iter().filter(|event| event.node == asked.client.0 as usize);
     let mut received = at_client.filter_map(|event| match event.deed {

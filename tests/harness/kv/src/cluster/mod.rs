@@ -1,8 +1,8 @@
 //! A cluster that runs the key-value service, and its clients.
 //!
 //! Lab 3 tests use these methods for clients, and those of [`Cluster`] for servers. Every client operation is
-//! recorded in a [`History`], which is checked for linearizability at the end of the test. No test therefore needs to
-//! compare a result with an expected value.
+//! recorded in a [`History`], which is checked for linearizability at the end of the test. Tests therefore never need
+//! to compare a result with an expected value.
 
 mod causal_path;
 mod client;
@@ -43,7 +43,7 @@ use crate::service::{KV_SERVICE, ServiceChecks};
 
 /// A running service.
 pub struct KvCluster {
-    /// Its servers. Tests inject faults into them here.
+    /// The servers. Tests inject faults through this field.
     pub servers: Cluster,
     clients: Vec<ClientNode>,
     history: Rc<RefCell<History>>,
@@ -97,7 +97,7 @@ impl KvCluster {
         self.explanation = explanation.into();
     }
 
-    /// Checks that logs are short, if servers take snapshots.
+    /// If snapshots are enabled, checks that the logs are short.
     pub fn check_log_sizes(&mut self) {
         self.checks.check_log_sizes();
     }
@@ -181,8 +181,8 @@ impl KvCluster {
         self.servers.add_rule(LinkRule { links, kinds: Kinds::All, leg: Some(Leg::Reply), effect });
     }
 
-    /// Crashes a client right after it sends its `nth` PutAppend from now (counting from 1). The outcome of that
-    /// operation remains unknown.
+    /// Crashes a client right after it sends `nth` more PutAppend requests. The outcome of that operation remains
+    /// unknown.
     pub fn give_up_after(&mut self, client: Client, nth: u32) {
         self.crash_after_sending(client, PutAppendArgs::KIND, nth);
     }
@@ -342,9 +342,9 @@ impl KvCluster {
         violation.with(Details { line: line.map(str::to_owned), timeline, ..Details::default() })
     }
 
-    /// The server threads that block these requests: the requests' handlers, and threads that have been blocked for a
-    /// long time on a lock or a full channel. If there are none, returns all long-waiting threads on the servers that
-    /// received the requests.
+    /// The server threads that are blocking these requests: the requests' handlers, and threads that have been
+    /// blocked for a long time on a lock or a full channel. If there are none, returns all threads that have been
+    /// waiting a long time on the servers that received the requests.
     fn blockers(&self, asked: &[SentRequest]) -> Vec<Stuck> {
         const SHOWN: usize = 6;
         /// Longer than any thread waits while its server is making progress.

@@ -32,7 +32,7 @@ struct State {
     in_progress: Vec<InProgress>,
     /// The number of messages that each server has received from other servers.
     heard: BTreeMap<ServerId, u64>,
-    /// The first client node to use each pair of client ID and sequence number.
+    /// The first client node to use each (client ID, sequence number) pair.
     named: BTreeMap<(u64, u64), NodeId>,
     duplicate_id: Option<DuplicateId>,
     /// The leader of each term, recorded when it sends its first message. A leader is omitted if the leader of a

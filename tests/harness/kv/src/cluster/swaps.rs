@@ -22,7 +22,7 @@ const COUNTER: &str = "count";
 const SWAPPED: u64 = 2;
 const WRITTEN: u64 = 2;
 
-/// Repeatedly increments a counter: reads it, then retries a swap to the next value until one succeeds.
+/// Repeatedly increments a counter: reads it, then tries to swap in the next value until a swap succeeds.
 struct Increments {
     client: usize,
     history: Rc<RefCell<History>>,
@@ -134,9 +134,9 @@ impl KvCluster {
         }
     }
 
-    /// Runs a storm of `count` faults over `span` against servers, network and clients, under a swap workload. Some
-    /// clients crash along the way. Afterwards, each server that recovered from a fault is made leader in turn and
-    /// every key is read from it.
+    /// Runs a storm of `count` faults over `span` against the servers, network and clients, under a swap workload.
+    /// Some clients crash along the way. Afterwards, each server that recovered from a fault is made leader in turn
+    /// and every key is read from it.
     pub fn storm_over_swaps(&mut self, span: Duration, count: usize) {
         let random = self.servers.faults();
         let clients = random.range(1..6) as usize;

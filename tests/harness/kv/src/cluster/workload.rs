@@ -32,7 +32,7 @@ pub struct Use {
     pub clients: usize,
     /// The clients' operation mix.
     pub load: Load,
-    /// True if the network delays messages and drops 10% in each direction.
+    /// True if the network delays messages and drops 10% of them in each direction.
     pub unreliable: bool,
     /// True if all servers crash and restart after each round.
     pub crashes: bool,
@@ -43,7 +43,7 @@ pub struct Use {
 /// The number of rounds of [`KvCluster::use_service`].
 const ROUNDS: usize = 3;
 
-/// The minimum virtual time that a round takes.
+/// The minimum duration of a round, in virtual time.
 const ROUND: Duration = Duration::from_millis(600);
 
 impl KvCluster {
@@ -122,8 +122,8 @@ impl KvCluster {
         self.servers.measure(OPERATION_TIME, each.as_secs_f64());
     }
 
-    /// Measures the mean latency of gets from `clients` concurrent clients, and checks that few of the gets append a
-    /// log entry.
+    /// Measures the mean latency of gets from `clients` concurrent clients, and checks that only a small fraction of
+    /// the gets append a log entry.
     pub fn measure_reads(&mut self, clients: usize) {
         const GETS: usize = 10;
         let clients = self.new_clients(clients);
@@ -159,9 +159,9 @@ impl KvCluster {
         self.servers.partition(&[&first, &second]);
     }
 
-    /// Runs a storm of `count` faults over `span` against servers, network and clients, under a workload of one to
-    /// twelve clients (chosen by the seed). Some clients crash along the way. Afterwards, each server that recovered
-    /// from a fault is made leader in turn and every key is read from it.
+    /// Runs a storm of `count` faults over `span` against the servers, network and clients, under a workload of
+    /// one to twelve clients (chosen by the seed). Some clients crash along the way. Afterwards, each server that
+    /// recovered from a fault is made leader in turn and every key is read from it.
     pub fn storm_under_load(&mut self, span: Duration, count: usize) {
         let (clients, load) = Load::draw(self.servers.faults());
         self.storm_under((span, count), clients, PutAppendArgs::KIND, |client, history| ClientLoad {

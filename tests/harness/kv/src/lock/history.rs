@@ -1,4 +1,4 @@
-//! The history of lock operations, and the checks on it.
+//! The history of lock operations, and the checks that run against it.
 //!
 //! The checks cover only what the contract promises. A thread can stall between reading the clock and returning, so a
 //! call is compared only with calls that completed before it was invoked, never with concurrent ones.
@@ -85,7 +85,7 @@ impl LockHistory {
         self.record(program, what.clone(), || self.context.world().note_of(node, &what));
     }
 
-    /// Runs `happen`, whose event the simulator already adds to the trace, and records the event for reports.
+    /// Runs `happen` and records its event for reports. The simulator already adds the event to the trace.
     pub(super) fn record(&self, program: usize, what: impl Into<String>, happen: impl FnOnce()) {
         let place = self.context.trace().lock().trace().events.len();
         happen();
@@ -94,7 +94,7 @@ impl LockHistory {
         self.entries.lock().lines.push((place, line));
     }
 
-    /// Fails the run, and shows the clients' latest actions.
+    /// Fails the run and shows the clients' most recent actions.
     pub(super) fn fail(&self, rule: Rule, expected: impl Into<String>, seen: impl Into<String>) -> ! {
         let mut last = self.entries.lock().lines.clone();
         last.drain(..last.len().saturating_sub(LINES));
@@ -153,7 +153,7 @@ impl LockHistory {
         self.entries.lock().waits.insert(token, wait);
     }
 
-    /// That record, as an additional line of a report; empty if there is none.
+    /// The record from `note_wait`, formatted as an extra report line; empty if there is none.
     pub(super) fn wait_before(&self, token: Token) -> String {
         self.entries.lock().waits.get(&token).map(|wait| format!("\n{wait}")).unwrap_or_default()
     }
@@ -227,7 +227,7 @@ impl LockHistory {
         self.entries.lock().tokens.len()
     }
 
-    /// Checks that the lock changes hands in time. The store has been healthy since `healthy`.
+    /// Checks that the lock changes hands within the time limit. The store has been healthy since `healthy`.
     pub(super) fn check_progress(&self, healthy: Duration) {
         let now = self.context.world().now();
         let stuck = self.entries.lock().releasing(healthy, now);

@@ -28,12 +28,12 @@ use crate::cluster::{Client, KvCluster};
 /// How often a waiting test polls the clients.
 const POLL: Duration = Duration::from_millis(10);
 
-/// The maximum time after a store fault for a leader to be elected and for every client to find it.
+/// The maximum time allowed, after a store fault, for a leader to be elected and for every client to find it.
 const STORE_RECOVERS_WITHIN: Duration = Duration::from_secs(30);
 
 /// The lock clients, by index, and the service that stores their lock.
 pub struct Programs<'a> {
-    /// The service. Tests inject faults into its servers here.
+    /// The service. Tests inject server faults through this field.
     pub kv: &'a mut KvCluster,
     clients: Vec<Client>,
     all: Vec<Program>,
@@ -116,7 +116,7 @@ impl Programs<'_> {
     }
 
     /// Calls `acquire` on a client while the lock is free, and holds the reply that confirms the acquisition until
-    /// [`Cluster::release`]. Returns `None` if the student's lock learns of the acquisition in another way.
+    /// [`Cluster::release`]. Returns `None` if the student's lock learns of the acquisition some other way.
     ///
     /// [`Cluster::release`]: harness_raft::Cluster::release
     pub fn begin_acquire_unanswered(&mut self, program: usize) -> Option<Doing<Token>> {
@@ -163,7 +163,7 @@ impl Programs<'_> {
         self.wait(&doing)
     }
 
-    /// Runs `act` on a new thread of a client, without waiting.
+    /// Runs `act` on a new thread on the client's node, without waiting.
     pub fn begin<T: 'static>(
         &mut self,
         program: usize,
@@ -187,8 +187,8 @@ impl Programs<'_> {
         }
     }
 
-    /// Waits for the first of several tasks to finish and returns its position. Fails the run as [`Programs::wait`]
-    /// does.
+    /// Waits for the first of several tasks to finish and returns its index. Fails the run under the same conditions
+    /// as [`Programs::wait`].
     pub fn wait_for_first<'d, T: 'd>(
         &mut self,
         doing: impl IntoIterator<Item = &'d Doing<T>> + Clone,

@@ -30,7 +30,7 @@ impl Generator for Turns {
 }
 
 impl Programs<'_> {
-    /// Runs a storm of `count` faults over `span` against servers and network while the clients take turns.
+    /// Runs a storm of `count` faults over `span` against the servers and the network while the clients take turns.
     /// Meanwhile, clients crash or are paused, and their clocks drift. Then all faults end, and each client takes one
     /// more turn.
     pub fn storm(&mut self, span: Duration, count: usize) {

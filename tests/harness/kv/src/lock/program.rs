@@ -1,4 +1,4 @@
-//! A client of the lock. Its methods run on the threads of its own node.
+//! A lock client. Its methods run on threads on the client's own node.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -44,7 +44,7 @@ pub struct Program {
 pub type Doing<T> = Task<T, usize>;
 
 impl Program {
-    /// Runs `act` on a new thread of this client, without waiting.
+    /// Runs `act` on a new thread on this client's node, without waiting.
     pub(super) fn begin<T: 'static>(&self, act: impl FnOnce(&Program) -> T + 'static) -> Doing<T> {
         let by = self.clone();
         Task::spawn(&self.world, self.node, "program", self.number, move || act(&by))
@@ -81,7 +81,7 @@ impl Program {
         token
     }
 
-    /// Describes what an `acquire` that has just returned read from the store since call `first_call`. If two clients
+    /// Describes the store reads made since call `first_call` by an `acquire` that has just returned. If two clients
     /// hold the lock, this shows whether the second one waited long enough.
     fn describe_wait(&self, first_call: u64) -> Option<String> {
         let requests = self.calls.of_client(self.node, first_call..u64::MAX);

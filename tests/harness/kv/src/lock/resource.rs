@@ -47,7 +47,7 @@ struct Resource {
     number: u64,
     /// `None` if the resource accepts every token.
     guard: Option<Guard>,
-    /// The last client that wrote, and the client with the highest accepted token.
+    /// The most recent writer, and the client with the highest accepted token.
     last_writer: Option<(usize, Token)>,
     highest: Option<(usize, Token)>,
 }

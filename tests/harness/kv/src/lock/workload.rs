@@ -13,7 +13,7 @@ use super::resource::Refused;
 /// The maximum number of swaps per handover, excluding renewals. Clients that read before they swap need at most 4.
 const SWAPS_MAX: usize = 10;
 
-/// How many times per lease a client renews its lease or its place in a queue.
+/// How many times per lease period a client renews its lease or its place in a queue.
 const RENEWALS: f64 = 3.0;
 
 /// A turn in progress: the client has acquired the lock and read the counter, and is about to increment it.
@@ -109,10 +109,10 @@ impl Programs<'_> {
         self.release(holder);
     }
 
-    /// Checks that a client sends few swaps while it holds the lock for several leases.
+    /// Checks that a client does not send too many swaps while it holds the lock for several lease periods.
     pub fn check_renewals(&mut self, holder: usize) {
         const LEASES: u32 = 3;
-        /// Some designs renew ten times per lease.
+        /// Some designs renew ten times per lease period.
         const RENEWALS_MAX: usize = 20 * LEASES as usize;
         let before = self.swaps_of(holder);
         self.check_keeps(holder, LEASES * LEASE, rule::LOCK_IS_KEPT);
@@ -130,7 +130,7 @@ impl Programs<'_> {
         }
     }
 
-    /// Checks that the clients sent few swaps per handover, excluding an allowance for each client's renewals.
+    /// Checks that the clients did not send too many swaps per handover, after allowing for each client's renewals.
     pub fn check_swaps(&self) {
         let swaps: usize = (0..self.len()).map(|program| self.swaps_of(program)).sum();
         let time = self.kv.servers.now() - self.begun;

@@ -219,7 +219,7 @@ impl ClientScript {
     }
 }
 
-/// The number of requests that a report lists.
+/// The maximum number of requests listed in a report.
 const SHOWN: usize = 8;
 
 impl FakeServers {

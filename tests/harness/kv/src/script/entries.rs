@@ -39,7 +39,7 @@ impl ServiceScript {
         R: Request<Reply = Result<T, WrongLeader>> + Clone,
     {
         let led = self.raft.elect();
-        // Only the student's server can encode a command, so reuse the first request's. Duplicate commands are legal.
+        // Only the student's server can encode commands, so reuse the first request's command. Duplicates are legal.
         self.ask(first);
         let (done, Entry { command, .. }) = self.next_logged(what, 0);
         [1, 2].iter().for_each(|&peer| self.raft.silence(peer));

@@ -1,7 +1,7 @@
 //! Runs a single server or client of the service against scripted peers, for checkpoints.
 //!
-//! `server.rs` runs a real server on a Raft with scripted peers, and `client.rs` runs real clients against scripted
-//! servers. Both check only messages: a server's replies and a client's requests.
+//! `server.rs` runs a real server on a Raft instance with scripted peers, and `client.rs` runs real clients against
+//! scripted servers. Both check only messages: a server's replies and a client's requests.
 
 mod client;
 mod entries;

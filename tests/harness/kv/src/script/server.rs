@@ -1,4 +1,4 @@
-//! A real server of the service, S0, on a Raft with scripted peers.
+//! Runs one real service replica, S0, on top of a Raft instance with scripted peers.
 //!
 //! The script also simulates the clients. They talk only to S0 and choose their own sequence numbers, so a script can
 //! send duplicate or delayed requests.
@@ -23,13 +23,13 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The student's service on S0, with scripted peers and clients.
 pub struct ServiceScript {
-    /// S0's Raft, and its peers.
+    /// S0's Raft instance and its peers.
     pub raft: Script,
     /// The node that all scripted clients share.
     clients: NodeId,
     /// The log size at which S0 takes a snapshot. A change takes effect at the next restart.
     pub limit: Rc<Cell<Option<usize>>>,
-    /// The gate between S0's Raft and its service, once a script has called `hold_service`.
+    /// The gate between Raft and the service on S0. Set once a script calls `hold_service`.
     gate: Rc<RefCell<Option<Gate>>>,
 }
 

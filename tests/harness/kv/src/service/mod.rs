@@ -40,14 +40,14 @@ pub struct Service {
     pub is_refusal: fn(&dyn Any) -> bool,
 }
 
-/// The service of lab 3.
+/// The lab 3 service.
 pub const KV_SERVICE: Service = Service {
     make: |raft, applied, persister, limit| KvServer::make(raft, applied, persister, limit).handlers(),
     is_write: |request| request.is::<PutAppendArgs>(),
     is_refusal: |reply| reply.downcast_ref().is_some_and(PutAppendReply::is_err),
 };
 
-/// The checks of the service on one cluster.
+/// The service-level checks for one cluster.
 pub struct ServiceChecks {
     monitor: Rc<Monitor>,
     snapshots: Rc<Snapshots>,
@@ -103,8 +103,8 @@ impl ServiceChecks {
         self.monitor.written(client, invoked, write);
     }
 
-    /// Records the response to an operation that a client invoked at `called`. If `is_timed`, it counts towards write
-    /// latency, provided that the leader has been stable since the client's previous operation.
+    /// Records the response to an operation invoked at `called`. If `is_timed` is true, the operation counts towards
+    /// write latency, provided that the leader has been stable since the client's previous operation.
     pub fn returned(&self, client: NodeId, called: Duration, is_timed: bool) {
         let world = self.monitor.context().world();
         let mut writes = self.writes.borrow_mut();
@@ -124,7 +124,7 @@ impl ServiceChecks {
         self.snapshots.has_long_log()
     }
 
-    /// Waits until the servers have applied everything, and checks that their logs are short, if they take snapshots.
+    /// If snapshots are enabled, waits for the servers to apply everything and checks that their logs are short.
     pub fn check_log_sizes(&self) {
         self.snapshots.check_log_sizes();
     }
@@ -134,7 +134,7 @@ impl ServiceChecks {
         self.snapshots.check_needed();
     }
 
-    /// The log size in bytes at which servers take a snapshot; `None` for never.
+    /// The log size in bytes at which servers take a snapshot; `None` if snapshots are disabled.
     pub fn limit(&self) -> Option<usize> {
         self.snapshots.limit
     }

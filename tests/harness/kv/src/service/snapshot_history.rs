@@ -58,7 +58,7 @@ impl<'a> SnapshotHistory<'a> {
                 }
                 EventKind::Saved(saved) => {
                     let index = saved.covered.index;
-                    // A long trace has lost its beginning, so the previous index may be unknown.
+                    // The beginning of a long trace is discarded, so the previous index may be unknown.
                     let is_new = on_disk.insert(node, index).is_some_and(|before| before < index);
                     if is_new && !senders.contains_key(&(node, index)) {
                         add(index, Kind::Taken);
@@ -131,8 +131,8 @@ impl<'a> SnapshotHistory<'a> {
         })
     }
 
-    /// The timeline lines for each server up to a time: the last snapshot that it took, the last one that it loaded,
-    /// and the taking of the latter. Each line comes with its position in the trace.
+    /// Timeline lines for each server, up to the given time: the last snapshot that it took, the last one that it
+    /// loaded, and when the loaded snapshot was taken. Each line is paired with its position in the trace.
     pub fn lines(&self, servers: impl IntoIterator<Item = (NodeId, Duration)>) -> Vec<(usize, Line)> {
         let mut shown = BTreeMap::new();
         for (server, end) in servers {

@@ -8,7 +8,7 @@ use harness_core::{Context, rule};
 use labraft::ServerId;
 use labrpc::{Disk, Event, Observer, What, thread};
 
-/// After this time every server has applied all committed entries, because a heartbeat carries the commit index.
+/// The time within which every server applies all committed entries, given that heartbeats carry the commit index.
 const SETTLED_AFTER: Duration = Duration::from_secs(2);
 
 /// The maximum log size, as a multiple of the snapshot limit. The classic tests use the same factor.
@@ -21,7 +21,7 @@ const NEEDLESS_MAX: usize = 20;
 /// Observes the snapshots that the servers of a cluster take.
 pub(super) struct Snapshots {
     context: Context,
-    /// The log size in bytes at which servers should take a snapshot; `None` for never.
+    /// The log size in bytes at which servers should take a snapshot; `None` if snapshots are disabled.
     pub(super) limit: Option<usize>,
     servers: RefCell<Vec<Counted>>,
     /// The saved snapshots, by time and node. Empty unless the run is recorded.
@@ -44,8 +44,8 @@ impl Snapshots {
         Snapshots { context: context.clone(), limit, servers, blobs: RefCell::default() }
     }
 
-    /// Records that a server installed another server's snapshot. Such a snapshot is saved like the server's own, but
-    /// is not counted.
+    /// Records that a server installed another server's snapshot. An installed snapshot is saved in the same way as a
+    /// local one, but is not counted.
     pub(super) fn installed(&self, server: ServerId) {
         self.servers.borrow_mut()[server].in_a_row = 0;
     }

@@ -32,7 +32,7 @@ impl WriteLatency {
         is_longest
     }
 
-    /// The metrics, if the run has enough writes.
+    /// Returns the metrics, provided that the run has enough writes.
     pub(super) fn metrics(&self) -> Vec<(&'static str, f64)> {
         if self.latencies.len() < TIMED_WRITES_MIN {
             return Vec::new();

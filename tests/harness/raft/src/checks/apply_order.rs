@@ -1,6 +1,6 @@
 //! Every service receives the same commands, exactly once and in order (Raft 5.3, 5.4.3, 7).
 //!
-//! A message is checked when the service receives it and no earlier, because several threads may be waiting to send.
+//! A message is checked only when the service receives it, because several threads may be waiting to send.
 //! After a restart, the stream resumes after the saved snapshot.
 
 use harness_core::{Incarnation, Violation, rule};

@@ -109,9 +109,9 @@ impl ClusterState {
         self.is_readable
     }
 
-    /// True if every snapshot is observed before it can reach another server. The harness does not see a service
-    /// under test pass snapshots to its server, and a server with custom messages may forward a snapshot before
-    /// saving it.
+    /// True if every snapshot is observed before it can reach another server. The harness cannot observe the
+    /// snapshots that a service under test passes to Raft, and a server with custom messages may forward a
+    /// snapshot before saving it.
     pub(crate) fn knows_snapshots(&self) -> bool {
         self.is_readable || self.scope < Scope::Service
     }
@@ -129,7 +129,7 @@ impl ClusterState {
         made.map_or(0, |(index, _)| *index)
     }
 
-    /// The highest term whose leader has contacted the server.
+    /// The highest term in which a leader has contacted the server.
     pub(crate) fn heard_by(&self, server: ServerId) -> Term {
         self.heard[server]
     }
@@ -189,7 +189,7 @@ impl ClusterState {
                 let entry = entry_id(started.index, started.term);
                 self.observed.learn_started(of.server, entry, command)?;
                 if self.scope < Scope::Disk {
-                    // Servers do not persist anything yet, so a leader accepts an entry by appending it.
+                    // Servers do not persist anything at this stage, so a leader accepts an entry by appending it.
                     return self.accept(of.server, entry);
                 }
                 Ok(())

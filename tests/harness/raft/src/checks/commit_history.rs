@@ -33,9 +33,9 @@ pub(crate) struct CommitHistory {
 /// The entries that the servers have accepted in one term.
 #[derive(Debug)]
 struct Accepted {
-    /// The last entry that each server has accepted.
+    /// The last entry accepted by each server.
     lasts: Vec<Index>,
-    /// The last entry that a majority has accepted.
+    /// The last entry accepted by a majority.
     by_majority: Index,
 }
 

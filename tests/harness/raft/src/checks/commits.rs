@@ -1,4 +1,4 @@
-//! Commits are justified (Raft 5.3, 5.4.2), and only committed entries are applied (State Machine Safety).
+//! Commits must be justified (Raft 5.3, 5.4.2), and only committed entries may be applied (State Machine Safety).
 //!
 //! A commit is checked as soon as it becomes externally visible: in a leader's `leader_commit`, or when the command
 //! reaches the service.

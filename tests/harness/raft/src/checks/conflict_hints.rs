@@ -2,8 +2,8 @@
 //!
 //! If the follower's log is too short, the index after its last entry is at most `prev_log_index`. If it has a
 //! different term at `prev_log_index`, the same bound holds for the first index of that term. The rule does not apply
-//! below the follower's snapshot, where the follower may reply with the index at which its log begins. A rejection
-//! for a stale term implies nothing about the logs.
+//! below the follower's snapshot index, where the follower may reply with the index at which its log begins. A
+//! rejection due to a stale term implies nothing about the logs.
 
 use harness_core::{Violation, rule};
 use labraft::{ApplyMsg, Index, ServerId};
@@ -11,7 +11,7 @@ use labraft::{ApplyMsg, Index, ServerId};
 use super::raft_event::RaftEvent;
 use crate::message::{RaftReply, RaftRequest};
 
-/// The index in a conflict hint is between 1 and `prev_log_index`.
+/// Checks that the index in a conflict hint is between 1 and `prev_log_index`.
 pub(super) struct HintInRange {
     /// For each server, the highest index that its snapshot can cover, based on the entries its service received, the
     /// snapshots sent to it, and the snapshots it saved.

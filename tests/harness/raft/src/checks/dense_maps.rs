@@ -19,7 +19,7 @@ pub(crate) fn place_of<T: Default>(list: &mut Vec<T>, place: usize) -> &mut T {
 #[derive(Debug)]
 pub(super) struct PerIncarnation<V>(Vec<Vec<V>>);
 
-/// A map whose keys increase over time, so that nearly all lookups are for the most recent ones.
+/// A map whose keys increase over time, so nearly all lookups are for the most recent keys.
 #[derive(Debug)]
 pub(super) struct Recent<K, V = ()> {
     /// Sorted by key.

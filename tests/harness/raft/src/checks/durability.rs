@@ -2,8 +2,8 @@
 //! stable storage before responding to RPCs").
 //!
 //! Only replies are checked, never the state between them: one save may cover several handlers, and a reply may rely
-//! on a much earlier save. A vote is binding forever. Acknowledged entries are binding until the leader of a higher
-//! term contacts the server, and forever once they are committed.
+//! on a much earlier save. A vote is binding forever. An acknowledgement is binding until the leader of a higher term
+//! contacts the server, or forever once the acknowledged entries are committed.
 
 use harness_core::{Incarnation, Scope, Violation, rule};
 use labraft::{AppendEntriesArgs, EntryId, Index, PersistentState, ServerId, Term};
@@ -153,13 +153,13 @@ fn lost(server: ServerId, entry: EntryId, state: &PersistentState, why: &str) ->
     )
 }
 
-/// A server that reports a match at `prev_log_index` has that entry (Raft 5.3): the entry was on disk at some point
-/// after the request arrived, was received in a leader's message, or was sent or created by the server itself.
+/// A server that reports a match at `prev_log_index` must have that entry (Raft 5.3): the entry was on disk at some
+/// point after the request arrived, was received in a leader's message, or was sent or created by the server itself.
 #[derive(Default)]
 pub(super) struct TrueMatch {
     /// Delivered AppendEntries requests that have no reply yet.
     asked: Vec<Asked>,
-    /// The entries that each incarnation has received or sent: the terms at each index.
+    /// The entries that each incarnation has received or sent, stored as the set of terms at each index.
     carried: PerIncarnation<Vec<Few<Term>>>,
     /// The highest snapshot index sent to each incarnation.
     covered: PerIncarnation<Index>,
@@ -170,7 +170,7 @@ struct Asked {
     to: Incarnation,
     /// The entry that precedes those in the message.
     previous: EntryId,
-    /// True if that entry has been on disk at some point since the delivery.
+    /// True if that entry has been on disk at some point since the request was delivered.
     on_disk: bool,
 }
 

@@ -34,7 +34,7 @@ impl ElectionHistory {
         }
     }
 
-    /// The terms after the last leader's term in which one of `servers` started an election later than `start`.
+    /// The terms, higher than the last leader's, in which one of `servers` started an election after `start`.
     pub(crate) fn failed_since(&self, start: Duration, servers: &[ServerId]) -> Vec<Term> {
         let in_vain = |&((term, server), at): &((Term, ServerId), Duration)| {
             (term > self.last_led && at >= start && servers.contains(&server)).then_some(term)

@@ -1,8 +1,8 @@
 //! Votes go only to candidates whose log is at least as up to date as the voter's (Raft 5.4.1).
 //!
 //! The voter's log is the log on its disk. In stages that do not check disks, it consists of the entries seen in the
-//! voter's messages and acknowledgements. A result of `start` proves nothing: a leader may append the entry later, or
-//! never if it is deposed first.
+//! voter's messages and acknowledgements. The result of `start` proves nothing: a leader may append the entry later,
+//! or not at all if it is deposed first.
 //!
 //! The check reads the log both when the request arrives and when the vote is sent, because the log may have grown or
 //! been truncated in between. It skips a voter that heard from a leader in between, or that had yet to reply to a

@@ -1,4 +1,4 @@
-//! A term has one leader, which has won a majority of votes (Raft 5.2, Election Safety).
+//! Each term has at most one leader, elected by a majority (Raft 5.2, Election Safety).
 
 use harness_core::{Details, Incarnation, Scope, Violation, majority, names, rule};
 use labraft::{ServerId, Term};
@@ -40,15 +40,15 @@ impl OneLeader {
     }
 }
 
-/// A leader has votes from a majority of *all* servers, requested in its term: the votes delivered to its current
-/// incarnation, plus its own vote once that is persisted. The leader has also persisted its term, because a leader
-/// that forgot its term in a crash could win the same term again with different entries.
+/// A leader must have votes for its term from a majority of *all* servers. These are the votes delivered to its
+/// current incarnation, plus its own vote once persisted. It must also have persisted its term, because a leader
+/// that lost its term in a crash could win the same term again with different entries.
 pub(super) struct JustifiedWin {
     servers: usize,
     /// The servers whose votes have reached each candidate.
     votes: Recent<(Term, Incarnation), Vec<ServerId>>,
     judged: Recent<(Term, Incarnation)>,
-    /// The terms that each server has persisted; true if it also persisted a vote for itself.
+    /// The terms that each server has persisted. The value is true if the server also persisted a vote for itself.
     saved: Recent<(Term, ServerId), bool>,
 }
 

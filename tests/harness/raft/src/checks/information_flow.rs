@@ -15,7 +15,7 @@ use super::dense_maps::{Few, Recent};
 use super::raft_event::RaftEvent;
 use super::vector_clocks::{Stamp, VectorClocks};
 
-/// Compares the information that servers can have with the information that they act on.
+/// Compares the information available to servers with the information that they act on.
 pub(crate) struct InformationFlow {
     nodes: Nodes,
     scope: Scope,
@@ -53,7 +53,7 @@ impl InformationFlow {
         }
     }
 
-    /// A new moment in a node's execution that no other node knows of yet, such as just before a harness call.
+    /// Creates a moment in a node's execution that no other node knows of yet, e.g. just before a harness call.
     pub(crate) fn moment_of(&mut self, node: NodeId) -> Option<Stamp> {
         self.clocks.moment_of(node)
     }
@@ -130,7 +130,7 @@ impl InformationFlow {
         ))
     }
 
-    /// Checks that a server that applies a command has received the command and learned that a majority stores it.
+    /// Checks that a server applies a command only after receiving it and learning that a majority has stored it.
     fn check_command(&self, server: ServerId, index: Index, command: &Command) -> Result<(), Violation> {
         let origins = || self.offered.get(&command.0).into_iter().flat_map(Few::iter);
         let node = self.nodes.of(server);
@@ -187,7 +187,7 @@ impl InformationFlow {
         ))
     }
 
-    /// Checks that a completed write has reached a majority of the servers, and that the client could know this.
+    /// Checks that a completed write reached a majority of the servers, and that the client could have known this.
     pub(crate) fn written(
         &self,
         client: NodeId,

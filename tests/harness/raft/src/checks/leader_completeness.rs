@@ -127,7 +127,7 @@ impl LeaderCompleteness {
     }
 }
 
-/// The violation for a `leader` that lacks the entry `committed`; `by` describes the evidence.
+/// The violation for a `leader` that lacks the `committed` entry; `by` describes the evidence.
 fn incomplete(leader: ServerId, leads: Term, index: Index, committed: &Committed, by: &str) -> Violation {
     let term = committed.term;
     let in_term = committed.in_term.unwrap_or(term);

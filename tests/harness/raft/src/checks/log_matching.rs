@@ -190,7 +190,7 @@ impl ObservedEntries {
         Ok(())
     }
 
-    /// The violation reported when server `by` has `command` in an entry where server `shown_by` had `first`.
+    /// The violation reported when server `by` has `command` in the same entry in which `shown_by` had `first`.
     fn conflict(
         &self,
         by: ServerId,

@@ -119,7 +119,7 @@ impl Checks {
 
     pub(crate) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         let committed = self.cluster.commits.last();
-        // Each arm is compiled separately, and retains only the checks that handle that kind of event.
+        // Each arm is compiled separately and keeps only the checks that handle its kind of event.
         match seen {
             RaftEvent::RequestLeft { .. } => self.dispatch(seen),
             RaftEvent::RequestDelivered { .. } => self.dispatch(seen),

@@ -53,7 +53,7 @@ pub(crate) enum RaftEvent<'a> {
         received: Index,
         index: Index,
     },
-    /// A server starts a new incarnation from the state on its disk.
+    /// A server has started a new incarnation from the state on its disk.
     Booted {
         incarnation: Incarnation,
     },
@@ -74,7 +74,7 @@ pub(crate) enum RaftEvent<'a> {
         by: Incarnation,
         message: &'a ApplyMsg,
     },
-    /// A service calls `snapshot`. `by` is `None` for a service under test, whose calls are not observed.
+    /// A service is calling `snapshot`. `by` is `None` for a service under test, whose calls are not observed.
     Snapshotted {
         by: Option<Incarnation>,
         index: Index,

@@ -1,4 +1,4 @@
-//! Saved states are consistent with their snapshots (Raft 7). These checks apply from stage 2D on.
+//! Saved states are consistent with their snapshots (Raft 7). These checks apply from stage 2D onwards.
 
 use harness_core::{Scope, Violation, rule};
 use labraft::{ApplyMsg, Bytes, EntryId, Index, PersistentState, ServerId};

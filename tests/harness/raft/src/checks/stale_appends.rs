@@ -16,7 +16,7 @@ use crate::message::{RaftReply, RaftRequest};
 /// A server does not acknowledge entries after voting for a candidate that lacks them.
 #[derive(Default)]
 pub(super) struct NoStaleAppends {
-    /// For each server, the vote that it cast in the highest term in which it voted.
+    /// For each server, its highest-term vote.
     votes: Vec<Option<Vote>>,
 }
 

@@ -1,10 +1,10 @@
 //! Vector clocks, which track the events that each node can know of through messages and disks.
 //!
 //! This module never interprets messages, so it also works for servers with custom messages. A message is assumed to
-//! carry everything that its sender knew when it was sent, and a save everything that the node knew when it became
-//! durable; a crash reverts the node to its last save. A node's knowledge is therefore never underestimated. Nodes
-//! share nothing else, so a server that acts on more information got it from another server's memory, or from memory
-//! that survived a crash.
+//! carry everything that its sender knew at send time, and a save to contain everything that the node knew when the
+//! save became durable; a crash reverts the node to its last save. A node's knowledge is therefore never
+//! underestimated. Nodes share nothing else, so a server that acts on any other information must have obtained it
+//! from another server's memory, or from memory that survived a crash.
 
 use std::ops::Range;
 
@@ -53,7 +53,7 @@ struct Node {
     written: Written,
     has_changed: bool,
     on_disk: Written,
-    /// Its incarnations, in order.
+    /// The node's incarnations, in order.
     incarnations: Vec<usize>,
     tick: u32,
     /// True if no message has been sent since the last moment, in which case the next message starts a new moment.
@@ -84,12 +84,12 @@ struct Rows {
 }
 
 impl VectorClocks {
-    /// The state before the first event, with servers at these positions among the nodes.
+    /// Creates the initial state. `servers` gives the positions of the servers among the nodes.
     pub(crate) fn new(servers: Range<usize>) -> VectorClocks {
         VectorClocks { servers, ..VectorClocks::default() }
     }
 
-    /// A node begins an incarnation with the knowledge on its disk.
+    /// Records that a node has begun a new incarnation, knowing only what is on its disk.
     pub(crate) fn booted(&mut self, node: NodeId) {
         let incarnation = self.incarnations;
         self.incarnations += 1;
@@ -151,7 +151,7 @@ impl VectorClocks {
         receiver.has_changed |= has_news;
     }
 
-    /// A new moment in the execution of a node, which only that node knows of; `None` before its first incarnation.
+    /// Creates a moment in a node's execution, known only to that node; `None` before its first incarnation.
     pub(crate) fn moment_of(&mut self, node: NodeId) -> Option<Stamp> {
         let place = self.place(node);
         let node = &mut self.nodes[place];
@@ -161,13 +161,13 @@ impl VectorClocks {
         Some(Stamp { node: place, incarnation, tick: node.tick })
     }
 
-    /// True if a node can know of that moment, through messages or its disk.
+    /// True if `node` can know of the moment `stamp`, through messages or its disk.
     pub(crate) fn has_message_from(&self, node: NodeId, stamp: Stamp) -> bool {
         let node = self.nodes.get(index(node));
         node.is_some_and(|node| at(&node.moments, stamp.incarnation) >= stamp.tick)
     }
 
-    /// True if `node` can know that `other` has learned of that moment.
+    /// True if `node` can know that `other` has learned of the moment `stamp`.
     pub(crate) fn knows_told(&self, node: NodeId, other: NodeId, stamp: Stamp) -> bool {
         if node == other {
             return self.has_message_from(node, stamp);
@@ -175,7 +175,7 @@ impl VectorClocks {
         self.known_of(node, other).any(|moments| at(moments, stamp.incarnation) >= stamp.tick)
     }
 
-    /// True if `node` can know that, since `stamp`, `other` has heard from the node that `stamp` belongs to, in the
+    /// True if `node` can know that `other` has heard from the owner of `stamp` since that moment, whether from the
     /// same incarnation or a later one.
     pub(crate) fn knows_heard_since(&self, node: NodeId, other: NodeId, stamp: Stamp) -> bool {
         let incarnations = &self.nodes[stamp.node].incarnations;
@@ -289,7 +289,7 @@ mod tests {
         clocks
     }
 
-    /// Sends and delivers `bytes` as the request or the reply of that call.
+    /// Sends and delivers `bytes` as the request or reply of the given call.
     fn carry(clocks: &mut VectorClocks, call: u64, leg: Leg, from: NodeId, to: NodeId, bytes: &[u8]) {
         let from = Incarnation { node: from, number: 1 };
         let message = Message { call, leg, kind: "any", from, to, delivery: call, bytes, body: None };

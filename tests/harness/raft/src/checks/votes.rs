@@ -1,4 +1,4 @@
-//! A server casts one vote per term (Raft 5.2).
+//! A server casts at most one vote per term (Raft 5.2).
 
 use harness_core::{Incarnation, Violation, rule};
 use labraft::{ServerId, Term};
@@ -10,10 +10,10 @@ use crate::message::RaftRequest;
 /// Each server's vote in each term.
 ///
 /// A reply that grants a vote counts for the requesting candidate, in the *request's* term. Acting as leader counts
-/// as a self-vote. So does starting an election, with two limits. First, that self-vote binds only the current
+/// as a self-vote. Starting an election also counts, with two caveats. First, that self-vote binds only the current
 /// incarnation: a server may request votes while its own vote is still being saved, crash, and then vote for another
-/// server. Second, it binds only until the server hears from the term's leader: the server can then no longer win
-/// that term, so another vote is harmless.
+/// server. Second, it is binding only until the server hears from the term's leader: the server can then no longer
+/// win that term, so another vote is harmless.
 #[derive(Default)]
 pub(super) struct OneVote {
     granted: Recent<(Term, ServerId), ServerId>,

@@ -34,7 +34,7 @@ impl Cluster {
         self.sized_command(0)
     }
 
-    /// A command that is unique in the run and has at least `bytes` bytes.
+    /// A command that is unique in the run and at least `bytes` bytes long.
     pub fn sized_command(&mut self, bytes: usize) -> Command {
         self.commands += 1;
         let number = self.commands.to_string();
@@ -134,7 +134,7 @@ impl Cluster {
         Disk::simulated(self.node(server)).bytes_without_blob()
     }
 
-    /// Makes every service take a snapshot each time it has received this many commands; 0 means never.
+    /// Makes every service take a snapshot after every `commands` commands; 0 disables snapshots.
     pub fn snapshot_every(&self, commands: usize) {
         self.services.snapshot_every(commands, None);
     }
@@ -186,7 +186,7 @@ impl Cluster {
         }
     }
 
-    /// Checks that no service has received entry `index`. `why` explains why it cannot be committed.
+    /// Checks that no service has received entry `index`. `why` is the reason it cannot be committed.
     pub fn check_nothing_at(&self, index: Index, why: &str) {
         let servers = self.n_committed(index);
         let who = if servers == 1 { "1 server has".into() } else { format!("{servers} servers have") };
@@ -198,8 +198,8 @@ impl Cluster {
         );
     }
 
-    /// Checks that no service has received a command that cannot have reached a majority. `why` explains what
-    /// prevented it.
+    /// Checks that a command that cannot have reached a majority was not applied by any service. `why` describes what
+    /// prevented its replication.
     pub fn check_not_committed(&self, started: EntryId, why: &str) {
         let EntryId { index, term } = started;
         let (servers, all) = (self.n_committed(index), self.len());
@@ -289,8 +289,8 @@ impl Cluster {
         }
     }
 
-    /// The time within which a correct cluster applies an entry everywhere: two seconds, plus four round
-    /// trips for each entry in which the logs may differ. There are at most `index` such entries.
+    /// The time within which a correct cluster applies an entry everywhere: two seconds, plus four round trips for
+    /// each entry at which the logs may differ. There are at most `index` such entries.
     pub(super) fn bound_for(&self, index: Index) -> Duration {
         AGREED_WITHIN + PER_ENTRY_OF_CONFLICT * index as u32
     }

@@ -1,4 +1,4 @@
-//! Catching up: a lagging follower receives the entries that all other servers have.
+//! Catch-up: a lagging follower receives the entries that all other servers have.
 
 use harness_core::Violation;
 use harness_core::limits::{AGREED_AT_LAST, AGREED_POLL, POLL_INTERVAL};

@@ -56,12 +56,12 @@ impl Cluster {
         self.control.remove_rule(rule);
     }
 
-    /// Makes every link unreliable: requests take up to 26 ms, and 10 % of messages are lost in each direction.
+    /// Makes every link unreliable: requests take up to 26 ms, and 10% of messages are lost in each direction.
     pub fn make_unreliable(&mut self) {
         self.control.make_unreliable();
     }
 
-    /// Drops all other servers' requests, so that only `servers` can win elections.
+    /// Drops requests from all servers except `servers`, so that only they can win elections.
     pub fn favour(&mut self, servers: &[ServerId]) -> Vec<LinkRuleId> {
         self.control.favour(servers)
     }
@@ -116,7 +116,7 @@ impl Cluster {
         self.control.is_up(server)
     }
 
-    /// Schedules a crash for when the server reaches `moment` for the `nth` time from now, counted from 1.
+    /// Schedules a crash for the `nth` time from now (counting from 1) that the server reaches `moment`.
     pub fn crash_at(&mut self, server: ServerId, moment: Moment, nth: u32, in_flight: InFlight) {
         self.control.crash_at(server, moment, nth, in_flight);
     }
@@ -131,12 +131,12 @@ impl Cluster {
         self.control.resume(server);
     }
 
-    /// Delays each wake-up of a server's threads by a random duration from `lateness`. An empty range disables this.
+    /// Delays each thread wake-up on a server by a random duration in `lateness`. An empty range disables this.
     pub fn slow(&mut self, server: ServerId, lateness: Range<Duration>) {
         self.control.slow(server, lateness);
     }
 
-    /// Delays each of a server's saves by a random duration from `delay`. An empty range disables this.
+    /// Delays each save on a server by a random duration in `delay`. An empty range disables this.
     pub fn slow_disk(&mut self, server: ServerId, delay: Range<Duration>) {
         self.control.slow_disk(server, delay);
     }

@@ -17,7 +17,7 @@ struct Poll {
 }
 
 impl Cluster {
-    /// Waits until a connected server is leader in the highest term among connected servers, and returns the leader.
+    /// Waits until a connected server is leader and no connected server has a higher term. Returns the leader.
     pub fn check_one_leader(&mut self) -> ServerId {
         let leader = self.wait_for_leader();
         self.context().note_checked(format_args!("S{leader} is leader"));
@@ -185,7 +185,7 @@ impl Cluster {
     }
 }
 
-/// The server with the highest term among those of `servers` that claim to be leader.
+/// Of the `servers` that claim to be leader, returns the one with the highest term.
 fn latest_leader(servers: &[ServerId], state: impl Fn(ServerId) -> Option<(Term, bool)>) -> Option<ServerId> {
     let leads =
         |&server: &ServerId| state(server).filter(|(_, leads)| *leads).map(|(term, _)| (term, server));

@@ -1,7 +1,7 @@
 //! A cluster of Raft servers, with the methods that tests call.
 //!
 //! `faults.rs` covers faults, `leadership.rs` elections, and `agreement.rs` commands. A method that waits for a
-//! condition fails the run, with an explanation, once a correct Raft would have met it.
+//! condition fails the run, with an explanation, if the wait takes longer than it would for a correct implementation.
 
 mod agreement;
 mod catch_up;
@@ -66,8 +66,8 @@ pub type Serve = dyn Fn(Incarnation, &Arc<Raft>, Receiver<ApplyMsg>, Persister, 
 
 struct Member {
     server: Server,
-    /// The log size in bytes at which the service under test takes a snapshot; `None` for never. A change takes
-    /// effect when the service next starts.
+    /// The log size in bytes at which the service under test takes a snapshot; `None` disables snapshots. A change
+    /// takes effect when the service next starts.
     limit: Option<usize>,
     /// The limit with which the service last started.
     limit_in_use: Option<usize>,
@@ -111,7 +111,7 @@ impl Cluster {
         self.members.len()
     }
 
-    /// Always false: a cluster has servers.
+    /// Always false: a cluster has at least one server.
     pub fn is_empty(&self) -> bool {
         self.members.is_empty()
     }
@@ -131,7 +131,7 @@ impl Cluster {
         &mut self.faults
     }
 
-    /// Virtual time.
+    /// The current virtual time.
     pub fn now(&self) -> Duration {
         self.world().now()
     }
@@ -141,7 +141,7 @@ impl Cluster {
         thread::sleep(span);
     }
 
-    /// Sleeps for a random number of milliseconds from this range.
+    /// Sleeps for a random number of milliseconds in the given range.
     pub fn sleep_some(&mut self, milliseconds: Range<u64>) {
         let span = Duration::from_millis(self.faults.range(milliseconds));
         self.sleep(span);

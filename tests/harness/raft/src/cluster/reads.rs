@@ -49,7 +49,7 @@ impl Cluster {
         self.wait_read(&self.begin_read(server))
     }
 
-    /// Checks that a leader that has committed an entry in its term returns a read index. Returns that leader.
+    /// Checks that a leader returns a read index once it has committed an entry in its term. Returns that leader.
     pub fn check_reads(&mut self) -> ServerId {
         loop {
             let leader = self.check_settled();
@@ -110,7 +110,7 @@ fn never_read(leader: ServerId, term: Term) -> Violation {
 
 /// The random stream of a reader thread.
 fn stream_of(world: &World, incarnation: u32, reader: u64) -> labrpc::Stream {
-    /// All other workload streams have lower stream numbers.
+    /// All other workload streams have lower numbers.
     const FIRST: u64 = 1 << 32;
     world.stream(Purpose::Workload, FIRST + (u64::from(incarnation) << 8) + reader)
 }

@@ -39,7 +39,7 @@ impl State {
     fn saved(&mut self, server: ServerId, state: &PersistentState, kept: usize) {
         let covered = state.last_included.index;
         let end = std::mem::replace(&mut self.ends[server], covered + state.log.len());
-        // A snapshot that covers more than the whole log came from another server.
+        // A snapshot that extends past the end of the log must have come from another server.
         if covered > end || covered + kept < end {
             self.note(server);
         }

@@ -23,7 +23,7 @@ const BURST: usize = 150;
 /// The stream and burst run on only one in this many seeds, because they cost more than the storm itself.
 const LOADED: u64 = 4;
 
-/// Several election timeouts.
+/// Long enough for several election timeouts.
 const QUIET_FOR: Duration = Duration::from_secs(2);
 
 impl Cluster {
@@ -81,7 +81,7 @@ impl Cluster {
         }
     }
 
-    /// Helps a server become leader by dropping all other servers' requests until it wins. Gives up after a while,
+    /// Helps a server become leader by dropping all other servers' requests until it wins. Eventually gives up,
     /// because servers with more up-to-date logs will not vote for it.
     pub fn have_lead(&mut self, server: ServerId) {
         if !self.is_readable() {

@@ -1,7 +1,7 @@
 //! The stub service on top of each server in lab 2. It reads the apply channel and takes snapshots.
 //!
 //! Its state is the last index that it has received; the checks verify that it receives the right messages. A
-//! snapshot contains that index, plus padding proportional to it so that snapshots cost bandwidth.
+//! snapshot contains that index, plus padding proportional to the index so that snapshots consume bandwidth.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -22,15 +22,15 @@ pub(crate) struct Services {
     /// For each server, the last index that its service has received.
     applied: RefCell<Vec<Index>>,
     commands: RefCell<BTreeMap<Index, Command>>,
-    /// The number of commands between snapshots; 0 for never.
+    /// The number of commands between snapshots; 0 disables snapshots.
     snapshot_every: Cell<usize>,
-    /// The only server whose service takes snapshots; `None` for all.
+    /// The only server whose service takes snapshots; `None` if all of them do.
     snapshot_on: Cell<Option<ServerId>>,
     /// True if a service calls `get_state` on its server after each message.
     calls_back: Cell<bool>,
 }
 
-/// The bytes of padding in a snapshot for each entry that it covers.
+/// The number of padding bytes that a snapshot contains for each entry it covers.
 const BYTES_PER_COMMAND: usize = 8;
 
 impl Services {

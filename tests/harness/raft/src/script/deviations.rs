@@ -27,7 +27,7 @@ impl Script {
             && self.start(&command("of its new term")).is_some()
     }
 
-    /// The violation to report: `violation`, unless S0's design explains it.
+    /// Returns the violation to report, which is `violation` unless S0's design explains the failure.
     pub(super) fn explained(&self, violation: Violation) -> Violation {
         let own = self.message_log.own_request().filter(|_| violation.rule.class == Class::Liveness);
         match own {
@@ -69,8 +69,8 @@ impl Script {
         self.ignored.set((reply.term < args.term).then_some(args.term));
     }
 
-    /// The violation to report instead, if the failure is caused by the rule at the end of section 6 of the paper: a
-    /// server that hears from its leader ignores vote requests.
+    /// Returns a replacement violation if the failure is caused by the rule at the end of section 6 of the paper: a
+    /// server that has recently heard from its leader ignores vote requests.
     ///
     /// S0 implements that rule if it ignored the last vote request, but handles a request sent after a long period
     /// without a leader.

@@ -20,7 +20,7 @@ pub(crate) struct MessageLog {
     servers: usize,
     by: NodeId,
     facts: RefCell<State>,
-    /// The state on S0's disk now, and when S0 last replied to a request.
+    /// S0's current disk state, and its disk state when it last replied to a request.
     disk: RefCell<[PersistentState; 2]>,
 }
 
@@ -36,7 +36,7 @@ struct State {
     own_request: Option<&'static str>,
 }
 
-/// The highest term in which S0 has sent messages as leader.
+/// State for the highest term in which S0 has sent messages as leader.
 struct Led {
     term: Term,
     /// The highest `leader_commit` that S0 has sent.

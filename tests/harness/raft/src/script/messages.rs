@@ -12,8 +12,8 @@ pub fn command(text: &str) -> Command {
     Command(text.as_bytes().into())
 }
 
-/// Entries with these terms, starting at index `first`. Each command spells out its index and term: `3@2` is entry 3,
-/// of term 2.
+/// Entries with these terms, starting at index `first`. Each command spells out its index and term: `3@2` is the
+/// entry at index 3 with term 2.
 pub fn entries(first: Index, terms: &[Term]) -> Vec<Entry> {
     let entry = |(index, &term): (Index, &Term)| Entry { term, command: command(&format!("{index}@{term}")) };
     (first..).zip(terms).map(entry).collect()
@@ -46,7 +46,7 @@ pub fn heartbeat(term: Term, leader_id: ServerId) -> AppendEntriesArgs {
     append(term, leader_id, NO_ENTRY, &[], 0)
 }
 
-/// An AppendEntries request with entries of these terms, following the entry `previous`.
+/// An AppendEntries request whose entries have the given terms and follow the entry `previous`.
 pub fn append(
     term: Term,
     leader_id: ServerId,
@@ -69,7 +69,7 @@ pub fn snapshot(term: Term, leader_id: ServerId, last: EntryId) -> InstallSnapsh
 /// A scripted peer's log, which responds like a correct follower.
 #[derive(Clone, Debug, Default)]
 pub struct FollowerLog {
-    /// The terms of its entries, from index 1 on.
+    /// The terms of its entries, starting at index 1.
     pub terms: Vec<Term>,
     /// True if its rejections include a conflict hint.
     pub hints: bool,

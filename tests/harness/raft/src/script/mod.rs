@@ -4,8 +4,8 @@
 //! student's server over the network, so a script does not depend on that server's internals, and unimplemented code
 //! matters only if the script reaches it.
 //!
-//! `messages.rs` has the message constructors, `network.rs` and `stalls.rs` have the faults, and `timeouts.rs` deals
-//! with unknown election timeouts.
+//! `messages.rs` contains the message constructors, `network.rs` and `stalls.rs` inject faults, and `timeouts.rs`
+//! handles unknown election timeouts.
 
 mod deviations;
 mod message_log;
@@ -172,8 +172,8 @@ impl Script {
         self.end_run(Violation::new(rule, expected, seen))
     }
 
-    /// Fails the run because S0 applied `message`. The report ends with that event, however much later the script
-    /// noticed it.
+    /// Fails the run because S0 applied `message`. The report ends with that event, even if the script noticed it
+    /// much later.
     pub fn fail_on_applied(
         &self,
         message: &ApplyMsg,
@@ -462,13 +462,13 @@ impl Script {
         Disk::simulated(node_of(S0)).read_blob()
     }
 
-    /// Crashes S0 when it reaches `moment` for the `nth` time from now, counted from 1. Messages that it has already
+    /// Crashes S0 the `nth` time from now (counting from 1) that it reaches `moment`. Messages that it has already
     /// sent still arrive.
     pub fn crash_at(&self, moment: Moment, nth: u32) {
         self.world().crash_at(node_of(S0), moment, nth, InFlight::Delivered);
     }
 
-    /// Crashes S0, unless it is down.
+    /// Crashes S0, unless it is already down.
     pub fn crash(&self) {
         self.world().forget_crashes(node_of(S0));
         self.world().crash(node_of(S0));

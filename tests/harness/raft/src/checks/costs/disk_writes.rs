@@ -35,7 +35,7 @@ pub(super) struct Saves {
     /// Submitted commands, each of which may need a save, and requests that the server is still handling.
     offered: u64,
     open: u64,
-    /// The number of state changes and calls up to the last redundant save. Some servers save after each of them.
+    /// The number of state changes and calls up to the last redundant save. Some servers save after every one.
     reasons: u64,
     /// The number of distinct snapshots, and the total bytes written for the first time.
     snapshots: u64,
@@ -166,7 +166,7 @@ impl Saves {
         self.bytes_again as f64 / (self.new_bytes + largest).max(1) as f64
     }
 
-    /// The number of redundant saves per reason to save.
+    /// The ratio of redundant saves to `reasons`.
     pub(super) fn idle(&self) -> f64 {
         self.idle as f64 / self.reasons.max(1) as f64
     }

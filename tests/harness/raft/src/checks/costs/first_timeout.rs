@@ -1,4 +1,4 @@
-//! Measures a server's first election timeout after each start.
+//! Measures a server's first election timeout after each startup.
 
 use labraft::ServerId;
 
@@ -6,7 +6,7 @@ use super::nanos::Nanos;
 
 #[derive(Debug, Default)]
 pub(super) struct FirstTimeout {
-    /// When each server started; cleared when it starts its first election.
+    /// Each server's startup time; cleared when the server starts its first election.
     started: Vec<Option<Nanos>>,
     /// The shortest first timeout observed in the run.
     least: Option<Nanos>,

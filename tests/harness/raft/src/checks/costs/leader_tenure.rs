@@ -11,7 +11,7 @@ use super::nanos::Nanos;
 #[derive(Debug, Default)]
 pub(super) struct LeaderTenure {
     term: Term,
-    /// `None` after the leader crashes, or while no server has won the term.
+    /// `None` after the leader crashes, or until a server wins the election for this term.
     leader: Option<ServerId>,
     /// The servers that have replied in this term since the last fault.
     followers: Vec<bool>,
@@ -50,7 +50,7 @@ impl LeaderTenure {
         self.leader.zip(self.settled)
     }
 
-    /// The leader, if all servers followed it until an election started in this higher term.
+    /// Returns the leader if all servers were following it when an election started in the higher term `term`.
     pub(super) fn deposed_by(&self, term: Term) -> Option<(ServerId, Nanos)> {
         self.settled_leader().filter(|_| term > self.term)
     }

@@ -26,7 +26,7 @@ pub(super) struct Link {
     loads: Window,
     /// Reasons to send a heartbeat early, timed by `clock`.
     reasons: SlidingWindow,
-    /// The total time for which the server has been sending. This clock stops while the server is paused, because
+    /// The total time that the server has spent sending. This clock stops while the server is paused, because
     /// reasons that arise during a pause must still count when the server resumes.
     clock: Nanos,
     /// When the last request was sent.

@@ -1,6 +1,6 @@
 //! Cost checks: every run compares the resources that servers use with the work that they do.
 //!
-//! A correct server may still use a thousand times the resources it needs, and no rule in the paper forbids that.
+//! A correct server may still use a thousand times the resources it needs; no rule in the paper forbids that.
 //! Each file here tracks one cost and the work that justifies it. Exceeding a limit fails the run; `limits.rs` in the
 //! core harness defines and explains the limits.
 
@@ -35,7 +35,7 @@ use self::thread_count::ThreadCount;
 /// The polling interval for state that no event reports, such as whether a thread is stalled.
 const POLL_EVERY: Nanos = 100_000_000;
 
-/// The interval between thread counts.
+/// How often threads are counted.
 const COUNT_EVERY: Nanos = 2_000_000_000;
 
 /// The costs of a run, and the work that justifies them.
@@ -56,7 +56,7 @@ pub(crate) struct Costs {
 struct ServerCosts {
     saves: Saves,
     threads: ThreadCount,
-    /// Its links to all servers.
+    /// The server's outgoing links, one per destination.
     links: Vec<Link>,
 }
 
@@ -78,8 +78,8 @@ impl Costs {
         }
     }
 
-    /// Records that a fault has begun or ended. `is_degraded` is true if a fault that the simulator does not report
-    /// is active, and `None` if that has not changed.
+    /// Records that a fault has begun or ended. `is_degraded` indicates whether a fault that the simulator does not
+    /// report is active; `None` means no change.
     pub(crate) fn note_fault(&mut self, is_degraded: Option<bool>) {
         is_degraded.into_iter().for_each(|is_degraded| self.fault_free.set_degraded(is_degraded));
         self.fault_free.interrupt();
@@ -92,7 +92,7 @@ impl Costs {
         self.servers[to].saves.offer();
     }
 
-    /// The leader that all servers follow, and the start of the fault-free period in which they have followed it.
+    /// The leader that all servers follow, and the time since which they have followed it without any faults.
     pub(crate) fn stable_leader(&self) -> Option<(ServerId, Duration)> {
         let (leader, settled) = self.tenure.settled_leader()?;
         Some((leader, self.fault_free.since()?.max(Duration::from_nanos(settled))))

@@ -2,7 +2,7 @@
 
 use super::nanos::Nanos;
 
-/// An event is counted for at least this long, and at most twice as long.
+/// An event stays in the count for at least this long, and for at most twice this long.
 const SPAN: Nanos = 1_000_000_000;
 
 /// The number of recent events.

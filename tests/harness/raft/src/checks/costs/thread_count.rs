@@ -8,7 +8,7 @@ use labrpc::{NodeId, World};
 /// The threads of one server, counted periodically.
 #[derive(Debug, Default)]
 pub(super) struct ThreadCount {
-    /// The number of calls that the server had made and received at each of the last two counts.
+    /// The total number of calls that the server had made and received as of each of the last two thread counts.
     calls: (u64, u64),
     /// The peak number of threads, excluding those that are waiting for a reply or handling a request, and those that
     /// may be left over from a recent call.
