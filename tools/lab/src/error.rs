@@ -12,7 +12,7 @@ use crate::exit;
 use crate::lint::{self, Finding};
 use crate::students::is_students_crate;
 
-/// The reason why a command could not be completed.
+/// The reason a command could not be completed.
 #[derive(Debug)]
 pub enum Error {
     /// Invalid usage, such as an unknown name.
@@ -21,12 +21,12 @@ pub enum Error {
     DoesNotCompile {
         /// The name of the crate.
         package: String,
-        /// True if it is one of the students' crates.
+        /// True if it is one of the student's crates.
         is_students: bool,
     },
-    /// The student's code uses randomness that no seed controls, so it is not run.
+    /// The student's code uses unseeded randomness, so it is not run.
     NotRepeatable(String),
-    /// Students' code uses something that is off limits.
+    /// The student's code uses a forbidden construct.
     Refused(Vec<Finding>),
     /// The compiler exceeded its limits, crashed, or was killed.
     CompilerEnded {
@@ -37,7 +37,7 @@ pub enum Error {
         /// True if the failure is deterministic. Otherwise the machine may be the cause.
         is_certain: bool,
     },
-    /// A test binary containing students' code never reached its tests.
+    /// A test binary containing student code never started running its tests.
     NeverStarts(String),
     /// The kit, the toolchain or the machine is at fault.
     Kit(String),

@@ -1,7 +1,7 @@
 //! The `cargo lab` command: shows a student's progress, and grades, replays and traces tests.
 //!
-//! Nothing here depends on student code, which is built and run in child processes, so its compile errors and crashes
-//! are ordinary results. The staff's binary builds on this library; items are public only if it needs them.
+//! Nothing here depends on student code. That code is built and run in child processes, so compile errors and crashes
+//! are ordinary results. The staff binary builds on this library; items are public only if that binary needs them.
 //!
 //! Start with `commands/`. No module imports one that is listed above it:
 //!
@@ -15,7 +15,7 @@
 //! os/              files, archives, process groups and the sandbox
 //! terminal/        output, the progress line, and Ctrl-C
 //! error  exit      errors and exit codes
-//! lint/            static checks of students' code
+//! lint/            static checks of student code
 //! students         the files that students write, from the catalogue
 //! ```
 

@@ -1,4 +1,4 @@
-//! The `cargo lab` binary of student kits.
+//! The `cargo lab` binary shipped in student kits.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! The crates, modules and files that students write, as the catalogue lists them.
+//! The crates, modules and files that students write, as listed in the catalogue.
 
 use std::sync::LazyLock;
 
@@ -8,7 +8,7 @@ use labgrading::{Catalog, CatalogError, Lab};
 ///
 /// # Errors
 ///
-/// The first error in the catalogue. Call this first, because the functions below panic if the catalogue is invalid.
+/// Returns the first error in the catalogue. Call this first: the functions below panic if the catalogue is invalid.
 pub fn catalog() -> Result<&'static Catalog, CatalogError> {
     static CATALOG: LazyLock<Result<Catalog, CatalogError>> = LazyLock::new(Catalog::load);
     CATALOG.as_ref().map_err(CatalogError::clone)
@@ -44,7 +44,7 @@ pub(crate) fn is_optional_lab(lab: &Lab) -> bool {
     valid().stages.iter().filter(|stage| stage.lab() == lab.id).all(|stage| stage.is_further)
 }
 
-/// True for a module that only optional stages need, by its path in the kit.
+/// True if only optional stages need this module. The path is relative to the kit.
 pub fn is_further_module(module: &str) -> bool {
     let mut stages = valid().stages.iter().filter(|stage| is_of_module(&stage.file, module)).peekable();
     match stages.peek() {
@@ -54,7 +54,7 @@ pub fn is_further_module(module: &str) -> bool {
     }
 }
 
-/// The modules that students write, by their paths in the kit. Each is a file, a folder, or both.
+/// The kit-relative paths of the modules that students write. Each is a file, a folder, or both.
 pub fn modules() -> impl Iterator<Item = &'static str> {
     labs().iter().flat_map(|lab| &lab.modules).map(String::as_str)
 }
@@ -64,12 +64,12 @@ pub fn is_students_crate(package: &str) -> bool {
     labs().iter().any(|lab| lab.package == package)
 }
 
-/// True for a file that students write, by its path in the kit.
+/// True if students write the file at `path`, which is relative to the kit.
 pub fn is_students(path: &str) -> bool {
     modules().any(|module| is_of_module(path, module))
 }
 
-/// True for a file that students write in `lab`, by its path in the kit.
+/// True if students write the file at `path` as part of `lab`. The path is relative to the kit.
 pub(crate) fn is_of_lab(path: &str, lab: &Lab) -> bool {
     lab.modules.iter().any(|module| is_of_module(path, module))
 }
@@ -79,7 +79,7 @@ pub fn is_of_module(path: &str, module: &str) -> bool {
     path.strip_prefix(module).is_some_and(|rest| rest == ".rs" || rest.starts_with('/'))
 }
 
-/// A source file that students wrote.
+/// A student's source file.
 #[derive(Clone, Debug)]
 pub struct SourceFile {
     /// Its path in the kit.

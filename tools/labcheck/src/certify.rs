@@ -44,7 +44,7 @@ pub(crate) fn certify<T>(
 mod tests {
     use super::certify;
 
-    /// A write of 1, then a read that overlaps nothing, then a write without a response.
+    /// A write of 1, then a non-overlapping read, then a write that has no response.
     const OPERATIONS: [(u64, Option<u64>, i32); 3] = [(0, Some(1), 1), (2, Some(3), 0), (2, None, 2)];
 
     fn certified(order: &[u32]) -> Result<(), String> {

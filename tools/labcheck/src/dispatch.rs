@@ -35,8 +35,8 @@ pub(crate) trait Objects<'a> {
 
 /// Checks all keys. The witness is the index of a key and the proof that its history is illegal.
 ///
-/// Engine A decides every key that it can. The search interleaves the remaining keys, so that a hard key does not
-/// hide a violation on another.
+/// Engine A decides as many keys as it can. The search interleaves the remaining keys, so that a hard key does not
+/// hide a violation on another key.
 pub(crate) fn judge<'a, O: Objects<'a>>(
     keys: &[&KeyHistory<'a>],
     objects: &O,

@@ -15,8 +15,8 @@ impl Event {
         Event((op as u32) << 1 | 1)
     }
 
-    /// Sorts the events of operations, given as invocation and response times. Invocations win ties, so operations
-    /// that share an endpoint count as concurrent.
+    /// Sorts the events of operations given as (invocation, response) times. On a tie, invocations come first, so
+    /// operations that share an endpoint count as concurrent.
     pub(crate) fn in_order(intervals: impl Iterator<Item = (u64, Option<u64>)>) -> Vec<Event> {
         let mut events: Vec<(u64, Event)> = Vec::with_capacity(2 * intervals.size_hint().0);
         for (op, (invocation, response)) in intervals.enumerate() {

@@ -7,7 +7,7 @@ use std::fmt;
 
 /// Records the operations that clients perform on a key-value store.
 ///
-/// Each call of [`invoke`](KvHistory::invoke), [`ok`](KvHistory::ok), [`fail`](KvHistory::fail) and
+/// Each call to [`invoke`](KvHistory::invoke), [`ok`](KvHistory::ok), [`fail`](KvHistory::fail) or
 /// [`unknown`](KvHistory::unknown) records one event. Events are numbered from 0 in recording order. That order alone
 /// defines the happens-before relation; no clock is involved. An operation whose outcome is never recorded is treated
 /// as having an unknown outcome.
@@ -27,7 +27,7 @@ use std::fmt;
 #[derive(Clone, Debug, Default)]
 pub struct KvHistory {
     operations: Vec<KvOperation>,
-    /// The value that each swap expects. A swap is a put that replaces only that value.
+    /// The value that each swap expects. A swap is a put that takes effect only if the key holds that value.
     expected: BTreeMap<OpId, String>,
     /// The number of events.
     events: u64,
@@ -148,7 +148,7 @@ impl KvHistory {
         self.end(id, KvOutcome::Unknown);
     }
 
-    /// Sets the label, a time such as `1.234 s`, for all subsequent events until the next call.
+    /// Sets the label (a timestamp such as `1.234 s`) for all subsequent events, until the next call.
     ///
     /// Reports show the label instead of the event's number. Verdicts do not depend on it.
     pub fn stamp(&mut self, time: String) {

@@ -9,7 +9,7 @@ use crate::history::{KvInput, OpId};
 /// The operations on one key, and their events.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct KeyHistory<'a> {
-    /// In the order of invocation. Every get is complete; writes may still be pending.
+    /// In invocation order. Every get has completed; writes may still be pending.
     pub(crate) ops: Vec<Op<'a>>,
     /// In chronological order.
     pub(crate) events: Vec<Event>,
@@ -86,7 +86,7 @@ impl<'a> KeyHistory<'a> {
         prefix
     }
 
-    /// Appends a complete operation. Its two events come after all others.
+    /// Appends a completed operation. Its two events come after all others.
     pub(crate) fn push(&mut self, op: Op<'a>) {
         let index = self.ops.len();
         self.invoke(op);
@@ -98,7 +98,7 @@ impl<'a> KeyHistory<'a> {
         self.ops.iter().any(|op| op.is_cas)
     }
 
-    /// The event numbers of all responses, ascending.
+    /// The event numbers of all responses, in ascending order.
     pub(crate) fn responses(&self) -> Vec<u32> {
         let responses = self.events.iter().filter(|event| !event.is_invocation());
         responses.map(|event| self.ops[event.op()].response).collect()

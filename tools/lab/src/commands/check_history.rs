@@ -120,7 +120,7 @@ fn rewritten(file: &Path, plain: &Path) -> Result<bool, Error> {
     }
 }
 
-/// Converts a history to a trace in which each line of the file takes one millisecond. `report` explains why the
+/// Converts a history to a trace, mapping each line of the file to one millisecond. `report` explains why the
 /// history is not linearizable.
 fn trace_of(drawing: Drawing, name: &str, report: Option<&str>) -> TraceFile {
     let at = |line: usize| Duration::from_millis(line as u64);

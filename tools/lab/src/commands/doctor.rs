@@ -10,14 +10,14 @@ use crate::kit::checksums::{self, Change};
 use crate::kit::pristine::ORIGINAL;
 use crate::terminal::{BAD, GOOD, painted, put};
 
-/// The oldest compiler that builds the kit, as major and minor version.
+/// The oldest compiler version that can build the kit, as (major, minor).
 const OLDEST_RUST: (u32, u32) = (1, 89);
 
-/// Enough disk space to build everything, in bytes.
+/// The disk space needed to build everything, in bytes.
 #[cfg(unix)]
 const SPACE_NEEDED: u64 = 2 << 30;
 
-/// A folder that only the staff's kit has.
+/// A folder that exists only in the staff kit.
 const STAFF: &str = "staff/labstaff";
 
 /// Runs all checks and prints the results. Returns true if all of them pass.

@@ -13,7 +13,7 @@ use crate::terminal::{self, fitted, put, wrapped};
 /// The file that records how many hints have been shown.
 const SHOWN: &str = "hints.json";
 
-/// Shows the hints for the test `id`, or for the next step: all that were shown before, plus one more.
+/// Shows the hints already revealed for the test `id` (or for the next step), plus one more.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, id: Option<&str>) -> Result<(), Error> {
     let hints = Hints::load().map_err(Error::Kit)?;
     let last = saved_grades::read(kit)?;
@@ -63,7 +63,7 @@ fn advice_on(catalog: &Catalog, kit: &Kit, last: &SavedGrades, test: &Test) -> O
     Some(format!("{} failed: {}\nThis usually means: {means}.", test.id, failed.summary))
 }
 
-/// Returns the hints for a test, and their subject: the task until it is implemented, then the test itself.
+/// Returns a test's hints and their subject, which is the task if it is unimplemented and the test otherwise.
 fn hints_for(hints: &Hints, last: &SavedGrades, test: &Test) -> Option<(String, HintLevels)> {
     let is_written = last.tests.get(&test.id).is_some_and(|last| last.class != Some(Class::NotStarted));
     let of_task = || {

@@ -44,7 +44,7 @@ pub use self::test::{TestArguments, test};
 pub use self::trace::{TraceArguments, trace};
 pub use self::view::{ViewArguments, view};
 
-/// Prints the error of a command, if any, and returns the process's exit code.
+/// Prints a command's error, if any, and returns the process's exit code.
 pub fn exit_code(result: Result<u8, Error>) -> ExitCode {
     match result {
         Ok(code) => ExitCode::from(code),

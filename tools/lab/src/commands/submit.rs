@@ -19,7 +19,7 @@ use crate::terminal::{put, say};
 /// The file in an archive that lists its contents.
 pub const MANIFEST: &str = "submission.json";
 
-/// The contents of an archive. The points are only what the student last saw; the tests are rerun for grading.
+/// The contents of an archive. The points are only the student's last local score; grading reruns the tests.
 #[derive(Debug, Serialize)]
 struct Manifest {
     schema: &'static str,
@@ -92,8 +92,8 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
 ///
 /// # Errors
 ///
-/// If the code is refused and would therefore get no points. For an optional lab this is only a warning, because the
-/// other labs are graded without it.
+/// If the code is rejected and would therefore score no points. For an optional lab this is only a warning, because
+/// the other labs are graded without it.
 fn sources(kit: &Kit) -> Result<Vec<SourceFile>, Error> {
     let is_untouched = |file: &SourceFile| pristine::released(kit, &file.path).as_ref() == Some(&file.text);
     let (mut sources, mut refusals) = (Vec::new(), Vec::new());

@@ -1,4 +1,4 @@
-//! `cargo lab test`: grades stages or single tests.
+//! `cargo lab test`: grades stages or individual tests.
 
 use clap::Args;
 use labgrading::{Catalog, Class, SeedRange, Test};
@@ -16,7 +16,7 @@ use crate::{build, show};
 /// The maximum number of changed tests to list.
 const CHANGES_SHOWN: usize = 8;
 
-/// Leaves room in the help for options that the staff's binary inserts before this one.
+/// Leaves room in the help text for options that the staff binary inserts before this one.
 const JSON_ORDER: usize = 100;
 
 /// The tests to grade, and their seeds.

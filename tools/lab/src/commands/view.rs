@@ -26,7 +26,7 @@ pub struct ViewArguments {
     pub out: Option<PathBuf>,
 }
 
-/// Writes the page of a run, and opens it.
+/// Writes the HTML page for a run and opens it.
 ///
 /// # Errors
 ///

@@ -1,4 +1,4 @@
-//! `cargo lab watch`: reruns the tests whenever a student's file is saved, fastest feedback first.
+//! `cargo lab watch`: reruns the tests whenever the student saves a file, giving the fastest feedback first.
 //!
 //! It polls the files five times a second and compares their hash with the one last graded. With so few files,
 //! polling is cheap, works on every platform and file system, and avoids the dependencies of a file watcher.
@@ -107,7 +107,7 @@ fn in_parts<'a>(tests: &[&'a Test], last: &SavedGrades) -> Vec<Vec<&'a Test>> {
     parts
 }
 
-/// Shows a notice in the first line of the screen that the results below are out of date.
+/// Shows a notice at the top of the screen saying that the results below are out of date.
 fn announce() {
     if terminal::size().is_some() && terminal::can_rewrite() {
         let words = painted(DULL, "grading your changes; the results below are from the previous run");

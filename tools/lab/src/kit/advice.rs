@@ -7,7 +7,7 @@ use crate::kit::Kit;
 /// The heading of the table.
 const HEADING: &str = "\n## Reading a failure\n";
 
-/// Explains the summary of a failure. `None` if the chapter's table has no row for it.
+/// Looks up the explanation for a failure summary. Returns `None` if the chapter's table has no matching row.
 pub(crate) fn for_failure(kit: &Kit, chapter: &str, summary: &str) -> Option<String> {
     // Hints must still work if the book is missing.
     let text = fs::read_to_string(kit.root().join(chapter)).ok()?;

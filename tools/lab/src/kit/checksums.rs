@@ -1,7 +1,7 @@
 //! The checksums of a student kit's files, in `kit-files.txt`.
 //!
-//! The file has a hash of every file that affects grading, and of the students' files as shipped. `cargo lab release`
-//! writes it. The staff's kit has none, because it is meant to be edited.
+//! The file contains a hash of every file that affects grading, and of the student's files as shipped. It is written
+//! by `cargo lab release`. The staff kit has no checksums, because it is meant to be edited.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -17,7 +17,7 @@ use crate::students::{is_students, labs};
 /// The checksum file, in a student kit's folder.
 pub(crate) const LIST: &str = "kit-files.txt";
 
-/// The folders and files that affect grading, apart from the students' crates.
+/// The folders and files that affect grading, apart from the student's crates.
 const KIT_OWNED: [&str; 12] = [
     ".cargo",
     ".clippy.toml",
@@ -33,7 +33,7 @@ const KIT_OWNED: [&str; 12] = [
     "tools/labtrace",
 ];
 
-/// The prefix that marks the students' files in the checksum file.
+/// The prefix that marks the student's files in the checksum file.
 const SKELETON: &str = "skeleton ";
 
 /// Regenerates the checksum file from the kit's current files.
@@ -86,7 +86,7 @@ pub(crate) fn changes(kit: &Kit) -> Result<Vec<Change>, Error> {
             Some(_) => {}
         }
     }
-    // Any other file in the students' own crates belongs to them.
+    // Any other file in the student's crates belongs to the student.
     let is_added = |file: &&String| !shipped.contains_key(*file) && !is_in_students_crate(file);
     present.keys().filter(is_added).for_each(|file| note("added", file));
     Ok(changes)

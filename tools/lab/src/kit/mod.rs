@@ -40,9 +40,9 @@ pub enum Given {
     Nothing,
     /// All labs. The field is the folder that contains one subfolder per lab.
     Everything(&'static str),
-    /// The lab with this id.
+    /// The lab with this ID.
     Lab(&'static str, &'static str),
-    /// The lab with this id, and those it builds on.
+    /// The lab with this ID, and those it builds on.
     UpToLab(&'static str, &'static str),
 }
 
@@ -74,7 +74,7 @@ impl Code {
     }
 }
 
-/// The error for a file that the compiler cannot read.
+/// The error for a source file that is not valid UTF-8.
 fn not_utf8(path: &str, is_utf16: bool) -> Error {
     let how = if is_utf16 { "saved as UTF-16" } else { "not saved as UTF-8" };
     Error::Usage(format!(
@@ -89,7 +89,7 @@ pub struct Kit {
     target: PathBuf,
     /// The sandbox in which its code is built and run, if any.
     sandbox: Option<Sandbox>,
-    /// Overrides of cargo's configuration, as `KEY=VALUE`.
+    /// Cargo configuration overrides, as `KEY=VALUE`.
     cargo_config: Vec<String>,
 }
 
@@ -98,7 +98,7 @@ impl Kit {
     ///
     /// # Errors
     ///
-    /// If no kit contains it.
+    /// If the current folder is not inside a kit.
     pub fn find() -> Result<Kit, Error> {
         let here = std::env::current_dir()
             .map_err(|error| Error::Kit(format!("cannot determine the current folder: {error}")))?;
@@ -132,7 +132,7 @@ impl Kit {
         self.sandbox.as_ref()
     }
 
-    /// The folder of the kit.
+    /// The kit's root folder.
     pub fn root(&self) -> &Path {
         &self.root
     }
@@ -142,7 +142,7 @@ impl Kit {
         &self.target
     }
 
-    /// Hashes the files that affect the grade of `code` in a lab: the lab's own, and those of all labs it builds on.
+    /// Hashes the files that affect the grade of `code` in a lab: those of the lab and of every lab it builds on.
     pub(crate) fn source(&self, code: Code, lab: &str) -> Result<String, Error> {
         self.source_of(code, up_to_lab(lab))
     }

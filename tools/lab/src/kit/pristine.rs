@@ -88,8 +88,8 @@ pub(crate) fn restore(kit: &Kit) -> Result<(), Error> {
     Ok(())
 }
 
-/// Replaces the kit's files with those of a newer kit, whose pristine copy is `copy`. Keeps the student's work, and
-/// any other file that the student has changed unless it affects grading.
+/// Replaces the kit's files with those of a newer kit, whose pristine copy is `copy`. Keeps the student's work, as
+/// well as any other modified file that does not affect grading.
 ///
 /// # Errors
 ///

@@ -44,7 +44,7 @@ pub(crate) fn todos_in(file: &SourceFile) -> Vec<Todo> {
     todos.collect()
 }
 
-/// Describes the first `todo!` that the student must still implement for `code`, in a lab or those it builds on.
+/// Describes the first `todo!` left for the student to implement for `code`, in a lab or any lab it builds on.
 ///
 /// # Errors
 ///

@@ -1,14 +1,14 @@
-//! Static checks of students' code: what it must not use, what it should not use, and what an instructor should
+//! Static checks of student code: what it must not use, what it should not use, and what an instructor should
 //! review.
 //!
 //! All servers of a run share one process, so a mutable static would be visible to all of them and would survive a
-//! crash. A Raft could then pass without messages or a disk. Mutable state outside a server is therefore refused
-//! before the build, as are indirect ways to obtain it. A `const`, a `static` of plain data, and any state inside a
-//! server are allowed.
+//! crash. A Raft implementation could then pass without sending messages or persisting anything. Mutable state
+//! outside a server is therefore rejected before the build, as are indirect ways to obtain it. A `const`, a `static`
+//! of plain data, and any state inside a server are allowed.
 //!
-//! `rules.rs` lists the rules with their advice. Refusals are matched token by token, including tests and macros,
-//! so a keyword cannot be hidden. A macro can still assemble a path from pieces, but the servers' behaviour then
-//! reveals it. Warnings and notes assume honest code: they resolve imports (`names.rs`) and skip tests.
+//! `rules.rs` lists the rules and their advice. Forbidden constructs are matched token by token, even in tests and
+//! macros, so a keyword cannot be hidden. A macro can still assemble a path from pieces, but the servers' behaviour
+//! then gives it away. Warnings and notes assume honest code: they resolve imports (`names.rs`) and skip tests.
 
 mod names;
 mod refused;
@@ -22,18 +22,18 @@ use self::rules::{HASH_ORDER, OnFinding, RULES, Reason, Verdict, verdict_on};
 use self::tokens::tokens_of;
 use crate::students::SourceFile;
 
-/// The maximum number of refusals or warnings to list. One is enough to act on, and a file may contain thousands.
+/// The maximum number of errors or warnings to list. One is enough to act on, and a file may contain thousands.
 const SHOWN: usize = 10;
 
 /// How many trailing segments of a path are matched against the rules.
 const PATH_SEARCHED: usize = 8;
 
-/// A match of a lint rule in students' code.
+/// A lint rule match in student code.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
-    /// The file, by its path in the kit.
+    /// The file's path in the kit.
     pub path: String,
-    /// Its line, counting from 1.
+    /// The 1-based line number.
     pub line: usize,
     item: String,
     verdict: Verdict,
@@ -64,12 +64,12 @@ impl Display for Finding {
     }
 }
 
-/// Finds all uses of forbidden items in students' files.
+/// Finds all uses of forbidden items in the student's files.
 pub(crate) fn refusals(files: &[SourceFile]) -> Vec<Finding> {
     found_in(files, |verdict| matches!(verdict, Verdict::Refuse(_)))
 }
 
-/// Explains to the student what was refused, where, and why.
+/// Explains to the student what was rejected, where, and why.
 pub fn describe(refusals: &[Finding]) -> String {
     let mut text = String::new();
     for line in first_lines(refusals) {
@@ -88,7 +88,7 @@ pub fn describe(refusals: &[Finding]) -> String {
     text
 }
 
-/// Warns about uses of real time, threads and locks, for which the simulator has its own replacements.
+/// Warns about uses of wall-clock time, OS threads and locks, for which the simulator provides replacements.
 pub(crate) fn warnings(files: &[SourceFile]) -> Vec<String> {
     warnings_for(files, cfg!(target_os = "linux"))
 }
@@ -189,7 +189,7 @@ mod tests {
         [SourceFile { path: "raft.rs".into(), text: text.into() }]
     }
 
-    /// The refused items in a text, with their lines.
+    /// The forbidden items in `text`, with their line numbers.
     fn refused(text: &str) -> Vec<(usize, String)> {
         refusals(&file(text)).into_iter().map(|refusal| (refusal.line, refusal.item)).collect()
     }

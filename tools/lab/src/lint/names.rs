@@ -1,7 +1,7 @@
 //! Resolves the segments of a file's paths, such as `sleep` in `std::thread::sleep`.
 //!
 //! An imported name resolves to its source: after `use std::thread as t`, `t::sleep` is `std::thread::sleep`, whereas
-//! after `use labrpc::thread`, `thread::sleep` is not. Paths in macros are treated like any others. Each name links
+//! after `use labrpc::thread`, `thread::sleep` is not. Paths inside macros get no special treatment. Each name links
 //! to its predecessor, so deep nesting neither overflows the stack nor slows down the search.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -104,8 +104,8 @@ impl<'a> Names<'a> {
         self.token(self.all[name].at + 1)
     }
 
-    /// The segments of a path from this name back to its crate, as far as imports resolve it. Stops early at an item
-    /// that the code declares itself.
+    /// The segments of a path, from this name back to its crate, following imports where possible. Stops early at a
+    /// locally declared item.
     pub(super) fn path(&self, name: usize) -> impl Iterator<Item = &'a str> {
         let mut next = Some(name);
         iter::from_fn(move || {
@@ -209,7 +209,7 @@ mod tests {
     use super::super::tokens::tokens_of;
     use super::*;
 
-    /// The lines in which a text uses or imports `std::thread::sleep`.
+    /// The lines on which `text` uses or imports `std::thread::sleep`.
     fn sleeps(text: &str) -> Vec<usize> {
         let tokens = tokens_of(text).unwrap();
         let names = Names::of(&tokens);

@@ -39,7 +39,7 @@ pub(super) fn find_in(tokens: &[Token], names: &Names, find: &mut OnFinding) {
     }
 }
 
-/// The refusal that applies to a name, either alone or together with the preceding segment.
+/// The rule that forbids a name, either alone or in combination with the preceding segment.
 fn refusal_of(names: &Names, place: usize, name: Name) -> Option<(String, Verdict)> {
     let text = names.text(place);
     let refused = || RULES.iter().filter(|(_, verdict)| matches!(verdict, Verdict::Refuse(_)));
@@ -58,7 +58,7 @@ fn refusal_of(names: &Names, place: usize, name: Name) -> Option<(String, Verdic
     let is_whole = matches!(text, "self" | "*" | "$");
     let is_allowed = || match ALLOWED.iter().find(|(of, _)| *of == module) {
         Some((_, items)) => is_whole || items.split(' ').any(|item| item == text),
-        // The student's own module may share its name with a refused crate.
+        // The student's own module may share its name with a forbidden crate.
         None => names.path(before).next().is_none(),
     };
     let is_this = |item: &str| match item.split_once("::") {
@@ -77,8 +77,8 @@ fn refusal_of(names: &Names, place: usize, name: Name) -> Option<(String, Verdic
 }
 
 /// Given the tokens after the keyword `static`, returns true if the static is immutable because its value consists
-/// only of literals. Numbers, characters, strings and booleans have no interior mutability, whatever their types are
-/// called.
+/// only of literals. Numbers, characters, strings and booleans have no interior mutability, regardless of the
+/// declared type name.
 fn is_plain_static(after: &[Token]) -> bool {
     let mut depth = 0_usize;
     let mut has_value = false;

@@ -1,6 +1,6 @@
-//! The lint rules: items that students' code must not use, should not use, or that an instructor should review.
+//! The lint rules: items that student code must not use, items it should not use, and items flagged for review.
 //!
-//! An entry matches every path that ends with it. No server needs a refused item; there is always an alternative. A
+//! An entry matches every path that ends with it. No server needs a forbidden item; there is always an alternative. A
 //! server that only triggers a warning may still be correct: the line might never be reached, and a real lock is
 //! harmless as long as no thread blocks while holding it. On Linux, a call that would block the whole simulation ends
 //! the run immediately and reports its line.
@@ -14,15 +14,15 @@ pub(super) enum Verdict {
     Refuse(Reason),
     /// The student gets a warning: what is wrong with the item, and what to use instead.
     Warn(&'static str, &'static str),
-    /// The instructor gets a note on what the line can do. It may be an honest mistake or an attempt to cheat; no
-    /// tool can tell which.
+    /// The instructor gets a note describing what the line can do. The line may be an honest mistake or an attempt to
+    /// cheat; no tool can tell which.
     Note(&'static str),
 }
 
-/// Why something is refused.
+/// Why an item is forbidden.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Reason {
-    /// A few words that follow the name of the item.
+    /// A short phrase printed after the item's name.
     pub(super) problem: &'static str,
     /// What is wrong with it, and what to do instead.
     pub(super) advice: &'static str,
@@ -125,7 +125,7 @@ const OTHER_FILE: Reason = Reason {
              put the file where the compiler expects it.",
 };
 
-/// The reason for refusing an import that obscures which item is used.
+/// The reason for rejecting an import that obscures which item is used.
 pub(super) const HIDDEN: Reason = Reason {
     problem: "obscures which items you use",
     advice: "Import each item by its full path: `use std::collections::HashMap;`.",

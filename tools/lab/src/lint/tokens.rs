@@ -1,7 +1,7 @@
 //! Source code as a flat list of tokens.
 //!
-//! Working at the lexer level means that code inside macros needs no special handling, and that text that does not
-//! parse is still inspected. Nothing here is recursive, so any nesting depth is safe.
+//! Working at the lexer level means that code inside macros needs no special handling, and that even unparsable text
+//! is inspected. Nothing here is recursive, so any nesting depth is safe.
 
 use std::str::FromStr;
 
@@ -15,7 +15,7 @@ pub(super) struct Token {
     pub(super) kind: Kind,
     /// The text of a word (without `r#`), literal or mark (`::` is a single mark); an apostrophe for lifetimes.
     pub(super) text: String,
-    /// Its line, counting from 1.
+    /// The 1-based line number.
     pub(super) line: usize,
 }
 
@@ -80,7 +80,7 @@ pub(super) fn tokens_of(text: &str) -> Option<Vec<Token>> {
             },
             TokenTree::Punct(punct) => match tokens.as_mut_slice() {
                 [.., colon] if colon.is_mark(": ") && punct.as_char() == ':' => colon.text = "::".into(),
-                // In a path, `::<>` changes nothing.
+                // An empty `::<>` in a path has no effect.
                 [.., colons, open] if colons.is_mark("::") && open.is_mark("<") && punct.as_char() == '>' => {
                     tokens.truncate(tokens.len() - 2);
                 }

@@ -11,7 +11,7 @@ use flate2::write::GzEncoder;
 pub struct Entry {
     /// The path as stored in the archive. It is untrusted and may point anywhere.
     pub path: String,
-    /// The content of a file; `None` for a link, a device or the like.
+    /// The file's content, or `None` for links, devices and other special files.
     pub content: Option<Vec<u8>>,
 }
 

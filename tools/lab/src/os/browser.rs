@@ -14,7 +14,7 @@ pub(crate) fn open(file: &Path) -> bool {
     } else {
         "xdg-open"
     };
-    // On Windows, this also replaces `/`, which Explorer would take for the start of an option.
+    // On Windows, this also replaces `/`, which Explorer would interpret as the start of an option.
     let Ok(file) = path::absolute(file) else { return false };
     Command::new(opener).arg(file).stdout(Stdio::null()).stderr(Stdio::null()).spawn().is_ok()
 }

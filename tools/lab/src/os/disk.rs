@@ -16,7 +16,7 @@ pub fn write(file: &Path, content: impl AsRef<[u8]>) -> Result<(), Error> {
     write_atomically(file, content.as_ref(), |draft| fs::rename(draft, file))
 }
 
-/// Writes a file unless it exists. If several processes try concurrently, exactly one succeeds.
+/// Writes a file unless it already exists. If several processes try concurrently, exactly one succeeds.
 ///
 /// # Errors
 ///

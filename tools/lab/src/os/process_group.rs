@@ -69,7 +69,7 @@ impl Drop for Group {
     }
 }
 
-/// The CPU seconds that each compiler may use.
+/// The CPU time limit for each compiler, in seconds.
 pub(crate) fn cpu_seconds() -> u64 {
     let said = std::env::var(CPU_SECONDS_VARIABLE).ok();
     said.and_then(|text| text.parse().ok()).unwrap_or(CPU_SECONDS)
@@ -143,8 +143,8 @@ fn exists(id: u32) -> bool {
     group.is_some_and(|group| test_kill_process_group(group).is_ok())
 }
 
-/// Only running builds are terminated. The other callers pass the ID of a process that has exited, whose descendants
-/// Windows does not track, and whose ID may have been reused.
+/// Only running builds are terminated. Other callers pass the ID of a process that has already exited; Windows does
+/// not track its descendants, and the ID may have been reused.
 #[cfg(not(unix))]
 fn signal(id: u32, stop: Stop) {
     if matches!(stop, Stop::Terminate) {

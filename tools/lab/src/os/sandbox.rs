@@ -2,8 +2,8 @@
 //!
 //! It has two independent layers. **Bubblewrap** runs a program in its own namespaces, where it sees the system's
 //! programs and libraries, the Rust toolchain, and one copy of the kit with its target folder, but no other file,
-//! no network and no other process. **Kernel confinement** (Landlock and seccomp, in the package `labconfine`)
-//! denies the same things without namespaces. A compiler can write only its output; a test cannot write at all.
+//! no network and no other process. **Kernel confinement** (Landlock and seccomp, in the `labconfine` package)
+//! imposes the same restrictions without namespaces. A compiler can write only its output; a test can write nothing.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ use std::process::{Command, Stdio};
 /// The program for the first layer.
 const BUBBLEWRAP: &str = "bwrap";
 
-/// Folders and files with programs and libraries. Missing ones are skipped.
+/// The system paths that contain programs and libraries. Missing paths are skipped.
 const SYSTEM: [&str; 10] = [
     "/usr",
     "/bin",
@@ -29,7 +29,7 @@ const SYSTEM: [&str; 10] = [
 /// The parts of cargo's home that a build reads. The rest may contain credentials.
 const OF_CARGO: [&str; 5] = ["bin", "config.toml", "env", "git", "registry"];
 
-/// The address space that a test may use, in KiB. The largest test needs a tenth of it.
+/// The address space limit for a test, in KiB. The largest test needs a tenth of this.
 const MEMORY: u64 = 8 << 20;
 
 /// What a sandboxed program may do.

@@ -1,8 +1,8 @@
-//! Assembles the page of a run.
+//! Assembles the HTML page for a run.
 //!
-//! The page draws on a canvas, because a busy minute has 50,000 messages, and an element for each would stall a
-//! browser. Screen readers use the event list instead. The trace stays compressed, because browsers can decompress
-//! gzip.
+//! The page draws on a canvas, because a busy minute contains 50,000 messages and one DOM element per message would
+//! stall the browser. Screen readers use the event list instead. The trace is embedded in compressed form, since
+//! browsers can decompress gzip.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

@@ -1,4 +1,4 @@
-//! Sizes and colours that the page and static diagrams share.
+//! Sizes and colours shared by the page and static diagrams.
 //!
 //! The palette is Okabe and Ito's, which is safe for colour-blind readers. No information depends on colour alone:
 //! terms have numbers, and roles and message types have their own line styles.
@@ -18,7 +18,7 @@ pub(super) struct Theme {
     pub(super) tint: f64,
     pub(super) gap: Gap,
     pub(super) lane: Lane,
-    /// The strokes of messages, by their kind.
+    /// The stroke style for each kind of message.
     pub(super) messages: BTreeMap<String, Stroke>,
     pub(super) bad: Colour,
     pub(super) ink: Colour,
@@ -32,7 +32,7 @@ pub(super) struct Gap {
     pub(super) most: f64,
 }
 
-/// The heights of lanes, and the width of their names.
+/// The lane heights, and the width of the name column.
 #[derive(Debug, Deserialize)]
 pub(super) struct Lane {
     pub(super) test: f64,
@@ -45,7 +45,7 @@ pub(super) struct Lane {
     pub(super) names: f64,
 }
 
-/// A colour on a light and on a dark background.
+/// A colour, with variants for light and dark backgrounds.
 #[derive(Debug, Deserialize)]
 pub(super) struct Colour {
     pub(super) light: String,

@@ -10,7 +10,7 @@ use crate::os::sandbox::Sandbox;
 /// The test binary of each stage.
 #[derive(Clone, Debug)]
 pub struct Binaries {
-    /// Keyed by the stage's id.
+    /// Keyed by stage ID.
     pub(crate) programs: BTreeMap<String, PathBuf>,
     /// For each lab, the hash of the files that its binaries must have been built from.
     pub(crate) sources: BTreeMap<String, String>,
@@ -18,7 +18,7 @@ pub struct Binaries {
     pub(crate) root: PathBuf,
     /// The sandbox that they run in, if any.
     pub(crate) sandbox: Option<Sandbox>,
-    /// The suffix of the replay commands in reports, which selects this code.
+    /// The suffix that selects this code, appended to the replay commands in reports.
     pub(crate) replay_suffix: String,
     /// Additional environment variables.
     pub(crate) variables: Vec<(&'static str, String)>,

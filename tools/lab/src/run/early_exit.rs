@@ -10,7 +10,7 @@ use labgrading::{Class, Evidence, FailureReport, Test};
 /// The number of lines of standard error that the report shows.
 const LINES_SHOWN: usize = 5;
 
-/// The failure of a process that exited while it ran `seed`; `None` if all seeds had finished.
+/// The failure report for a process that exited while running `seed`; `None` if all seeds had finished.
 pub(super) fn report(
     test: &Test,
     seed: Option<u64>,
@@ -45,7 +45,7 @@ fn is_stack_overflow(status: ExitStatus, errors: &str) -> bool {
     /// Windows's `STATUS_STACK_OVERFLOW`.
     const EXIT_CODE: u32 = 0xc000_00fd;
 
-    // Rust's runtime does not recognize a coroutine's guard page on macOS. Safe code has no other way to fault.
+    // On macOS, Rust's runtime does not recognize a coroutine's guard page. Safe code cannot otherwise segfault.
     #[cfg(target_os = "macos")]
     if let Some(signal) = std::os::unix::process::ExitStatusExt::signal(&status) {
         use rustix::process::Signal;

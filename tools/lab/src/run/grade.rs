@@ -13,7 +13,7 @@ use crate::run::traces::{self, PackedTrace};
 pub struct Grade {
     /// The test.
     pub test: Test,
-    /// The requested seeds; those after a failed one were not run.
+    /// The requested seeds. Any seeds after the first failure were not run.
     pub(crate) seeds: Vec<SeedRange>,
     pub(crate) run: TestRun,
     /// The points awarded, if the test gives partial credit.
@@ -36,7 +36,7 @@ impl Grade {
         self.partial.unwrap_or(if self.class().is_none() { self.test.points } else { 0 })
     }
 
-    /// The points that the student could get: none if the test relies on messages that the servers do not
+    /// The maximum points available. This is zero if the test relies on messages that the student's servers do not
     /// use.
     pub fn max_points(&self) -> u32 {
         if self.is_judged() { self.test.points } else { 0 }
@@ -119,7 +119,7 @@ impl Grades {
         self.0.iter().map(Grade::points).sum()
     }
 
-    /// The maximum points of all tests that could check the servers.
+    /// The total points available, counting only tests that were able to check the servers.
     pub(crate) fn max_points(&self) -> u32 {
         self.0.iter().map(Grade::max_points).sum()
     }
@@ -141,8 +141,8 @@ impl Grades {
     }
 }
 
-/// The tests that could not check the servers, because their scripted peers use the kit's messages and the servers do
-/// not.
+/// The tests that could not check the servers, because the scripted peers use the kit's messages whereas the servers
+/// use custom ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotJudged {
     /// The number of tests.

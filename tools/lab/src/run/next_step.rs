@@ -11,7 +11,7 @@ use crate::kit::{Code, Kit};
 use crate::run::saved_grades::{SavedGrade, SavedGrades};
 use crate::students;
 
-/// Enough seeds to find most rare failures.
+/// The number of seeds needed to expose most rare failures.
 const MANY_SEEDS: u64 = 1000;
 
 /// The state of the student's work: the latest grades and the remaining `todo!`s.
@@ -126,7 +126,7 @@ impl<'a> Work<'a> {
         stages.flat_map(|stage| self.catalog.tests_of(&stage.id)).collect()
     }
 
-    /// True if any grade is for files that have since changed.
+    /// True if any grade is stale because the files have since changed.
     pub(crate) fn has_old_grades(&self) -> bool {
         self.catalog.stages.iter().any(|stage| self.is_old(stage))
     }
@@ -184,7 +184,7 @@ impl<'a> Work<'a> {
                 put(&format!("      cargo lab test {}{suffix}", stage.id));
             }
             (remembered, None) => {
-                // A `todo!` in a student's own design names no stage.
+                // A `todo!` that the student added does not name a stage.
                 let reached = remembered.filter(|last| last.is_line && self.is_fresh(stage.lab(), last));
                 if let Some((_, place)) = reached.and_then(|last| last.summary.split_once(" next, in ")) {
                     put(&format!("      {place}"));
@@ -195,7 +195,7 @@ impl<'a> Work<'a> {
         text
     }
 
-    /// Describes the next step when no test is open. The work is complete only if the current files have passed.
+    /// Describes the next step when no tests remain. The work is complete only if the current files have passed.
     fn finished(&self, suffix: &str) -> String {
         let stages = || self.catalog.stages.iter().filter(|stage| !self.is_given(stage));
         let old: Vec<&str> = stages().filter(|stage| self.is_old(stage)).map(|stage| &*stage.id).collect();

@@ -25,7 +25,7 @@ use crate::os::{nonce, process_group};
 use crate::run::traces::PackedTrace;
 use crate::terminal::interrupt;
 
-/// The maximum output to keep from a process, in bytes, so that endless output cannot exhaust memory.
+/// The maximum number of output bytes kept per process, so that endless output cannot exhaust memory.
 const PRINTED_MAX: u64 = 4 << 20;
 
 /// Lines that are not records are read in chunks of at most this many bytes.
@@ -46,13 +46,13 @@ pub(crate) fn is_skipped(failure: &FailureReport) -> bool {
     failure.summary.starts_with(NOT_RUN)
 }
 
-/// The time within which a binary must reach its tests; it normally takes milliseconds.
+/// The time limit for a binary to start running its tests, which normally takes milliseconds.
 const START: Duration = Duration::from_secs(120);
 
 /// The environment variable that names an emulator, such as `wine`, for tests that were cross-compiled.
 const RUNNER: &str = "LAB_TEST_RUNNER";
 
-/// The run of a test on one seed.
+/// The result of running a test on one seed.
 #[derive(Clone, Debug)]
 pub(crate) struct SeedRun {
     pub(crate) seed: u64,
@@ -65,10 +65,10 @@ pub(crate) struct SeedRun {
     pub(crate) trace: Option<PackedTrace>,
 }
 
-/// The run of a test on all its seeds.
+/// The result of running a test on all its seeds.
 #[derive(Clone, Debug)]
 pub(crate) struct TestRun {
-    /// The id of the test.
+    /// The test ID.
     pub(crate) id: String,
     /// The seeds that have run, in order.
     pub(crate) seeds: Vec<SeedRun>,
@@ -218,7 +218,7 @@ fn listen(nonce: String, output: ChildStdout, errors: ChildStderr) -> Receiver<P
         let mut output = BufReader::new(output);
         let (mut bytes, mut printed) = (Vec::new(), 0);
         while output.by_ref().take(PIECE).read_until(b'\n', &mut bytes).is_ok_and(|read| read > 0) {
-            // Only records are kept whole in memory, however long they are.
+            // Only records are buffered in full, regardless of their length.
             if bytes.starts_with(nonce.as_bytes()) && !bytes.ends_with(b"\n") {
                 let _ = output.read_until(b'\n', &mut bytes);
             }
@@ -338,7 +338,7 @@ fn start(test: &Test, binaries: &Binaries, order: &RunRequest) -> Result<Child, 
     if let Some(sandbox) = &binaries.sandbox {
         command = sandbox.wrap(&command, Task::Test);
     }
-    // Use a process group, so that its children can be killed with it.
+    // Use a process group, so that the test's children can be killed along with it.
     #[cfg(unix)]
     std::os::unix::process::CommandExt::process_group(&mut command, 0);
     let mut child = command

@@ -74,7 +74,7 @@ pub(crate) fn all_with_early_failures(
                         hung.has_any.store(true, Ordering::Relaxed);
                     }
                     tally.note(|counts| {
-                        // Seeds after a failed one are not run.
+                        // The seeds after a failure are not run.
                         counts.ran += left;
                         counts.running.remove(&index);
                     });
@@ -179,7 +179,7 @@ impl Tally {
         Tally { progress: Progress::new("running the tests"), seeds, counts: Mutex::default() }
     }
 
-    /// Updates the counts, and shows them with the longest-running test.
+    /// Updates the counts, and displays them along with the longest-running test.
     fn note(&self, change: impl FnOnce(&mut Counts)) {
         let mut counts = lock(&self.counts);
         change(&mut counts);

@@ -20,7 +20,7 @@ use crate::run::grade::{Grade, Grades};
 /// The latest grades of the student's code.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct SavedGrades {
-    /// Keyed by the test's id.
+    /// Keyed by test ID.
     pub(crate) tests: BTreeMap<String, SavedGrade>,
 }
 
@@ -31,7 +31,7 @@ pub(crate) struct SavedGrade {
     pub(crate) source: String,
     /// The class of the failure; `None` if the test passed.
     pub(crate) class: Option<Class>,
-    /// The failure in one line.
+    /// A one-line summary of the failure.
     pub(crate) summary: String,
     /// The cause of the failure. Failures that probably share a root cause have the same value.
     pub(crate) cause: String,
@@ -94,9 +94,9 @@ impl SavedGrades {
 /// The tests whose results have changed since the last run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Changes {
-    /// The tests that pass now and did not before.
+    /// The newly passing tests.
     pub(crate) green: Vec<String>,
-    /// The tests that fail now and passed before.
+    /// The tests that used to pass and now fail.
     pub(crate) red: Vec<String>,
 }
 

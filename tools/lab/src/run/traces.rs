@@ -115,12 +115,12 @@ fn place(kit: &Kit, test: &Test) -> PathBuf {
     kit.target().join("lab/traces").join(format!("{}.trace", file_name(&test.id)))
 }
 
-/// Converts a test id for use in a file name.
+/// Converts a test ID for use in a file name.
 pub fn file_name(id: &str) -> String {
     id.replace("::", "-")
 }
 
-/// A run for tests, in which shard 3 moves from X to Y within 3 ms. Then K0 hangs for 30 s.
+/// A test fixture: shard 3 moves from X to Y within 3 ms, and then K0 hangs for 30 s.
 #[cfg(test)]
 pub(crate) fn with_groups() -> TraceFile {
     use std::time::Duration;

@@ -15,10 +15,10 @@ use crate::terminal::{BAD, DULL, GOOD, STRONG, fitted, painted, wrapped};
 /// The number of causes that are reported in full.
 const REPORTS_SHOWN: usize = 2;
 
-/// The column at which the names of tests begin.
+/// The column at which test names begin.
 const NAMES: usize = 20;
 
-/// Formats the line of one test.
+/// Formats the result line for one test.
 pub fn grade_line(grade: &Grade) -> String {
     let (word, detail) = match grade.failure() {
         None => {
@@ -66,7 +66,7 @@ pub(super) fn most_informative(grades: &Grades) -> Option<&FailureReport> {
     causes(grades).first().filter(|cause| cause.has_report()).map(Cause::failure)
 }
 
-/// One representative grade for each cause of failure, the most informative first.
+/// One representative grade for each cause of failure, most informative first.
 pub fn telling(grades: &Grades) -> Vec<&Grade> {
     causes(grades).iter().filter(|cause| cause.has_report()).map(|cause| cause.first().0).collect()
 }
@@ -83,7 +83,7 @@ struct Cause<'a> {
     grades: Vec<(&'a Grade, &'a FailureReport)>,
 }
 
-/// Groups the failures by cause, the most informative first.
+/// Groups the failures by cause, most informative first.
 fn causes(grades: &Grades) -> Vec<Cause<'_>> {
     let mut causes: Vec<Cause<'_>> = Vec::new();
     for grade in &grades.0 {

@@ -7,7 +7,7 @@ use crate::kit::Code;
 use crate::run::grade::Grades;
 use crate::run::process::SeedRun;
 
-/// All grades as one object.
+/// All grades as a single JSON object.
 pub(crate) fn whole(grades: &Grades, code: Code) -> Value {
     json!({
         "schema": "raftlab/grades/1",

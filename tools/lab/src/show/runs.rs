@@ -7,7 +7,7 @@ use crate::error::Error;
 use crate::run::process::{SeedRun, TestRun};
 use crate::terminal::{GOOD, fitted, painted};
 
-/// The number of events from the end of a trace that a replay shows.
+/// The number of trailing trace events that a replay shows.
 const EVENTS_SHOWN: usize = 30;
 
 /// Formats a replayed seed for a terminal of this width.
@@ -17,7 +17,7 @@ const EVENTS_SHOWN: usize = 30;
 /// If its trace cannot be read.
 pub(crate) fn replay(run: &TestRun, width: usize) -> Result<String, Error> {
     let whole = run.opened_trace()?;
-    // On Linux, the trace contains what the code printed.
+    // On Linux, the trace already includes the code's output.
     let printed = if cfg!(target_os = "linux") && whole.is_some() { &[][..] } else { &run.printed };
     let mut text: String = printed.iter().map(|line| format!("{line}\n")).collect();
     if let Some(whole) = whole {

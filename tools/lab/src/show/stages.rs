@@ -38,7 +38,7 @@ pub(crate) fn status(
     text
 }
 
-/// The line of a stage.
+/// Formats the line for a stage.
 fn line(catalog: &Catalog, last: &SavedGrades, stage: &Stage, is_given: bool) -> String {
     let judged: Vec<&Test> = catalog.tests_of(&stage.id).filter(|test| last.is_judged(&test.id)).collect();
     let passed: Vec<&&Test> = judged.iter().filter(|test| last.has_passed(&test.id)).collect();
@@ -61,7 +61,7 @@ struct Open<'a> {
 }
 
 impl Open<'_> {
-    /// The lines for these tests, with the title or the failure of the first one.
+    /// Formats the lines for these tests, including the first test's title or failure.
     fn lines(&self, width: usize) -> String {
         let test = self.tests[0];
         let failure = self.last.filter(|last| last.class != Some(Class::NotStarted));

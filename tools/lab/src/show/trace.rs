@@ -1,4 +1,4 @@
-//! A trace as a table: a line for each event, a column for each server.
+//! Formats a trace as a table, with one line per event and one column per server.
 //!
 //! Because each event has its own line, the columns can be close together on a narrow terminal, with the text of an
 //! event extending across the columns to its right. In a file or a pipe, each event is a single unwrapped line that
@@ -44,7 +44,7 @@ pub(crate) struct Filter {
     pub(crate) to: Option<Duration>,
     /// The names of nodes, or the letters of groups; empty for all.
     pub(crate) only: Vec<String>,
-    /// Substrings of the names of messages and other events; empty for all.
+    /// Substrings to match against message and event names; empty for all.
     pub(crate) kinds: Vec<String>,
     /// A log index.
     pub(crate) index: Option<usize>,
@@ -56,7 +56,7 @@ impl Filter {
         let kind = row.word().to_lowercase();
         self.from.is_none_or(|from| row.at >= from)
             && self.to.is_none_or(|to| row.at <= to)
-            // The test's own actions concern every server.
+            // The test's own actions are relevant to every server.
             && (self.only.is_empty() || row.node == 0 || self.only.iter().any(is_named))
             && (self.kinds.is_empty() || self.kinds.iter().any(|part| kind.contains(&part.to_lowercase())))
             && self.index.is_none_or(|index| mentions(row.text, index))
@@ -70,7 +70,7 @@ fn stands_for(trace: &TraceFile, name: &str, node: usize) -> bool {
         || (node > trace.servers && name.eq_ignore_ascii_case(CLIENTS))
 }
 
-/// True if a text mentions the entry at `index`, as in `7@2` or `entry 7`, or elides it from a list, as in
+/// True if `text` mentions the entry at `index`, as in `7@2` or `entry 7`, or elides it from a list, as in
 /// `3@1 "a" .. 9@2 "b"`.
 fn mentions(text: &str, index: usize) -> bool {
     let is_entry = |rest: &str| {

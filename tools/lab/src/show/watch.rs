@@ -18,7 +18,7 @@ pub(crate) struct WatchScreen {
     pub(crate) warnings: Vec<String>,
     /// The grades so far; `None` if the code cannot be run.
     pub(crate) grades: Option<Grades>,
-    /// The number of tests that are still to run.
+    /// The number of tests that have yet to run.
     pub(crate) left: usize,
     pub(crate) changes: Changes,
     pub(crate) next: String,

@@ -93,7 +93,7 @@ fn reported_size() -> Option<Size> {
     None
 }
 
-/// True if a line of standard error can be rewritten.
+/// True if the current line on standard error can be overwritten.
 pub(crate) fn can_rewrite() -> bool {
     std::io::stderr().is_terminal() && std::env::var_os("TERM").is_none_or(|kind| kind != "dumb")
 }

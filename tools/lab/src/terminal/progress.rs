@@ -1,4 +1,4 @@
-//! A line that shows what the command is doing, and for how long.
+//! A progress line that shows what the command is doing and the elapsed time.
 
 use std::io::Write;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -53,7 +53,7 @@ impl Progress {
         progress
     }
 
-    /// Changes the text. It appears with the next update.
+    /// Sets the text, which appears at the next refresh.
     pub fn say(&self, text: impl Into<String>) {
         lock(&self.line).text = text.into();
     }

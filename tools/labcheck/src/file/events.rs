@@ -46,7 +46,7 @@ impl FileHistory {
     }
 }
 
-/// The kind of object in a file: keys of a store, or registers.
+/// The kind of object in a file: key-value store keys, or registers.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Object {
     KeyValue,
@@ -117,7 +117,7 @@ impl Reader {
         };
         let process = match fields.get("process") {
             Some(Value::Int(process)) if *process >= 0 => *process as u64,
-            // Other keywords record injected faults and the like.
+            // Other keywords denote injected faults and similar events.
             Some(Value::Keyword(_)) => return Ok(()),
             other => return Err(expected(":process with a non-negative integer", other)),
         };
@@ -199,7 +199,7 @@ impl Reader {
         self.history.ok(id, Some(String::new()));
     }
 
-    /// Interns a register value, so that a number can represent it.
+    /// Interns a register value, so that it can be represented by a number.
     fn known(&mut self, value: String) -> String {
         // The empty string represents nil.
         if !value.is_empty() && value.parse::<i64>().is_err() && !self.words.contains_key(&value) {

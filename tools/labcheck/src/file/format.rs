@@ -12,7 +12,7 @@ const FORMATS: &str = "expected a history in one of these formats:
 /// Characters that separate the logger name from the event.
 const AFTER_LOGGER: [char; 4] = [' ', '\t', ':', '-'];
 
-/// Returns each event as an EDN map, with its line.
+/// Returns each event as an EDN map, along with its line number.
 ///
 /// If several events in a vector share a line, each event's position is returned instead of its line number.
 ///
@@ -52,8 +52,8 @@ fn is_json(text: &str) -> bool {
     key.and_then(|key| key.split_once('"')).is_some_and(|(_, rest)| rest.trim_start().starts_with(':'))
 }
 
-/// Extracts the event from a log line: process, type, function and value, either alone or after `jepsen.util` and the
-/// separator used by any Jepsen release. Returns `None` for all other lines.
+/// Extracts the event (process, type, function and value) from a log line. It may stand alone or follow `jepsen.util`
+/// and a separator, which varies between Jepsen releases. Returns `None` for all other lines.
 fn in_log(line: &str) -> Option<String> {
     let event = match line.find("jepsen.") {
         Some(start) => {

@@ -39,7 +39,7 @@ pub struct FileReport {
 /// {:process 3, :type :ok, :f :get, :key "0", :value "x 9 0 y"}
 /// ```
 ///
-/// - `:process` is a non-negative integer. A process has one pending operation at a time. Lines with a keyword
+/// - `:process` is a non-negative integer. A process has at most one pending operation. Lines with a keyword
 ///   here, such as `:nemesis`, are skipped.
 /// - `:type` is `:invoke`, then `:ok`, `:fail` (it did not take effect) or `:info` (the outcome is unknown). Operations
 ///   that are still pending at the end count as `:info`.

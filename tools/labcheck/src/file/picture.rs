@@ -6,7 +6,7 @@ use crate::history::{KvOperation, OpId};
 use crate::picture::{Explained, explain_kv, without_middle};
 use crate::report::{KvSource, Piece, Source, Tokens};
 
-/// A history in a file, ready to be drawn.
+/// A history read from a file, ready to be drawn.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FilePicture {
     /// The operations, in invocation order.
@@ -26,9 +26,9 @@ pub struct Drawn {
     pub key: String,
     /// The call and its result.
     pub text: String,
-    /// The line of its invocation.
+    /// The line number of its invocation.
     pub called: usize,
-    /// The line of its response; `None` if its outcome is unknown.
+    /// The line number of its response; `None` if its outcome is unknown.
     pub returned: Option<usize>,
     /// True if it is one of the operations that prove the history illegal.
     pub is_proof: bool,

@@ -82,7 +82,7 @@ impl ClusterArguments {
 ///
 /// # Errors
 ///
-/// If a student has not finished both labs, if the code does not compile, or if this is not Unix.
+/// If the student has not finished both labs, if the code does not compile, or if the platform is not Unix.
 pub fn build(kit: &Kit, code: Code) -> Result<PathBuf, Error> {
     if !cfg!(unix) {
         return Err(Error::Usage(
@@ -119,7 +119,7 @@ pub fn become_program(_: &Kit, program: &Path, _: &str, _: &ClusterArguments) ->
 ///
 /// # Errors
 ///
-/// Like [`build`].
+/// Same as [`build`].
 pub fn run(kit: &Kit, code: Code, command: &str, arguments: &ClusterArguments) -> Result<u8, Error> {
     let program = on_demand::place(kit, PACKAGE);
     let is_control_command = command == "cluster" && arguments.is_control_command();

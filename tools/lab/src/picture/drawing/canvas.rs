@@ -13,7 +13,7 @@ use crate::show::xml;
 /// The width of a diagram, in pixels.
 pub(super) const WIDTH: f64 = 960.0;
 
-/// The mean width of a letter.
+/// The average width of a character.
 pub(super) const LETTER: f64 = 6.6;
 
 /// The part of a run to draw, and the mapping from its times and nodes to diagram coordinates.
@@ -64,14 +64,14 @@ impl<'a> Picture<'a> {
         self.put_text(svg, x, y, text, attributes);
     }
 
-    /// Writes text whose space is already reserved.
+    /// Draws text in space that has already been reserved.
     pub(super) fn put_text(&self, svg: &mut String, x: f64, y: f64, text: &str, attributes: &str) {
         let (text, ink) = (escaped(text), &self.theme.ink.light);
         let ink = if attributes.contains("fill=") { String::new() } else { format!("fill=\"{ink}\" ") };
         put(svg, &format!("<text x=\"{x:.1}\" y=\"{:.1}\" {ink}{attributes}>{text}</text>", y + 4.0));
     }
 
-    /// A server's state spans in this part, each with its left and right edge.
+    /// A server's state spans in this part of the run, each with its left and right edges.
     pub(super) fn stretches(&self, node: usize) -> Vec<(StateSpan, f64, f64)> {
         let stretches = self.trace.stretches(node);
         let end = Duration::from_micros(self.trace.run.length_us);
@@ -84,7 +84,7 @@ impl<'a> Picture<'a> {
         shown.collect()
     }
 
-    /// Writes text, shortened to fit `room`, unless it would overlap another label.
+    /// Draws text, shortened to fit `room`, unless it would overlap another label.
     pub(super) fn fitted(&self, svg: &mut String, x: f64, y: f64, text: &str, room: f64, attributes: &str) {
         let room = (room / LETTER).max(0.0) as usize;
         if room > 3 {

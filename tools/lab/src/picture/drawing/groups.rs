@@ -97,13 +97,13 @@ impl Picture<'_> {
         }
     }
 
-    /// True if a message is or leads to a step of the timeline, which has its own label.
+    /// True if a message is, or leads to, a timeline step. Such steps have their own labels.
     pub(super) fn has_step(&self, sent: &Row<'_>) -> bool {
         let last = self.timeline.and(self.trace.verdict.as_ref()).and_then(|verdict| verdict.told.last());
         last.is_some_and(|(event, _)| sent.at <= self.rows[*event].at)
     }
 
-    /// True if an event is a step of the timeline, which has its own label.
+    /// True if an event is a timeline step. Such steps have their own labels.
     pub(super) fn is_step(&self, row: &Row<'_>) -> bool {
         let verdict = self.timeline.and(self.trace.verdict.as_ref());
         verdict.is_some_and(|verdict| verdict.told.iter().any(|(event, _)| self.rows[*event] == *row))
@@ -123,7 +123,7 @@ impl Picture<'_> {
             put(svg, &format!("<circle cx=\"{x:.1}\" cy=\"{y}\" r=\"8\" fill=\"{ink}\"/>"));
             let centred = format!("text-anchor=\"middle\" font-size=\"11\" fill=\"{paper}\"");
             self.text(svg, x, y, &number.to_string(), &centred);
-            // A configuration, an operation's number or the fault itself is more informative than the name of the request.
+            // A configuration, an operation number or the fault itself is more informative than the request name.
             let operation = line.rsplit(' ').next().filter(|word| word.starts_with('#'));
             let row = &self.rows[*event];
             let fault = (row.kind == Kind::Fault).then_some(row.text);
@@ -155,7 +155,7 @@ impl Picture<'_> {
     }
 }
 
-/// A message's name as in the book: `Freeze` for `FreezeShard`.
+/// A message's name as used in the book, such as `Freeze` for `FreezeShard`.
 fn step_of<'a>(row: &'a Row<'_>) -> &'a str {
     row.word().trim_end_matches("Shard")
 }

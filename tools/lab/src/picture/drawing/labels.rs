@@ -4,7 +4,7 @@
 
 use std::cell::RefCell;
 
-/// Where to try a label along a message's line, in order of preference.
+/// Candidate label positions along a message's line, in order of preference.
 const ALONG: [f64; 4] = [0.42, 0.58, 0.28, 0.72];
 
 /// Half the height of a line of text.

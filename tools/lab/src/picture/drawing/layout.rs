@@ -1,4 +1,4 @@
-//! The lanes of a static diagram. From the top: the test, the clients, the servers or their groups, the shards.
+//! The lanes of a static diagram. From top to bottom: the test, the clients, the servers or groups, and the shards.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +27,7 @@ pub(super) struct Layout {
 }
 
 impl Layout {
-    /// The lanes of a run. With a timeline, clients that are not involved in it are omitted.
+    /// Lays out the lanes of a run. If there is a timeline, clients that are not involved in it are omitted.
     pub(super) fn new(
         sizes: &theme::Lane,
         trace: &TraceFile,

@@ -28,11 +28,11 @@ const MESSAGES_MAX: usize = 400;
 /// Above this many messages, only those on the causal path to the failure are labelled.
 const LABELS_MAX: usize = 30;
 
-/// Draws the part of a run between two times. The default is the part that led to the failure, or the whole run.
+/// Draws the part of a run between two times. Defaults to the lead-up to the failure, or the whole run if it passed.
 ///
 /// # Errors
 ///
-/// If the part is empty or has too many messages.
+/// If the range is empty or contains too many messages.
 pub(crate) fn draw(trace: &TraceFile, from: Option<Duration>, to: Option<Duration>) -> Result<String, Error> {
     let rows = trace.rows();
     let (first, last) = span_of(trace, &rows);
@@ -73,13 +73,13 @@ fn span_of(trace: &TraceFile, rows: &[Row<'_>]) -> (Duration, Duration) {
 }
 
 impl Picture<'_> {
-    /// The arrivals and losses of messages that were in flight in this part, except within collapsed groups.
+    /// The deliveries and losses of messages in flight during this range, excluding those within collapsed groups.
     fn messages(&self) -> Vec<(&Row<'_>, &Row<'_>)> {
         let ends = self.rows.iter().filter(|row| matches!(row.kind, Kind::Received | Kind::Lost));
         let mut ends = Vec::from_iter(ends.filter_map(|row| Some((row.sent?, row))));
         if let Some(timeline) = self.timeline {
             ends.retain(|(sent, _)| timeline.messages.contains(sent));
-            // A message that violates a rule ends the run, and never arrives.
+            // A message that violates a rule ends the run and is never delivered.
             let unfinished =
                 timeline.messages.iter().filter(|&sent| ends.iter().all(|(ended, _)| ended != sent));
             ends.extend(Vec::from_iter(unfinished.map(|&sent| (sent, &self.rows[sent]))));
@@ -158,7 +158,7 @@ impl Picture<'_> {
         lines.join(" ")
     }
 
-    /// A server's lane: its colour and number show the term, and the line style shows the role.
+    /// Draws a server's lane. The colour and number show the term, and the line style shows the role.
     fn draw_server(&self, svg: &mut String, node: usize) {
         let mut free = 0.0;
         for (stretch, left, right) in self.stretches(node) {
@@ -250,7 +250,7 @@ impl Picture<'_> {
         self.fitted(svg, left + 5.0, self.middle(called.node), &text, right - left - 10.0, "");
     }
 
-    /// Draws the notes of a client with no operations, each after its event, or before it if there is more room.
+    /// Draws the notes of a client with no operations. Each goes after its event, or before it if that fits better.
     fn draw_notes(&self, svg: &mut String, node: usize) {
         if self.trace.operations.iter().any(|operation| self.rows[operation.called].node == node) {
             return;
@@ -280,7 +280,7 @@ impl Picture<'_> {
         }
     }
 
-    /// Draws the messages; those on the causal path to the failure stand out.
+    /// Draws the messages, highlighting those on the causal path to the failure.
     fn draw_messages(&self, svg: &mut String, messages: &[(&Row<'_>, &Row<'_>)]) {
         let chain = self.trace.verdict.iter().flat_map(|verdict| &verdict.chain);
         let chain: Vec<&Row<'_>> = chain.map(|&event| &self.rows[event]).collect();
@@ -312,7 +312,7 @@ impl Picture<'_> {
         }
     }
 
-    /// A slanted line from send to delivery. A lost message ends partway, in a cross.
+    /// Draws a slanted line from send to delivery. For a lost message, the line stops partway and ends in a cross.
     fn draw_message(&self, svg: &mut String, sent: &Row<'_>, end: &Row<'_>) {
         let stroke = self.stroke_of(sent);
         let is_lost = end.kind == Kind::Lost;
@@ -342,7 +342,7 @@ impl Picture<'_> {
         put(svg, &format!("<path d=\"{path}\" stroke=\"{colour}\" stroke-width=\"1.6\" fill=\"none\"/>"));
     }
 
-    /// A label on the line of a message, if there is room.
+    /// Draws a label on a message's line, if there is room.
     fn draw_label(&self, svg: &mut String, sent: &Row<'_>, end: &Row<'_>) {
         let line @ [(x1, y1), (x2, y2)] = self.ends_of(sent, end);
         let label = sent.label();
@@ -370,7 +370,7 @@ impl Picture<'_> {
         }]
     }
 
-    /// The test's network changes, and the failure.
+    /// Draws the test's network changes and the failure.
     fn draw_test(&self, svg: &mut String) {
         let (ink, bad, bottom) = (&self.theme.ink.light, &self.theme.bad.light, self.layout.bottom);
         let failure = self.trace.verdict.as_ref().map(|verdict| self.x(Duration::from_micros(verdict.at_us)));

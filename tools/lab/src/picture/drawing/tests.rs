@@ -11,7 +11,7 @@ fn drawing_of(run: &str, from: Option<Duration>) -> String {
     draw(&trace, from, None).unwrap()
 }
 
-/// The horizontal texts of a drawing, each with its left edge, right edge and baseline.
+/// The horizontal labels in a drawing, each with its left edge, right edge and baseline.
 fn texts(svg: &str) -> Vec<(&str, f64, f64, f64)> {
     let lines = svg.lines().filter(|line| line.starts_with("<text") && !line.contains("rotate"));
     let texts = lines.map(|line| {

@@ -4,7 +4,7 @@
 "use strict";
 
 class GroupLanes extends Lanes {
-  /** A server of a collapsed group has a lane of height 0, as does a client that is not in the shard timeline. */
+  /** Servers in a collapsed group get lanes of height 0, as do clients that are not in the shard timeline. */
   layOut() {
     const { run, view } = this;
     let top = 0;
@@ -81,7 +81,7 @@ class GroupLanes extends Lanes {
     }
   }
 
-  /** A shard has the colour of the group that serves it. The followed shard also tints that group's lane. */
+  /** Draws a shard in the colour of the group that serves it. The followed shard also tints that group's lane. */
   drawStay(stay) {
     const edges = this.edges(stay.installed_us, stay.frozen_us);
     if (!edges) return;
@@ -93,7 +93,7 @@ class GroupLanes extends Lanes {
     this.text(say(words.servesShard, stay), left + 4, lane.top + 12, { room: right - left - 8 });
   }
 
-  /** A migration is a band from Freeze to Delete. It is blank until Install, because no group serves the shard. */
+  /** Draws a migration as a band from Freeze to Delete. It is blank until Install, while the shard is unserved. */
   drawMove(stay) {
     const edges = this.edges(stay.frozen_us, stay.deleted_us);
     if (!edges) return;
@@ -108,7 +108,7 @@ class GroupLanes extends Lanes {
     this.text(say(words.shardFrozen, stay), left + 4, lane.top + 12, { room: right - left - 8, weight: "bold" });
   }
 
-  /** A server of a collapsed group is a line: thick as leader, dashed while partitioned, dotted red while down. */
+  /** Draws a collapsed group's server: thick while leader, dashed while partitioned, dotted red while down. */
   drawFolded(node) {
     for (const { from, to, isUp, role, isCutOff } of this.run.stretches[node]) {
       const edges = this.edges(from, to);
@@ -144,7 +144,7 @@ class GroupLanes extends Lanes {
     const steps = run.file.verdict.told.map(([event, line]) => {
       const node = run.node[event];
       const lane = this.lanes[node].height > 0 ? this.lanes[node] : this.laneOf(run.groupOf(node).letter);
-      // A configuration, an operation's number or the fault itself is more informative than the name of the request.
+      // A configuration, an operation number or the fault itself is more informative than the request name.
       const fault = run.kind[event] === KIND.FAULT ? run.textOf(event) : null;
       const word = fault ?? line.split("`")[1] ?? line.match(/#\d+$/)?.[0] ?? (this.stepOf(event) || words.crash);
       return { event, word, x: this.x(event), y: lane.top + lane.height - 12 };
@@ -166,7 +166,7 @@ class GroupLanes extends Lanes {
     }
   }
 
-  /** A message's name as in the book: `Freeze` for `FreezeShard`. */
+  /** A message's name as used in the book, such as `Freeze` for `FreezeShard`. */
   stepOf(event) {
     return this.run.nameOf(event)?.replace(/Shard$/, "");
   }

@@ -6,7 +6,7 @@
 const STORY_STEP = 20_000;
 const STORY_MARGIN = 100;
 
-/** A group's shards at one time, by their status key in `words`. */
+/** A group's shards at a given time, indexed by their status key in `words`. */
 function shardsAt(run, group, time) {
   const shards = { serves: [], hasFrozen: [], waitsFor: [] };
   const isPast = (step) => step !== null && step <= time;
@@ -46,7 +46,7 @@ class StoryScale {
     const places = [...new Set(moments.map((time) => even.place(time)))];
     const step = Math.max(STORY_STEP, ...places.slice(1).map((place, number) => place - places[number]));
     this.even = even;
-    /** The same points on the even scale and on this one. */
+    /** Corresponding points on the evened-out scale and on this one. */
     this.before = [places[0] - STORY_MARGIN, ...places, places.at(-1) + STORY_MARGIN];
     this.after = this.before.map((_, number) => places[0] + number * step);
     this.places = even.places.map((place) => carry(place, this.before, this.after));
@@ -64,7 +64,7 @@ class StoryScale {
   }
 }
 
-/** Interpolates a value from one list of points to another. Beyond their ends, distances are preserved. */
+/** Maps a value from one list of points to another by interpolation. Outside the lists, distances are preserved. */
 function carry(value, from, to) {
   const next = partitionPoint(from.length, (point) => from[point] <= value);
   const last = Math.max(next - 1, 0);

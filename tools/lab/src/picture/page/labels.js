@@ -1,9 +1,9 @@
-// Places the text of a diagram on top of its lines, so that no two labels overlap.
+// Places a diagram's labels on top of its lines so that no two labels overlap.
 //
 // `picture/drawing/labels.rs` does the same for static diagrams.
 "use strict";
 
-/** Where to try a label along a message's line, in order of preference. */
+/** Candidate label positions along a message's line, in order of preference. */
 const ALONG = [0.42, 0.58, 0.28, 0.72];
 
 /** Half the height of a line of text. */

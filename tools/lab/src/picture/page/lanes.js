@@ -9,13 +9,13 @@ const MESSAGES_MAX = 700;
 /** The maximum number of other events drawn at once. */
 const MARKS_MAX = 3000;
 
-/** The events that are written on client lanes. */
+/** The kinds of event that appear as text on client lanes. */
 const NOTES = [KIND.NOTE, KIND.FAULT, KIND.CRASHED];
 
 /** The order in which messages are hidden. */
 const TELLING = ["heartbeats", "clients", "appends", "snapshots", "votes"];
 
-/** With more messages than this, only marked ones have labels. */
+/** Above this many messages, only the marked ones are labelled. */
 const LABELS_MAX = 30;
 
 /** Half the width of the failure marker. */
@@ -103,7 +103,7 @@ class Lanes {
     this.shapes = [];
     this.labels = new Labels(this.pen, this.colours.paper);
     this.drawn = 0;
-    /** The first and the last time on screen. */
+    /** The visible time range. */
     [this.from, this.to] = [this.view.scale.time(this.view.from), this.view.scale.time(this.view.to)];
     this.pen.fillStyle = this.colours.paper;
     this.pen.fillRect(0, 0, this.width, this.height);
@@ -125,7 +125,7 @@ class Lanes {
     this.labels.draw();
   }
 
-  /** Queues a text, shortened to fit `room`, and returns its width. An optional text gives way to any other. */
+  /** Queues a label, shortened to fit `room`, and returns its width. Optional labels yield to all others. */
   text(text, x, y, { colour = this.colours.ink, align = "left", weight = "", room = Infinity, isOptional = false } = {}) {
     this.pen.font = `${weight} 12px system-ui, sans-serif`;
     let shown = text;
@@ -136,7 +136,7 @@ class Lanes {
     return this.labels.add(shown, x, y, { colour, align, isOptional });
   }
 
-  /** The first of these texts that fits; "" if none does. */
+  /** The first of these strings that fits; "" if none does. */
   fitting(texts, room, weight = "") {
     this.pen.font = `${weight} 12px system-ui, sans-serif`;
     return texts.find((text) => this.pen.measureText(text).width <= room) ?? "";
@@ -160,7 +160,7 @@ class Lanes {
     for (let node = 1; node <= this.run.servers; node++) this.drawServer(node);
   }
 
-  /** A server's lane: its colour and number show the term, and the line style shows the role. */
+  /** Draws a server's lane. The colour and number show the term, and the line style shows the role. */
   drawServer(node) {
     const { top, height, middle } = this.lanes[node];
     const { from, to } = this;
@@ -250,7 +250,7 @@ class Lanes {
     }
   }
 
-  /** A slanted line from send to delivery. A lost message ends partway, in a cross. */
+  /** Draws a slanted line from send to delivery. For a lost message, it stops partway and ends in a cross. */
   drawMessage(end, name, isMarked) {
     const { run } = this;
     const sent = run.sending[end];
@@ -339,11 +339,11 @@ class Lanes {
     this.drawOrder();
   }
 
-  /** Notes on clients that invoke no operations: after the event, or before it if there is more room. */
+  /** Draws notes for clients with no operations. Each goes after its event, or before it if that fits better. */
   drawNotes() {
     const { run } = this;
     const [first, last] = [run.lastBefore(this.from) + 1, run.lastBefore(this.to)];
-    // A shard timeline shows a controller's pauses and crashes however long it is.
+    // A shard timeline always shows a controller's pauses and crashes, regardless of its length.
     const kinds = last - first <= MARKS_MAX ? NOTES : this.view.story ? [KIND.FAULT, KIND.CRASHED] : [];
     if (kinds.length === 0) return;
     const busy = new Set(this.operations.map((operation) => run.node[operation.called]));

@@ -73,7 +73,7 @@ class View {
     else if (place > this.to - span * 0.05) this.show(place - span * 0.7, place + span * 0.3);
   }
 
-  /** The causal path to an event; if it completes an operation of a non-linearizability proof, the paths to all of them. */
+  /** The causal path to an event. If the event completes an operation in a proof, covers the whole proof. */
   reasons(event) {
     const { run } = this;
     // Every displayed event of a shard timeline leads to the failure.
@@ -187,7 +187,7 @@ class Page {
     if (view.classes.size < CLASSES.length) kept.show = [...view.classes].join(",");
     if (view.group) Object.assign(kept, { shard: view.shard, group: view.group.letter, unfold: [...view.unfolded].map((group) => group.letter).join("") });
     if (view.shardStory && !view.story) kept.story = 0;
-    // A shard timeline's margins have no duration, so times could not restore them.
+    // A shard timeline's margins have zero duration, so they cannot be restored from timestamps.
     if (view.scale.span?.every((place, end) => Math.abs(place - [view.from, view.to][end]) < 1)) kept.from = kept.to = null;
     if (!element("question").hidden) kept.ask = element("question").textContent;
     const address = new URLSearchParams(Object.entries(kept).filter(([, value]) => value !== null));
@@ -489,6 +489,6 @@ class Page {
 
 chooseLanguage(new URLSearchParams(location.hash.slice(1)).get("lang"));
 unpack(element("trace").textContent).then((run) => {
-  // For tests of the page.
+  // Exposed for the page's tests.
   window.page = new Page(run);
 });

@@ -138,7 +138,7 @@ function cards(run, event, follow, nodes = nodesOf({ first: 1, servers: run.serv
   });
 }
 
-/** The end of a log, a cell for each entry: its index above its term. A click follows the entry. */
+/** The tail of a log, one cell per entry, with the index above the term. Clicking a cell follows that entry. */
 function log(state, lastIndex, isNew, follow) {
   const first = Math.max(lastIndex - CELLS + 1, 1);
   const cells = make("div", { class: isNew ? "log changed" : "log", role: "group", "aria-label": `${words.log}${isNew ? `, ${words.changed}` : ""}` });
@@ -179,7 +179,7 @@ function details(run, view, go) {
   if (event === null) return [make("p", {}, words.noEvent)];
   const link = (target) => make("button", { type: "button", class: "event", click: () => go(target) }, `${view.timeInWords(run.at[target])}  ${run.inWords(target)}`);
   const parts = [make("p", { class: "this" }, make("span", { class: "time" }, view.timeInWords(run.at[event])), " ", run.inWords(event))];
-  // Where a rule was broken, no rule explains the change.
+  // A change that violates a rule gets no explanation, because no rule justifies it.
   const isWrong = event === run.file.verdict?.chain.at(-1);
   for (const change of run.changesOf(event)) {
     const [old, now] = [change.old, change.value].map((value) => valueInWords(run, change, value));
@@ -223,7 +223,7 @@ function aboutOperation(run, event) {
   return [...parts, make("p", {}, say(words.explained, told))];
 }
 
-/** The event list. Only the visible rows exist as elements. */
+/** The event list. Only the visible rows have DOM elements. */
 class EventList {
   constructor(box, run, view, choose) {
     Object.assign(this, { box, run, view, choose, events: [] });

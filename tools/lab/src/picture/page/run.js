@@ -1,7 +1,7 @@
 // A run: the columns of the trace file, and queries on them. This file is independent of the display.
 "use strict";
 
-/** Kinds of event, by their numbers in the file. */
+/** The event kinds and their numeric codes in the file. */
 const KIND = {
   REQUEST: 0, REPLY: 1, RECEIVED: 2, LOST: 3, HELD: 4, UNANSWERED: 5, SAVED: 6, TOOK: 7, STATE: 8, APPLIED: 9,
   CALLED: 10, RETURNED: 11, CHECKED: 12, MEASURED: 13, STARTED: 14, CRASHED: 15, FAULT: 16, NETWORK: 17,
@@ -14,7 +14,7 @@ const WHAT = { UP: 0, TERM: 1, ROLE: 2, VOTE: 3, COMMIT: 4, APPLIED: 5, COVERED:
 /** The state is cached after this many changes, so that seeking is fast. */
 const CHANGES_BETWEEN_COPIES = 4000;
 
-/** The number of items at the start of a list for which `isBefore` holds. It holds for none after them. */
+/** The number of leading items for which `isBefore` holds. It must be false for all later items. */
 function partitionPoint(length, isBefore) {
   let low = 0;
   let high = length;
@@ -90,7 +90,7 @@ class Run {
     this.duration = Math.max(now, file.run.length_us, 1);
     this.readChanges(file.changes);
     this.trueScale = new Scale(this, (gap) => gap);
-    // Much happens within a millisecond, and then nothing for long. Gaps between events are evened out.
+    // Events come in sub-millisecond bursts separated by long idle periods, so the gaps are evened out.
     this.evenScale = new Scale(this, (gap) => (gap === 0 ? 0 : Math.min(Math.max(gap, LOOK.gap.least), LOOK.gap.most)));
   }
 
@@ -107,12 +107,12 @@ class Run {
   readChanges(columns) {
     const count = columns.event.length;
     this.changes = { ...columns, event: new Int32Array(count), value: new Float64Array(count), old: new Float64Array(count) };
-    /** For each event, its first change and one more; 0 if it has none. */
+    /** For each event, the index of its first change plus one; 0 if it has none. */
     this.firstChange = new Uint32Array(this.length);
     this.stretches = this.names.map(() => []);
     this.copies = [this.names.map(() => new ServerState())];
     const now = this.names.map(() => new ServerState().values);
-    // A scripted group shows no change until it crashes.
+    // A scripted group records no state changes until it crashes.
     for (const node of this.groups.flatMap(nodesOf)) this.addStretch(node, 0, now[node]);
     let event = 0;
     let logs = 0;
@@ -164,7 +164,7 @@ class Run {
     return this.texts[this.sending[event]];
   }
 
-  /** votes, appends, heartbeats, snapshots, clients or others. */
+  /** An event's class: votes, appends, heartbeats, snapshots, clients or others. */
   classOf(event) {
     this.classes[event] ??= this.findClass(event);
     return this.classes[event];
@@ -182,7 +182,7 @@ class Run {
     return this.first[sent] === 0 && !isRejection ? "heartbeats" : "appends";
   }
 
-  /** A message in two or three words. */
+  /** A two- or three-word label for a message. */
   labelOf(event) {
     const sent = this.sending[event];
     const [name, text] = [this.nameOf(event), this.textOf(event)];
@@ -193,7 +193,7 @@ class Run {
     return first === 0 ? "heartbeat" : `AppendEntries ${first === last ? first : `${first}–${last}`}`;
   }
 
-  /** An event in one line, without its time. */
+  /** A one-line description of an event, without its timestamp. */
   inWords(event) {
     const [me, other, text] = [this.names[this.node[event]], this.names[this.other[event]], this.textOf(event)];
     switch (this.kind[event]) {
@@ -246,7 +246,7 @@ class Run {
     return go(nearest * CHANGES_BETWEEN_COPIES, count);
   }
 
-  /** The last event up to a time; -1 if there is none. */
+  /** The last event at or before a given time; -1 if there is none. */
   lastBefore(time) {
     return partitionPoint(this.length, (event) => this.at[event] <= time) - 1;
   }
@@ -323,7 +323,7 @@ class Run {
       const sent = this.sending[event];
       const isAbout = this.first[sent] > 0 && this.first[sent] <= index && index <= this.last[sent];
       const kind = this.kind[event];
-      // Of a retransmitted message, only the first copy to arrive counts.
+      // If a message is retransmitted, only the first copy to arrive counts.
       const arrives = kind === KIND.RECEIVED && isAbout;
       if (arrives && !seen.has(`${this.node[sent]} ${this.node[event]}`)) {
         once(sent, this.node[sent], this.node[event]);
@@ -375,7 +375,7 @@ class Scale {
   }
 }
 
-/** A server's known state at one time. */
+/** A server's known state at a point in time. */
 class ServerState {
   constructor() {
     /** Indexed by `WHAT`. */

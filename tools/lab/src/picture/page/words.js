@@ -1,4 +1,4 @@
-// All text of the page, in both languages. Text from a run, such as a student's notes, comes from the trace file.
+// All UI text, in both languages. Text from a run, such as a student's notes, comes from the trace file.
 "use strict";
 
 const WORDS = {
