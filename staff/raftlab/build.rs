@@ -18,7 +18,7 @@ fn main() {
     }
 }
 
-/// Writes each file of the kit, and a table of them for the program to include.
+/// Writes out the kit's files, along with a table of them for the program to include.
 fn write(root: &Path, out: &Path) -> Result<(), String> {
     for part in student_kit::parts(root)?.iter().map(String::as_str).chain(["staff/labrelease"]) {
         println!("cargo::rerun-if-changed={}", root.join(part).display());

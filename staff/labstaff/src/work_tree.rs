@@ -3,8 +3,8 @@
 //! All code from outside the kit is graded this way: the copy is reset to match the kit, the code is overlaid, and
 //! the result is built and run like the kit. The kit is read once, and a work tree is sealed before its programs run,
 //! so tampering with files is detected and never affects the next run. A file is written only if its content differs,
-//! and then gets the current time. Cargo therefore rebuilds exactly what has changed, whatever timestamp a submitted
-//! file has.
+//! in which case its modification time is set to now. Cargo therefore rebuilds exactly what has changed, regardless
+//! of a submitted file's timestamp.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
@@ -20,10 +20,10 @@ use labgrading::bytes_hash;
 
 use crate::folder::{below, readable};
 
-/// Folders in the kit that do not belong to it.
+/// Folders under the kit's root that are not part of the kit.
 const NOT_COPIED: [&str; 2] = ["target", ".git"];
 
-/// How often a process that waits for the work tree checks whether it is free.
+/// How often a waiting process checks whether the work tree is free.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The differences between a work tree and the kit.
@@ -31,7 +31,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 pub(crate) struct Overlay {
     /// Files to add or replace, by their path in the kit.
     pub(crate) files: Vec<(PathBuf, Vec<u8>)>,
-    /// Files and folders of the kit to leave out, by their path in it.
+    /// Files and folders to leave out, by their path in the kit.
     pub(crate) without: Vec<PathBuf>,
 }
 
@@ -63,7 +63,7 @@ pub(crate) struct WorkTree {
     /// The kit's own files, by relative path. They are read once, so that graded code cannot change them.
     original: BTreeMap<PathBuf, Vec<u8>>,
     copy: Kit,
-    /// Keeps other processes out until this one ends.
+    /// Locks out other processes until this one exits.
     _lock: Option<File>,
 }
 
@@ -96,7 +96,7 @@ impl WorkTree {
         Ok(WorkTree { original: self.original.clone(), copy, _lock: None })
     }
 
-    /// The kit's own files, by their path in it.
+    /// The kit's own files, keyed by relative path.
     pub(crate) fn files(&self) -> &BTreeMap<PathBuf, Vec<u8>> {
         &self.original
     }
@@ -186,8 +186,8 @@ pub(crate) fn read_kit(kit: &Kit, without: &[PathBuf]) -> Result<BTreeMap<PathBu
     Ok(files)
 }
 
-/// Copies a folder with the modification times that cargo compares. It skips rustc's incremental caches, which are large
-/// and valid only at their own path.
+/// Copies a folder, preserving the modification times that Cargo relies on. Skips rustc's incremental caches, which
+/// are large and valid only at their original path.
 fn copy_with_times(from: &Path, to: &Path) -> Result<(), Error> {
     for entry in below(from).into_iter().filter_entry(|entry| entry.file_name() != "incremental") {
         let entry = readable(entry)?;

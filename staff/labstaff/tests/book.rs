@@ -1,6 +1,6 @@
 //! Checks the book: its links, the tests and runs that it names, its histories, and the parts of its chapters.
 //!
-//! The text between marks is checked by `cargo lab refresh`.
+//! The text between markers is checked by `cargo lab refresh`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use labcheck::{Limits, Verdict, check_file_text};
 use labgrading::{Catalog, Stage};
 
-/// The parts that every lab chapter has, in this order. The tasks are between the first half and the second.
+/// The sections that every lab chapter has, in order. The tasks come between the first and second halves.
 const PARTS: [&str; 13] = [
     "Before you begin",
     "Tasks",
@@ -30,7 +30,7 @@ fn handouts() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../handouts")
 }
 
-/// The folders of the chapters in English and in Chinese.
+/// The folders that contain the English and Chinese chapters.
 const LANGUAGES: [&str; 2] = ["src", "src/zh"];
 
 /// The text of each English chapter, by file name.
@@ -66,7 +66,7 @@ fn prose(text: &str) -> String {
     lines.map(|line| format!("{line}\n")).collect()
 }
 
-/// The text between `before` and `after`, wherever they occur.
+/// Every piece of text enclosed by `before` and `after`.
 fn between<'a>(text: &'a str, before: &'a str, after: &'a str) -> impl Iterator<Item = &'a str> {
     text.split(before).skip(1).filter_map(move |rest| Some(rest.split_once(after)?.0))
 }

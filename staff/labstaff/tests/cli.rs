@@ -34,7 +34,7 @@ fn an_interrupted_run_says_so_and_saves_nothing() {
     while !has_started_another(child.id()) {
         std::thread::sleep(Duration::from_millis(5));
     }
-    // The process must exit at whatever point the signal arrives, so keep sending it until it does.
+    // The process must exit no matter when the signal arrives, so keep sending it until the process is gone.
     while child.try_wait().expect("it can be waited for").is_none() {
         std::thread::sleep(Duration::from_millis(200));
         let _ = Command::new("kill").args(["-INT", &child.id().to_string()]).status();

@@ -1,4 +1,4 @@
-//! Checks the direction of imports: no folder uses what ARCHITECTURE.md forbids, and there is no large import cycle.
+//! Checks import directions: no folder imports anything that ARCHITECTURE.md forbids, and no import cycle is large.
 //! In `lab` and `labstaff`, there is no cycle at all.
 //!
 //! Every source file of a package is parsed. A file imports another if one of its `use` lines, or a path in its code,
@@ -19,7 +19,7 @@ const CIRCLE_MAX: usize = 3;
 /// The maximum number of files that `lab` and `labstaff` may have directly in `src`.
 const LOOSE_FILES_MAX: usize = 8;
 
-/// The kit's own folder.
+/// The kit's root folder.
 fn kit() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the package is in the kit").into()
 }
@@ -176,7 +176,7 @@ impl Crate {
         if depth > DEPTH_MAX {
             return None;
         }
-        // The path consists of modules followed by a name in the last of them, which may itself be a module.
+        // The path is a series of modules followed by a name defined in the last one. That name may be a module.
         let lengths = (0..path.len()).rev().filter(|&length| self.0.contains_key(&path[..length]));
         lengths.into_iter().find_map(|length| self.defined_in(&path[..length], &path[length..], depth))
     }
@@ -206,7 +206,7 @@ impl Crate {
         let mut imports: BTreeMap<&Path, BTreeSet<&Path>> = BTreeMap::new();
         for (at, module) in &self.0 {
             let named = module.named.iter().filter_map(|path| {
-                // A path starts in its own module, unless it has been made absolute.
+                // A path is relative to its own module unless it has been made absolute.
                 let own: Names = at.iter().chain(path).cloned().collect();
                 self.file_of(path, 0).or_else(|| self.file_of(&own, 0))
             });
@@ -306,8 +306,8 @@ fn is_test_only(attributes: &[syn::Attribute]) -> bool {
     })
 }
 
-/// Finds the file for `mod name;`, declared in a file whose submodules are in `folder`, and the folder of its own
-/// submodules.
+/// Finds the file for `mod name;` and the folder for that module's submodules. `folder` contains the submodules of
+/// the declaring file.
 fn file_of(name: &str, attributes: &[syn::Attribute], folder: &Path) -> (PathBuf, PathBuf) {
     // A feature can substitute the reference for the module in a student's crate.
     let conditional = |attribute: &syn::Attribute| {
@@ -328,7 +328,7 @@ fn file_of(name: &str, attributes: &[syn::Attribute], folder: &Path) -> (PathBuf
     (file, folder.join(name))
 }
 
-/// The largest set of files that all import each other, directly or through others.
+/// The largest set of files that all import each other, directly or transitively.
 fn largest_circle(imports: &BTreeMap<&Path, BTreeSet<&Path>>) -> BTreeSet<PathBuf> {
     let reach = |from: &Path| {
         let mut seen = BTreeSet::new();

@@ -1,5 +1,5 @@
-//! Files that users stored with earlier releases can still be read in full. They are in `staff/released`, as written
-//! by commit 3866796 or by the first commit that had their format.
+//! Checks that files saved by earlier releases can still be read in full. The samples are in `staff/released`, as
+//! written by commit 3866796 or by the commit that introduced their format.
 
 #[path = "../../../tools/lab/tests/support/mod.rs"]
 mod support;

@@ -36,7 +36,7 @@ const RETIRED: &[(&str, &str)] = &[
     ("参选", "发起选举"),
 ];
 
-/// The English phrases, keyed by each word that they can start with.
+/// The English phrases, indexed by every possible first word.
 static BY_FIRST_WORD: LazyLock<BTreeMap<&str, Vec<(&str, &str)>>> = LazyLock::new(|| {
     let mut index = BTreeMap::<_, Vec<_>>::new();
     for &(phrase, replacement) in RETIRED.iter().filter(|(phrase, _)| phrase.is_ascii()) {
@@ -68,8 +68,8 @@ const CHECKED: &[&str] = &[
 
 const EXTENSIONS: [&str; 6] = ["js", "md", "rs", "snap", "svg", "toml"];
 
-/// The retired phrases in `text`, each with its line number and its replacement. A phrase may span lines. Identifiers such as
-/// `lone_leader_lets_go` and `cut-off` count as one word, so test ids and file names never match.
+/// Finds the retired phrases in `text`, with line numbers and replacements. A phrase may span lines. Identifiers such
+/// as `lone_leader_lets_go` and `cut-off` count as one word, so test IDs and file names never match.
 fn retired_in(text: &str) -> Vec<(usize, &'static str, &'static str)> {
     let text = text.to_lowercase();
     let mut words = Vec::new();

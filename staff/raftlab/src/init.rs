@@ -1,4 +1,4 @@
-//! `raftlab init`: writes a kit into a folder, or updates the kit there.
+//! `raftlab init`: writes a kit into a folder, or updates an existing kit.
 
 use std::path::{Path, PathBuf};
 
@@ -8,10 +8,10 @@ use lab::terminal::{STRONG, painted, put};
 use lab::{Error, commands};
 use labrelease::Files;
 
-/// The files of the student kit, by their paths.
+/// The files of the student kit, with their paths.
 const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/kit.rs"));
 
-/// Writes the kit into `folder`, or updates the kit that is there.
+/// Writes the kit into `folder`, or updates the kit already in it.
 pub(crate) fn run(folder: &Path) -> Result<(), Error> {
     commands::watch_for_interrupts()?;
     let place = std::path::absolute(folder).map_err(|error| Error::file("find", folder, &error))?;
@@ -32,7 +32,7 @@ pub(crate) fn run(folder: &Path) -> Result<(), Error> {
     write(folder, &place, &files)
 }
 
-/// The folder of the student kit that contains `place`.
+/// The root folder of the student kit that contains `place`.
 fn kit_around(place: &Path) -> Option<PathBuf> {
     place.ancestors().find(|folder| folder.join(ORIGINAL).is_file()).map(Path::to_owned)
 }

@@ -1,5 +1,5 @@
-//! The `raftlab` program, which embeds the student kit: `raftlab init my-labs` writes it into a folder, or updates it
-//! there. Inside the kit, `cargo lab` does everything else.
+//! The `raftlab` program, which embeds the student kit. `raftlab init my-labs` writes the kit into a folder, or
+//! updates an existing one. Inside the kit, `cargo lab` does everything else.
 
 mod init;
 

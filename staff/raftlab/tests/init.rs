@@ -1,4 +1,4 @@
-//! `raftlab init` in a new folder, in a kit, and where it must not write.
+//! Tests `raftlab init` in a new folder, in an existing kit, and in places where it must not write.
 
 use std::fs;
 use std::path::Path;

@@ -41,7 +41,7 @@ pub struct Raft {
 /// An event for the loop to handle.
 type Event = Box<dyn FnOnce(&mut Loop) + Send>;
 
-/// What a leader remembers about a message until the reply arrives.
+/// The details that a leader keeps about a message until the reply arrives.
 #[derive(Clone, Copy)]
 struct Sent {
     to: ServerId,
@@ -63,7 +63,7 @@ enum Role {
 struct Progress {
     next: Index,
     matched: Index,
-    /// When the entries or snapshot now in flight were sent.
+    /// The time at which the in-flight entries or snapshot were sent.
     waiting_since: Option<Instant>,
 }
 
@@ -79,7 +79,7 @@ struct Loop {
     unsaved: bool,
     unsaved_snapshot: Option<Bytes>,
     role: Role,
-    /// The next heartbeat on a leader; otherwise the next election.
+    /// When the next heartbeat (on a leader) or the next election (on any other server) is due.
     due: Instant,
     commit_index: Index,
     /// The last index sent to the applier thread.
@@ -93,7 +93,7 @@ impl RaftServer for Raft {
         let (events, queue) = channel::unbounded();
         let (deliveries, to_deliver) = channel::unbounded();
         let disk = persister.load();
-        // A snapshot contains only committed entries, and the service restores it itself.
+        // A snapshot contains only committed entries, and the service restores it on its own.
         let base = disk.base();
         let state = Loop {
             me,
@@ -351,7 +351,7 @@ impl Loop {
         };
         let sent = Sent { to: follower, term, prev: 0, end: index };
         self.call(follower, args, move |state, reply| {
-            // A follower with the snapshot matches the leader up to its last index.
+            // Once a follower has the snapshot, it matches the leader up to the snapshot's last index.
             let accepted = |reply: InstallSnapshotReply| (reply.term, true, None);
             state.returned(sent, reply.map(accepted));
         });

@@ -4,8 +4,8 @@
 //!
 //! There are no locks. Handlers pass their operation to the owner thread with a reply channel. The owner submits the
 //! operation, stores the channel under its index, and replies when that index is applied or the server is no longer
-//! leader in that term. Gets are not recorded in the state: a get that is in the log twice is served from its latest
-//! position, so it may return a newer value.
+//! leader in that term. Gets are not recorded in the state: a get that appears in the log twice is served from its
+//! latest position, so it may return a newer value.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -43,7 +43,7 @@ type Answer = Result<String, WrongLeader>;
 /// A command, as stored in the log.
 #[derive(Serialize, Deserialize)]
 enum Operation {
-    /// The client ID and sequence number only make each get unique.
+    /// The client ID and sequence number serve only to make each get unique.
     Get {
         client: ClientId,
         number: u64,
@@ -208,7 +208,7 @@ impl Store {
         self.written.get(&client).is_some_and(|last| *last >= number)
     }
 
-    /// Executes an operation, and returns the value for a get.
+    /// Executes an operation. For a get, returns the value.
     fn carry_out(&mut self, operation: Operation) -> String {
         match operation {
             Operation::Get { key, .. } => self.values.get(&key).cloned().unwrap_or_default(),

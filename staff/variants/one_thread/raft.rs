@@ -50,7 +50,7 @@ struct Core {
     me: ServerId,
     peers: Vec<Peer>,
     inbox: Receiver<Event>,
-    /// For the threads that call peers.
+    /// A sender for the threads that call peers.
     own: Sender<Event>,
     persister: Persister,
     /// Messages for the service, which a separate thread forwards.
@@ -387,7 +387,7 @@ impl Core {
         EntryId { index, term: self.p.log.last().map_or(self.p.last_included.term, |entry| entry.term) }
     }
 
-    /// The term of the entry at `index`, unless a snapshot covers it or there is none.
+    /// The term of the entry at `index`; `None` if the entry is compacted or does not exist.
     fn term_at(&self, index: Index) -> Option<Term> {
         match index.checked_sub(self.p.last_included.index)? {
             0 => Some(self.p.last_included.term),

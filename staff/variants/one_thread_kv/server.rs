@@ -20,7 +20,7 @@ use crate::{
 /// One server of the service.
 pub struct KvServer {
     raft: Arc<Raft>,
-    /// A handler that is waiting for the entry at an index.
+    /// The waiting handlers, keyed by log index.
     waiting: Mutex<HashMap<Index, Waiter>>,
 }
 

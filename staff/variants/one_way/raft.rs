@@ -5,7 +5,7 @@
 //! one-way messages, and this file provides the transport.
 //!
 //! A new leader appends a no-op entry, so log positions differ from the service's indexes: see `raft/log.rs`. A
-//! separate thread persists changes. Messages that make a promise wait for it; a leader's messages do not.
+//! separate thread persists changes. Messages that make a promise wait for the save; a leader's messages do not.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ use crate::{
 mod core;
 mod log;
 
-/// How often the state machine checks the clock.
+/// How often the state machine ticks.
 const TICK: Duration = Duration::from_millis(20);
 
 /// A message, encoded together with its sender.

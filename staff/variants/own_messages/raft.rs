@@ -4,7 +4,7 @@
 //! the service observes.
 //!
 //! A server starts an election only if a PreVote round (thesis 9.6) shows that it would win, so an isolated server
-//! does not disrupt the cluster when it rejoins. Every reply to a leader, success or not, reports how far the logs
+//! does not disrupt the cluster when it rejoins. Every reply to a leader, successful or not, reports how far the logs
 //! match. A command is sent immediately, along with all entries that the follower has not acknowledged.
 //!
 //! All Raft logic is in `raft/core.rs`, a passive state machine: it consumes events and produces state to save,
@@ -26,7 +26,7 @@ use crate::{
 
 mod core;
 
-/// How often the state machine checks the clock.
+/// How often the state machine ticks.
 const TICK: Duration = Duration::from_millis(20);
 
 /// Asks whether a vote would be granted in `term`, which the sender has not entered yet.
@@ -50,7 +50,7 @@ struct Ballot {
     is_granted: bool,
 }
 
-/// A leader sends the entries after `prev`.
+/// A leader's message with the entries after `prev`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Replicate {
     term: Term,
@@ -59,7 +59,7 @@ struct Replicate {
     commit: Index,
 }
 
-/// A leader sends a snapshot of everything up to `last`.
+/// A leader's message with a snapshot of everything up to `last`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Install {
     term: Term,

@@ -1,4 +1,4 @@
-//! The client for the service in `server.rs`, identical to the reference.
+//! The client for the service in `server.rs`. It is identical to the reference client.
 //!
 //! An operation keeps its sequence number across retries, so that servers can detect duplicates. The client tries the
 //! last known leader first.

@@ -1,5 +1,5 @@
 //! An alternative correct service: gets go through the log like writes, and every handler wakes after each operation
-//! to check whether it was its own.
+//! to check whether that operation was its own.
 //!
 //! `cargo lab bugs` substitutes this for the student's files and expects it to pass every lab 3 test.
 

@@ -5,8 +5,8 @@
 //!
 //! One lock guards all state and is held during saves. Every message from the leader, including heartbeats, carries
 //! all entries that the follower is missing. There are no conflict hints: after a rejection, the leader immediately
-//! backtracks by one entry, and probes without entries until the logs match. A single applier thread delivers to the
-//! service.
+//! backtracks by one entry, and sends empty probes until the logs match. A single applier thread delivers entries to
+//! the service.
 
 use std::time::Duration;
 
@@ -274,7 +274,7 @@ impl Raft {
 
 /// Replication.
 impl Raft {
-    /// Sends all messages to one peer. Runs for the lifetime of the server.
+    /// Sends all the messages destined for one peer. Runs for the lifetime of the server.
     fn replicate(self: Arc<Self>, peer: ServerId) {
         let mut asked_in = 0;
         let mut beat: Option<(Term, Instant)> = None;
@@ -410,7 +410,7 @@ impl Raft {
         }
     }
 
-    /// Persists any changes. Must be called before the lock is released and they become visible.
+    /// Persists any changes. Must be called before releasing the lock, which makes the changes visible.
     fn save(&self, state: &mut State) {
         if std::mem::take(&mut state.unsaved) {
             self.persister.save(&state.persistent);

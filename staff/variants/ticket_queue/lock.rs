@@ -1,6 +1,6 @@
 //! A ticket lock: each client takes a ticket and waits for all earlier tickets.
 //!
-//! The lock's key contains the list of all tickets, which grows by `append`. A ticket's position in the list is its
+//! The lock's key contains the list of all tickets, which is extended with `append`. A ticket's list position is its
 //! fencing token. Each ticket has its own key, which its client updates every third of a lease, whether it is waiting
 //! or holding the lock. The next client in line watches only that key, and declares the ticket dead if the key does
 //! not change for a full lease.
@@ -78,7 +78,7 @@ impl Lock {
         number
     }
 
-    /// Waits until all earlier tickets have ended. Returns false if this one is dead.
+    /// Waits until all earlier tickets have ended. Returns false if this ticket is dead.
     fn wait_for_those_before(&self, number: u64) -> bool {
         let mut before = number - 1;
         let (mut seen, mut seen_at) = (String::new(), Instant::now());

@@ -42,9 +42,9 @@ struct Server {
     me: ServerId,
     peers: Vec<Peer>,
     state: Mutex<State>,
-    /// Signalled when memory is newer than the disk; the writer waits for it.
+    /// Signalled when the in-memory state is ahead of the disk. The writer waits on this.
     changed: Condvar,
-    /// Signalled when the disk has caught up; handlers wait for it.
+    /// Signalled when the disk has caught up. Handlers wait on this.
     saved: Condvar,
     /// Signalled when there is something to deliver.
     deliverable: Condvar,
@@ -171,7 +171,7 @@ impl Server {
             state = self.state.lock();
             state.disk = OnDisk::of(&memory, version);
             self.saved.notify_all();
-            // This save may complete a majority, with the server's own vote or the leader's own entries.
+            // The server's own vote or the leader's own entries now count, which may complete a majority.
             self.lead_if_elected(&mut state);
             self.advance_commit(&mut state);
         }
@@ -206,7 +206,7 @@ impl Server {
     }
 
     /// Finishes a handler: wakes the writer and, if the reply makes a promise, waits until the whole current state is
-    /// durable. The handler's own changes are not enough, since it may depend on those of other handlers.
+    /// durable. Waiting for the handler's own changes is not enough, since its reply may depend on other handlers'.
     fn finish(&self, mut state: MutexGuard<'_, State>, has_promised: bool) {
         self.changed.notify_all();
         self.deliverable.notify_all();
@@ -357,7 +357,7 @@ impl Server {
         match reply {
             Some(reply) if reply.success => self.matched(&mut state, peer, args.term, end),
             Some(reply) => self.refused(&mut state, peer, args.term, prev, reply.conflict),
-            // Lost; the next heartbeat tries again.
+            // The message was lost; the next heartbeat retries.
             None => {
                 if let Some(follower) = state.follower(peer, args.term)
                     && follower.matched < end

@@ -1,4 +1,4 @@
-//! The files with the results of each submission, and the summary.
+//! Writes each submission's result files, and the summary.
 //!
 //! Each file is written under another name and then renamed, so that it is never incomplete. The summary is written
 //! last: once it exists, every file that it refers to is complete.
@@ -50,7 +50,7 @@ pub(crate) fn read(out: &Path, name: &str) -> Option<Report> {
     serde_json::from_slice(&fs::read(out.join(format!("{name}.json"))).ok()?).ok()
 }
 
-/// Writes the summary, and prints the class's table.
+/// Writes the summary and prints the table of class results.
 ///
 /// # Errors
 ///
@@ -106,7 +106,7 @@ pub(crate) fn write(
         SubmissionOutcome::NothingToGrade => {}
     }
     disk::write(&out.join(format!("{name}.txt")), text(report, outcome))?;
-    // This file comes last: it marks a submission as graded.
+    // This file is written last because it marks the submission as graded.
     disk::write(&out.join(format!("{name}.json")), pretty(&object))
 }
 

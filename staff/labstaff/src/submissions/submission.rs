@@ -46,7 +46,7 @@ impl Location {
         }
     }
 
-    /// The files by the same author in a Canvas export, which puts all students' files in one folder.
+    /// Finds the files by the same author in a Canvas export, which puts all students' files in one folder.
     fn beside(path: &Path, name: &str) -> Vec<PathBuf> {
         let author =
             |name: &str| CanvasFile::of(name).map(|file| (file.author.to_owned(), file.id.to_owned()));
@@ -112,7 +112,7 @@ impl Submission {
         bytes_hash(files.chain(ignored).collect::<String>().as_bytes())
     }
 
-    /// Suggests how to repair a submission with nothing to grade.
+    /// Suggests how to fix a submission that contains nothing to grade.
     pub(crate) fn what_to_do(&self) -> Option<String> {
         let paths = || self.ignored.iter().map(|ignored| ignored.path.as_str());
         let is_archive =
@@ -199,7 +199,7 @@ mod tests {
         assert_eq!(read(&wrapped).0, expected);
         let beside_a_report = ["code/raft.rs", "code/raft/log.rs", "code/client.rs", "report/report.md"];
         assert_eq!(read(&beside_a_report).0, expected);
-        // `raft/lock.rs` is a part of Raft, not the lock of 3E.
+        // `raft/lock.rs` is part of Raft; it is not the lock from stage 3E.
         let own_lock = ["raft (1).rs", "raft/lock.rs", "report.md"];
         assert_eq!(read(&own_lock).0, ["labraft/src/raft.rs", "labraft/src/raft/lock.rs"]);
         let kit = as_in_kit.map(|file| format!("raftlab/{file}"));
@@ -261,7 +261,7 @@ mod tests {
         let (files, ignored) = shape(folder.path());
         assert_eq!(files, Vec::<String>::new());
         assert_eq!(ignored[0], ("raft.rs".to_owned(), "larger than 1 MiB"));
-        // A failed export leaves such a file.
+        // A failed export leaves an empty file like this one.
         fs::write(folder.path().join("raft.rs"), "").unwrap();
         assert_eq!(shape(folder.path()).1[0], ("raft.rs".to_owned(), "empty"));
         #[cfg(unix)]

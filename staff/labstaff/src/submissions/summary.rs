@@ -19,7 +19,7 @@ pub(crate) const NOT_SANDBOXED: &str =
 pub(crate) const NOT_PROVEN: &str =
     "NOT PROVEN: a submission could read the harness's memory, and forge its verdict";
 
-/// The note that one of two layers was missing.
+/// The note that one of the two sandbox layers was unavailable.
 pub(crate) const ONLY_LANDLOCK: &str = "without bubblewrap, only Landlock confined the submissions";
 
 /// Prints the table of all submissions.

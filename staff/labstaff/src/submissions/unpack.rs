@@ -92,7 +92,7 @@ fn unzip(file: File) -> Result<Vec<Entry>, &'static str> {
         if entry.is_dir() {
             continue;
         }
-        // Some programs for Windows separate folders with backslashes.
+        // Some Windows programs use backslashes as path separators.
         let path = String::from_utf8_lossy(entry.name_raw()).replace('\\', "/");
         let is_link = entry.is_symlink();
         let content = within(entry, room)?;

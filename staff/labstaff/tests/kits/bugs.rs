@@ -1,4 +1,4 @@
-//! End-to-end tests of `cargo lab bugs`, and of replaying its reports.
+//! End-to-end tests of `cargo lab bugs`, including replays of the runs that it reports.
 
 use std::fs;
 use std::path::Path;
@@ -53,7 +53,7 @@ fn a_replay_runs_the_bug_or_the_variant_that_it_names() {
     let _alone = ONE_COPY.lock().unwrap_or_else(PoisonError::into_inner);
     let arguments = ["2a::vote_table", "--seed", "1"];
     let run = |command: &str, more: &[&str]| lab(&[&[command], &arguments[..], more].concat());
-    // Ids are case-insensitive.
+    // IDs are case-insensitive.
     let output = run("replay", &["--bug", "e01"]);
     let said = printed(&output);
     assert_eq!(code(&output), 1, "{said}{}", String::from_utf8_lossy(&output.stderr));
@@ -148,7 +148,7 @@ fn a_quick_run_falls_back_to_the_stage_and_resumes_only_unchanged_bugs() {
     assert_eq!(unchanged, format!("{recorded} (resumed)"));
 }
 
-/// Sets the modification time of every file under `to` to that of its original under `from`.
+/// Copies the modification time of every file under `from` to its counterpart under `to`.
 fn keep_times(from: &Path, to: &Path) {
     for file in labgrading::files_under(to).expect("the copy can be read") {
         let original = from.join(file.strip_prefix(to).expect("it is in the copy"));

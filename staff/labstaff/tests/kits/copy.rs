@@ -21,7 +21,7 @@ impl KitCopy {
     }
 }
 
-/// Waits until no other test uses the copy, and makes it equal to the kit.
+/// Waits until no other test is using the copy, then resets it to match the kit.
 pub(crate) fn copy_of_the_kit() -> KitCopy {
     static LOCK: Mutex<()> = Mutex::new(());
     let lock = LOCK.lock().unwrap_or_else(PoisonError::into_inner);
@@ -30,7 +30,7 @@ pub(crate) fn copy_of_the_kit() -> KitCopy {
     KitCopy { path, _lock: lock }
 }
 
-/// Makes the folder `to` equal to `from`, without build results and history.
+/// Mirrors `from` into `to`, excluding build artefacts and history.
 fn mirror(from: &Path, to: &Path) {
     let entries =
         |folder| fs::read_dir(folder).expect("it can be read").map(|entry| entry.expect("it can be read"));

@@ -1,4 +1,4 @@
-//! `cargo lab grade`, on a class.
+//! Tests of `cargo lab grade` on a class's submissions.
 
 use std::fs;
 use std::path::Path;

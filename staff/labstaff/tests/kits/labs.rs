@@ -18,7 +18,7 @@ fn cargo_lab(kit: &Path, arguments: &[&str]) -> (i32, String, String) {
     (code(&output), text(&output.stdout), text(&output.stderr))
 }
 
-/// The catalogue with these entries at its end.
+/// The catalogue with the given entries appended.
 fn catalogue(entries: &str) -> String {
     read(&workspace().join("tests/catalog.toml")) + entries
 }
@@ -47,8 +47,8 @@ fn a_lab_and_a_stage_are_added_by_their_files_and_their_entries() {
     assert_eq!(exit, 1);
     assert!(said.contains("labtoy/src/toy.rs:4: 9A: keep the mark on the disk"), "{said}");
 
-    // The core harness's fault storm exposes a server that does not persist its state, and is shrunk to the relevant
-    // faults.
+    // The core harness's fault storm exposes a server that does not persist its state. The storm is then shrunk to
+    // the relevant faults.
     let reference = read(&toy.join("staff/solutions/toy/mod.rs"));
     let volatile: String =
         reference.split_inclusive('\n').filter(|line| !line.contains("save(value)")).collect();

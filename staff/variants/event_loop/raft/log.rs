@@ -36,7 +36,7 @@ impl PersistentState {
         self.log[prev - self.base()..].iter().take(limit).cloned().collect()
     }
 
-    /// The conflict hint for a leader with `prev_term` at `prev`, or `None` if the logs match there.
+    /// The conflict hint for a leader whose entry at `prev` has term `prev_term`; `None` if the logs match there.
     pub(super) fn conflict(&self, prev: Index, prev_term: Term) -> Option<ConflictHint> {
         match self.term_at(prev) {
             // Entries in a snapshot are committed, so they match the leader's.
@@ -49,8 +49,8 @@ impl PersistentState {
         }
     }
 
-    /// The next index after a follower rejects the entries after `prev`. Skips the whole conflicting term, if it is
-    /// known.
+    /// The new next index after a follower rejects the entries following `prev`. Skips the entire conflicting term if
+    /// that term is known.
     pub(super) fn back_up(&self, prev: Index, hint: Option<ConflictHint>) -> Index {
         match hint {
             Some(ConflictHint { term: None, index }) => index,
@@ -62,7 +62,7 @@ impl PersistentState {
         }
     }
 
-    /// Stores the entries after `prev`, up to which the logs match. Returns whether the log changed.
+    /// Stores the entries after `prev`. The logs must match up to `prev`. Returns whether the log changed.
     pub(super) fn store(&mut self, prev: Index, entries: Vec<Entry>) -> bool {
         let mut changed = false;
         for (index, entry) in (prev + 1..).zip(entries) {

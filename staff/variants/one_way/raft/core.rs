@@ -20,7 +20,7 @@ const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(350)..Duration::
 /// The maximum number of items per message.
 const MESSAGE_LIMIT: usize = 64;
 
-/// The messages between servers. Each carries its sender's term.
+/// The messages that servers exchange. Each carries its sender's term.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Message {
     term: Term,
@@ -39,7 +39,7 @@ enum What {
         commit: Place,
     },
     Install(Snapshot),
-    /// The logs match up to here.
+    /// The logs match up to this position.
     Agreed(Place),
     /// The follower's log differs at the requested position, and may match up to `hint`.
     Differs {
@@ -90,7 +90,7 @@ enum Role {
 #[derive(Clone)]
 struct Progress {
     agreed: Place,
-    /// Items up to here have been sent and are assumed to be in flight.
+    /// Items up to this position have been sent and are assumed to be in flight.
     next: Place,
 }
 
@@ -155,7 +155,7 @@ impl Core {
         self.due = now + rng::duration(ELECTION_TIMEOUT);
         let last = self.log.last();
         self.others().for_each(|voter| self.promise(voter, What::Stand(last)));
-        // The server sends its vote to itself, so that it counts once it is saved, like any other vote.
+        // The server sends its vote to itself so that, like any other vote, it counts only once it is saved.
         self.promise(self.me, What::Vote);
     }
 
@@ -167,7 +167,7 @@ impl Core {
         self.is_unsaved || !self.promises.is_empty()
     }
 
-    /// What to save next; `None` when there is nothing.
+    /// The next state to save; `None` if there is nothing to do.
     pub(super) fn take_unsaved(&mut self) -> Option<Work> {
         if !self.has_unsaved() {
             return None;
@@ -329,7 +329,7 @@ impl Core {
         }
     }
 
-    /// Sends a follower its unsent items, even if there are none, or the snapshot if they have been compacted.
+    /// Sends a follower its unsent items (possibly none), or the snapshot if they have been compacted.
     fn append(&mut self, follower: ServerId) {
         let Role::Leader(progress) = &mut self.role else { return };
         let Progress { next, .. } = &mut progress[follower];
@@ -360,7 +360,7 @@ impl Core {
     fn differs(&mut self, follower: ServerId, asked: Place, hint: Place) {
         let Role::Leader(progress) = &mut self.role else { return };
         let Progress { agreed, next } = &mut progress[follower];
-        // A stale rejection: the follower has since matched up to there, or been probed at an earlier position.
+        // Stale rejection: the follower has since matched up to that position, or been probed at an earlier one.
         if asked <= *agreed || asked >= *next {
             return;
         }

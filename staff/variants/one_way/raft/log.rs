@@ -1,6 +1,6 @@
 //! The log: commands and no-op entries, and the mapping between log positions and the service's indexes.
 //!
-//! Each item stores the number of commands up to it, which is the service's index. On disk, the first record stores
+//! Each item stores a running count of commands, which is the service's index. On disk, the first record stores
 //! the position at which the log starts, because the contract requires `last_included` to use the service's indexes.
 
 use labrpc::codec::{decode, encode};
@@ -17,14 +17,14 @@ pub(super) type Position = (Place, Term);
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Item {
     pub(super) term: Term,
-    /// The number of commands up to here.
+    /// The number of commands up to and including this item.
     pub(super) index: Index,
     pub(super) command: Option<Command>,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Log {
-    /// The last position in the snapshot, its term, and the service's index there.
+    /// The snapshot's last position, its term, and the corresponding service index.
     pub(super) base: Position,
     pub(super) base_index: Index,
     pub(super) items: Vec<Item>,

@@ -15,7 +15,7 @@ use crate::{ApplyMsg, Bytes, Command, Entry, EntryId, Index, NotLeader, Persiste
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(90);
 const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(300)..Duration::from_millis(600);
 
-/// A server does not vote against a leader that it heard from this recently.
+/// A server does not vote for another candidate within this interval of hearing from a leader.
 const LOYALTY: Duration = Duration::from_millis(250);
 
 /// The minimum delay before a snapshot is resent.
@@ -33,7 +33,7 @@ pub(super) struct Core {
     is_unsaved: bool,
     is_snapshot_unsaved: bool,
     role: Role,
-    /// The next heartbeat on a leader; otherwise the next election attempt.
+    /// When the next heartbeat (on a leader) or the next election attempt (on any other server) is due.
     due: Instant,
     heard_of_leader: Option<Instant>,
     commit: Index,
@@ -43,7 +43,7 @@ pub(super) struct Core {
 
 enum Role {
     Follower,
-    /// In the PreVote phase for the next term, with the servers that have granted it so far.
+    /// In the PreVote phase for the next term, with the servers that have granted a pre-vote so far.
     Asking(BTreeSet<ServerId>),
     Candidate(BTreeSet<ServerId>),
     Leader(Vec<Progress>),
@@ -333,7 +333,7 @@ impl Core {
         }
         let next = *next;
         self.advance_commit();
-        // Continue immediately if the reply was new information; the next heartbeat resends anything lost.
+        // Continue immediately if the reply brought new information; the next heartbeat resends anything lost.
         if next != before && next <= last {
             self.feed(follower);
         }

@@ -10,7 +10,7 @@ use crate::{
 
 /// Incoming messages.
 impl State {
-    /// Adopts `term` if it is higher, and returns whether it was.
+    /// Adopts `term` if it is higher. Returns whether the term changed.
     pub(super) fn observe(&mut self, term: Term) -> bool {
         let is_higher = term > self.memory.current_term;
         if is_higher {
@@ -109,7 +109,7 @@ impl State {
         }
     }
 
-    /// Replaces the log up to `last` with a snapshot, or the whole log if it does not match the snapshot.
+    /// Replaces the log up to `last` with a snapshot. Discards the whole log if it does not match the snapshot.
     pub(super) fn adopt_snapshot(&mut self, last: EntryId, snapshot: Bytes) {
         let covered = match self.term_at(last.index) == Some(last.term) {
             true => last.index - self.memory.last_included.index,
@@ -122,7 +122,7 @@ impl State {
         self.version += 1;
     }
 
-    /// What to deliver to the service next. Call this only when a committed entry is undelivered.
+    /// The next message to deliver to the service. Call this only if a committed entry has yet to be delivered.
     pub(super) fn next_delivery(&mut self) -> ApplyMsg {
         let EntryId { index: covered, term } = self.memory.last_included;
         if self.applied < covered {

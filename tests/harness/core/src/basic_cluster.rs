@@ -1,4 +1,4 @@
-//! A cluster of servers that are just request handlers. It gives a small lab a randomized workload and a fault storm.
+//! A cluster whose servers are just request handlers. It provides randomized workloads and storms for small labs.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -86,7 +86,7 @@ impl SystemUnderTest for BasicCluster {
 
     fn boot(&mut self, server: ServerId) {
         let (node, serve) = (self.control.node(server), self.serve);
-        // A storm may crash a server while it starts.
+        // A storm may crash a server during startup.
         if self.control.world().start(node, ANSWER_WITHIN, move || serve(node)).is_err()
             && self.control.is_up(server)
         {

@@ -1,4 +1,4 @@
-//! The context of one run: how a test body asserts, records metrics, and ends the run with a violation.
+//! The context of one run, which a test body uses to make assertions, record metrics and report a violation.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -73,7 +73,7 @@ impl Context {
         self.nodes
     }
 
-    /// How much of Raft the test's stage may check.
+    /// How much of Raft a test at this stage may check.
     #[inline]
     pub fn scope(&self) -> Scope {
         self.scope
@@ -158,7 +158,7 @@ impl Context {
         self.add_metrics([(name, value)]);
     }
 
-    /// Records metrics of the run as a whole, which have no event in the trace.
+    /// Records metrics that describe the whole run and have no corresponding event in the trace.
     pub fn add_metrics<'a>(&self, metrics: impl IntoIterator<Item = (&'a str, f64)>) {
         let mut all = self.outputs.metrics.lock();
         for (name, value) in metrics {

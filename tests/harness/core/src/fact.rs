@@ -1,4 +1,4 @@
-//! What the harness records in a trace besides messages. A lab can record its own types too: see [`crate::Decoder`].
+//! Facts that the harness records in a trace besides messages. Labs can add their own types: see [`crate::Decoder`].
 
 use std::fmt::{self, Debug, Formatter};
 

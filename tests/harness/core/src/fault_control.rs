@@ -63,8 +63,8 @@ struct ServerFaults {
 
 impl FaultControl {
     /// Adds the servers' nodes to the simulation. `observers` must receive their events. `on_change` is called
-    /// whenever a fault begins or ends; its argument is true while any fault is active that cannot be queried from
-    /// `World`.
+    /// whenever a fault begins or ends; its argument is true as long as a fault that cannot be queried from `World`
+    /// is active.
     pub fn new(
         context: &Context,
         protocol: Protocol,
@@ -85,13 +85,13 @@ impl FaultControl {
         }
     }
 
-    /// The start of the current fault-free period, in which a correct cluster makes progress; `None` if there is
-    /// none.
+    /// The start of the current fault-free period, during which a correct cluster makes progress; `None` if no such
+    /// period is under way.
     pub fn fault_free_since(&mut self) -> Option<Duration> {
         self.fault_free.update()
     }
 
-    /// Ends the current fault-free period, because a fault has begun or ended. The methods of this type call it
+    /// Ends the current fault-free period because a fault has begun or ended. This type's other methods call it
     /// automatically.
     pub fn note_change(&mut self) {
         self.record_links();
@@ -175,7 +175,7 @@ impl FaultControl {
         (0..self.len()).filter(is_connected).collect()
     }
 
-    /// Partitions the cluster into groups whose servers can reach only each other. A server in no group is isolated.
+    /// Partitions the cluster so that servers can communicate only within their group. Unlisted servers are isolated.
     pub fn partition(&mut self, groups: &[&[ServerId]]) {
         for from in 0..self.len() {
             for to in 0..self.len() {
@@ -274,7 +274,7 @@ impl FaultControl {
         self.lose_requests(others.map(|server| Links::From(self.node(server))).collect())
     }
 
-    /// Removes a rule. The messages that it holds stay held.
+    /// Removes a rule. Any messages that it has held are not released.
     pub fn remove_rule(&mut self, rule: LinkRuleId) {
         self.world().remove_rule(rule);
         self.lossy_rules.retain(|&lossy| lossy != rule);
@@ -321,7 +321,7 @@ impl FaultControl {
         self.world().is_up(self.node(server))
     }
 
-    /// Schedules a crash for when the server reaches `moment` for the `nth` time from now, counted from 1.
+    /// Schedules a crash for the `nth` time (counting from 1) that the server next reaches `moment`.
     pub fn crash_at(&mut self, server: ServerId, moment: Moment, nth: u32, in_flight: InFlight) {
         self.world().crash_at(self.node(server), moment, nth, in_flight);
         self.note_change();
@@ -346,7 +346,7 @@ impl FaultControl {
         self.note_change();
     }
 
-    /// Delays each wake-up of a server's threads by a random duration from `lateness`. An empty range turns this off.
+    /// Delays each wake-up of a server's threads by a random duration in `lateness`. An empty range disables this.
     pub fn slow(&mut self, server: ServerId, lateness: Range<Duration>) {
         self.servers[server].is_slow = !lateness.is_empty();
         self.world().slow(self.node(server), lateness);
@@ -359,7 +359,7 @@ impl FaultControl {
         self.world().set_clock_rate(self.node(server), EXACT.saturating_add_signed(parts_per_million).max(1));
     }
 
-    /// Makes each of a server's saves take a random duration from `delay`. An empty range turns this off.
+    /// Makes each of a server's saves take a random duration in `delay`. An empty range disables this.
     pub fn slow_disk(&mut self, server: ServerId, delay: Range<Duration>) {
         self.servers[server].has_slow_disk = !delay.is_empty();
         self.world().set_disk_delay(self.node(server), delay);

@@ -1,4 +1,4 @@
-//! Defines fault-free periods. Liveness and costs are checked only within one.
+//! Defines fault-free periods. Liveness and costs are checked only during such periods.
 //!
 //! A period begins once no fault is active, and every call that was in flight when the last fault began or ended has
 //! returned. [`Strictness`] determines which faults count.
@@ -45,18 +45,18 @@ impl FaultFreePeriod {
         self.since
     }
 
-    /// Ends the period, because a fault has begun or ended.
+    /// Ends the period because a fault has begun or ended.
     pub fn interrupt(&mut self) {
         self.last_change = (self.world.now(), self.world.calls_made());
         self.since = None;
     }
 
-    /// Sets whether a fault is active that cannot be queried from `World`.
+    /// Sets whether a fault that cannot be queried from `World` is active.
     pub fn set_degraded(&mut self, is_degraded: bool) {
         self.is_degraded = is_degraded;
     }
 
-    /// Checks whether the period continues or begins now, and returns its start.
+    /// Checks whether the period is still in progress or a new one begins now, and returns its start time.
     pub fn update(&mut self) -> Option<Duration> {
         let (world, nodes) = (&self.world, self.nodes);
         let is_stalled = || nodes.all().any(|node| world.stalled_threads(node) > 0);
@@ -85,7 +85,7 @@ impl FaultFreePeriod {
     }
 }
 
-/// True if the network has a rule, or threads stall on one of these nodes.
+/// True if any network rule is active, or if threads are being stalled on one of these nodes.
 pub fn has_visible_fault(world: &World, mut nodes: impl Iterator<Item = NodeId>) -> bool {
     world.has_rules() || nodes.any(|node| world.has_stalls(node))
 }

@@ -1,7 +1,7 @@
 //! The part of the test harness that every lab shares. It depends on no lab, so editing a lab never rebuilds it.
 //!
-//! A test body runs in a [`Context`]. It starts calls as [`Task`]s, drives clients with a [`Workload`], and injects faults
-//! through a [`FaultControl`], either one by one or at random with the [`nemesis`]. A lab supplies its operations (a
+//! A test body runs in a [`Context`]. It starts calls as [`Task`]s, drives clients with a [`Workload`], and injects
+//! faults through a [`FaultControl`], singly or at random with the [`nemesis`]. A lab supplies its operations (a
 //! [`Generator`]), its servers (a [`SystemUnderTest`]) and its checks, which report a [`Violation`].
 //!
 //! The groups of modules below are layers: each uses only those before it.
@@ -28,7 +28,7 @@ mod fault_free;
 pub mod nemesis;
 mod system;
 
-// Servers that need no harness of their own.
+// Support for simple servers that need no harness of their own.
 mod basic_cluster;
 
 // Runs a test on its seeds, shrinks a failure, and writes the report.

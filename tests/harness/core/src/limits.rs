@@ -9,10 +9,10 @@ use std::time::Duration;
 /// about one election in a thousand takes longer.
 pub const LEADER_WITHIN: Duration = Duration::from_secs(5);
 
-/// The metric that [`LEADER_WITHIN`] limits: the longest wait for a leader in a run, in seconds.
+/// The metric limited by [`LEADER_WITHIN`]: the longest wait for a leader in a run, in seconds.
 pub const LEADER_WAIT: &str = "leader_wait_s";
 
-/// The metric that [`FIRST_HEARTBEAT_SHARE`] limits: the time from the deciding vote to the first
+/// The metric limited by [`FIRST_HEARTBEAT_SHARE`]: the time from the deciding vote to the first
 /// AppendEntries, as a fraction of the heartbeat interval.
 pub const FIRST_HEARTBEAT: &str = "first_heartbeat_share";
 
@@ -20,28 +20,28 @@ pub const FIRST_HEARTBEAT: &str = "first_heartbeat_share";
 /// immediately takes almost no time. Applies to the median over the seeds.
 pub const FIRST_HEARTBEAT_SHARE: f64 = 0.25;
 
-/// The metric that [`COMMIT_WITHIN`] limits: the time from `start` until the leader's service receives the command,
-/// in seconds; the maximum over a run.
+/// The metric limited by [`COMMIT_WITHIN`]: the longest time in a run from `start` until the leader's service
+/// receives the command, in seconds.
 pub const COMMIT_TIME: &str = "commit_s";
 
 /// A leader that replicates entries immediately and commits once a majority has replied takes two or three message
-/// delays, 3 to 6 ms. One that waits for a tick takes 50 ms or more. Applies to the median over the seeds.
+/// delays (3 to 6 ms). One that waits for a tick takes 50 ms or more. Applies to the median over the seeds.
 pub const COMMIT_WITHIN: Duration = Duration::from_millis(25);
 
-/// The metric that [`BACKUP_WITHIN`] limits: the time a follower with forty conflicting entries takes to catch up, in
+/// The metric limited by [`BACKUP_WITHIN`]: the time a follower with forty conflicting entries takes to catch up, in
 /// seconds.
 pub const BACKUP_TIME: &str = "backup_s";
 
-/// Backtracking one entry at a time takes forty round trips of 2.5 ms, once a heartbeat has reached the follower or
-/// the election it triggers has finished. A leader that waits for a heartbeat at each step takes four seconds.
-/// Applies to the median over the seeds.
+/// Backtracking one entry at a time takes forty round trips of 2.5 ms each, starting once a heartbeat has reached the
+/// follower or the election that the follower triggers has finished. A leader that waits for a heartbeat at each step
+/// takes four seconds. Applies to the median over the seeds.
 pub const BACKUP_WITHIN: Duration = Duration::from_millis(2_500);
 
-/// This many consecutive terms without a winner count as a failure. Even in a poor Raft, in which half of all rounds
-/// end in a split vote, this happens in only one election in 30 million.
+/// This many consecutive terms without a winner count as a failure. Even in a poor implementation, where half of all
+/// rounds end in a split vote, this happens in only one election in 30 million.
 pub const FAILED_ELECTIONS_MAX: usize = 25;
 
-/// A cluster is dead if no server starts an election or acts as a leader for this long.
+/// A cluster is considered dead if no server starts an election or acts as leader for this long.
 pub const SILENCE_MAX: Duration = Duration::from_secs(10);
 
 /// A cluster that has no leader for this long is assumed to be unable to elect one. The limit allows for twenty-five
@@ -51,7 +51,7 @@ pub const LEADER_AT_LAST: Duration = Duration::from_secs(60);
 /// Late messages from earlier elections may disturb servers for this long after they all agree on a leader.
 pub const QUIET_AFTER: Duration = Duration::from_secs(1);
 
-/// A reachable deposed leader starts following the new leader within this time, which is thirty heartbeats at the
+/// A reachable deposed leader must start following the new leader within this time, which is thirty heartbeats at the
 /// slowest rate in use.
 pub const DEPOSED_WITHIN: Duration = Duration::from_secs(5);
 
@@ -68,48 +68,48 @@ pub const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// maximum duration of a call to an unreachable server, plus a margin.
 pub const CALLS_RETURN_WITHIN: Duration = Duration::from_secs(8);
 
-/// A command that a leader accepts is applied on all servers within this time, plus [`PER_ENTRY_OF_CONFLICT`] for
+/// Once a leader accepts a command, all servers must apply it within this time, plus [`PER_ENTRY_OF_CONFLICT`] for
 /// each entry in which the logs may differ. This is one heartbeat interval at the slowest rate in use, plus a margin.
 pub const AGREED_WITHIN: Duration = Duration::from_secs(2);
 
 /// Four round trips on a fault-free network, where a message takes up to 2 ms, plus processing time.
 pub const PER_ENTRY_OF_CONFLICT: Duration = Duration::from_millis(40);
 
-/// A cluster agrees on a command within this time, however often its leader changes. The limit allows for far more
-/// elections than [`FAILED_ELECTIONS_MAX`].
+/// A cluster must agree on a command within this time, however often its leader changes. The limit allows for far
+/// more elections than [`FAILED_ELECTIONS_MAX`].
 pub const AGREED_AT_LAST: Duration = Duration::from_secs(120);
 
-/// A client's operation returns within this time on a fault-free network. The limit allows for the longest permitted
-/// election, a hundred 0.1 s calls to unresponsive servers, and 20 s for a server or client that waits before
-/// retrying.
+/// A client's operation must return within this time on a fault-free network. The limit allows for the longest
+/// permitted election, a hundred 0.1 s calls to unresponsive servers, and 20 s for a server or client that waits
+/// before retrying.
 pub const OPERATION_WITHIN: Duration = Duration::from_secs(90);
 
-/// An isolated leader replies to its client within this time. The limit allows for a handler that times out after a
-/// few hundred milliseconds, and for a client that backs off for a few seconds before it finds the new leader.
+/// An isolated leader must reply to its client within this time. The limit allows for a handler that times out after
+/// a few hundred milliseconds, and for a client that backs off for a few seconds before it finds the new leader.
 pub const LET_GO_WITHIN: Duration = Duration::from_secs(30);
 
-/// The metric that [`BURST_WITHIN`] limits: the time until all servers have applied a burst of 150 commands, in
+/// The metric limited by [`BURST_WITHIN`]: the time until all servers have applied a burst of 150 commands, in
 /// seconds.
 pub const BURST_TIME: &str = "burst_s";
 
 /// Three heartbeat intervals. Applies to the median over the seeds.
 pub const BURST_WITHIN: Duration = Duration::from_millis(300);
 
-/// The metric that [`OPERATION_TIME_MAX`] limits: the mean latency of an operation with a single client, in seconds.
+/// The metric limited by [`OPERATION_TIME_MAX`]: the mean latency of an operation with a single client, in seconds.
 pub const OPERATION_TIME: &str = "operation_s";
 
 /// A third of a heartbeat interval, as in the classic test. A service that completes one operation per
 /// heartbeat takes three times as long. Applies to the median over the seeds.
 pub const OPERATION_TIME_MAX: Duration = Duration::from_millis(33);
 
-/// The metric that [`READ_WITHIN`] limits: the time that `read_index` takes on a leader between two heartbeats, in seconds.
+/// The metric limited by [`READ_WITHIN`]: a leader's `read_index` latency between two heartbeats, in seconds.
 pub const READ_TIME: &str = "read_s";
 
 /// A leader that confirms its leadership immediately receives the replies within about 3 ms. One that waits for the
 /// next heartbeat takes 50 ms on average. Applies to the median over the seeds.
 pub const READ_WITHIN: Duration = Duration::from_millis(20);
 
-/// The metric that [`READ_CALLS_MAX`] limits: the number of AppendEntries that a leader with two followers sends for
+/// The metric limited by [`READ_CALLS_MAX`]: the number of AppendEntries that a leader with two followers sends for
 /// 100 concurrent reads.
 pub const READ_CALLS: &str = "read_calls";
 
@@ -117,8 +117,8 @@ pub const READ_CALLS: &str = "read_calls";
 /// needs about 12. One that confirms each read separately needs 200. Applies to the median over the seeds.
 pub const READ_CALLS_MAX: f64 = 40.0;
 
-/// Once a leader commits an entry of its own term, all servers it can reach apply the entry within this time, even if
-/// no more commands arrive. This is tens of heartbeats at the slowest rate in use.
+/// Once a leader commits an entry of its own term, all servers it can reach must apply the entry within this time,
+/// even if no more commands arrive. This is tens of heartbeats at the slowest rate in use.
 pub const APPLIED_WITHIN: Duration = Duration::from_secs(10);
 
 /// The interval at which the harness polls for a command to be applied.
@@ -127,13 +127,13 @@ pub const AGREED_POLL: Duration = Duration::from_millis(10);
 /// The interval at which a script polls the server.
 pub const SCRIPT_POLL: Duration = Duration::from_millis(1);
 
-// The costs that `raft/src/checks/costs` checks in every run. The figures quoted for each limit are the highest
+// Cost limits that `raft/src/checks/costs` enforces in every run. The figures quoted for each limit are the highest
 // measured for any correct design, including servers that do everything twice, and some that save and spawn a thread
 // for every message. `cargo lab test --json` lists the metrics of each run.
 
 /// The maximum number of heartbeats from one server to another within [`BURST_SPAN`], excluding those prompted by a
 /// command, a rejection or a lost message. Correct designs send up to 4, or 7 if they send each heartbeat twice,
-/// every 50 ms. One that makes up for missed heartbeats sends ten for each second of a pause.
+/// every 50 ms. A leader that makes up for missed heartbeats sends ten for each second that it was paused.
 pub const BURST_MAX: u64 = 10;
 
 /// The usual heartbeat interval.
@@ -181,26 +181,26 @@ pub const REFUSALS_MAX: u64 = 9;
 /// median over the seeds.
 pub const WRITE_TIME: &str = "write_s";
 
-/// The metric that [`WRITE_SPREAD_MAX`] limits: the mean latency of these writes, as a multiple of their 25th
+/// The metric limited by [`WRITE_SPREAD_MAX`]: the mean latency of these writes, as a multiple of their 25th
 /// percentile.
 pub const WRITE_SPREAD: &str = "write_spread";
 
-/// If writes do not delay each other, the ratio is 1.1 to 1.2, however slow the design and however many clients there
-/// are; the highest seen in a single run was 1.8. A server that wakes the wrong handler reaches 3 with five clients.
-/// Applies to the median over the seeds.
+/// If writes do not delay each other, the ratio is 1.1 to 1.2, regardless of the design's speed or the number of
+/// clients; the highest seen in a single run was 1.8. A server that wakes the wrong handler reaches 3 with five
+/// clients. Applies to the median over the seeds.
 pub const WRITE_SPREAD_MAX: f64 = 2.5;
 
 /// [`WRITE_TIME`] and [`WRITE_SPREAD`] are measured only in runs with at least this many such writes.
 pub const TIMED_WRITES_MIN: usize = 30;
 
-/// In lab 4, a call by a client or controller returns within this time if the groups it needs are available. The
-/// limit allows for several elections in each group.
+/// In lab 4, a call by a client or controller must return within this time if the groups it needs are available.
+/// The limit allows for several elections in each group.
 pub const SHARD_CALL_WITHIN: Duration = Duration::from_secs(30);
 
 /// Like [`SHARD_CALL_WITHIN`], while the network drops messages or threads stall.
 pub const HINDERED_CALL_WITHIN: Duration = Duration::from_secs(120);
 
-/// The metric that [`MOVE_PAUSE_MAX`] limits: the longest operation while four shards migrate without faults.
+/// The metric limited by [`MOVE_PAUSE_MAX`]: the longest operation while four shards migrate without faults.
 pub const MOVE_PAUSE: &str = "move_pause_s";
 
 /// The limit on the median. It allows for all twelve migration steps, and a client that backs off for 200 ms.

@@ -11,7 +11,7 @@ pub fn node_of(server: ServerId) -> NodeId {
     NodeId(server as u32 + 1)
 }
 
-/// The server that runs on a node other than the tester's.
+/// The server that runs on the given node, which must not be the tester's.
 #[inline]
 pub fn server_of(node: NodeId) -> ServerId {
     node.0 as ServerId - 1
@@ -63,7 +63,7 @@ impl Nodes {
         (self.offset..self.offset + self.servers).map(node_of)
     }
 
-    /// The peers through which the servers are called.
+    /// The peer handles used to call the servers.
     pub fn peers(self) -> Vec<Peer> {
         self.all().map(Peer::simulated).collect()
     }
@@ -74,14 +74,14 @@ impl Nodes {
         (node.0 as usize).checked_sub(self.offset + 1).filter(|server| *server < self.servers)
     }
 
-    /// Rewrites the server names in a text for this cluster. Checks and storms assume a single cluster, and use `S0`,
-    /// `S1` and so on.
+    /// Rewrites the server names in `text` to match this cluster. Checks and storms assume a single cluster and use
+    /// `S0`, `S1` and so on.
     pub fn renamed(self, text: &str) -> String {
         labtrace::renamed(text, self.letter)
     }
 }
 
-/// One incarnation of a server, from a start to the next crash.
+/// One incarnation of a server, from startup to the next crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Incarnation {
     /// The server.

@@ -14,7 +14,7 @@ use crate::fact::Fact;
 /// A trace that is being written. It outlives the run.
 pub type OpenTrace = Arc<Mutex<Writer>>;
 
-/// Decodes a lab's own types for the trace. Where a function returns `None`, the trace has only the `Debug` text.
+/// Decodes a lab's own types for the trace. If a function returns `None`, only the `Debug` text is recorded.
 #[derive(Clone, Copy, Debug)]
 pub struct Decoder {
     /// Decodes a request between servers.

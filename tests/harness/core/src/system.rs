@@ -10,7 +10,7 @@ pub trait SystemUnderTest {
     /// The cluster's fault control.
     fn control(&mut self) -> &mut FaultControl;
 
-    /// Starts a server that is down, from its persisted state.
+    /// Starts a stopped server from its persisted state.
     fn boot(&mut self, server: ServerId);
 
     /// Drops any state that the harness still holds for a crashed server.

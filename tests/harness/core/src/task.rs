@@ -1,4 +1,4 @@
-//! A handle for a call that runs on a thread of some node while the test continues.
+//! A handle to a call that runs on one of a node's threads while the test continues.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -29,7 +29,7 @@ enum State<T> {
     Gone,
 }
 
-/// The half of a task that is owned by its thread, and dropped in a crash.
+/// The half of a task that its thread owns. It is dropped when the node crashes.
 struct Completion<T> {
     state: Rc<RefCell<State<T>>>,
     returned: Option<Sender<()>>,
@@ -100,7 +100,7 @@ impl<T, C> Task<T, C> {
         matches!(*self.state.borrow(), State::Running)
     }
 
-    /// True once the call has returned, until a wait takes its result.
+    /// True from when the call returns until a wait consumes its result.
     pub fn is_over(&self) -> bool {
         matches!(*self.state.borrow(), State::Returned(_))
     }
@@ -113,7 +113,7 @@ impl<T, C> Task<T, C> {
     ///
     /// # Panics
     ///
-    /// If the task comes from [`Task::spawn_polled`].
+    /// If the task was created by [`Task::spawn_polled`].
     pub fn wait_timeout(&self, limit: Duration) -> Result<T, RecvTimeoutError> {
         self.returned.as_ref().expect("a polled task cannot wake a test").recv_timeout(limit)?;
         match self.state.replace(State::Gone) {

@@ -1,4 +1,4 @@
-//! Interprets the descriptions of blocked threads that labrpc reports as text. Only this file parses them.
+//! Parses labrpc's textual descriptions of blocked threads. No other file parses them.
 
 use labrpc::{Place, Stuck};
 
@@ -13,13 +13,13 @@ pub const APPLY_CHANNEL: &str = "apply channel";
 /// The role of a thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Thread<'a> {
-    /// It runs the test itself.
+    /// Runs the test itself.
     Tester,
-    /// It handles a request of this kind.
+    /// Handles a request of this kind.
     Handler(&'a str),
-    /// It has this name.
+    /// Has this name.
     Named(&'a str),
-    /// It has no name.
+    /// Has no name.
     Unnamed,
 }
 
@@ -81,8 +81,8 @@ impl Awaits<'_> {
 /// The thread that is probably blocking all the others: a server thread that is waiting for space in a channel or for
 /// a reply.
 ///
-/// A thread spawned only to call a peer blocks no other thread. Such a thread is recognized either because there are
-/// others like it, or because its parent is also waiting, which gives the server more than one other waiting thread.
+/// A thread spawned only to call a peer blocks no other thread. It can be recognized in two ways: there are others
+/// like it, or its parent is also waiting, so that the server has more than one other waiting thread.
 pub fn blocked_event_loop(waiting: &[Stuck]) -> Option<&Stuck> {
     let is_alone =
         |stuck: &Stuck| waiting.iter().filter(|other| other.place.thread == stuck.place.thread).count() == 1;

@@ -18,7 +18,7 @@ pub struct Violation {
     pub expected: String,
     /// The observed behaviour. Its first line opens a report.
     pub seen: String,
-    /// The virtual time of the failure; zero means the time at which the run ends.
+    /// The virtual time of the failure; zero means the end of the run.
     pub at: Duration,
     /// Additional evidence for the report.
     pub details: Box<Details>,
@@ -41,7 +41,7 @@ pub struct Details {
     pub rival: Option<(ServerId, u64)>,
 }
 
-/// Events, as a report shows them.
+/// A sequence of events, formatted for a report.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Timeline {
     /// The subject of the events; `None` for the operations that the violation names.
@@ -53,7 +53,7 @@ pub struct Timeline {
 }
 
 impl Violation {
-    /// Creates a violation without a time. The time is set when the violation ends the run.
+    /// Creates a violation without a timestamp. The timestamp is set when the violation ends the run.
     #[cold]
     pub fn new(rule: Rule, expected: impl Display, seen: impl Display) -> Violation {
         Violation {
@@ -65,7 +65,7 @@ impl Violation {
         }
     }
 
-    /// Returns the violation with the source line to blame.
+    /// Attaches the source line to blame.
     pub fn at_line(self, line: Option<&str>) -> Violation {
         self.with(Details { line: line.map(str::to_owned), ..Details::default() })
     }
@@ -89,7 +89,7 @@ impl Violation {
         self.details.line.clone().unwrap_or_else(|| self.rule.to_string())
     }
 
-    /// The failure in one line.
+    /// A one-line summary of the failure.
     pub(crate) fn summary(&self) -> String {
         let first_line = || self.seen.lines().next().unwrap_or_default().to_owned();
         self.details.summary.clone().unwrap_or_else(first_line)
@@ -105,8 +105,8 @@ impl Violation {
     }
 }
 
-/// The source line that is blocking these threads: where a lock that one of them is waiting for was acquired. If none
-/// is waiting for a lock, the line at which the first one is blocked.
+/// The source line that is blocking these threads. If one of them is waiting for a lock, this is the line at which
+/// that lock was acquired; otherwise, it is the line at which the first thread is blocked.
 pub fn blocking_line(waiting: &[Stuck]) -> Option<&str> {
     let taken = waiting.iter().filter_map(|stuck| stuck.holder.as_ref()).map(|holder| holder.line.as_str());
     // The order of the threads depends on the run, so take the minimum line.

@@ -44,7 +44,7 @@ impl<T, C> Workload<T, C> {
         Driver { is_stopped: self.is_stopped.clone(), random }
     }
 
-    /// Lets each client finish its current operation, but start no new one.
+    /// Stops the workload. Each client finishes its current operation but does not start another.
     pub fn stop(&self) {
         self.is_stopped.set(true);
     }
@@ -86,16 +86,16 @@ pub struct Load {
     pub gets: f64,
     /// The fraction of writes that are puts; the rest are appends.
     pub puts: f64,
-    /// The mean pause of a client between two operations, in virtual time.
+    /// A client's mean pause between operations, in virtual time.
     pub rest: Duration,
 }
 
 /// An operation of a [`Load`]. The lab decides what it means, and which value it writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Operation {
-    /// What it does.
+    /// The kind of operation.
     pub kind: OperationKind,
-    /// The index of its key, from 0.
+    /// The zero-based index of its key.
     pub key: u64,
 }
 
@@ -123,8 +123,8 @@ impl Load {
         let clients = random.range(1..13);
         let share = |random: &mut Stream| random.range(1..10) as f64 / 10.0;
         let (gets, puts) = (share(random), share(random) / 2.0);
-        // A put overwrites the evidence of a corrupt value, so some runs have none. Those runs use more keys, to keep
-        // values short.
+        // A put overwrites the evidence of a corrupt value, so some runs have no puts. Those runs use more keys to
+        // keep values short.
         let (puts, keys, quickest) =
             if random.chance(0.5) { (0.0, 16, 12) } else { (puts, 1 << random.below(5), 3) };
         let interval = Duration::from_millis((3 << random.below(6)).max(quickest));

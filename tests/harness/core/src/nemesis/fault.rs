@@ -43,11 +43,11 @@ pub(super) enum Kind {
     SnapshotLimit(Target, Option<usize>),
 }
 
-/// An impairment that slows a server down. If several faults set the same impairment, the latest takes effect.
+/// An impairment that slows a server down. If several faults set the same impairment, the most recent one wins.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Impairment {
     Paused,
-    /// The server's threads wake up late, by up to this long.
+    /// The server's threads wake up late by at most this duration.
     Late(Duration),
     /// Each save takes up to this long.
     SlowDisk(Duration),

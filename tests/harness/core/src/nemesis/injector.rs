@@ -16,7 +16,7 @@ use crate::fault_control::FaultControl;
 use crate::nodes::{Nodes, ServerId};
 use crate::system::SystemUnderTest;
 
-/// The shortest stall of a thread.
+/// The minimum duration of a thread stall.
 const STALL_LEAST: Duration = Duration::from_micros(100);
 
 /// How to undo an active fault.
@@ -309,7 +309,7 @@ impl Impairment {
     }
 }
 
-/// The numbers below `count` that are not among `some`.
+/// The numbers below `count` that are not in `some`.
 fn others(some: &[usize], count: usize) -> Vec<usize> {
     (0..count).filter(|number| !some.contains(number)).collect()
 }

@@ -41,7 +41,7 @@ pub fn run(system: &mut dyn SystemUnderTest, storm: Storm) -> Vec<ServerId> {
         plan.faults.iter_mut().for_each(|fault| fault.kind.make_opaque(protocol));
     }
 
-    // The faults of the second cluster are numbered from 101, and so on.
+    // The second cluster's faults are numbered from 101, the third's from 201, and so on.
     let first = 100 * nodes.offset / nodes.servers + 1;
     let named = |text: String| nodes.renamed(&text) + &nodes.suffix();
     let selection = &context.outputs.faults;

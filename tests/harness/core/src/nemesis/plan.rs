@@ -1,8 +1,8 @@
 //! The plan for a fault storm: a list of faults generated from the seed.
 //!
-//! Runs that mix all kinds of fault evenly miss bugs that need many faults of one kind. So the seed first selects a
-//! subset of the fault categories, and then draws all faults from that subset (swarm testing). Half of the faults
-//! belong to one main category, which rotates with the seed, so that a short range of seeds covers every category.
+//! Runs that mix all kinds of fault evenly tend to miss bugs that need many faults of one kind. The seed therefore
+//! selects a subset of the categories, and all faults are drawn from it (swarm testing). Half of the faults belong
+//! to one main category, which rotates with the seed so that a short range of seeds covers every category.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -126,7 +126,7 @@ const CATEGORIES: [(Category, Mix); 22] = [
     (Category::NewLimit, Mix::Service),
 ];
 
-/// The possible fractions of categories that a run enables. Some runs enable only a few, others most of them.
+/// The possible fractions of categories that a run enables. Some runs enable only a few; others enable most.
 const SHARES: [f64; 4] = [0.1, 0.2, 0.4, 0.8];
 
 /// How long most faults last.
@@ -212,7 +212,7 @@ impl Category {
         (main, all)
     }
 
-    /// True if a cluster can make progress under such a fault, so that it is worth injecting others on top.
+    /// True if a cluster can make progress under such a fault, which makes it worth injecting others on top of it.
     fn can_stay(self) -> bool {
         use Category::{Duplicated, Late, LinkCut, Lossy, OneWayCut, SlowDisk, Stalls, TargetedStall};
         matches!(self, Duplicated | TargetedStall | Late | Lossy | LinkCut | SlowDisk | Stalls | OneWayCut)

@@ -10,8 +10,8 @@ use labrpc::{Event, Leg, NodeId, Observer, Stream, What, World};
 /// The fraction of targeted messages that trigger a stall.
 const SHARE: f64 = 0.5;
 
-/// After receiving a message, a thread stalls at one of its first `OPERATIONS` operations, such as locks. Few threads
-/// perform more operations than this.
+/// After receiving a message, a thread stalls at one of its first `OPERATIONS` operations, such as acquiring a lock.
+/// Few threads perform more operations than this.
 const OPERATIONS: u64 = 8;
 
 /// Stalls the threads that faults target.
@@ -28,7 +28,7 @@ pub struct StallTarget {
     pub node: NodeId,
     /// The kind of message.
     pub kind: &'static str,
-    /// Whether it is the request or the reply.
+    /// Whether the message is a request or a reply.
     pub leg: Leg,
     /// How long a thread stalls.
     pub span: Duration,

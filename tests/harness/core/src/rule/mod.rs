@@ -1,4 +1,4 @@
-//! The rules that reports name, in one table.
+//! A single table of all the rules that reports cite.
 //!
 //! A check or a checkpoint refers to a violated rule by its constant here, so a rule is worded the same wherever it
 //! is checked, and failures can be grouped by the rule they violate. A lab outside the kit defines its own rules with

@@ -206,7 +206,7 @@ pub const COMMITTED_SOON: Rule = performance(
     "Raft 5.3; median over all seeds",
 );
 
-// Applying.
+// Applying entries.
 pub const APPLIED_IN_ORDER: Rule =
     safety("a service receives every committed command exactly once, in log order", "Raft 5.3");
 pub const STATE_MACHINE_SAFETY: Rule =

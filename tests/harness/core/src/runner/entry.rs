@@ -27,14 +27,14 @@ const VERDICT_ONLY: &str = "LAB_VERDICT_ONLY";
 /// The seeds that plain `cargo test` runs.
 const DEFAULT_SEEDS: SeedRange = SeedRange { first: 1, last: 3 };
 
-/// A test as it was built, ready to run.
+/// A compiled test, ready to run.
 #[derive(Clone)]
 pub struct Entry {
     /// The test, from the catalogue.
     pub test: Test,
     /// Its body and setup.
     pub scenario: Scenario,
-    /// The hashes of the students' files under test, at the time this binary was built.
+    /// The hashes of the student files under test, as of when this binary was built.
     pub source: String,
     /// Appended to replay commands under `cargo test`.
     pub replay_suffix: &'static str,
@@ -66,7 +66,7 @@ impl Entry {
     }
 }
 
-/// Runs a scenario twice on seed 1, and returns the report if the two runs differ. For tests of the harness.
+/// Runs a scenario twice with seed 1, and returns the report if the runs differ. Used to test the harness itself.
 ///
 /// # Panics
 ///

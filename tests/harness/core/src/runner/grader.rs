@@ -1,4 +1,4 @@
-//! Grades a test on its seeds: finds a failing run, explains it, and keeps the report short.
+//! Grades a test across its seeds: finds a failing run and explains it in a short report.
 
 use std::collections::BTreeMap;
 use std::iter;
@@ -19,11 +19,11 @@ use crate::violation::Violation;
 /// pass.
 const REPEAT_EVERY: u64 = 100;
 
-/// Only on Linux does the seed determine the iteration order of std's hash tables. Elsewhere, a correct server that
-/// serializes one diverges when a run is repeated, so divergence is not a failure.
+/// The seed determines the iteration order of std's hash tables only on Linux. Elsewhere, a correct server that
+/// serializes such a table diverges when a run is repeated, so divergence is not treated as a failure.
 const IS_HASH_ORDER_FIXED: bool = cfg!(target_os = "linux");
 
-/// How often a run is repeated in search of a divergence or a failure.
+/// How many times a run is repeated in search of a divergence or a failure.
 const TRIES: usize = 5;
 
 /// The runs whose traces are reported.
@@ -93,7 +93,7 @@ impl Grader<'_> {
         }
     }
 
-    /// Repeats a failed seed, and reports the violation without the events that led to it.
+    /// Reruns a failed seed, and reports the violation without the events that led to it.
     fn verdict(self, first: &SeedRun, violation: &Violation) -> Judged {
         if IS_HASH_ORDER_FIXED && run_seed(self.run, first.seed).trace_hash != first.trace_hash {
             return self.not_repeatable(first.seed);
@@ -128,8 +128,8 @@ impl Grader<'_> {
         }
     }
 
-    /// Reports a failure whose seed produced a different run when it was repeated as `again`. The events come from
-    /// a recorded run that also fails; if none does, the report has only the original violation.
+    /// Reports a failure that did not replay identically; `again` is the rerun. The events come from a recorded run
+    /// that also fails. If there is no such run, the report contains only the original violation.
     fn unreplayable(self, first: &SeedRun, violation: &Violation, again: SeedRun) -> Judged {
         const NOTE: &str = "  note      this seed produces a different run each time, so a replay may pass.
             Replace `HashMap` and `HashSet` with `BTreeMap` and `BTreeSet`, and
@@ -166,7 +166,7 @@ impl Grader<'_> {
         if again.trace_hash == first.trace_hash { Judged::passed() } else { self.not_repeatable(first.seed) }
     }
 
-    /// The failure of a run that depends on more than its seed. The report shows the first event that differs.
+    /// Reports a run that depends on something other than its seed. The report shows the first event that differs.
     fn not_repeatable(self, seed: u64) -> Judged {
         let first = record_seed(self.run, seed);
         let rows =

@@ -30,7 +30,7 @@ pub(super) fn is_kit_code(line: &str) -> bool {
     KIT_CODE.iter().any(|folder| line.starts_with(folder))
 }
 
-/// The last panic outside a simulation: its line and its message.
+/// The source line and message of the last panic outside a simulation.
 static LAST: Mutex<Option<String>> = Mutex::new(None);
 
 /// Installs a hook that records the location of each panic in the kit's own code.
@@ -49,12 +49,12 @@ pub(super) fn install_hook() {
     });
 }
 
-/// Runs kit code. If it panics, returns the line and the message.
+/// Runs kit code. If it panics, returns the source line and message.
 pub(super) fn caught<R>(work: impl FnOnce() -> R) -> Result<R, String> {
     panic::catch_unwind(AssertUnwindSafe(work)).map_err(|_| last())
 }
 
-/// The line and the message of the last panic.
+/// The source line and message of the last panic.
 pub(super) fn last() -> String {
     LAST.lock().clone().unwrap_or_else(|| "an unknown line".into())
 }

@@ -15,7 +15,7 @@ use crate::limits::{
 use crate::rule::{self, Rule};
 use crate::violation::Violation;
 
-/// A limit on the median over the seeds, because a single seed can exceed it by chance.
+/// A limit that applies to the median over the seeds, because a single seed could exceed it by chance.
 struct MedianLimit {
     measure: &'static str,
     at_most: f64,

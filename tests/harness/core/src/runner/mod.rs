@@ -1,4 +1,4 @@
-//! Runs a graded test: one run for each seed, then shrinking and a report if one fails.
+//! Runs a graded test once per seed. If a run fails, shrinks the failure and writes a report.
 
 mod entry;
 mod example;

@@ -1,5 +1,5 @@
-//! Finds the closest passing run: one that is identical until shortly before the failure, and then makes different
-//! random choices. The difference often reveals the bug.
+//! Finds the closest passing run: one that matches the failing run until shortly before the failure, and then makes
+//! different random choices. The difference often reveals the bug.
 //!
 //! The seed stays the same, because with a different seed the runs would diverge at the first event.
 
@@ -29,7 +29,7 @@ const BEFORE: [Duration; 9] = [
 /// The number of continuations tried from each point.
 const WAYS: u64 = 2;
 
-/// No new run starts once the runs have taken this many steps in total.
+/// No further runs are started once the total number of steps reaches this limit.
 const STEPS_MAX: u64 = 6_000_000;
 
 /// A passing run, and its first difference from the failing one.

@@ -22,10 +22,10 @@ const HARNESS: &str = "tests/harness";
 /// The width at which sentences wrap.
 const WIDTH: usize = 80;
 
-/// A longer list of faults follows the events, so that it does not push them off the screen.
+/// A list with more faults than this is printed after the events, so that it does not push them off the screen.
 const FEW_FAULTS: usize = 3;
 
-/// The size of most clusters, which a report does not mention.
+/// The usual cluster size, which reports do not mention.
 const USUAL_SERVERS: usize = 3;
 
 /// The longest time that a script takes to check the reply to one of its requests.
@@ -93,7 +93,7 @@ pub(super) fn report(
     text
 }
 
-/// What the trace proves about the real servers that the violation concerns.
+/// The anomalies that the trace shows on the real servers involved in the violation.
 fn anomalies(violation: &Violation, trace: &Trace, is_scripted: bool) -> Vec<String> {
     if matches!(violation.rule.class, Class::NotStarted | Class::NotJudged | Class::KitFault) {
         return Vec::new();
@@ -119,7 +119,7 @@ fn with_anomalies<'a>(violation: &'a Violation, anomalies: &'a [String]) -> Vec<
     lines
 }
 
-/// What was unusual about the run at time `at`, as clauses.
+/// Clauses that describe what was unusual about the run at time `at`.
 fn setup(trace: &Trace, at: Duration) -> Vec<String> {
     let size = |servers: usize| match servers {
         0 | USUAL_SERVERS => None,
@@ -148,7 +148,7 @@ pub(super) fn causal_history(violation: &Violation, trace: &Trace, is_scripted: 
     let group = group_concerned(violation, trace);
     let is_between_groups = has_groups(trace) && group.is_none();
     let node = failed_node(violation, trace);
-    // If a script waits before it checks, the last event need not be the one that broke the rule.
+    // If a script waits before checking, the last event is not necessarily the one that broke the rule.
     let last = trace.events.iter().rfind(|event| event.node > 0 && event.at <= violation.at);
     let has_waited = is_scripted && last.is_some_and(|event| violation.at - event.at > CHECKED_WITHIN);
     let moment = FailurePoint {
@@ -255,7 +255,7 @@ mod tests {
 
     use super::*;
 
-    /// The labels of the report for a run with this many servers and faults.
+    /// The section labels in the report for a run with this many servers and faults.
     fn labels(servers: usize, faults: usize) -> Vec<String> {
         let catalog = Catalog::load().unwrap();
         let violation = Violation::new(rule::LEADER_ELECTED, "a leader", "none");

@@ -1,4 +1,4 @@
-//! One run of a test, on one seed.
+//! A single run of a test with one seed.
 
 use std::collections::BTreeMap;
 use std::mem;
@@ -40,7 +40,7 @@ pub(super) struct SeedRun {
     pub(super) outcome: Result<BTreeMap<String, f64>, Violation>,
     /// The trace hash.
     pub(super) trace_hash: u64,
-    /// Virtual time at the end.
+    /// The virtual time at the end of the run.
     pub(super) virtual_time: Duration,
     /// The number of simulation steps.
     pub(super) steps: u64,
@@ -50,7 +50,7 @@ pub(super) struct SeedRun {
     pub(super) faults: Vec<(usize, String)>,
 }
 
-/// Runs a test on a seed.
+/// Runs a test with the given seed.
 pub(super) fn run_seed(run: RunSpec<'_>, seed: u64) -> SeedRun {
     run_with(run, Config { record: Recording::Off, ..Config::new(seed) })
 }
@@ -60,7 +60,7 @@ pub(super) fn record_seed(run: RunSpec<'_>, seed: u64) -> SeedRun {
     run_with(run, Config { record: Recording::Details, ..Config::new(seed) })
 }
 
-/// Like [`record_seed`], but makes different random choices from a given point on.
+/// Like [`record_seed`], but makes different random choices after a given point.
 pub(super) fn record_diverging(run: RunSpec<'_>, seed: u64, turn: Turn) -> SeedRun {
     run_with(run, Config { record: Recording::Details, turn: Some(turn), ..Config::new(seed) })
 }

@@ -15,7 +15,7 @@ pub struct Scenario {
     pub servers: Servers,
     /// The kind of test.
     pub style: Style,
-    /// How much of Raft its stage may check.
+    /// How much of Raft a test at this stage may check.
     pub scope: Scope,
     /// Decodes the lab's messages for the trace.
     pub decoder: &'static Decoder,
@@ -30,13 +30,13 @@ pub struct Scenario {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Style {
     /// One cluster of real servers. Only this style compares a failure with a passing run: a script leaves nothing to
-    /// chance, and two runs of several clusters first diverge in a cluster that is unrelated to the failure.
+    /// chance, and with several clusters, two runs first diverge in a cluster unrelated to the failure.
     Cluster,
     /// Several clusters.
     Groups,
     /// Real code among scripted peers. A `todo!` fails the run only if the script depends on the missing code.
     Script,
-    /// A script whose server runs the student's service, so that the harness does not see what is applied.
+    /// A script whose server runs the student's service, which means that the harness cannot see what is applied.
     ServiceScript,
 }
 

@@ -1,22 +1,22 @@
 //! Shrinks the plan of a storm to the faults needed to reproduce the failure.
 //!
 //! Each smaller plan costs a run. The budget is counted in runs and simulation steps, never in real time, so that a
-//! failure has the same report on every machine.
+//! failure produces the same report on every machine.
 
 /// The maximum cost of shrinking a plan.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Budget {
     /// The number of runs.
     pub(super) runs: usize,
-    /// The total number of steps after which no new run starts.
+    /// The total number of steps after which no further runs are started.
     pub(super) steps: u64,
 }
 
 impl Budget {
     /// The budget for one failure. The run limit is enough for most plans, and the step limit allows half a million
     /// steps per run, which is more than a storm takes. A cluster that never settles, such as one whose leader sends
-    /// continuously, hits its step limit in every run. That leaves only one or two attempts, which remove most
-    /// faults.
+    /// continuously, hits its step limit in every run. That leaves only one or two attempts, but those remove most of
+    /// the faults.
     pub(super) const OF_A_FAILURE: Budget = Budget { runs: 80, steps: 40_000_000 };
 }
 
@@ -29,8 +29,8 @@ pub(super) struct Attempt {
     pub(super) steps: u64,
 }
 
-/// Removes faults, first in large chunks and then one by one, as long as the run still fails in the same way and the
-/// budget lasts. Returns the remaining faults, which are not necessarily minimal.
+/// Removes faults, first in large chunks and then one by one, while the run still fails in the same way and the
+/// budget allows. Returns the remaining faults, which are not necessarily a minimal set.
 pub(super) fn shrink(
     faults: Vec<usize>,
     mut budget: Budget,

@@ -73,8 +73,8 @@ pub(super) fn violation_of(failure: &Failure) -> Violation {
     Violation { at: failure.at, ..violation }
 }
 
-/// Returns what the student must write for a `todo!` at `line`, and where. An optional function's default body is in
-/// the contract, and its `todo!` message names the student's file.
+/// Returns what the student must implement for a `todo!` at `line`, and where. An optional function's default body is
+/// in the contract, and its `todo!` message names the student's file.
 fn next_to_write<'a>(what: &'a str, line: &'a str) -> (&'a str, &'a str) {
     what.rsplit_once(", in ").filter(|_| line.contains("/src/lib.rs:")).unwrap_or((what, line))
 }

@@ -63,7 +63,7 @@ struct Steps<'a> {
     requested: &'a [Requested<'a>],
     servers: usize,
     steps: Vec<Step>,
-    /// The position, time and sequence number of each operation's last request to each server, until it has a step.
+    /// The position, time and sequence number of each operation's last request to each server, until added as a step.
     asked: BTreeMap<(OpId, ServerId), (usize, Duration, u64)>,
     /// The entries that contain each operation.
     entries: BTreeSet<(OpId, EntryId)>,
@@ -109,7 +109,7 @@ impl Steps<'_> {
                 return;
             }
             self.tell_request(one, server);
-            // Unless the operation was found in a log, its encoding is unknown, and nothing can be said.
+            // If the operation was not found in any log, its encoding is unknown, so no conclusion can be drawn.
             let is_logged = self.entries.iter().any(|(logged, _)| *logged == id);
             let is_early = is_logged && !self.informed.contains(&(id, server));
             let early = if is_early { " without having applied it" } else { "" };

@@ -21,7 +21,7 @@ pub struct Client(pub(super) usize);
 /// A slot for a student's client, which is created on its own node.
 pub(crate) type Slot = Arc<Mutex<Option<Arc<labkv::Client>>>>;
 
-/// Starts the student's client number `number` on a new node that is connected to all servers.
+/// Starts the student's client with the given `number` on a new node that is connected to all servers.
 ///
 /// # Errors
 ///

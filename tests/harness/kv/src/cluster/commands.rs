@@ -1,7 +1,7 @@
 //! Identifies the log commands that contain a write.
 //!
-//! Only the student's service can decode its commands, so the harness goes by the written value. Gets have none, and
-//! are never located in a log.
+//! Only the student's service can decode its commands, so the harness searches them for the written value. Gets have
+//! no such value and are therefore never located in a log.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

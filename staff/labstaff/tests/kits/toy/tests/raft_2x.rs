@@ -1,4 +1,4 @@
-//! A stage for the test that adds one to lab 2.
+//! A toy stage for the test that adds a new stage to lab 2.
 
 use harness::Graded;
 

@@ -1,4 +1,4 @@
-//! A lab for the test that adds one: each server keeps a durable high-water mark.
+//! A toy lab for the test that adds a new lab. Each server keeps a durable high-water mark.
 
 // release: omit begin
 #[cfg(not(feature = "solution"))]

@@ -1,4 +1,4 @@
-//! The reference for the students' file.
+//! The reference solution for the students' file.
 
 use labrpc::Handlers;
 use labrpc::sync::Mutex;
