@@ -1,4 +1,4 @@
-// What mdBook cannot do for a Chinese book: find Chinese words, and name its own buttons in Chinese.
+// Adds what mdBook lacks for a Chinese book: Chinese-language search and Chinese button labels.
 "use strict";
 
 (() => {
@@ -6,7 +6,7 @@
   const BEFORE = 30;
   const AFTER = 120;
 
-  // mdBook's index knows only words between spaces. A search with Chinese in it looks through the texts themselves.
+  // mdBook indexes only space-separated words, so a query that contains Chinese scans the full text instead.
   const load = elasticlunr.Index.load.bind(elasticlunr.Index);
   elasticlunr.Index.load = (data) => {
     const index = load(data);
@@ -16,7 +16,7 @@
     return index;
   };
 
-  // The sections that hold every word of the query. Those with the words in their title come first.
+  // Returns the sections that contain every word of the query, with title matches first.
   function find(sections, query) {
     const words = query.toLowerCase().split(/\s+/).filter(Boolean);
     const holdsAll = (text) => words.every((word) => text.toLowerCase().includes(word));
@@ -30,7 +30,7 @@
       .sort((one, other) => other.score - one.score);
   }
 
-  // The text around the first word that occurs. mdBook marks words that stand between spaces.
+  // Returns the text around the first matching word. mdBook highlights only space-separated words.
   function excerpt(body, words) {
     const places = words.map((word) => body.toLowerCase().indexOf(word)).filter((place) => place >= 0);
     const start = Math.max(0, Math.min(...places, body.length) - BEFORE);

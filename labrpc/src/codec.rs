@@ -66,7 +66,7 @@ pub(crate) fn encode_as<T: Serialize + ?Sized, B: for<'a> From<&'a [u8]> + From<
 pub(crate) fn encoded_size<T: Serialize + ?Sized>(value: &T) -> usize {
     let mut size = SizeWriter::default();
     let counted = bincode::serde::encode_into_writer(value, &mut size, bincode::config::standard());
-    // Any error surfaces later, when the value is encoded.
+    // Any error will surface later, when the value is encoded.
     counted.map_or(0, |()| size.bytes_written)
 }
 

@@ -15,11 +15,11 @@ pub struct Config {
     pub seed: u64,
     /// Fails the run once this much virtual time has passed.
     pub time_limit: Duration,
-    /// Fails the run after this many operations, such as locks and sends.
+    /// Fails the run after this many operations, such as lock acquisitions and sends.
     pub step_limit: u64,
     /// How much of the run is recorded. Recording does not change the run.
     pub record: Recording,
-    /// Time until a call to an unreachable server returns.
+    /// How long a call to an unreachable server takes to return.
     pub unreachable: Range<Duration>,
     /// Makes the run diverge from a given time onward.
     pub turn: Option<Turn>,
@@ -36,11 +36,11 @@ pub struct Config {
     ///
     /// [`Report::unwritten`]: crate::Report::unwritten
     pub allow_unwritten: bool,
-    /// Destroys threads spawned by a node's code without unwinding them, on a crash and at the end of the run. This
-    /// saves up to a fifth of the run time.
+    /// Destroys threads spawned by a node's code without unwinding them, both on a crash and at the end of the run.
+    /// This cuts the running time by up to 20%.
     ///
-    /// The destructors of such threads do not run, so everything they own leaks. This applies to the first
-    /// [`LEFT_BEHIND_MAX`] threads of a process. Later threads unwind when their run ends.
+    /// Destructors do not run on such threads, so everything they own is leaked. This applies only to the first
+    /// [`LEFT_BEHIND_MAX`] threads in a process; any further threads unwind when their run ends.
     ///
     /// Do not set this if a node can reach values that are pinned to another node's stacks, as in an
     /// intrusive list: the destructors that would unlink them do not run.
@@ -68,7 +68,7 @@ impl Config {
         }
     }
 
-    /// Returns true if threads are picked by priority, and false if they are picked at random.
+    /// Returns true if threads are scheduled by priority, or false if they are picked at random.
     pub(crate) fn is_by_priorities(&self) -> bool {
         match self.schedule {
             Schedule::BySeed => self.seed.is_multiple_of(PRIORITIES_ONE_SEED_IN),
@@ -101,11 +101,11 @@ pub enum Recording {
 /// A policy for choosing the thread that runs next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Schedule {
-    /// Every fourth seed uses [`Schedule::Priorities`], the others [`Schedule::Random`].
+    /// Every fourth seed uses [`Schedule::Priorities`]; the rest use [`Schedule::Random`].
     BySeed,
     /// The next thread is chosen at random.
     Random,
-    /// The thread with the highest priority runs. Priorities change at a few random moments.
+    /// The thread with the highest priority runs. Priorities change at a few random points in the run.
     Priorities,
 }
 
@@ -118,7 +118,7 @@ pub struct Stalls {
     /// such as a lock or a send, and also before a disk read, after a save, and after waking from a condition
     /// variable. An unlock counts as eight stall points.
     pub one_in: u32,
-    /// The duration of a stall, roughly log-uniform: in the range 1 to 16 ms, a stall lasts 1 to 2 ms as often as 8
-    /// to 16 ms.
+    /// The duration of a stall, roughly log-uniform: given a range of 1 to 16 ms, stalls of 1 to 2 ms are as likely
+    /// as stalls of 8 to 16 ms.
     pub span: Range<Duration>,
 }

@@ -20,13 +20,13 @@ pub const LONG_REORDERING_CHANCE: f64 = 2.0 / 3.0;
 /// Extra delay that long reordering adds to a message: 200 to 2,200 ms.
 pub const LONG_REORDERING_DELAY: Range<Duration> = Duration::from_millis(200)..Duration::from_millis(2_200);
 
-/// Time until a call to an unreachable server returns in lab 2: 0 to 7,000 ms.
+/// How long a call to an unreachable server takes to return in lab 2: 0 to 7,000 ms.
 pub const UNREACHABLE_LAB2: Range<Duration> = Duration::ZERO..Duration::from_millis(7_000);
 
-/// Time until a call to an unreachable server returns in lab 3: 0 to 100 ms.
+/// How long a call to an unreachable server takes to return in lab 3: 0 to 100 ms.
 pub const UNREACHABLE_LAB3: Range<Duration> = Duration::ZERO..Duration::from_millis(100);
 
-/// Virtual time that one operation takes, such as a lock or a send.
+/// Virtual time consumed by one operation, such as a lock acquisition or a send.
 ///
 /// Because every operation takes time, a loop that only polls eventually exceeds the time limit, and no two
 /// operations happen at the same instant.
@@ -44,15 +44,15 @@ pub const BUSY_PER_SPAWN: u64 = 50;
 /// busy-waiting.
 pub const POLL: Duration = Duration::from_micros(10);
 
-/// Mean number of operations between two preemptions of a thread; the actual number lies between 1 and twice
-/// the mean. The seed selects one of these values for each run, so that some runs switch threads at nearly every
-/// operation and others rarely switch.
+/// Mean number of operations between preemptions of a thread; the actual number lies between 1 and twice the mean.
+/// The seed selects one of these values for each run, so that some runs switch threads at nearly every operation
+/// while others rarely do.
 pub const PREEMPTION_MEANS: [u32; 3] = [4, 16, 64];
 
 /// The maximum number of threads alive at once. On Linux, a process has room for about 32,000 stacks.
 pub const THREADS_MAX: usize = 30_000;
 
-/// The maximum number of threads that crashes destroy without unwinding in one run; see
+/// The maximum number of crashed threads per run that are destroyed without unwinding; see
 /// [`Config::leaves_threads`](crate::Config::leaves_threads). Such threads may keep their stacks until the run ends.
 pub const SPARED_MAX: usize = 1_500;
 
@@ -60,7 +60,7 @@ pub const SPARED_MAX: usize = 1_500;
 /// [`Config::leaves_threads`](crate::Config::leaves_threads).
 pub const LEFT_BEHIND_MAX: usize = 100_000;
 
-/// Stack size of a simulated thread. Only the pages that are touched cost memory.
+/// Stack size of a simulated thread. Only pages that are actually touched consume memory.
 pub const STACK_BYTES: usize = 256 * 1024;
 
 /// A thread that uses this much CPU time without calling into labrpc is considered to be in an infinite loop.

@@ -1,8 +1,8 @@
 //! Finds the kernel and the simulation that the current OS thread is running.
 //!
 //! This is one of the few files with `unsafe` code. Every lock and every send looks up its kernel, so the lookup must
-//! take no more than about a nanosecond. Reference counting would cost more: it adds a destructor to every waiting
-//! frame. Crashes unwind these frames, and would take 10% longer.
+//! take no more than about a nanosecond. Reference counting would cost more, because it adds a destructor to every
+//! suspended frame. Crashes unwind these frames and would take 10% longer as a result.
 
 #![allow(unsafe_code)]
 
@@ -52,10 +52,10 @@ impl<T> Deref for Current<T> {
 
     #[inline]
     fn deref(&self) -> &T {
-        // SAFETY: only `Entered` sets a slot, and it borrows the value for as long as the pointer is there.
-        // Code that holds a `Current` runs on a coroutine that the value's own kernel resumed, or inside that
-        // kernel, so the value is alive while that code runs; a coroutine that is abandoned is never resumed.
-        // `NonNull` keeps the type on its OS thread.
+        // SAFETY: only `Entered` sets a slot, and it borrows the value for as long as the slot holds the pointer.
+        // Code that holds a `Current` runs either inside the value's own kernel or on a coroutine that this kernel
+        // resumed, so the value is alive while that code runs; an abandoned coroutine is never resumed.
+        // `NonNull` makes the type `!Send`, which confines it to its OS thread.
         unsafe { self.0.as_ref() }
     }
 }

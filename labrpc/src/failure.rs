@@ -30,7 +30,7 @@ pub enum Cause {
     },
     /// All threads are blocked and nothing can wake them, or some threads form a cycle of lock waits.
     Deadlock {
-        /// True for a cycle of locks. Other threads may still have been running.
+        /// True for a lock-wait cycle. Other threads may still have been running.
         cycle: bool,
         /// The waiting threads.
         waiting: Vec<Stuck>,
@@ -46,7 +46,7 @@ pub enum Cause {
     LockNeededByDrop {
         /// The unwinding thread, and the line at which it requested the lock.
         place: Place,
-        /// The thread that holds the lock, and the line at which it took the lock.
+        /// The thread that holds the lock, and the line at which it acquired it.
         holder: Option<Place>,
     },
     /// The run exceeded its virtual time limit.
@@ -69,7 +69,7 @@ pub enum Cause {
     },
     /// The run reached [`THREADS_MAX`](crate::constants::THREADS_MAX) live threads.
     TooManyThreads {
-        /// A thread blocked at the line where the most threads are blocked; `None` if no thread is blocked.
+        /// One of the threads at the most common blocking site; `None` if no thread is blocked.
         like: Option<Box<Stuck>>,
         /// The number of threads blocked at that line for the same reason.
         alike: usize,
@@ -80,7 +80,7 @@ pub enum Cause {
         place: Place,
         /// True if the thread is asleep in the operating system, false if it is computing.
         blocked: bool,
-        /// The thread's known stack frames in the code under test, innermost first.
+        /// The thread's stack frames in the code under test, if available, innermost first.
         frames: Vec<String>,
     },
     /// A thread overflowed its stack. This terminates the process.
@@ -89,7 +89,7 @@ pub enum Cause {
         place: Place,
         /// The size of its stack in KiB.
         kib: usize,
-        /// The thread's known stack frames in the code under test, innermost first.
+        /// The thread's stack frames in the code under test, if available, innermost first.
         frames: Vec<String>,
     },
     /// The test failed the run by calling [`crate::World::fail`].
@@ -102,19 +102,19 @@ pub enum Cause {
 /// A waiting thread, and what it is waiting for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stuck {
-    /// The thread, and the line at which it waits.
+    /// The thread, and the line at which it is waiting.
     pub place: Place,
     /// What it is waiting for, such as `a lock`.
     pub waiting_for: String,
-    /// For a lock, the thread that holds it, and the line at which it took the lock.
+    /// If it is waiting for a lock, the thread that holds the lock and the line at which it was acquired.
     pub holder: Option<Place>,
     /// The virtual time at which the wait began.
     pub since: Duration,
 }
 
 impl Cause {
-    /// If the cause is a `todo!`, returns its message, which names the unimplemented code, or `this function` if it
-    /// has none.
+    /// If the cause is a `todo!`, returns its message, which names the unimplemented code. Falls back to
+    /// `this function` if there is no message.
     pub fn unwritten(&self) -> Option<&str> {
         let Cause::Panic { message, .. } = self else { return None };
         let rest = message.strip_prefix("not yet implemented")?;

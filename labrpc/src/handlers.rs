@@ -14,7 +14,7 @@ pub trait Request: Serialize + DeserializeOwned + Debug + Send + 'static {
     /// The type of the reply.
     type Reply: Serialize + DeserializeOwned + Debug + Send + 'static;
 
-    /// A name for this kind of request, unique in the program.
+    /// A name for this kind of request, unique within the program.
     const KIND: &'static str;
 }
 
@@ -64,8 +64,8 @@ impl Handlers {
     }
 
     /// Handles an encoded request and returns the encoded reply. Returns `None` if there is no handler for
-    /// `kind`, or if `request` does not decode. This is for servers outside a simulation, and safe to call
-    /// with untrusted bytes.
+    /// `kind`, or if `request` cannot be decoded. This is intended for servers outside a simulation and is safe to
+    /// call with untrusted bytes.
     pub fn dispatch(&self, kind: &str, request: &[u8]) -> Option<Vec<u8>> {
         let reply = self.find(kind)?(request, &|_| ()).ok()?;
         Some(reply.bytes.to_vec())

@@ -2,10 +2,10 @@
 
 use std::cell::Cell;
 
-/// An odd constant with well-spread bits: 2^64 divided by the golden ratio.
+/// An odd constant with well-distributed bits: 2^64 divided by the golden ratio.
 const FACTOR: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// A hash over every scheduling decision, message, save and fault of a run, each with its virtual time.
+/// A hash of every scheduling decision, message, save and fault in a run, along with their virtual times.
 ///
 /// The kernel mixes in its decisions and the recorder mixes in events. Both write to the same hash.
 pub(crate) struct RunHash(Cell<u64>);

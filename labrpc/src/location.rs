@@ -1,9 +1,9 @@
-//! Source locations, as reports show them.
+//! Source locations as they appear in reports.
 
 use std::fmt::{self, Display};
 use std::panic::Location;
 
-/// The line of source code that called an operation.
+/// The source line from which an operation was called.
 pub(crate) type CallSite = &'static Location<'static>;
 
 /// A thread, and a line of source code that it reached.

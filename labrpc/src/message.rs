@@ -9,7 +9,7 @@ use crate::ids::{Incarnation, NodeId};
 /// Shared, immutable bytes.
 pub type Bytes = Arc<[u8]>;
 
-/// A value that is sent or saved, before encoding, so that tests can inspect it without decoding.
+/// The unencoded form of a value that is sent or saved, which lets tests inspect it without decoding.
 pub trait Body: Any + Debug {
     /// Returns the value for downcasting.
     fn as_any(&self) -> &dyn Any;

@@ -2,8 +2,8 @@
 //!
 //! Timeouts in students' code assume that peers get to run in the meantime. On a busy machine, a thread may wait for
 //! a CPU, or a save may wait for the disk, for longer than an election timeout. If the clock kept running, the
-//! cluster would hold one election after another. So the clock pauses while a layer below the students' code is
-//! causing the delay.
+//! cluster would hold one election after another. The clock therefore pauses whenever a layer below the students'
+//! code is causing the delay.
 //!
 //! A leader's clock never pauses: it may serve reads for the duration of a lease, and real time keeps passing for the
 //! other servers.
@@ -78,7 +78,7 @@ impl Drop for ClockStop {
 }
 
 impl Clock {
-    /// Updates the clock, counting only the time outside all pauses.
+    /// Updates the clock, counting only time that falls outside every pause.
     fn go_on(&mut self, real: Nanos) {
         self.stops.sort_by_key(|(_, stop)| stop.start);
         // All time before this point has been counted or falls within a pause.

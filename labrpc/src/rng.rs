@@ -1,7 +1,7 @@
-//! Random numbers that replace the `rand` crate.
+//! Random number generation, as a replacement for the `rand` crate.
 //!
 //! Inside a simulation, each node draws from its own stream, which is derived from the run's seed. Outside,
-//! each OS thread has a stream that the operating system seeds.
+//! each OS thread has its own stream, seeded by the operating system.
 
 use std::cell::RefCell;
 use std::hash::{BuildHasher, RandomState};

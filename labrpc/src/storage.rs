@@ -79,7 +79,7 @@ impl Disk {
         self.with(|stored| stored.content.clone())
     }
 
-    /// Returns only the blob. Unlike [`Disk::read`], its cost does not grow with the number of records.
+    /// Returns only the blob. Unlike [`Disk::read`], this does not get slower as the number of records grows.
     ///
     /// # Panics
     ///
@@ -89,8 +89,8 @@ impl Disk {
         self.with(|stored| stored.content.blob.clone())
     }
 
-    /// Returns the total size of the header and records in bytes or, for a real disk, the size that its [`Storage`]
-    /// reports.
+    /// Returns the combined size of the header and records, in bytes. For a real disk, returns the size reported by
+    /// its [`Storage`].
     ///
     /// # Panics
     ///

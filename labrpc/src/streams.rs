@@ -2,8 +2,8 @@
 //!
 //! Every source of randomness in a simulation has its own stream, so removing one fault from a run does not
 //! reshuffle everything else. The generator's output is fixed by its definition, and range sampling is
-//! implemented here instead of taken from a library, so a seed keeps its meaning when dependencies are
-//! updated.
+//! implemented here rather than taken from a library, so a seed still produces the same run after dependencies
+//! are updated.
 
 use std::cell::Cell;
 use std::ops::Range;
@@ -75,7 +75,7 @@ impl Stream {
         range.start + self.below(range.end - range.start)
     }
 
-    /// Returns a random duration in `range`, in whole nanoseconds, or the start of `range` if that is empty.
+    /// Returns a random duration in `range`, in whole nanoseconds, or the start of `range` if the range is empty.
     pub fn duration(&mut self, range: &Range<Duration>) -> Duration {
         let (low, high) = (nanos(range.start), nanos(range.end));
         if low >= high { range.start } else { Duration::from_nanos(self.range(low..high)) }

@@ -1,4 +1,4 @@
-//! Threads that replace `std::thread`.
+//! Threads, as a replacement for `std::thread`.
 //!
 //! Inside a simulation, a thread belongs to the node whose code spawned it, and a crash of that node destroys
 //! it. Outside, it is a `std` thread.
@@ -170,7 +170,7 @@ fn spawn_simulated<T: Send + 'static>(
         // A destructor that runs during a crash cannot start a thread that outlives the crash.
         drop(main);
     } else if size_of_val(&main) > CLOSURE_BYTES_MAX {
-        // A box adds work when the thread is unwound, so only large closures are boxed.
+        // Boxing adds work when the thread is unwound, so only large closures are boxed.
         kernel.spawn_here(name, Box::new(main));
     } else {
         kernel.spawn_here(name, main);

@@ -21,7 +21,7 @@ impl Timer {
         Timer { deadline: Mutex::new(Some(Instant::now() + span)), changed: Condvar::new() }
     }
 
-    /// Sets the timer to fire `span` from now, whether it is running, stopped or has fired.
+    /// Sets the timer to fire `span` from now, regardless of whether it is running, is stopped or has already fired.
     #[track_caller]
     pub fn reset(&self, span: Duration) {
         *self.deadline.lock() = Some(Instant::now() + span);

@@ -228,8 +228,8 @@ impl<T> SimChannel<T> {
         wake_if(last, &self.receivers);
     }
 
-    /// Removes a receiver. Removing the last one drops the buffered messages, which can no longer be received. That
-    /// matters when the receiver's node has crashed: a message may hold a sender's lock.
+    /// Removes a receiver. Removing the last one drops the buffered messages, which can no longer be received. This
+    /// matters when the receiver's node has crashed, because a message may hold a sender's lock.
     pub(super) fn drop_receiver(&self) {
         let mut state = self.state.lock();
         state.receiver_count -= 1;

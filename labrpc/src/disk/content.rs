@@ -30,12 +30,12 @@ pub struct DiskWrite {
     pub blob: Option<Bytes>,
 }
 
-/// The sizes of a disk's contents.
+/// Size statistics for a disk's contents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sizes {
     /// The number of records.
     pub records: usize,
-    /// The total size of header and records, in bytes.
+    /// The combined size of the header and the records, in bytes.
     pub without_blob: usize,
     /// The size of the blob, in bytes.
     pub blob: usize,

@@ -18,7 +18,7 @@ use crate::units::nanos;
 /// Before a thread reads the disk. The contents may change during the stall.
 const BEFORE_READ: StallPoint = StallPoint { words: "before it read the disk at", weight: 1 };
 
-/// After a write became durable, before the call returns.
+/// After a write becomes durable, but before the call returns.
 const AFTER_SAVE: StallPoint = StallPoint { words: "after it saved at", weight: 1 };
 
 /// The disk of one node.

@@ -1,7 +1,7 @@
 //! Hides the operating system's randomness, clocks, threads, sleep and output from code in a simulation. Linux only.
 //!
-//! This is one of the few files with `unsafe` code. It defines functions that normally come from the C
-//! library, so std calls these instead. Outside a simulation, they forward every call.
+//! This is one of the few files with `unsafe` code. It overrides functions that are normally provided by the C
+//! library, so std calls these versions instead. Outside a simulation, they forward every call.
 //!
 //! - `getrandom` returns bytes that depend only on the seed, which makes std's `HashMap` order deterministic.
 //! - `clock_gettime` returns the node's virtual time, so std's clocks are virtual.
@@ -29,7 +29,7 @@ fn simulation() -> Option<Current<Kernel>> {
     current().filter(|kernel| !kernel.is_outside())
 }
 
-/// Looks up the C library's function of this name and caches it in `found`. Returns null if there is none.
+/// Looks up the named function in the C library and caches it in `found`. Returns null if it does not exist.
 fn original(name: &CStr, found: &AtomicPtr<c_void>) -> *mut c_void {
     let mut function = found.load(Ordering::Relaxed);
     if function.is_null() {
@@ -42,7 +42,7 @@ fn original(name: &CStr, found: &AtomicPtr<c_void>) -> *mut c_void {
 
 /// # Safety
 ///
-/// Same as the C library's function: `buffer` must be valid for `length` bytes.
+/// Same as for the libc function: `buffer` must be valid for `length` bytes.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn getrandom(buffer: *mut c_void, length: usize, flags: c_uint) -> isize {
     match simulation().and_then(|_| here()) {
@@ -59,7 +59,7 @@ unsafe extern "C" fn getrandom(buffer: *mut c_void, length: usize, flags: c_uint
 
 /// # Safety
 ///
-/// Same as the C library's function: `buffer` must be valid for `length` bytes.
+/// Same as for the libc function: `buffer` must be valid for `length` bytes.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn write(file: c_int, buffer: *const c_void, length: usize) -> isize {
     let is_print = matches!(file, libc::STDOUT_FILENO | libc::STDERR_FILENO) && !is_ending();
@@ -78,7 +78,7 @@ type ClockGettime = unsafe extern "C" fn(libc::clockid_t, *mut libc::timespec) -
 
 /// # Safety
 ///
-/// Same as the C library's function: `time` must be valid for writes.
+/// Same as for the libc function: `time` must be valid for writes.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, time: *mut libc::timespec) -> c_int {
     let shown = matches!(clock, libc::CLOCK_MONOTONIC | libc::CLOCK_REALTIME | libc::CLOCK_BOOTTIME);
@@ -111,7 +111,7 @@ unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, time: *mut libc::time
 
 /// # Safety
 ///
-/// Same as the C library's function, to which the arguments are forwarded.
+/// Same as for the libc function, to which the arguments are forwarded.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn nanosleep(time: *const libc::timespec, rest: *mut libc::timespec) -> c_int {
     match simulation() {
@@ -130,7 +130,7 @@ unsafe extern "C" fn nanosleep(time: *const libc::timespec, rest: *mut libc::tim
 
 /// # Safety
 ///
-/// Same as the C library's function, to which the arguments are forwarded.
+/// Same as for the libc function, to which the arguments are forwarded.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn clock_nanosleep(
     clock: libc::clockid_t,
@@ -143,12 +143,12 @@ unsafe extern "C" fn clock_nanosleep(
     }
     // SAFETY: the caller guarantees that the arguments are valid.
     let result = unsafe { libc::syscall(libc::SYS_clock_nanosleep, clock, flags, time, rest) };
-    // Unlike `nanosleep`, this function returns its error.
+    // Unlike `nanosleep`, this function returns the error code directly.
     // SAFETY: `errno` is thread-local.
     if result == 0 { 0 } else { unsafe { *libc::__errno_location() } }
 }
 
-/// Records that the running thread tried to sleep in real time. Returns an error that makes std panic at the call.
+/// Records that the running thread tried to sleep in real time. Returns an error that makes std panic in the caller.
 fn refuse_sleep(kernel: &Kernel) -> c_int {
     // A second panic would abort the process, and the run is about to end anyway.
     if std::thread::panicking() {
@@ -178,7 +178,7 @@ type PthreadCreate = unsafe extern "C" fn(
 
 /// # Safety
 ///
-/// Same as the C library's function, to which the arguments are forwarded.
+/// Same as for the libc function, to which the arguments are forwarded.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn pthread_create(
     thread: *mut libc::pthread_t,

@@ -28,7 +28,7 @@ static PREVIOUS: OnceLock<libc::sigaction> = OnceLock::new();
 
 /// Installs the handlers for the whole process.
 fn install() {
-    // SAFETY: the actions are initialized completely, and the handlers have the signature that SA_SIGINFO
+    // SAFETY: the actions are fully initialised, and the handlers have the signature that SA_SIGINFO
     // requires.
     unsafe {
         let mut ask: libc::sigaction = mem::zeroed();
@@ -60,8 +60,8 @@ impl HandlerStack {
         let mut memory = Vec::<u8>::with_capacity(HANDLER_STACK_BYTES);
         let stack =
             libc::stack_t { ss_sp: memory.as_mut_ptr().cast(), ss_flags: 0, ss_size: HANDLER_STACK_BYTES };
-        // SAFETY: the memory lives as long as this value, which restores the previous stack when it is
-        // dropped, on the same thread.
+        // SAFETY: the memory lives as long as this value, whose destructor restores the previous stack on the
+        // same thread.
         let previous = unsafe {
             let mut previous = MaybeUninit::<libc::stack_t>::zeroed();
             libc::sigaltstack(&stack, previous.as_mut_ptr());
@@ -73,7 +73,7 @@ impl HandlerStack {
 
 impl Drop for HandlerStack {
     fn drop(&mut self) {
-        // SAFETY: the previous stack belonged to this thread before, and still exists.
+        // SAFETY: the previous stack belongs to this thread and is still allocated.
         unsafe { libc::sigaltstack(&self.previous, ptr::null_mut()) };
     }
 }
@@ -97,7 +97,7 @@ extern "C" fn on_fault(signal: libc::c_int, info: *mut libc::siginfo_t, _context
         let kib = STACK_BYTES / 1024;
         report_fatal(&kernel, |place| Cause::StackOverflow { place, kib, frames: students_frames() });
     }
-    // This is not a stack overflow of a simulated thread, so leave it to the previous handler.
+    // This is not a stack overflow in a simulated thread, so defer to the previous handler.
     if let Some(previous) = PREVIOUS.get() {
         // SAFETY: `previous` came from sigaction itself. When this handler returns, the faulting instruction
         // runs again, and the fault goes to the previous handler.

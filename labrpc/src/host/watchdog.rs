@@ -3,11 +3,11 @@
 //! One OS thread watches all simulations in the process. On Linux, it never relies on wall-clock time, which depends on
 //! machine load. A simulation is stuck in any of three cases:
 //!
-//! - Its OS thread has used a lot of CPU time without calling into labrpc. This is an endless loop.
-//! - Its OS thread was asleep in the operating system at every check, and used no CPU time. This is a real lock, held
-//!   by a simulated thread that yielded to another.
-//! - Its OS thread slept repeatedly, for longer than virtual time advanced. This is a real-time wait, such as a
-//!   timeout on a std channel, in a loop that does call into labrpc.
+//! - Its OS thread has used a lot of CPU time without calling into labrpc. This indicates an infinite loop.
+//! - Its OS thread was asleep in the operating system at every check and used no CPU time. This indicates a real
+//!   lock held by a simulated thread that yielded to another.
+//! - Its OS thread slept repeatedly, for more time than passed on the virtual clock. This indicates a real-time wait,
+//!   such as a timeout on a std channel, in a loop that does call into labrpc.
 //!
 //! Only Linux provides this information about another thread. On other platforms, a simulation is stuck once it has
 //! not called into labrpc for 15 seconds of real time.
@@ -56,7 +56,7 @@ type Hook = Box<dyn Fn(&Fatal) + Send + Sync>;
 
 static HOOK: OnceLock<Hook> = OnceLock::new();
 
-/// Sets a hook for failures that terminate the process: endless loops, real locks and stack overflows.
+/// Sets a hook for failures that terminate the process: infinite loops, real locks and stack overflows.
 ///
 /// The process exits when the hook returns. Only the first call has an effect. Without a hook, the failure
 /// goes to standard error.
@@ -86,7 +86,7 @@ pub(super) fn end_process(fatal: &Fatal) -> ! {
     std::process::exit(EXIT_CODE);
 }
 
-/// Why the watchdog asks a simulation to report.
+/// The reason the watchdog is requesting a report from a simulation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(super) enum Suspicion {
@@ -179,12 +179,12 @@ mod platform {
     use crate::failure::{Cause, Failure};
     use crate::location::{self, Place};
 
-    /// The number of checks without progress after which a simulation is stuck. Counting checks instead of reading
-    /// the clock ignores the time spent at a breakpoint or in standby.
+    /// The number of checks without progress after which a simulation is considered stuck. Counting checks instead of
+    /// reading the clock excludes time spent at a breakpoint or while the machine is suspended.
     const STUCK_AFTER: u32 = 150;
 
     pub(super) fn watch() {
-        // Each simulation with its last count of beats, and the number of checks since that changed.
+        // Each simulation, its last progress count, and the number of checks since that count changed.
         let mut samples: Vec<(Arc<Vitals>, u64, u32)> = Vec::new();
         loop {
             thread::sleep(LOOK_EVERY);
@@ -223,12 +223,12 @@ mod platform {
 
     /// Observations of a simulation.
     struct Sample {
-        /// The baseline at the last call into labrpc.
+        /// The progress count as of the last call into labrpc.
         steps: u64,
         cpu_then: Duration,
         cpu_last: Duration,
         asleep: u32,
-        /// The baseline from when virtual time last kept up with the time spent asleep.
+        /// The last virtual time at which the virtual clock had kept pace with the time spent asleep.
         virtual_then: Duration,
         asleep_in_all: u32,
     }
@@ -274,7 +274,7 @@ mod platform {
         }
     }
 
-    /// Returns the CPU time that a thread of this process has used, and whether it is asleep now.
+    /// Returns the CPU time used by a thread of this process, and whether the thread is currently asleep.
     fn thread_times(id: i32) -> Option<(Duration, bool)> {
         let stat = fs::read_to_string(format!("/proc/self/task/{id}/stat")).ok()?;
         // The second field is the thread's name in parentheses. It can contain anything, so skip to its end.
@@ -284,8 +284,8 @@ mod platform {
         Some((Duration::from_millis(ticks * 10), *fields.first()? == "S"))
     }
 
-    /// Returns true if a thread may be waiting for its output to be read. On a busy machine, that can take a long
-    /// time without indicating a bug.
+    /// Returns true if a thread may be waiting for its output to be read. On a busy machine, such a wait can be long
+    /// and does not indicate a bug.
     fn is_writing(id: i32) -> bool {
         let call = fs::read_to_string(format!("/proc/self/task/{id}/syscall")).unwrap_or_default();
         let number = call.split_whitespace().next().and_then(|number| number.parse::<libc::c_long>().ok());

@@ -1,8 +1,8 @@
 //! A thin layer over the coroutine library: creates, resumes, suspends and recycles stacks.
 //!
 //! This is one of the few files with `unsafe` code. The scheduler handles simulated threads only through this
-//! file. A different implementation, such as OS threads that take turns, would need no change elsewhere.
-//! OS threads would make a switch 30 to 600 times slower.
+//! file, so a different implementation, such as OS threads that take turns, would require no changes elsewhere.
+//! With OS threads, a context switch would be 30 to 600 times slower.
 
 #![allow(unsafe_code)]
 
@@ -81,11 +81,11 @@ impl Context {
     ///
     /// Call this only when no other thread of its node will run again.
     pub(crate) fn leave_behind(mut self, pool: &StackPool) {
-        // SAFETY: losing values without dropping them is safe, as with `mem::forget`, unless other code
-        // relies on the destructor of a value on this stack. A scoped thread that borrows from it would, but
-        // a simulated thread is spawned with a `'static` body, so no other stack borrows from this one. An
-        // intrusive list of pinned values would, but no thread of this node runs any more, and
-        // `Config::leaves_threads` requires that no other node can reach one.
+        // SAFETY: leaking values is safe, as with `mem::forget`, unless other code relies on the destructor of a
+        // value on this stack. A scoped thread that borrows from the stack would, but simulated threads are
+        // spawned with a `'static` body, so no other stack borrows from this one. So would an intrusive list of
+        // pinned values, but no thread of this node will run again, and `Config::leaves_threads` requires that
+        // no other node can reach such a list.
         unsafe { self.coroutine.force_reset() };
         pool.give_back(self.coroutine.into_stack());
     }
@@ -131,9 +131,9 @@ impl Gate {
     /// If no simulated thread is running, which means that the kernel itself tried to wait.
     pub(crate) fn suspend(&self, why: Yielded) -> Resume {
         let door = self.0.get().expect("only a simulated thread can wait");
-        // SAFETY: the gate holds a door only while that door's thread runs. The thread puts it there, here or
-        // when it starts, and the scheduler takes it out before it resumes another thread and puts it back
-        // afterwards. So this code runs on the door's own stack, and the yielder is alive at the bottom of
+        // SAFETY: the gate holds a door only while that door's thread is running. The thread installs it, either
+        // here or on startup, and the scheduler removes it before resuming another thread and restores it
+        // afterwards. This code therefore runs on the door's own stack, and the yielder is alive at the bottom of
         // that stack.
         let resume = unsafe { (*door.0).suspend(why) };
         self.open(door);
@@ -141,7 +141,7 @@ impl Gate {
     }
 }
 
-/// Stacks for reuse. Mapping a new one takes thirty times as long as the rest of a spawn.
+/// A pool of reusable stacks. Mapping a new stack takes 30 times as long as the rest of a spawn.
 pub(crate) struct StackPool(RefCell<Vec<DefaultStack>>);
 
 /// Stacks that no simulation is using. A simulation takes a batch whenever its own pool is empty.
@@ -152,11 +152,11 @@ static IDLE_STACKS: Mutex<Vec<DefaultStack>> = Mutex::new(Vec::new());
 const TAKEN_AT_ONCE: usize = 32;
 
 /// Idle stacks beyond this number are unmapped. An idle stack occupies only the few pages that were touched,
-/// while mapping it again costs more than a short run.
+/// whereas remapping it costs more than a short run.
 const IDLE_STACKS_MAX: usize = 8_192;
 
 impl StackPool {
-    /// Creates the pool of a new simulation.
+    /// Creates the pool for a new simulation.
     pub(crate) fn new() -> StackPool {
         StackPool(RefCell::default())
     }

@@ -1,4 +1,4 @@
-//! Describes threads, and what they are waiting for, in reports.
+//! Describes threads and what they are waiting for, for use in reports.
 
 use std::fmt::{self, Display};
 use std::time::Duration;

@@ -14,8 +14,8 @@ use crate::ids::NodeId;
 use crate::location::{CallSite, Place, line};
 
 impl Kernel {
-    /// Marks the run as failed. Only the first failure of a run is kept. This function returns, so the caller decides
-    /// what its thread does next.
+    /// Marks the run as failed. Only the first failure in a run is kept. This function returns normally, so the
+    /// caller decides what its thread does next.
     pub(crate) fn fail(&self, cause: Cause) {
         self.termination.over.set(true);
         let at = Duration::from_nanos(self.now());
@@ -39,7 +39,7 @@ impl Kernel {
         }
     }
 
-    /// Takes the failure that ended the run, if one did.
+    /// Takes the failure that ended the run, if any.
     pub(crate) fn take_failure(&self) -> Option<Failure> {
         self.termination.failure.borrow_mut().take()
     }
@@ -61,7 +61,7 @@ impl Kernel {
         Cause::Deadlock { cycle: false, waiting: self.stuck(|_| true) }
     }
 
-    /// Describes a run that has too many threads, in terms of where most of them are blocked.
+    /// Describes a run that has too many threads by reporting where most of them are blocked.
     pub(super) fn too_many_threads(&self) -> Cause {
         let mut alike: BTreeMap<(String, String), Vec<Stuck>> = BTreeMap::new();
         for stuck in self.stuck(|_| true) {
@@ -79,7 +79,7 @@ impl Kernel {
     /// Fails the run if waiting for a lock held by `holders` would put the running thread in a wait cycle. The cycle
     /// may consist of that thread alone.
     ///
-    /// Waiting until nothing can run would miss the deadlock, because the test itself keeps sleeping or polling.
+    /// Checking only when no thread can run would miss the deadlock, because the test keeps sleeping or polling.
     pub(crate) fn check_for_cycle(&self, holders: &[Holder], at: CallSite) {
         let me = self.me();
         let mut cycle = Vec::new();

@@ -2,8 +2,8 @@
 //!
 //! Each thread unwinds from wherever it is: its destructors run and release its locks, and none of its other
 //! code runs again. To unwind a thread, the kernel resumes it with [`Resume::Kill`]. The operation in which
-//! the thread was suspended then throws a [`KillToken`]. That unwinds like a panic, but calls no hook and
-//! prints no message, and it ends at the bottom of the thread's stack.
+//! the thread was suspended then throws a [`KillToken`]. This unwinds like a panic, but without calling a hook or
+//! printing a message, and is caught at the bottom of the thread's stack.
 //!
 //! Unwinding is slow. With [`Config::leaves_threads`], most threads are *spared*: they end without unwinding.
 //!
@@ -43,8 +43,8 @@ impl Kernel {
 
     /// Destroys a node's threads. Must not be called from a simulated thread.
     ///
-    /// Spared threads simply stop. If the process cannot leak more threads, they unwind after the run ends, so that a
-    /// run never depends on earlier runs.
+    /// Spared threads simply stop. If the process has reached its leak limit, they are unwound after the run ends, so
+    /// that a run never depends on earlier runs.
     pub(crate) fn destroy_threads_of(&self, node: NodeId) {
         let (spared, others) = self.kill(|thread| thread.node == node && !thread.is_killed());
         self.unwind(others);
@@ -56,9 +56,9 @@ impl Kernel {
         self.leave_behind(&spared);
     }
 
-    /// Marks threads as killed. Returns those that can be spared, and the others.
+    /// Marks threads as killed, and partitions them into those that can be spared and those that cannot.
     ///
-    /// All are marked before the first one unwinds, because its destructors must not wake any of the others.
+    /// All threads are marked before any unwinds, so that one thread's destructors cannot wake the others.
     fn kill(&self, is_meant: impl Fn(&SimThread) -> bool) -> (Vec<ThreadId>, Vec<ThreadId>) {
         let mut threads = self.threads.borrow_mut();
         // The test's own threads must unwind: other threads join them, and they own everything the test has
@@ -116,7 +116,7 @@ impl Kernel {
     /// should retry the lock.
     ///
     /// In a crash, the holder may be another thread of the node that has yet to unwind, so it is unwound first.
-    /// Otherwise the holder is alive and the run fails, because an unwinding thread cannot wait for it.
+    /// Otherwise, the holder is alive, and the run fails because an unwinding thread cannot wait for it.
     pub(crate) fn clear_the_way(&self, holder: Option<Holder>, at: CallSite) {
         let my_node = self.my_node();
         let is_killed_too = |holder: &Holder| {

@@ -5,7 +5,7 @@
 //! queries the [`NodeModel`], implemented by the layer above, for everything else. Start with `scheduler.rs`, then
 //! read `kill.rs` (how threads are destroyed) and `failures.rs` (how a run fails).
 //!
-//! A run must depend on nothing but its seed. So nothing here iterates over a hash map, compares addresses or
+//! A run must depend only on its seed, so nothing here iterates over a hash map, compares addresses or
 //! reads a real clock. Threads are visited in the order in which they were spawned, and timers due at the
 //! same instant fire in the order in which they were set. Random numbers are drawn only where the simulation has a
 //! choice to make.
@@ -48,7 +48,7 @@ pub(crate) use self::running::Mode;
 pub(crate) use self::threads::{Holder, ThreadId, ThreadName, Waiting, Woken};
 pub(crate) use self::wait_queue::WaitQueue;
 
-/// The settings of a run that matter to the kernel.
+/// The run settings that are relevant to the kernel.
 pub(crate) struct Settings {
     pub(crate) seed: u64,
     /// The `at` and `way` of a pending [`Turn`](crate::Turn).
@@ -84,7 +84,7 @@ pub(crate) struct Kernel {
     /// `None` if threads are picked at random.
     priorities: Option<Priorities>,
     node_model: OnceCell<Weak<dyn NodeModel>>,
-    /// True while some node is paused or slow, so that threads which become ready may have to wait.
+    /// True while any node is paused or slow, in which case threads that become ready may have to wait.
     may_delay: Cell<bool>,
     /// True while a running thread can stall.
     may_stall: Cell<bool>,
@@ -93,7 +93,7 @@ pub(crate) struct Kernel {
     /// A task queued by the thread that just yielded. Runs before the next thread.
     errand: Cell<Option<Errand>>,
     termination: Termination,
-    /// Number of threads that crashes have destroyed without unwinding.
+    /// Number of crashed threads that were destroyed without unwinding.
     spared: Cell<usize>,
     steps: Cell<u64>,
     switches: Cell<u64>,
@@ -116,7 +116,7 @@ pub(crate) fn current() -> Option<Current<Kernel>> {
 /// A task that must run outside any simulated thread.
 type Errand = Box<dyn FnOnce()>;
 
-/// The effect of a timer that fires.
+/// The action to take when a timer fires.
 enum Action {
     /// Times out the wait with serial number `wait`. Has no effect if the thread is no longer in that wait.
     Wake { thread: ThreadId, wait: u32 },
@@ -171,7 +171,7 @@ impl Kernel {
         assert!(self.node_model.set(model).is_ok(), "a kernel has only one node model");
     }
 
-    /// Sets whether threads that become ready may have to wait, because some node is paused or slow.
+    /// Sets whether threads that become ready may have to wait because a node is paused or slow.
     pub(crate) fn set_may_delay(&self, may_delay: bool) {
         self.may_delay.set(may_delay);
     }
@@ -256,7 +256,7 @@ impl Kernel {
         own.filter(|thread| !thread.is_killed() && !is_at_work(thread)).count()
     }
 
-    /// Returns the number of threads of `node` that are stalled now.
+    /// Returns the number of currently stalled threads on `node`.
     pub(crate) fn stalled_on(&self, node: NodeId) -> usize {
         if self.now() > self.stalled_until.get() {
             return 0;

@@ -1,4 +1,4 @@
-//! The kernel's interface to nodes. The layer above implements it.
+//! The kernel's interface to nodes, implemented by the layer above.
 
 use std::rc::Rc;
 
@@ -7,7 +7,7 @@ use crate::ids::NodeId;
 use crate::location::CallSite;
 use crate::units::Nanos;
 
-/// The kernel's interface to nodes. To the kernel itself, a node is only an ID shared by some threads.
+/// The kernel's interface to nodes. To the kernel itself, a node is just an ID shared by a group of threads.
 pub(crate) trait NodeModel {
     /// Returns the node's name in reports.
     fn name(&self, node: NodeId) -> Rc<str>;
@@ -15,7 +15,7 @@ pub(crate) trait NodeModel {
     /// Converts the global time `now` to the node's local time.
     fn local_time(&self, node: NodeId, now: Nanos) -> Nanos;
 
-    /// Returns the global time that passes while the node's clock advances by `span`.
+    /// Returns how much global time elapses while the node's clock advances by `span`.
     fn world_span(&self, node: NodeId, span: Nanos) -> Nanos;
 
     /// If the node is paused, parks a ready thread and returns true.
@@ -31,14 +31,14 @@ pub(crate) trait NodeModel {
 /// A point at which a thread can stall, as if the operating system had descheduled it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StallPoint {
-    /// The words before the source line in a report, such as `after it saved at`.
+    /// The text that precedes the source line in a report, such as `after it saved at`.
     pub(crate) words: &'static str,
     /// The weight of this stall point, relative to an ordinary one.
     pub(crate) weight: u32,
 }
 
 impl StallPoint {
-    /// Before an operation, such as a lock or a send.
+    /// Before an operation, such as a lock acquisition or a send.
     pub(super) const OPERATION: StallPoint =
         StallPoint { words: "before its call into labrpc at", weight: 1 };
 }

@@ -1,16 +1,16 @@
 //! Priority scheduling: the ready thread with the highest priority runs.
 //!
-//! Some seeds use this scheduler, and the others pick threads at random. A random scheduler rarely keeps a
-//! thread waiting for long. Some bugs appear only when one thread lags far behind all others, which
-//! priorities make likely.
+//! Some seeds use this scheduler; the rest pick threads at random. A random scheduler rarely keeps a thread
+//! waiting for long, but some bugs appear only when one thread lags far behind all the others. Priorities make
+//! that likely.
 //!
 //! The design follows PCT (Burckhardt et al., "A randomized scheduler with probabilistic guarantees of
 //! finding bugs", ASPLOS 2010). Each thread starts with a random priority. At a few random points, the
 //! running thread is demoted below all others.
 //!
-//! With priorities alone, a polling thread could starve all others. So a thread is also demoted when it yields, when
-//! a non-blocking attempt to take a lock or a message fails, and when it has run for [`TURN_MAX`] while others were
-//! ready.
+//! With priorities alone, a polling thread could starve all the others. A thread is therefore also demoted when it
+//! yields, when a non-blocking attempt to acquire a lock or receive a message fails, and when it has run for
+//! [`TURN_MAX`] while other threads were ready.
 
 use std::cell::{Cell, RefCell};
 use std::time::Duration;

@@ -23,7 +23,7 @@ pub(crate) struct ProgressCounter {
 impl ProgressCounter {
     #[inline]
     pub(super) fn beat(&self, now: Nanos) {
-        // Only the simulation's own thread writes, so this needs no atomic addition.
+        // Only the simulation's own thread writes to the counter, so an atomic increment is unnecessary.
         self.beats.store(self.beats.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
         self.now.store(now, Ordering::Relaxed);
     }

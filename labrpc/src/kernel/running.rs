@@ -23,7 +23,7 @@ pub(super) struct Running {
     pub(super) thread: Cell<Option<ThreadId>>,
     pub(super) node: Cell<NodeId>,
     pub(super) gate: Gate,
-    /// Number of operations until the thread may be preempted. Stays 1 while it unwinds.
+    /// Number of operations until the thread may be preempted. Remains at 1 while the thread unwinds.
     pub(super) until_preempted: Cell<u32>,
     /// True while the thread is being killed.
     pub(super) killed: Cell<bool>,
@@ -47,7 +47,7 @@ pub(super) struct Outer {
 }
 
 impl Running {
-    /// Creates the state in which no thread runs.
+    /// Creates the initial state, in which no thread is running.
     pub(super) fn nobody(until_preempted: u32) -> Running {
         Running {
             thread: Cell::new(None),

@@ -45,7 +45,7 @@ impl Kernel {
         }
     }
 
-    /// Begins an operation that the running thread calls at `at`. This takes a little virtual time, and the
+    /// Begins an operation invoked by the running thread at `at`. This takes a little virtual time, and the
     /// thread may stall or be preempted before this returns.
     #[inline]
     pub(crate) fn step(&self, at: CallSite) -> Mode {
@@ -104,15 +104,15 @@ impl Kernel {
         })
     }
 
-    /// Demotes the running thread below all others under priority scheduling. Operations that had no effect call
-    /// this, because a thread that repeats them could otherwise starve all others.
+    /// Demotes the running thread below all others under priority scheduling. Called after operations that had no
+    /// effect, because a thread that keeps repeating them could otherwise starve the others.
     pub(crate) fn fall_behind(&self) {
         if let Some(priorities) = &self.priorities {
             priorities.demote(self.me(), &mut self.threads.borrow_mut());
         }
     }
 
-    /// Marks a point at which the running thread can stall. Costs almost nothing while no node has stalls.
+    /// Marks a point at which the running thread can stall. Costs almost nothing when stalls are disabled.
     #[inline]
     pub(crate) fn stall_point(&self, point: StallPoint, at: CallSite) {
         if self.may_stall.get() {
@@ -138,7 +138,7 @@ impl Kernel {
         self.may_stall.get()
     }
 
-    /// Stalls the running thread until `until`. Nothing wakes it earlier.
+    /// Stalls the running thread until `until`. It cannot be woken early.
     fn stall(&self, until: Nanos, at: CallSite) {
         let me = self.me();
         let state = State::Stalled { at, since: self.now() };
@@ -195,13 +195,13 @@ impl Kernel {
         self.timers.borrow_mut().set(due, Action::Run(Box::new(action)));
     }
 
-    /// Creates a ready thread on `node`. Fails the run if that reaches the thread limit.
+    /// Creates a ready thread on `node`. Fails the run if the thread limit is reached.
     pub(crate) fn spawn(&self, node: NodeId, name: ThreadName, body: impl FnOnce() + 'static) -> ThreadId {
         let context = Context::new(&self.stacks, move |door, first| run_thread(door, first, body));
         self.admit(node, name, context)
     }
 
-    /// The part of [`Kernel::spawn`] that is not generic, so that it is compiled only once.
+    /// The non-generic part of [`Kernel::spawn`], split out so that it is compiled only once.
     fn admit(&self, node: NodeId, name: ThreadName, context: Context) -> ThreadId {
         let thread = self.threads.borrow_mut().insert(node, name, context);
         if let Some(priorities) = &self.priorities {
@@ -277,7 +277,7 @@ impl Kernel {
         }
     }
 
-    /// Yields permanently. The run has ended, and the thread will be destroyed with all others.
+    /// Yields permanently. The run has ended, and the thread will be destroyed along with all the others.
     pub(crate) fn wait_for_the_end(&self) -> ! {
         loop {
             self.suspend(Yielded::Paused);
@@ -403,8 +403,8 @@ fn run_thread(door: Door, first: Resume, body: impl FnOnce()) {
     let kernel = current().expect("a simulated thread runs inside its simulation");
     kernel.running.gate.open(door);
     if first == Resume::Kill {
-        // The thread was killed before it ever ran, so there is nothing to unwind. Only drop what the closure
-        // owns.
+        // The thread was killed before it ever ran, so there is nothing to unwind. Just drop the closure and its
+        // captures.
         let _ = panic::catch_unwind(AssertUnwindSafe(|| drop(body)));
         return;
     }

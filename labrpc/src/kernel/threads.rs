@@ -17,7 +17,7 @@ pub(crate) struct ThreadId {
 }
 
 impl ThreadId {
-    /// Packs the ID into one integer, for storing in an atomic. The result is never 0, because serials start at 1.
+    /// Packs the ID into an integer for storage in an atomic. The result is never 0, because serials start at 1.
     pub(crate) fn to_bits(self) -> u64 {
         u64::from(self.serial) << 32 | u64::from(self.slot)
     }
@@ -84,9 +84,9 @@ pub(crate) struct SimThread {
     pub(crate) node: NodeId,
     pub(crate) name: ThreadName,
     pub(crate) state: State,
-    /// `None` while the thread runs.
+    /// `None` while the thread is running.
     pub(crate) context: Option<Context>,
-    /// Number of times that the thread has blocked. It identifies a wait, so that a timer set for an earlier
+    /// Number of times the thread has blocked. This identifies the current wait, so that a timer set for an earlier
     /// wait has no effect.
     pub(crate) waits: u32,
     pub(crate) woken: Woken,
@@ -94,7 +94,7 @@ pub(crate) struct SimThread {
     pub(crate) busy: u64,
     /// Used only in runs that schedule threads by priority.
     pub(super) priority: Priority,
-    /// True if it was spawned by the code on its node, not by the test.
+    /// True if the thread was spawned by its node's code rather than by the test.
     pub(super) is_nodes_own: bool,
 }
 
@@ -191,7 +191,7 @@ impl ThreadTable {
         self.slots.len() - self.free.len() - self.killed
     }
 
-    /// Returns the number of threads that were ever spawned.
+    /// Returns the total number of threads spawned so far.
     pub(crate) fn spawned(&self) -> u32 {
         self.spawned
     }

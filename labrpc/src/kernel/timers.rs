@@ -10,7 +10,7 @@ use crate::units::Nanos;
 
 /// A timer's deadline, its serial number, and the slot of its action.
 ///
-/// A single 128-bit number holds all three, because the heap constantly compares and moves these keys.
+/// All three are packed into one 128-bit integer, because the heap constantly compares and moves these keys.
 /// Actions are several times larger, so they are stored separately.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Key(u128);
@@ -70,7 +70,7 @@ impl<A> Timers<A> {
         if self.next_due()? > now { None } else { self.pop() }
     }
 
-    /// Drops stale timers from the front, up to the first one that is not stale.
+    /// Drops stale timers from the front of the queue, stopping at the first live one.
     pub(super) fn drop_stale(&mut self, is_stale: impl Fn(&A) -> bool) {
         while let Some(Reverse(key)) = self.heap.peek()
             && self.actions[key.slot()].as_ref().is_some_and(&is_stale)

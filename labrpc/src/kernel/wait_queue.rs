@@ -1,4 +1,4 @@
-//! Queues of simulated threads that wait for a lock, a condition variable or a channel.
+//! Queues of simulated threads waiting on a lock, a condition variable or a channel.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

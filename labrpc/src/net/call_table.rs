@@ -139,8 +139,8 @@ impl CallTable {
         }
     }
 
-    /// Records that the handlers running on `node` will never reply. Returns the calls that can no longer get a
-    /// reply, with their callers' nodes.
+    /// Records that the handlers running on `node` will never reply. Returns the calls that can no longer receive a
+    /// reply, along with their callers' nodes.
     pub(super) fn lose_handlers_of(&mut self, node: NodeId) -> Vec<(CallId, NodeId)> {
         let mut orphaned = Vec::new();
         for (slot, call) in self.slots.iter_mut().enumerate() {

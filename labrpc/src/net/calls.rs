@@ -5,7 +5,7 @@
 //! unreliable link lost the last message, and after the unreachable delay otherwise.
 //!
 //! Read this file from top to bottom. [`Network::call`] sends the request, `deliver_request` starts a thread that
-//! handles it and sends the reply, and `deliver_reply` wakes the caller. Messages that do not arrive end in `lose`.
+//! handles it and sends the reply, and `deliver_reply` wakes the caller. Undelivered messages end up in `lose`.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -155,7 +155,7 @@ impl Network {
         self.tell(&What::Delivered(&packet.as_message(Some(body))));
     }
 
-    /// Returns the reason why a message cannot be delivered now, or `None` if it can be.
+    /// Returns the reason a message cannot be delivered right now, or `None` if it is deliverable.
     fn obstacle(&self, packet: &Packet) -> Option<LossReason> {
         if self.is_cut(packet.from.node, packet.to) {
             Some(LossReason::Cut)

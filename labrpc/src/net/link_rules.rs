@@ -1,7 +1,7 @@
 //! Fault rules, which determine which messages are delayed, dropped, duplicated or held.
 //!
-//! When a node sends a message, all rules that match it change its [`Fate`], in the order in which they were
-//! added. Cut links are not rules; see [`crate::World::cut`].
+//! When a node sends a message, every matching rule modifies its [`Fate`], in the order in which the rules were
+//! added. Cut links are not modelled as rules; see [`crate::World::cut`].
 
 use std::ops::Range;
 use std::time::Duration;
@@ -49,7 +49,7 @@ pub enum Links {
 pub enum Kinds {
     /// Every kind.
     All,
-    /// One kind, by the name in [`Request::KIND`](crate::Request::KIND).
+    /// A single kind, identified by its [`Request::KIND`](crate::Request::KIND).
     Only(&'static str),
 }
 
@@ -88,7 +88,7 @@ pub enum Effect {
     Hold,
 }
 
-/// Returns the rules of an unreliable network: requests take 0 to 26 ms, and a tenth of the messages are lost
+/// Returns the rules for an unreliable network: requests take 0 to 26 ms, and 10% of messages are lost
 /// in each direction.
 pub fn unreliable() -> Vec<LinkRule> {
     let everywhere = |leg, effect| LinkRule { links: Links::All, kinds: Kinds::All, leg, effect };
@@ -109,7 +109,7 @@ impl LinkRule {
     /// Describes the rule for a trace. The function `name` returns the name of a node.
     ///
     /// Tests pass this text to [`World::note_network`](crate::World::note_network), which makes it part of
-    /// the run's hash, so a change of wording changes those hashes.
+    /// the run's hash, so changing the wording changes the hash.
     pub fn describe(&self, name: impl Fn(NodeId) -> String) -> String {
         let what = match (&self.kinds, self.leg) {
             (Kinds::All, None) => "messages".to_owned(),
@@ -158,7 +158,7 @@ pub(super) struct Fate {
     pub(super) lost: bool,
     pub(super) held: bool,
     pub(super) delay: Duration,
-    /// One delay for each duplicate, counted from the arrival of the original.
+    /// One delay per duplicate, measured from the arrival of the original.
     pub(super) copies: Vec<Duration>,
 }
 

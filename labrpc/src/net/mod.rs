@@ -25,7 +25,7 @@ use crate::streams::{Purpose, Stream};
 pub use self::call_table::HeldMessage;
 pub use self::link_rules::{Effect, Kinds, LinkRule, LinkRuleId, Links, long_reordering, unreliable};
 
-/// A node's traffic since the run began. Duplicates made by the network do not count.
+/// A node's traffic since the run began, excluding duplicates created by the network.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Traffic {
     /// Number of calls that the node made.
@@ -34,7 +34,7 @@ pub struct Traffic {
     pub calls_received: u64,
     /// Number of requests and replies that the node sent, excluding empty acknowledgements.
     pub messages_sent: u64,
-    /// Total size of these messages in bytes, as encoded.
+    /// Total encoded size of these messages, in bytes.
     pub bytes_sent: u64,
 }
 

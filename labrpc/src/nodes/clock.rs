@@ -32,7 +32,7 @@ impl Clock {
         self.shown_then + scale(now - self.set_at, self.rate, TRUE_RATE)
     }
 
-    /// Returns the global time that passes while the clock advances by `span`.
+    /// Returns how much global time elapses while the clock advances by `span`.
     pub(super) fn world_span(&self, span: Nanos) -> Nanos {
         if self.rate == TRUE_RATE { span } else { scale(span, TRUE_RATE, self.rate) }
     }

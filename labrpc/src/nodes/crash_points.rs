@@ -17,18 +17,18 @@ pub enum InFlight {
 pub enum Moment {
     /// When a disk write begins, so the write is lost.
     BeforeSave,
-    /// Just after a disk write became durable, before the call that made the write returns.
+    /// Just after a disk write becomes durable, but before the call that issued it returns.
     AfterSave,
-    /// Just after the node sent a message of one kind, before the sending thread does anything else.
+    /// Just after the node sends a message of a given kind, before the sending thread does anything else.
     Sent {
         /// Whether the message is a request or a reply.
         leg: Leg,
         /// The kind of the request.
         kind: &'static str,
     },
-    /// Just after the node sent any message, request or reply.
+    /// Just after the node sends any message, whether a request or a reply.
     SentAny,
-    /// Just after the node sent its first message since a disk write. The message may have revealed the saved state
+    /// Just after the node sends its first message following a disk write. The message may reveal the saved state
     /// to other nodes.
     SentAfterSave,
 }
@@ -37,7 +37,7 @@ pub enum Moment {
 struct CrashPoint {
     node: NodeId,
     moment: Moment,
-    /// How many more times the node passes this point before it crashes there.
+    /// How many more times the node must pass this point before it crashes there.
     to_pass: u32,
     in_flight: InFlight,
 }

@@ -28,7 +28,7 @@ pub use self::crash_points::{InFlight, Moment};
 
 struct Node {
     name: Rc<str>,
-    /// Number of times that the node was started.
+    /// Number of times the node has been started.
     incarnation: u32,
     is_up: bool,
     /// What happened to the messages in flight at each crash so far, one entry per past incarnation.
@@ -37,10 +37,10 @@ struct Node {
     handlers: Option<Rc<Handlers>>,
     /// Random numbers for the code that runs on the node.
     random: Stream,
-    /// True from a save until the node sends its next message, which can reveal the save to others.
+    /// True between a save and the node's next outgoing message, which may reveal the save to other nodes.
     has_untold_save: bool,
     is_paused: bool,
-    /// Threads that became ready while the node was paused, in that order.
+    /// Threads that became ready while the node was paused, in the order in which they became ready.
     parked: Vec<ThreadId>,
     /// The range from which the delay of each wake-up is drawn.
     lateness: Range<Duration>,
@@ -70,7 +70,7 @@ impl Node {
         }
     }
 
-    /// Takes the node down. After a restart, it is not paused or slow, and has no stalls. Returns the handlers,
+    /// Takes the node down. A restarted node is neither paused nor slow, and has no stalls. Returns the handlers,
     /// because their destructors must not run while the nodes are borrowed.
     fn crash(&mut self, in_flight: InFlight) -> Option<Rc<Handlers>> {
         self.is_up = false;
@@ -165,7 +165,7 @@ impl Nodes {
         Incarnation { node, number: self.with(node, |found| found.incarnation) }
     }
 
-    /// Returns true if messages from that incarnation no longer arrive, because it has crashed.
+    /// Returns true if messages from the given incarnation can no longer arrive because it has crashed.
     pub(crate) fn has_lost_messages_of(&self, sender: Incarnation) -> bool {
         let past = (sender.number as usize).checked_sub(1);
         self.with(sender.node, |found| past.and_then(|past| found.crashes.get(past)) == Some(&InFlight::Lost))
@@ -185,7 +185,7 @@ impl Nodes {
     }
 }
 
-/// Crashes.
+/// Crash handling.
 impl Nodes {
     /// Makes `node` crash when it reaches `moment` for the `nth` time from now, counting from 1.
     pub(crate) fn crash_at(&self, node: NodeId, moment: Moment, nth: u32, in_flight: InFlight) {
@@ -233,8 +233,8 @@ impl Nodes {
         }
         let handlers = self.with(node, |found| found.crash(in_flight));
         // The handlers may own the last handle to a value whose destructor takes a lock or wakes a thread.
-        // That cannot happen on the scheduler's own stack, so a new thread of the node owns them and is
-        // killed with the others.
+        // That must not happen on the scheduler's own stack, so the handlers are moved to a new thread on the
+        // node, which is killed along with the others.
         self.kernel.spawn(node, ThreadName::Given("handlers".into()), move || drop(handlers));
         self.tell_kernel();
         self.tell(&What::NodeCrashed { node, incarnation: self.incarnation(node).number });
@@ -279,7 +279,7 @@ impl Nodes {
         self.with(node, |found| found.clock.set_rate(self.kernel.now(), rate));
     }
 
-    /// Enables random stalls of the node's threads; `None` disables them. A stall in progress runs to completion.
+    /// Enables random stalls on the node, or disables them if `None`. A stall in progress runs to completion.
     pub(crate) fn set_stalls(&self, node: NodeId, stalls: Option<Stalls>) {
         self.tell(&What::NodeStalls { node, stalls: stalls.as_ref() });
         self.with(node, |found| found.stalls.set(stalls));
@@ -305,7 +305,7 @@ impl Nodes {
         self.with(node, |found| found.stalls.is_on())
     }
 
-    /// Returns the number of the node's threads that are stalled now.
+    /// Returns the number of currently stalled threads on the node.
     pub(crate) fn stalled_threads(&self, node: NodeId) -> usize {
         self.kernel.stalled_on(node)
     }
@@ -349,7 +349,7 @@ impl Nodes {
         }
     }
 
-    /// Updates the kernel's flags for the active kinds of fault, so that it can skip checks for the others.
+    /// Tells the kernel which kinds of fault are active, so that it can skip the checks for the others.
     fn tell_kernel(&self) {
         let nodes = self.nodes.borrow();
         let no_thread = self.thread_stalls.borrow_mut().forget_ended(|thread| self.kernel.is_alive(thread));

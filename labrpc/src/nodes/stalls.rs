@@ -1,9 +1,9 @@
 //! Stalls: a thread stops running for a while, as if the operating system had descheduled it.
 //!
-//! Most races between a server's own threads need exactly this: a thread reads some state, releases the lock,
-//! and acts on what it read after the state has changed. On a node with [`Stalls`], threads stall at
-//! operations such as locks and sends, and most often after an unlock. A stalled thread is not blocked:
-//! nothing wakes it before the stall ends. Its node can crash or be paused in the meantime.
+//! Most races between a server's own threads require such a pause: a thread reads some state, releases the lock,
+//! and acts on that state after it has become stale. On a node with [`Stalls`], threads stall at operations such
+//! as lock acquisitions and sends, and most often after an unlock. Unlike a blocked thread, a stalled thread cannot
+//! be woken before the stall ends. Its node can crash or be paused in the meantime.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -73,7 +73,7 @@ impl ThreadStalls {
         self.ordered.push((thread, nth, span));
     }
 
-    /// Counts an operation of the thread. Returns the stall duration if one is scheduled there.
+    /// Counts one operation by the thread. Returns the stall duration if a stall is scheduled for that operation.
     pub(super) fn take_ordered(&mut self, thread: ThreadId) -> Option<Duration> {
         let place = self.ordered.iter().position(|(listed, ..)| *listed == thread)?;
         let left = &mut self.ordered[place].1;

@@ -20,7 +20,7 @@ pub trait Observer {
     fn observe(&self, event: &Event<'_>);
 }
 
-/// An event, with its time.
+/// An event and its timestamp.
 #[derive(Debug)]
 pub struct Event<'a> {
     /// Virtual time on the global clock.
@@ -34,17 +34,17 @@ pub struct Event<'a> {
 pub enum What<'a> {
     /// A node sent a request or a reply.
     Sent(&'a Message<'a>),
-    /// A request reached its handler, or a reply its caller.
+    /// A request reached its handler, or a reply reached its caller.
     Delivered(&'a Message<'a>),
     /// A message was lost and will not arrive.
     Lost(&'a Message<'a>, LossReason),
-    /// The network holds a message until the test releases or drops it.
+    /// The network is holding a message until the test releases or drops it.
     Held(&'a Message<'a>),
     /// A call returned `None`.
     Unanswered {
         /// The caller.
         from: Incarnation,
-        /// The node that it called.
+        /// The callee.
         to: NodeId,
         /// The call ID.
         call: u64,
@@ -90,11 +90,11 @@ pub enum What<'a> {
         /// The node.
         node: NodeId,
     },
-    /// A node became slow, so that its threads wake up late, or is no longer slow.
+    /// A node became slow (its threads wake up late) or returned to normal speed.
     NodeSlowed {
         /// The node.
         node: NodeId,
-        /// The upper limit of the delay; zero if the node is no longer slow.
+        /// The maximum delay; zero if the node is no longer slow.
         lateness: Duration,
     },
     /// Random stalls were enabled or disabled on a node.
@@ -123,17 +123,17 @@ pub enum What<'a> {
         /// The line.
         text: &'a str,
     },
-    /// A fact about a node that the test learned from a source other than a message. Like a note, it exists only
-    /// while the run is recorded.
+    /// A fact about a node that the test learned from a source other than a message. Like a note, it is reported only
+    /// when recording is enabled.
     Fact {
         /// The node.
         node: NodeId,
         /// The fact.
         body: &'a dyn Body,
     },
-    /// A thread stalled. Reported only while the run is recorded.
+    /// A thread stalled. Reported only when recording is enabled.
     Stalled(&'a Stall),
-    /// A stalled thread resumed. Reported only while the run is recorded.
+    /// A stalled thread resumed. Reported only when recording is enabled.
     WentOn {
         /// The stall's index, counting from 0 in the order in which stalls began.
         stall: usize,
@@ -142,7 +142,7 @@ pub enum What<'a> {
     },
 }
 
-/// The fact that a thread is about to send or save something for the first time since it stalled. The next event is
+/// A fact indicating that a thread is about to send or save for the first time since it stalled. The next event is
 /// that send or save.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Acted {
@@ -151,7 +151,7 @@ pub struct Acted {
 }
 
 impl What<'_> {
-    /// Returns true for events that are reported only while the run is recorded.
+    /// Returns true for events that are reported only when recording is enabled.
     pub(super) fn is_detail(&self) -> bool {
         matches!(self, What::Note { .. } | What::Fact { .. } | What::Stalled(_) | What::WentOn { .. })
     }

@@ -26,10 +26,10 @@ pub(crate) struct Recorder {
     /// The number of stalls recorded so far.
     stalls: Cell<usize>,
     observer: OnceCell<Rc<dyn Observer>>,
-    /// True while the observer handles an event. It runs on the stack of the thread that caused the event,
-    /// which must not stall in the meantime.
+    /// True while the observer is handling an event. The observer runs on the stack of the thread that caused the
+    /// event, so that thread must not stall in the meantime.
     is_observing: Cell<bool>,
-    /// True once the run has ended and only destructors still run.
+    /// True once the run has ended and only destructors remain to be run.
     is_closed: Cell<bool>,
 }
 
@@ -83,13 +83,13 @@ impl Recorder {
         self.hash.mix(u64::from(thread) << 32 ^ until);
     }
 
-    /// Records a stall that begins at `now`, and returns its index. Called only while the run is recorded.
+    /// Records a stall that begins at `now`, and returns its index. Called only when recording is enabled.
     pub(crate) fn add_stall(&self, now: Nanos, stall: &Stall) -> usize {
         self.tell(now, &What::Stalled(stall));
         self.stalls.replace(self.stalls.get() + 1)
     }
 
-    /// Returns true if the run is recorded, so that formatting text is worthwhile.
+    /// Returns true if the run is being recorded, in which case it is worth formatting text.
     pub(crate) fn is_recording(&self) -> bool {
         self.recording != Recording::Off
     }

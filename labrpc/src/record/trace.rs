@@ -30,8 +30,8 @@ pub struct Stall {
     pub then: Option<String>,
 }
 
-/// All events of a run, in order, for tests of the simulator itself. Beyond a million events, only the latest half
-/// million or more are kept, and the first line reports how many were dropped.
+/// All events in a run, in order, for testing the simulator itself. Past a million events, the oldest are dropped
+/// (at least half a million are kept), and the first line reports how many.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Trace {
     names: Vec<String>,
@@ -87,7 +87,7 @@ impl Trace {
 }
 
 impl Display for Trace {
-    /// Writes one line for each row, with time, node and text.
+    /// Writes one line per row, containing the time, node and text.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.gone > 0 {
             writeln!(f, "{} earlier rows omitted: a trace keeps only the latest rows", self.gone)?;

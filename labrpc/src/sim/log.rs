@@ -1,4 +1,4 @@
-//! Captures log and print output from the code under test in the trace.
+//! Redirects log and print output from the code under test to the trace.
 //!
 //! A student's `tracing::info!(...)` or `println!(...)` appears in the trace with its node and virtual time. When no
 //! trace is recorded, there is no subscriber, so a `tracing` event costs almost nothing, and printed output goes to
@@ -16,14 +16,14 @@ use super::Sim;
 use super::here;
 use crate::record::What;
 
-/// Writes the events of this OS thread into the trace until the guard is dropped.
+/// Writes this OS thread's `tracing` events to the trace until the guard is dropped.
 pub(super) fn listen() -> DefaultGuard {
     subscriber::set_default(Listener)
 }
 
 #[cfg(target_os = "linux")]
 impl Sim {
-    /// Writes the lines that a simulated thread prints into the trace. Returns false if the run is not recorded.
+    /// Writes a simulated thread's printed output to the trace. Returns false if the run is not being recorded.
     pub(crate) fn print(&self, bytes: &[u8]) -> bool {
         if !self.record.is_recording() {
             return false;

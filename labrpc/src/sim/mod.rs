@@ -34,7 +34,7 @@ pub(crate) struct Sim {
     pub(crate) nodes: Rc<Nodes>,
     pub(crate) net: Rc<Network>,
     pub(crate) disks: Disks,
-    /// Random bytes for code that asks the operating system for them, where labrpc can intercept such calls.
+    /// Supplies random bytes to code that requests them from the OS, on platforms where labrpc can intercept that.
     #[cfg_attr(not(target_os = "linux"), expect(dead_code))]
     system_random: RefCell<Stream>,
     /// The line that is being printed. `eprintln!` writes it in pieces.
@@ -84,7 +84,7 @@ impl Sim {
         Sim { seed, hash, kernel, record, nodes, net, disks, system_random, printed: RefCell::default() }
     }
 
-    /// Makes this the simulation of the current OS thread, and its kernel the current one.
+    /// Makes this simulation and its kernel current on this OS thread.
     fn enter(&self) -> (Entered<'_, Sim>, Entered<'_, Kernel>) {
         (Slot::enter(&HERE, self), self.kernel.enter())
     }

@@ -21,11 +21,11 @@ use crate::record::Trace;
 pub struct Report<T> {
     /// The value that the test returned, or the failure that ended the run.
     pub outcome: Result<T, Failure>,
-    /// A hash over every scheduling decision, message, save and fault, each with its virtual time.
+    /// A hash of every scheduling decision, message, save and fault, along with their virtual times.
     pub trace_hash: u64,
     /// Virtual time at the end of the run.
     pub virtual_time: Duration,
-    /// Number of operations, such as locks and sends, to within one preemption interval.
+    /// Number of operations, such as lock acquisitions and sends, accurate to within one preemption interval.
     pub steps: u64,
     /// Number of thread switches.
     pub switches: u64,
@@ -46,17 +46,17 @@ pub struct Report<T> {
 ///
 /// # Panics
 ///
-/// If called inside a simulation, or because of a bug in labrpc.
+/// If called inside a simulation, or if there is a bug in labrpc.
 pub fn run<T: Send + 'static>(config: &Config, test: impl FnOnce(World) -> T + Send + 'static) -> Report<T> {
     run_boxed(config, Box::new(test))
 }
 
-/// The box lets all tests share one compiled copy of the code below.
+/// Takes a boxed closure so that all tests share one compiled copy of this function.
 fn run_boxed<T: Send + 'static>(config: &Config, test: Box<dyn FnOnce(World) -> T + Send>) -> Report<T> {
     assert!(here().is_none(), "a simulation cannot be started inside a simulation");
     install_panic_hook();
-    // Each run gets a new OS thread, because thread-local state must not leak from one run to the next.
-    // Examples are std's hash map keys and the panic count.
+    // Each run gets a new OS thread, because thread-local state, such as std's hash map keys and the panic count,
+    // must not leak from one run to the next.
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().name("simulation".into());
         let spawned = thread.spawn_scoped(scope, || run_here(config, test));
@@ -81,7 +81,7 @@ fn run_here<T: Send + 'static>(config: &Config, test: impl FnOnce(World) -> T + 
     });
     kernel.run(main);
     sim.record.close();
-    // The rest is cleanup, and not part of the run: it may depend on earlier runs of this process.
+    // The rest is cleanup rather than part of the run, so it may depend on earlier runs in this process.
     let (trace_hash, failure) = (sim.hash.get(), kernel.take_failure());
     let (virtual_time, steps, switches) =
         (Duration::from_nanos(kernel.now()), kernel.steps(), kernel.switches());

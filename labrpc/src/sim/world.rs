@@ -44,7 +44,7 @@ impl World {
         self.sim().seed
     }
 
-    /// Creates a stream of random numbers for the test. It is the same in every run with this seed.
+    /// Creates a stream of random numbers for the test. The stream is identical in every run with this seed.
     pub fn stream(&self, purpose: Purpose, index: u64) -> Stream {
         Stream::new(self.seed(), purpose, index)
     }
@@ -109,8 +109,8 @@ impl World {
 
     /// Starts a node, for the first time or after a crash.
     ///
-    /// `main` runs on a thread of the node and returns the node's request handlers. This call waits for it,
-    /// for at most `limit`. Threads that `main` spawns belong to the node.
+    /// `main` runs on one of the node's threads and returns the node's request handlers. This call waits up to
+    /// `limit` for it to return. Threads that `main` spawns belong to the node.
     ///
     /// # Errors
     ///
@@ -149,7 +149,7 @@ impl World {
         self.crash_with(node, InFlight::Lost);
     }
 
-    /// Crashes a node like [`World::crash`], but lets you choose what happens to its messages in flight.
+    /// Crashes a node like [`World::crash`], but lets you choose what happens to its in-flight messages.
     pub fn crash_with(&self, node: NodeId, in_flight: InFlight) {
         self.sim().nodes.crash(node, in_flight);
     }
@@ -176,8 +176,8 @@ impl World {
         self.sim().nodes.is_up(node)
     }
 
-    /// Pauses all threads of a node until [`World::resume`]. Messages to the node still arrive, and wait to
-    /// be handled.
+    /// Pauses all of a node's threads until [`World::resume`] is called. Messages to the node still arrive and are
+    /// queued.
     pub fn pause(&self, node: NodeId) {
         self.sim().nodes.set_paused(node, true);
     }
@@ -205,7 +205,7 @@ impl World {
         self.sim().nodes.stall_handlers(node, kind, span);
     }
 
-    /// Stalls the running thread for `span` at its `nth` operation from now, counted from 1. An [`Observer`]
+    /// Stalls the running thread for `span` at its `nth` operation from now, counting from 1. An [`Observer`]
     /// runs on the thread that caused an event, so it can stall the handler of a request that has just arrived.
     pub fn stall_here(&self, nth: u32, span: Duration) {
         self.sim().nodes.stall_here(nth, span);
@@ -216,7 +216,7 @@ impl World {
         self.sim().nodes.has_stalls(node) || self.stalled_threads(node) > 0
     }
 
-    /// Returns the number of the node's threads that are stalled now.
+    /// Returns the number of currently stalled threads on the node.
     pub fn stalled_threads(&self, node: NodeId) -> usize {
         self.sim().nodes.stalled_threads(node)
     }
@@ -239,7 +239,7 @@ impl World {
         }
     }
 
-    /// Runs `f` on a thread of the node and waits for its result, for at most `limit`. If `f` takes longer,
+    /// Runs `f` on one of the node's threads and waits up to `limit` for its result. If `f` takes longer,
     /// its thread keeps running.
     ///
     /// # Errors
@@ -296,7 +296,7 @@ impl World {
     }
 }
 
-/// The reason why [`World::on`] or [`World::start`] returned no result.
+/// The reason [`World::on`] or [`World::start`] returned no result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NoResult {
     /// The node is down.
@@ -333,7 +333,7 @@ impl World {
         self.sim().net.add_rule(rule)
     }
 
-    /// Removes a rule. Returns false if it was already removed. Messages that the rule held stay held.
+    /// Removes a rule. Returns false if it was already removed. Messages already held by the rule remain held.
     pub fn remove_rule(&self, rule: LinkRuleId) -> bool {
         self.sim().net.remove_rule(rule)
     }

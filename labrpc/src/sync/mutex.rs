@@ -10,7 +10,7 @@ use crossbeam_utils::atomic::AtomicCell;
 use crate::kernel::{self, Holder, Kernel, Mode, StallPoint, ThreadId, WaitQueue, Waiting};
 use crate::location::CallSite;
 
-/// After a thread released a lock. Most races between the threads of a server begin here.
+/// After a thread releases a lock. Most races between a server's threads begin here.
 pub(super) const AFTER_UNLOCK: StallPoint =
     StallPoint { words: "after it released the lock it took at", weight: 8 };
 
@@ -31,11 +31,11 @@ pub struct Mutex<T: ?Sized> {
 #[must_use = "a lock is released when its guard is dropped"]
 pub struct MutexGuard<'a, T: ?Sized> {
     mutex: &'a Mutex<T>,
-    /// `None` only while a condition variable has released the lock to wait.
+    /// `None` only while the lock is released during a wait on a condition variable.
     inner: Option<parking_lot::MutexGuard<'a, T>>,
 }
 
-/// The last thread to take a lock, and the line at which it did. Meaningless while the lock is free.
+/// The last thread to acquire a lock, and the line at which it did so. Meaningless while the lock is free.
 struct HolderCell {
     thread: AtomicU64,
     at: AtomicCell<Option<CallSite>>,

@@ -33,8 +33,8 @@ pub struct RwLockWriteGuard<'a, T: ?Sized> {
     _hold: Hold<'a>,
 }
 
-/// Marks a thread as a holder of the lock. The guards above declare it after the real guard, so it is dropped after
-/// the lock is released, and then wakes the waiting threads.
+/// Marks a thread as a holder of the lock, and wakes waiting threads when dropped. The guards above declare it
+/// after the real guard, so it is dropped after the lock is released.
 struct Hold<'a> {
     holders: &'a parking_lot::Mutex<Vec<Holder>>,
     waiters: &'a WaitQueue,

@@ -53,7 +53,7 @@ impl Shared {
     }
 }
 
-/// Starts six threads that are blocked most of the time. Together, they block in every possible way.
+/// Starts six threads that spend most of their time blocked. Between them, they cover every way of blocking.
 fn busy_node(shared: &Arc<Shared>, in_channel: &Arc<Shared>) {
     let (full, slow): (Sender<Contender>, Receiver<Contender>) = channel::bounded(2);
     let (meeting, meet): (Sender<Contender>, Receiver<Contender>) = channel::bounded(0);
@@ -206,7 +206,7 @@ fn joining_a_thread_of_a_crashed_node_fails() {
     });
 }
 
-/// Runs a node that sends, saves and sends in a loop until it crashes at `moment`, and returns what it did.
+/// Runs a node that loops over send, save, send until it crashes at `moment`. Returns the actions it performed.
 fn saves_and_sends(world: &World, moment: Moment, nth: u32) -> Vec<&'static str> {
     let server = echo_server(world, "echo");
     let node = world.add_node("S0");

@@ -1,5 +1,5 @@
-//! Programs that would depend on more than their seed. labrpc either makes them depend on the seed alone, or
-//! detects that they do not.
+//! Programs that would normally depend on more than their seed. labrpc either makes them deterministic or
+//! detects that they are not.
 
 use std::collections::BTreeSet;
 

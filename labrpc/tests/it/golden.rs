@@ -1,5 +1,5 @@
-//! Golden traces of whole runs. If one of them changes, every seed gives a different run from then on, which
-//! breaks recorded seeds.
+//! Golden traces of whole runs. A change to any of them means that every seed now produces a different run, which
+//! invalidates recorded seeds.
 
 use insta::assert_snapshot;
 use labrpc::channel;

@@ -1,7 +1,7 @@
-//! Failures that terminate the process: endless loops, real locks and stack overflows. Each of these hazards
+//! Failures that terminate the process: infinite loops, real locks and stack overflows. Each of these hazards
 //! runs in a child process, and the snapshots show what a student sees.
 //!
-//! Only on Linux can labrpc find out where a thread is. On other platforms, these programs hang, or crash
+//! labrpc can determine a thread's location only on Linux. On other platforms, these programs hang or crash
 //! without a report.
 
 #![cfg(target_os = "linux")]

@@ -56,7 +56,7 @@ fn start_echo(world: &World, node: NodeId) {
     assert_eq!(started, Ok(()));
 }
 
-/// Starts an echo server that counts the requests that it handles.
+/// Starts an echo server that counts the requests it handles.
 fn counting_server(world: &World, name: &str) -> (NodeId, Arc<Mutex<u64>>) {
     let handled = Arc::new(Mutex::new(0));
     let count = handled.clone();

@@ -164,7 +164,7 @@ fn calls_and_bytes_are_counted() {
         assert_eq!(answered(server, 10), 10);
         let (mine, its) = (world.traffic(TESTER), world.traffic(server));
         assert_eq!((mine.calls_made, its.calls_received, its.calls_made), (10, 10, 0));
-        // Numbers below 251 are one byte each.
+        // Numbers below 251 encode to one byte each.
         assert_eq!((mine.bytes_sent, its.bytes_sent), (10, 10));
         assert_eq!(world.calls_made(), 10);
     });
