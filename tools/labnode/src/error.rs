@@ -19,7 +19,7 @@ pub(crate) const KIT_FAILED: u8 = 3;
 /// There is no verdict.
 pub(crate) const UNDECIDED: u8 = 4;
 
-/// The reason why a command could not be completed.
+/// The reason a command could not be completed.
 #[derive(Debug)]
 pub(crate) struct Error {
     /// The exit code.

@@ -1,12 +1,12 @@
 //! A real cluster: the students' Raft and key-value service, unchanged, as processes that communicate over TCP, save to
 //! real disks, and serve any Redis client.
 //!
-//! The labs' code does not depend on a simulation. It uses the threads, locks, channels and clocks of `labrpc`, which
-//! are real ones outside a simulation. It reaches other servers through `Peer` and its disk through `Persister`. This
-//! package provides real implementations of these two, and everything else that a server needs.
+//! The lab code does not depend on the simulator. It uses `labrpc`'s threads, locks, channels and clocks, which are
+//! real outside a simulation. It reaches other servers through `Peer` and its disk through `Persister`. This package
+//! provides real implementations of both, along with everything else a server needs.
 //!
 //! To read the code, start with `node.rs`, which assembles one server, and `serve.rs`, which runs it. `disk/` stores
-//! its data, `rpc/` connects it to the other servers, and `redis/` to its clients. `cluster/` starts several servers,
+//! its data, `rpc/` connects it to the other servers, and `redis/` serves its clients. `cluster/` starts the servers,
 //! and `torture/` injects faults into them under load.
 
 // On other platforms, the program only reports that it needs Unix.

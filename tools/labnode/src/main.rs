@@ -1,4 +1,4 @@
-//! The program `labnode`. See `lib.rs`.
+//! The `labnode` binary. See `lib.rs`.
 
 #[cfg(unix)]
 fn main() -> std::process::ExitCode {

@@ -1,7 +1,7 @@
 //! One server of a real cluster: the student's Raft and service, and their runtime environment.
 //!
 //! They are connected through the same traits as in a simulation. Only the layers below differ: `disk/` is a real disk,
-//! `rpc/` a real network, and the threads, locks and clocks of `labrpc` are those of the operating system.
+//! `rpc/` a real network, and `labrpc`'s threads, locks and clocks are backed by the operating system.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -88,7 +88,7 @@ pub(crate) struct Node {
 pub(crate) struct NodeStatus {
     pub(crate) term: Term,
     pub(crate) leads: bool,
-    /// The index of the last entry of its log.
+    /// The index of its last log entry.
     pub(crate) last: Index,
     pub(crate) commit: Index,
     pub(crate) applied: Index,
@@ -169,8 +169,8 @@ impl Node {
 
     /// The text of `INFO`.
     ///
-    /// Some clients connect only to a master, so every server reports itself as one. The Raft role comes last, so
-    /// programs that merge all lines into one table see that role.
+    /// Some clients connect only to a master, so every server reports itself as one. The Raft role comes last, so it
+    /// takes precedence in programs that merge all lines into one map.
     pub(crate) fn info(&self) -> String {
         let NodeStatus { term, leads, last, commit, applied, operations } = self.status();
         let role = if leads { "leader" } else { "follower" };

@@ -86,7 +86,7 @@ impl Swaps {
         Swaps { servers, is_in_service: AtomicBool::new(false) }
     }
 
-    /// Performs a compare-and-swap with `client`. If that is unimplemented, the client cannot be used afterwards.
+    /// Performs a compare-and-swap with `client`. If `swap` is unimplemented, the client is unusable afterwards.
     pub(crate) fn swap<C: KvClient>(
         &self,
         client: &C,
@@ -98,7 +98,7 @@ impl Swaps {
         attempt("client", || client.swap(key, expected, new))
     }
 
-    /// Probes with a no-op swap whether the service implements `swap`.
+    /// Sends a no-op swap to check whether the service implements `swap`.
     ///
     /// Students implement the server side first, so it is checked before the client. In addition, some clients call
     /// the servers from their own threads, where [`CheckedTransport`] cannot abort the operation.

@@ -1,4 +1,4 @@
-//! Builds the command lines that messages suggest. They address the right cluster from any folder of the kit.
+//! Builds the command lines suggested in messages. They target the right cluster from any folder in the kit.
 
 use std::fmt::Write as _;
 use std::os::unix::ffi::OsStrExt;
@@ -10,9 +10,9 @@ use crate::files::folder;
 /// The folder of the cluster that this process belongs to.
 static FOLDER: OnceLock<PathBuf> = OnceLock::new();
 
-/// Sets the folder of the cluster that all messages of this process are about.
+/// Sets the folder of the cluster that this process's messages refer to.
 pub(crate) fn set_folder(folder: &Path) {
-    // Only the first call counts: a process belongs to one cluster.
+    // Only the first call takes effect: a process belongs to one cluster.
     _ = FOLDER.set(absolute(folder));
 }
 

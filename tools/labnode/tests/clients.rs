@@ -33,7 +33,7 @@ fn the_store_answers_in_the_words_of_redis() {
         ("CONFIG GET appendonly", "[\"\\\"appendonly\\\"\", \"\\\"yes\\\"\"]"),
         ("CLIENT SETNAME me", "+OK"),
         ("COMMAND DOCS", "[]"),
-        // Unsupported features are rejected, with a hint at what is supported.
+        // Unsupported features are rejected with a hint about what is supported.
         ("SET a b PX 5 NX", "-ERR key expiry is not supported, because the store has no clock; omit PX"),
         ("EXISTS a b", "-ERR wrong number of arguments for 'EXISTS'; a command takes one key"),
         (&format!("GET {long_key}"), "-ERR a key can have at most 1024 bytes, not 1025"),
@@ -53,7 +53,7 @@ fn the_store_answers_in_the_words_of_redis() {
     client.send(b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n\xff\r\n");
     assert_eq!(client.reply(), "-ERR keys and values must be UTF-8, because the store holds strings");
 
-    // A reply does not wait for the rest of the next request.
+    // The reply is sent without waiting for the rest of the next request.
     client.send(b"PING\r\nPI");
     assert_eq!(client.reply(), "+PONG");
     client.send(b"NG\r\n");
@@ -170,13 +170,13 @@ fn no_number_is_counted_twice() {
     );
 }
 
-/// Encodes a command as libraries do.
+/// Encodes a command the way client libraries do.
 fn request(words: &[&str]) -> String {
     let words: String = words.iter().map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
     format!("*{}\r\n{words}", words.matches('$').count())
 }
 
-/// Programs send a whole transaction without waiting, as the default pipeline of redis-py does.
+/// Programs send a whole transaction without waiting for replies, as redis-py's default pipeline does.
 #[test]
 fn nothing_in_a_transaction_is_executed() {
     const WHY: &str = "transactions are not supported, so nothing was executed; use a pipeline without MULTI";
@@ -272,7 +272,7 @@ fn reads_that_are_sent_together_run_at_the_same_time() {
     take_the_majority(&cluster);
     client.send("GET a\r\n".repeat(20).as_bytes());
     assert_eq!(client.reply(), UNKNOWN);
-    // If the other reads had been queued behind the first, they would find a majority.
+    // If the other reads had been queued behind the first, they would now reach a majority.
     cluster.obeyed(&["heal"]);
     for read in 1..20 {
         let reply = client.reply();

@@ -74,7 +74,7 @@ fn a_snapshot_of_an_earlier_release_opens_whole() {
             assert_eq!(client.ask(&format!("GET key{key}")), value);
         }
         if round == 0 {
-            // Enough for a new snapshot, which replaces the old one.
+            // Write enough to trigger a new snapshot, which replaces the old one.
             for key in 0..150 {
                 assert_eq!(client.ask(&format!("SET new{key} {}", "y".repeat(2000))), "+OK");
             }
@@ -209,7 +209,7 @@ fn a_full_disk_stops_the_server_and_loses_nothing() {
     let folder = tempfile::tempdir().expect("the disk has space");
     let options = "--id 0 --peers 127.0.0.1:7982 --clients 127.0.0.1:7981 --data";
     let start = |limit: &str| {
-        // A limit on the size of files has the same effect as a full disk, once its signal is ignored.
+        // A file size limit has the same effect as a full disk, provided that its signal is ignored.
         let script =
             format!("trap '' XFSZ; {limit} exec {LABNODE} node {options} {}", folder.path().display());
         let mut command = Command::new("bash");
@@ -268,7 +268,7 @@ fn a_server_that_has_lost_its_data_stays_off_and_the_others_go_on() {
     let refused = cluster.order(&["start", "1"]);
     assert!(said(&refused).contains("server 1 cannot restart: it has run before"), "{refused:?}");
     assert!(!data.exists(), "nothing is created in its place");
-    // It is also refused when the whole cluster restarts.
+    // It also fails to start when the whole cluster restarts.
     let (cluster, words) = without_server(cluster.kill(), 1);
     assert!(words.contains("server 1 cannot restart: it has run before"), "{words}");
     // With its data restored, it rejoins.

@@ -1,7 +1,7 @@
 //! Saved state survives power failures, and file corruption is detected.
 //!
-//! Killing a process cannot show whether its writes are durable, because the operating system keeps what was not
-//! synced. So these tests run the store on a simulated disk.
+//! Killing a process cannot show whether its writes are durable, because the operating system retains unsynced data.
+//! These tests therefore run the store on a simulated disk.
 #![cfg(unix)]
 
 use std::io;
@@ -16,10 +16,10 @@ use redb::StorageBackend;
 /// The unit that a disk writes atomically.
 const SECTOR: u64 = 512;
 
-/// The number of power failures, and of damaged files.
+/// The number of power failures, and of corrupted files, to test.
 const CASES: u64 = 500;
 
-/// A disk with a cache: a power failure loses some of what was not synced.
+/// A disk with a cache: a power failure loses some of the unsynced data.
 #[derive(Clone, Debug, Default)]
 struct CachingDisk(Arc<Mutex<Cache>>);
 
@@ -31,7 +31,7 @@ struct Cache {
     synced: Vec<u8>,
     /// The changes since then.
     since: Vec<Change>,
-    /// The number of operations until the power fails, if it does.
+    /// The number of operations remaining before the power fails, if a failure is scheduled.
     left: Option<u64>,
 }
 
@@ -61,8 +61,8 @@ impl CachingDisk {
         Ok(cache)
     }
 
-    /// Returns what is on the disk after a power failure: everything that was synced, and any part of the rest, in
-    /// whole sectors.
+    /// Returns the disk contents after a power failure: all synced data, plus an arbitrary subset of the unsynced
+    /// sectors.
     fn after_power_failure(&self, random: &mut Stream) -> Vec<u8> {
         let cache = self.cache();
         let mut content = cache.synced.clone();
@@ -226,7 +226,7 @@ fn a_damaged_file_is_refused_or_sound() {
     assert!(refused > CASES / 10, "only {refused} were refused: is the damage where the data is?");
 }
 
-/// A store that is used the way a real server uses it. Writes stop after a power failure.
+/// A store driven the same way as in a real server. Writes stop after a power failure.
 #[derive(Clone)]
 struct Saving(Arc<Mutex<SavingTo>>);
 

@@ -1,4 +1,4 @@
-//! Malformed and hostile input to both ports of a server while it serves normal clients.
+//! Sends malformed and hostile input to both of a server's ports while it serves normal clients.
 #![cfg(all(target_os = "linux", feature = "solution"))]
 
 mod common;
@@ -14,7 +14,7 @@ use common::Cluster;
 use labrpc::codec::encode;
 use labrpc::{Purpose, Stream};
 
-/// The number of inputs, over both ports.
+/// The total number of inputs across both ports.
 const INPUTS: u64 = 10_000;
 
 /// How much memory a server may use afterwards, in kilobytes.
@@ -27,7 +27,7 @@ const WAIT_MAX: Duration = Duration::from_secs(5);
 fn send(port: u16, bytes: &[u8]) {
     let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).expect("the server accepts connections");
     stream.set_read_timeout(Some(Duration::from_millis(200))).expect("the timeout is valid");
-    // The server may close the connection at the first wrong byte.
+    // The server may close the connection at the first invalid byte.
     _ = stream.write_all(bytes);
     _ = stream.shutdown(Shutdown::Write);
     _ = stream.read_to_end(&mut Vec::new());
@@ -49,7 +49,7 @@ fn for_clients_port(random: &mut Stream) -> Vec<u8> {
         5 => vec![b'x'; random.below(100_000) as usize],
         6 => b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n".to_vec(),
         7 => [b"SET \"\\x".to_vec(), noise(random, 100), b"\"\r\nSET a '\r\n".to_vec()].concat(),
-        // These replies are never awaited.
+        // These replies are never waited for.
         8 => b"GET stranger\r\n".repeat(random.below(50) as usize),
         _ => {
             for _ in 0..=random.below(3) {
@@ -81,7 +81,7 @@ fn for_peers_port(random: &mut Stream, cluster: &str) -> Vec<u8> {
         4 => u32::MAX.to_le_bytes().to_vec(),
         5 => [&(200_u32 << 20).to_le_bytes()[..], &noise(random, 1000)].concat(),
         6 => request("Nonsense", &noise(random, 100)),
-        // A get whose declared key length exceeds any memory size, and an endless list of entries.
+        // A get whose declared key length could never fit in memory, and an endless list of entries.
         7 => request("Get", &endless),
         8 => request("AppendEntries", &[&[1, 1, 0, 0], &endless[..]].concat()),
         _ => frame(&[200, b'x']),

@@ -1,7 +1,7 @@
-//! Unusual behaviour that a trace proves, and that a short list of events would not show.
+//! Unusual behaviour that is evident from a full trace but not from a short list of events.
 //!
-//! Each anomaly is described as what happened, never as the cause of the failure: the trace does not show a server's
-//! memory. An anomaly that a fault could explain is reported only for the time since the last fault.
+//! An anomaly is reported as an observation, never as the cause of the failure, because the trace does not show a
+//! server's memory. Anomalies that a fault could explain are reported only if they occur after the last fault.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -13,18 +13,18 @@ use crate::outline::{Entries, Outline};
 use crate::server_state::Log;
 use crate::trace::Trace;
 
-/// A thread may still send a request shortly after its server has left the request's term.
+/// A thread may still send a request shortly after its server has moved on to a higher term.
 const STALE_AFTER: Duration = Duration::from_millis(200);
 
-/// Fewer stale requests than this are not worth reporting.
+/// The minimum number of stale requests worth reporting.
 const STALE_MIN: usize = 3;
 
 /// Longer than any heartbeat interval in use.
 const LONG_SILENCE: Duration = Duration::from_millis(600);
 
 impl Trace {
-    /// Describes, in whole sentences, what the servers on `nodes` did up to time `at` that Raft does not allow. If
-    /// `is_silence`, this includes behaviour that only delays the cluster.
+    /// Describes, in full sentences, how the servers on `nodes` deviated from Raft up to time `at`. If `is_silence`
+    /// is set, this includes behaviour that merely delays the cluster.
     pub fn anomalies(&self, nodes: Range<usize>, at: Duration, is_silence: bool) -> Vec<String> {
         let events = &self.events[..self.events.partition_point(|event| event.at <= at)];
         // A test may change the network immediately after it takes a measurement.
@@ -40,7 +40,7 @@ impl Trace {
             strongest(&|node| search.needless_truncation(node)),
         ];
         if is_silence {
-            // A follower that gets only stale requests is also neglected, which would add nothing.
+            // A follower that receives only stale requests is also neglected, but reporting that would be redundant.
             let stale = strongest(&|node| search.stale_requests(node));
             found.push(stale.or_else(|| strongest(&|node| search.neglected_follower(node))));
             found.push(strongest(&|node| search.unannounced_terms(node)));
@@ -48,7 +48,7 @@ impl Trace {
         found.into_iter().flatten().collect()
     }
 
-    /// If the event changes the network or disturbs a server, the time at which that change is complete.
+    /// If the event changes the network or disrupts a server, returns the time at which the change is complete.
     fn end_of_fault(&self, event: &Event) -> Option<Duration> {
         match &event.deed {
             EventKind::Network => Some(event.at),
@@ -61,7 +61,7 @@ impl Trace {
 }
 
 struct Anomaly {
-    /// Of several anomalies of one kind, a report shows the one with the highest rank.
+    /// Among anomalies of the same kind, only the highest-ranked is reported.
     rank: u128,
     text: String,
 }
@@ -87,7 +87,7 @@ impl<'a> Search<'a> {
 
     /// The last request that the server sent as leader of a term in which it had not requested any votes.
     fn unelected_leader(&self, node: usize) -> Option<Anomaly> {
-        // The vote requests may be among the events that a long run has dropped.
+        // In a long run, the vote requests may have been dropped from the trace.
         if !self.trace.earlier.at.is_zero() {
             return None;
         }
@@ -101,7 +101,7 @@ impl<'a> Search<'a> {
                 _ => {}
             }
         }
-        // A server that never sends RequestVote may be elected with messages of its own.
+        // A server that never sends RequestVote may be using custom messages for elections.
         let (at, kind, term) = found.filter(|_| !elections.is_empty())?;
         let (name, time) = (self.name(node), seconds(at));
         let text =
@@ -109,7 +109,7 @@ impl<'a> Search<'a> {
         Some(Anomaly { rank: at.as_nanos(), text })
     }
 
-    /// The last save that cut the log back to the end of the latest AppendEntries, which agreed with the log.
+    /// The last save that truncated the log at the end of the latest AppendEntries, despite there being no conflict.
     fn needless_truncation(&self, node: usize) -> Option<Anomaly> {
         let (mut log, mut latest, mut found) = (Log::default(), None, None);
         let mut is_first_save = false;
@@ -180,8 +180,8 @@ impl<'a> Search<'a> {
         Some(Anomaly { rank: count as u128, text })
     }
 
-    /// The longest time for which the server, as leader, sent no request of its term to a follower that it could
-    /// reach. A silence ends with an action as leader, which proves that the server had not stepped down.
+    /// The longest period in which the server, as leader, sent no current-term request to a reachable follower. The
+    /// period must end with the server acting as leader, which proves that it had not stepped down.
     fn neglected_follower(&self, node: usize) -> Option<Anomaly> {
         let followers = self.reachable_from(node)?;
         let (mut led, mut longest) = (None, None);
@@ -246,7 +246,7 @@ impl<'a> Search<'a> {
                 last = term;
             }
         }
-        // The requests for the latest term may be about to leave.
+        // The requests for the latest term may be about to be sent.
         let (at, first) = first.filter(|&(_, first)| last.saturating_sub(first) > 1)?;
         let (name, time) = (self.name(node), seconds(at));
         let text = format!(

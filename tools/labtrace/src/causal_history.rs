@@ -33,9 +33,9 @@ pub struct FailurePoint {
     pub at: Duration,
     /// The node whose last event violated the rule; `None` for the last event overall.
     pub node: Option<usize>,
-    /// True if the failure is not a single event, but a missing event or an excessive cost.
+    /// True if the failure is a missing event or an excessive cost rather than a single event.
     pub is_silence: bool,
-    /// True if the failure concerns client operations, so that messages between servers count as routine.
+    /// True if the failure concerns client operations, in which case messages between servers count as routine.
     pub is_about_clients: bool,
     /// Another node that became leader in the same term, and that term.
     pub rival: Option<(usize, Term)>,
@@ -64,17 +64,17 @@ impl CausalHistory {
 enum Weight {
     /// Irrelevant.
     None,
-    /// It shows only that nothing has changed.
+    /// The event shows only that nothing has changed.
     Routine,
     /// The event may change a server's behaviour.
     News,
     /// The event explains the failure, even though no message links it to the failure.
     Telling,
-    /// It violated the rule, or is one of the causes of the violation.
+    /// The event violated the rule or is one of the causes of the violation.
     Key,
 }
 
-/// A line of the report, standing for one or more equivalent events.
+/// A report line that represents one or more equivalent events.
 struct ReportedEvent {
     /// The first of the equivalent events.
     first: usize,
@@ -331,7 +331,7 @@ impl HistoryBuilder<'_> {
                 Payload::Other if !self.trace.is_server(message.to) => Weight::Routine,
                 Payload::Other => Weight::News,
             },
-            // Only late messages are shown on receipt, and the delay is notable.
+            // Only late messages are shown on receipt, and their delay is itself noteworthy.
             EventKind::Received { .. } => Weight::News,
             EventKind::Saved(saved) => {
                 let promise = (saved.term, saved.vote);

@@ -1,8 +1,8 @@
 //! Finds one cause for each event: an earlier event without which it would not have happened.
 //!
-//! The trace does not show a server's memory, so the causes of its actions are inferred from the rules of Raft: it
-//! replies because a request arrived, becomes leader because of the last vote, and sends an entry because a client
-//! submitted it. Timeouts, client commands and faults have no cause.
+//! The trace does not show a server's memory, so causes are inferred from the rules of Raft: a server replies because
+//! a request arrived, becomes leader because of the last vote, and sends an entry because a client submitted it.
+//! Timeouts, client commands and faults have no cause.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::event::{Direction, EntryId, Event, EventKind, Payload, Term};
 use crate::outline::Outline;
 use crate::trace::Trace;
 
-/// A thread that acts this soon after a stall is assumed to act on state that it read before the stall.
+/// A thread that acts this soon after a stall is assumed to be using state that it read before the stall.
 const AFTER_STALL: Duration = Duration::from_micros(50);
 
 /// The state tracked for each node.
@@ -132,7 +132,7 @@ impl Memory {
                 // A service passes a client's request to its Raft server without a trace event.
                 taken.or(self.asked).or(won)
             }
-            // A leader sends a snapshot in response to a follower whose log ends before the leader's log begins.
+            // A leader sends a snapshot after learning that a follower's log ends before its own log begins.
             _ => self.notable_events.or(won),
         }
     }

@@ -1,4 +1,4 @@
-//! Describes each event in one line that fits 80 columns.
+//! Describes each event in one line that fits in 80 columns.
 
 use std::time::Duration;
 
@@ -127,7 +127,7 @@ fn requested(request: &Outline) -> String {
     }
 }
 
-/// Formats entries. A single entry is shown with its command; a long list only by its first and last entries.
+/// Formats entries. A single entry is shown with its command; a long list is abbreviated to its first and last.
 fn listed(entries: &Entries) -> String {
     const SHOWN: usize = 4;
     let ids: Vec<String> = entries.ids().take(SHOWN + 1).map(|id| id.to_string()).collect();

@@ -7,7 +7,7 @@ use crate::causal_history::CausalHistory;
 use crate::describe::{Line, in_columns};
 use crate::trace::Trace;
 
-/// The first event in a failure's causal history that another run lacks, and what the same node does there instead.
+/// The first event in a failure's causal history that another run lacks, and what the node does in that run instead.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Divergence {
     /// The index of the event in this run.
@@ -18,7 +18,7 @@ pub struct Divergence {
 
 impl Trace {
     /// Compares the causal history of a failure with a passing run that is identical up to `from`. Timestamps are
-    /// ignored. Returns `None` if the other run has the same events, or the node does nothing different there.
+    /// ignored. Returns `None` if the other run has the same events or the node behaves no differently in it.
     pub fn divergence(&self, other: &Trace, from: Duration, past: &CausalHistory) -> Option<Divergence> {
         let says = |trace: &Trace, place: usize| {
             let Line { who, what, .. } = trace.line(trace.send_event(place));

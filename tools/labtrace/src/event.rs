@@ -9,7 +9,7 @@ use crate::outline::Outline;
 /// A Raft term.
 pub type Term = u64;
 
-/// A log index, counted from 1; 0 means none.
+/// A 1-based log index; 0 means none.
 pub type Index = usize;
 
 /// A shared byte string, such as a command.
@@ -43,7 +43,7 @@ pub struct Event {
     pub deed: EventKind,
 }
 
-/// The kinds of event.
+/// The event kinds.
 #[derive(Clone, Debug)]
 pub enum EventKind {
     /// The node sent a message.
@@ -99,7 +99,7 @@ pub enum EventKind {
     Checked,
     /// The test recorded the metric with this name.
     Measured(String),
-    /// The node started a new incarnation, counted from 1.
+    /// The node started a new incarnation (numbered from 1).
     Started(u32),
     /// The node crashed.
     Crashed,
@@ -182,11 +182,11 @@ pub struct Saved {
 /// An operation invoked by a client.
 #[derive(Clone, Debug)]
 pub struct Call {
-    /// Its number in the history, counted from 1.
+    /// Its 1-based number in the history.
     pub operation: usize,
     /// The key that it accesses.
     pub key: String,
-    /// Byte strings that its command contains, whatever the service's encoding. Empty if none are known yet.
+    /// Byte strings that appear in its command regardless of the service's encoding. Empty if none are known yet.
     pub marks: Vec<Vec<u8>>,
 }
 
@@ -199,7 +199,7 @@ pub struct Stall {
     pub after: &'static str,
     /// The source location that completes the phrase in `after`.
     pub line: String,
-    /// When the thread could run again, in virtual time.
+    /// The virtual time at which the thread became runnable again.
     pub until: Duration,
     /// The source location of the thread's next operation; `None` if there was none.
     pub then: Option<String>,

@@ -10,7 +10,7 @@ use crate::trace::Trace;
 const HEADINGS: [&str; 6] = ["group", "serving", "frozen", "awaiting", "leader", "down"];
 
 impl Trace {
-    /// Formats one line per group at time `at`. Empty columns are omitted, such as the leaders of scripted groups.
+    /// Formats one line per group at time `at`. Empty columns, such as the leaders of scripted groups, are omitted.
     /// Returns no lines if nothing is known.
     pub fn groups_at(&self, at: Duration) -> Vec<String> {
         let (stays, then) = (ShardOwnership::all(&self.shards), self.states_at(at).unwrap_or_default());

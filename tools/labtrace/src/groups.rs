@@ -1,4 +1,4 @@
-//! The groups of a run. Each runs its own Raft, and numbers its servers from 0.
+//! The server groups in a run. Each runs its own Raft instance and numbers its servers from 0.
 //!
 //! Server names identify the group: `X0`, `X1`, `Y0`. In a run with a single cluster, names begin with `S` and there
 //! are no groups.
@@ -22,7 +22,7 @@ pub struct Group {
 }
 
 impl Group {
-    /// Derives the groups from the server names. The servers' nodes are counted from 1.
+    /// Derives the groups from the server names. Server nodes are numbered from 1.
     pub(crate) fn all(names: &[String]) -> impl Iterator<Item = Group> {
         let letter = |name: &String| name.chars().next().unwrap_or(PLAIN);
         let mut next = 1;

@@ -4,12 +4,12 @@
 //! [`events_before`](Trace::events_before) selects the events that led to a failure,
 //! [`state_table`](Trace::state_table) formats the servers' state at one point in time, and
 //! [`stalls_behind`](Trace::stalls_behind) lists the threads that stalled. [`TraceFile`] is the same run in columnar
-//! form; it is the only input of `cargo lab trace` and of the diagrams.
+//! form; it is the only input to `cargo lab trace` and the diagrams.
 //!
-//! This crate uses Raft's concepts but no student code, so editing that code never rebuilds it. It depends on no
-//! other package of the kit.
+//! This crate uses Raft concepts but no student code, so editing student code never triggers a rebuild. It depends on
+//! no other package in the kit.
 //!
-//! Read `event.rs` first, then `trace.rs`. No file imports one that is above it:
+//! Read `event.rs` first, then `trace.rs`. No module imports one listed above it:
 //!
 //! ```text
 //! file/                            the trace file

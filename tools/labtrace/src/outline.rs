@@ -1,18 +1,18 @@
-//! Summaries of requests, without their payload.
+//! Summaries of requests, without their payloads.
 //!
 //! A leader that gets no replies may send its whole log thousands of times. Reports need only the terms of
 //! the entries, and the command if there is a single entry.
 
 use crate::event::{EntryId, Index, Term};
 
-/// The parts of a request between servers that reports show.
+/// The parts of a server-to-server request that appear in reports.
 #[derive(Clone, Debug)]
 pub enum Outline {
     /// RequestVote.
     Vote {
         /// The candidate's term.
         term: Term,
-        /// The last entry of its log.
+        /// Its last log entry.
         last: EntryId,
     },
     /// AppendEntries.
@@ -33,7 +33,7 @@ pub enum Outline {
     },
 }
 
-/// The entries of a message.
+/// The entries in a message.
 #[derive(Clone, Debug)]
 pub struct Entries {
     /// The entry that precedes the first one.
@@ -54,7 +54,7 @@ impl Outline {
         }
     }
 
-    /// True for the requests that only a leader sends.
+    /// True for requests that only a leader sends.
     pub fn is_leaders(&self) -> bool {
         !matches!(self, Outline::Vote { .. })
     }

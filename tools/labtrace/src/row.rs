@@ -7,7 +7,7 @@ use crate::event::{Direction, EntryId, Event, EventKind, Payload};
 use crate::outline::Outline;
 use crate::trace::Trace;
 
-/// The kind of an event. A trace file stores its number.
+/// The kind of event, stored as a number in a trace file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Kind {
@@ -134,7 +134,7 @@ pub struct Row<'a> {
     pub sent: Option<usize>,
     /// The first and last index of the log entries that it concerns; 0 if there are none.
     pub entries: (usize, usize),
-    /// The kind of the request.
+    /// The request kind.
     pub(crate) name: &'a str,
     /// The call ID.
     pub(crate) call: u64,
@@ -147,12 +147,12 @@ pub struct Row<'a> {
 }
 
 impl Row<'_> {
-    /// The kind of the request for a message; for anything else, a word such as `save` or `crash`.
+    /// For a message, the request kind; for anything else, a word such as `save` or `crash`.
     pub fn word(&self) -> &str {
         if self.name.is_empty() { self.kind.word() } else { self.name }
     }
 
-    /// A label of two or three words for a message in a diagram.
+    /// A two- or three-word label for a message in a diagram.
     pub fn label(&self) -> String {
         const LONG: usize = 24;
         match (self.is_reply, self.name, self.entries) {

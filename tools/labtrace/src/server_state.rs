@@ -1,4 +1,4 @@
-//! Reconstructs each server's state after each event, as far as the run has revealed it.
+//! Reconstructs each server's state after each event, to the extent that the run has revealed it.
 //!
 //! Messages, saves, `start`, `get_state`, the services and the servers' own `tracing` events each reveal part of the
 //! state. Nothing is guessed. `state_table.rs` formats the state at one point in time; the trace file records every
@@ -29,7 +29,7 @@ pub(crate) struct Known {
     /// The commit index that it sent as leader, or reported in its own `tracing` events.
     commit: Option<Index>,
     pub(crate) applied: Index,
-    /// The servers with which it cannot exchange messages, one bit for each.
+    /// A bitmask of the servers with which it cannot exchange messages.
     pub(crate) cut_off_from: u32,
 }
 
@@ -61,7 +61,7 @@ pub(crate) struct ServerStates {
     pub(crate) sees_applied: bool,
     /// The time of the last event.
     pub(crate) at: Duration,
-    /// By node.
+    /// Keyed by node.
     servers: BTreeMap<usize, ServerState>,
 }
 

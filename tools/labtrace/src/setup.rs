@@ -1,18 +1,18 @@
-//! What was unusual about a run, apart from its faults: clock rates, and the facts that a lab has noted.
+//! What was unusual about a run, apart from its faults: clock rates, and any facts recorded by the lab.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The rate of an exact clock, in nanoseconds per millisecond.
+/// The rate of a clock without drift, in nanoseconds per millisecond.
 const EXACT: u64 = 1_000_000;
 
-/// The unusual parts of a run's setup. They are kept apart from the events, because a long run drops its oldest
+/// The unusual parts of a run's setup. They are stored separately from the events because a long run drops its oldest
 /// events.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Setup {
-    /// Each change of a clock rate: its time, the node, and the new rate.
+    /// Each clock rate change: the time, the node and the new rate.
     rates: Vec<(Duration, usize, u64)>,
-    /// Each fact, with the time at which it was first noted.
+    /// Each fact, with the time at which it was first recorded.
     facts: Vec<(Duration, String)>,
 }
 
@@ -27,7 +27,7 @@ impl Setup {
         }
     }
 
-    /// One clause for each fact noted up to time `at`, and one for each inexact clock rate at that time.
+    /// One clause for each fact recorded up to time `at`, and one for each clock that is drifting at that time.
     pub(crate) fn describe(&self, at: Duration, names: &[String]) -> Vec<String> {
         let changes = self.rates.iter().filter(|(since, ..)| *since <= at);
         let rates: BTreeMap<usize, u64> = changes.map(|&(_, node, rate)| (node, rate)).collect();

@@ -13,9 +13,9 @@ pub struct ShardEvent {
     pub at: Duration,
     /// The shard.
     pub shard: usize,
-    /// The configuration number of the migration.
+    /// The migration's configuration number.
     pub number: u64,
-    /// The letter of the group.
+    /// The group's letter.
     pub group: char,
     /// The migration step.
     pub change: ShardChange,
@@ -24,13 +24,13 @@ pub struct ShardEvent {
 /// A change to a shard's state in a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ShardChange {
-    /// A new configuration assigned it to this group.
+    /// A new configuration assigned the shard to this group.
     Assigned,
     /// The group replied to Freeze.
     Frozen,
     /// The group replied to Install.
     Installed,
-    /// The group confirmed that it was deleted.
+    /// The group confirmed that the shard was deleted.
     Deleted,
 }
 
@@ -42,7 +42,7 @@ pub enum ShardChange {
 pub struct ShardOwnership {
     /// The shard.
     pub shard: usize,
-    /// The letter of the group.
+    /// The group's letter.
     pub group: char,
     /// The number of the configuration that assigns the shard to the group.
     pub number: u64,
@@ -57,7 +57,7 @@ pub struct ShardOwnership {
 }
 
 impl ShardOwnership {
-    /// The ownership periods in these events, in order of assignment.
+    /// The ownership periods derived from these events, in order of assignment.
     pub(crate) fn all(events: &[ShardEvent]) -> Vec<ShardOwnership> {
         let mut stays: Vec<ShardOwnership> = Vec::new();
         for &ShardEvent { at, shard, number, group, change } in events {

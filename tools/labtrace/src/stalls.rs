@@ -24,8 +24,8 @@ impl Trace {
     }
 
     /// The last stalls up to `end` during which something changed on the thread's server, in chronological order.
-    /// Each shows where the thread stalled, what happened in the meantime, and how it continued. Stalls at lines in
-    /// the folder `except` are ignored.
+    /// Each shows where the thread stalled, what happened in the meantime, and what the thread did next. Stalls at
+    /// source locations under the folder `except` are ignored.
     ///
     /// Stale state is harmful only when a thread acts on it. Stalls therefore rank first if the thread then caused
     /// one of the events in `told` (by index), and second if it immediately sent or saved anything.

@@ -40,7 +40,7 @@ impl Script {
         self.calls
     }
 
-    /// Delivers the request of a call and replies immediately.
+    /// Delivers a call's request and replies immediately.
     fn answer(&mut self, ms: u64, call: u64, from: usize, to: usize, text: &str) {
         let at = Duration::from_millis(ms);
         self.writer.request_arrived(at, from + 1, call, call);
@@ -60,7 +60,7 @@ impl Script {
         call
     }
 
-    /// `leader` sends entries of these terms, starting at index 1, and `follower` stores them.
+    /// `leader` sends entries with these terms, starting at index 1, and `follower` stores them.
     fn store(&mut self, ms: u64, term: Term, leader: usize, follower: usize, terms: &[Term]) {
         let entries = Entries::new(NO_ENTRY, terms.iter().copied(), None);
         let call = self.send(ms, leader, follower, &Outline::Append { term, entries, commit: 1 });
@@ -150,7 +150,7 @@ fn logs_stand_below_each_other_and_what_is_unknown_is_not_guessed() {
 fn a_trace_that_forgets_its_older_half_still_knows_how_the_servers_stand() {
     let mut script = Script::new();
     script.store(1, 1, 0, 1, &[1, 1, 1]);
-    // This message is in flight when the older half is dropped.
+    // This message is in flight when the older half of the events is dropped.
     let heartbeat = Outline::Append { term: 1, entries: Entries::new(NO_ENTRY, [], None), commit: 1 };
     let call = script.send(3, 0, 2, &heartbeat);
     script.writer.request_arrived(Duration::from_millis(4), 3, call, call);

@@ -15,7 +15,7 @@ use crate::shards::ShardEvent;
 /// The maximum number of events in a trace. A correct implementation produces about a tenth of this.
 pub(crate) const EVENTS_MAX: usize = 1 << 18;
 
-/// A run's events, in order. A very long run retains only the latest ones, at least 131,072.
+/// A run's events, in order. A very long run retains only the most recent ones (at least 131,072).
 #[derive(Clone, Debug, Default)]
 pub struct Trace {
     /// The events.
@@ -66,7 +66,7 @@ pub struct Writer {
     requests: EventIndex,
     /// The receive event of each request, by delivery number.
     arrivals: EventIndex,
-    /// The send event of each reply, by the number of the delivery that it responds to.
+    /// The send event of each reply, by the delivery number of its request.
     replies: EventIndex,
     /// The start event of each stall, by stall number.
     stalls: EventIndex,
@@ -74,7 +74,7 @@ pub struct Writer {
     calls: EventIndex,
 }
 
-/// The indices of numbered events; `None` for an event that is no longer in the trace.
+/// Maps numbers to event indices; `None` for an event that is no longer in the trace.
 #[derive(Clone, Debug, Default)]
 struct EventIndex(Vec<Option<usize>>);
 
@@ -99,7 +99,7 @@ impl Trace {
         Trace { servers, earlier: ServerStates::new(has_disks, sees_applied), ..Trace::default() }
     }
 
-    /// What was unusual about the run at time `at`, as clauses: the facts that were noted, and inexact clocks.
+    /// What was unusual about the run at time `at`, as clauses: recorded facts and drifting clocks.
     pub fn setup_at(&self, at: Duration) -> Vec<String> {
         self.setup.describe(at, &self.names)
     }
@@ -109,7 +109,7 @@ impl Trace {
         (1..=self.servers).contains(&node)
     }
 
-    /// The groups of the servers; none for a single cluster.
+    /// The server groups; empty for a single cluster.
     pub fn groups(&self) -> impl Iterator<Item = Group> {
         let names = self.names.get(1..).unwrap_or_default();
         Group::all(&names[..self.servers.min(names.len())])
@@ -216,14 +216,14 @@ impl Writer {
         place
     }
 
-    /// Adds the send event of a request.
+    /// Records the sending of a request.
     pub fn request(&mut self, at: Duration, from: usize, text: &str, message: Message) {
         let call = message.call;
         let place = self.add(at, from, text, EventKind::Sent(message));
         self.requests.set(call, place);
     }
 
-    /// Adds the send event of a reply to this delivery of the request.
+    /// Records the sending of a reply to the given delivered request.
     pub fn reply(&mut self, at: Duration, from: usize, text: &str, message: Message, delivery: u64) {
         self.make_room();
         let to = self.arrivals.get(delivery);
@@ -232,7 +232,7 @@ impl Writer {
         self.replies.set(delivery, place);
     }
 
-    /// The request of a call, if it is one of the paper's RPCs.
+    /// A call's request, if it is one of the paper's RPCs.
     pub fn request_of(&self, call: u64) -> Option<Arc<Outline>> {
         match &self.trace.events[self.requests.get(call)?].message()?.said {
             Payload::Request(request) => Some(request.clone()),
@@ -240,7 +240,7 @@ impl Writer {
         }
     }
 
-    /// Adds the arrival of a request; deliveries are numbered over the whole run.
+    /// Records the arrival of a request. Deliveries are numbered across the whole run.
     pub fn request_arrived(&mut self, at: Duration, node: usize, call: u64, delivery: u64) {
         self.make_room();
         if let Some(sent) = self.requests.get(call) {
@@ -249,7 +249,7 @@ impl Writer {
         }
     }
 
-    /// Adds the outcome of a sent message, such as receipt or loss. `delivery` is 0 for a request; for a reply, it is
+    /// Records a sent message's outcome, such as receipt or loss. `delivery` is 0 for a request; for a reply, it is
     /// the delivery being responded to. `deed` receives the index of the send event.
     pub fn fate(
         &mut self,
@@ -295,7 +295,7 @@ impl Writer {
         self.trace.setup.set_clock_rate(at, node, rate);
     }
 
-    /// Adds a migration step.
+    /// Records a migration step.
     pub fn shard_event(&mut self, event: ShardEvent) {
         self.trace.shards.push(event);
     }
@@ -310,7 +310,7 @@ impl Writer {
         (self.trace.orders, self.trace.proof) = (orders, proof);
     }
 
-    /// Adds the start of a stall. Stalls are numbered from 0 in this order.
+    /// Records the start of a stall. Stalls are numbered from 0 in the order in which they are recorded.
     pub fn stalled(&mut self, at: Duration, node: usize, text: &str, stall: Stall) {
         let place = self.add(at, node, text, EventKind::Stalled(Box::new(stall)));
         self.stalls.0.push(Some(place));
@@ -338,7 +338,7 @@ impl Writer {
         }
     }
 
-    /// Makes room for the next event if the trace is full. This moves earlier events, so call it before looking up
+    /// Makes room for the next event if the trace is full. This shifts earlier events, so call it before looking up
     /// their indices.
     fn make_room(&mut self) {
         if self.trace.events.len() < EVENTS_MAX {

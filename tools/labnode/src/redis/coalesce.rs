@@ -24,7 +24,7 @@ struct Waiting {
     told: Sender<Wakeup>,
 }
 
-/// The reason why a waiting thread is woken.
+/// The reason a waiting thread is woken.
 enum Wakeup {
     Done(Result<Reply, Unimplemented>),
     /// This thread must execute all pending changes.

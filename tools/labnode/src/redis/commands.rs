@@ -1,7 +1,7 @@
 //! The commands that clients can send.
 //!
-//! The store of lab 3 can get, put, append and swap strings, and a key that was never written holds the empty string.
-//! Where Redis can do more, a command is rejected or limited:
+//! The lab 3 store can get, put, append and swap strings, and a key that was never written holds the empty string.
+//! Commands that need more than that are rejected or restricted:
 //!
 //! - A key with an empty value counts as missing: `GET` returns nil, and `EXISTS` returns 0.
 //! - Keys and values are UTF-8.
@@ -42,7 +42,7 @@ pub(super) enum Step {
     Operate(Operation),
 }
 
-/// An operation of the store, on behalf of a command.
+/// A store operation performed on behalf of a command.
 pub(super) struct Operation {
     key: String,
     action: Action,
@@ -139,7 +139,7 @@ impl Session {
         Session { node, version: Version::Two, is_in_transaction: false, is_over: false }
     }
 
-    /// Begins a command.
+    /// Starts executing a command.
     pub(super) fn begin(&mut self, command: &[Vec<u8>]) -> Step {
         self.try_begin(command).unwrap_or_else(Step::Reply)
     }

@@ -1,6 +1,6 @@
 //! A client connection, and the ordering of its pipelined requests.
 //!
-//! Some programs use a single connection, and send requests without waiting for replies. A student's client executes
+//! Some programs use a single connection and send requests without waiting for replies. A student's client executes
 //! one operation at a time, so such a connection needs several clients:
 //!
 //! - Consecutive reads run concurrently, as if they came from different connections.
@@ -38,9 +38,9 @@ pub(super) struct Connection {
     writer: BufWriter<TcpStream>,
     session: Session,
     parking: Arc<Parking>,
-    /// The number of groups of operations so far.
+    /// The number of operation groups started so far.
     groups: u64,
-    /// Reference counts of pending operations and pending writes. Each holds a clone until it returns.
+    /// Reference counts for pending operations and pending writes. Each operation holds a clone until it returns.
     operations: Arc<()>,
     writes: Arc<()>,
     _permit: Permit,
@@ -92,8 +92,8 @@ impl Connection {
         }
     }
 
-    /// Sends the replies, then handles requests until one needs the store. Returns its operation and any that may
-    /// overlap with it, or none if the connection has closed.
+    /// Sends the replies, then handles requests until one needs the store. Returns that request's operation and any
+    /// that may run concurrently with it, or no operations if the connection has closed.
     fn advance(&mut self, replies: &[Reply]) -> io::Result<Vec<Operation>> {
         replies.iter().try_for_each(|reply| reply.write(&mut self.writer, self.session.version))?;
         while !self.session.is_over {
@@ -140,7 +140,7 @@ impl Connection {
         (self.room() == 0).then_some(TOO_MANY)
     }
 
-    /// The number of operations that can start.
+    /// The number of additional operations that may start.
     fn room(&self) -> usize {
         (OPERATIONS_MAX + 1).saturating_sub(Arc::strong_count(&self.operations))
     }
@@ -163,7 +163,7 @@ impl Connection {
         operations
     }
 
-    /// Executes operations, the first of them on this thread. Returns the connection and the replies if this thread
+    /// Executes operations, running the first on this thread. Returns the connection and the replies if this thread
     /// keeps serving it.
     fn execute(mut self, operations: Vec<Operation>) -> Option<(Connection, Vec<Reply>)> {
         self.groups += 1;
@@ -194,7 +194,7 @@ impl Job {
     fn run(self) -> Option<(Connection, Vec<Reply>)> {
         let Job { service, parking, group, number, operation, held } = self;
         let reply = operation.execute(&service.node, &service.coalescer);
-        // The connection counts pending operations by these references.
+        // The connection uses these references to count pending operations.
         drop(held);
         parking.end(group, number, reply)
     }

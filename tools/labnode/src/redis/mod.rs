@@ -27,7 +27,7 @@ use self::thread_pool::ThreadPool;
 use crate::accept::accept_each;
 use crate::node::Node;
 
-/// The maximum number of connections from clients.
+/// The maximum number of client connections.
 const CONNECTIONS_MAX: usize = 1000;
 
 /// The state shared by all connections.

@@ -26,7 +26,7 @@ struct Parked {
     connection: Connection,
     group: u64,
     since: Instant,
-    /// The replies, in request order. Each reports an unknown outcome until its operation completes.
+    /// The replies, in request order. Each defaults to "outcome unknown" until its operation completes.
     replies: Vec<Reply>,
     running: usize,
 }
@@ -39,8 +39,8 @@ impl Parking {
         *self.0.lock() = Some(Parked { connection, group, since, replies, running: operations });
     }
 
-    /// Records the reply to an operation. After the last operation of its group, returns the connection and all
-    /// replies, and the caller must resume the connection.
+    /// Records the reply to an operation. If it is the last of its group, returns the connection and all replies; the
+    /// caller must then resume the connection.
     pub(super) fn end(&self, group: u64, operation: usize, reply: Reply) -> Option<(Connection, Vec<Reply>)> {
         let mut place = self.0.lock();
         // The connection may have timed out and resumed without this operation.
@@ -58,7 +58,7 @@ impl Parking {
 pub(super) fn watch(places: &Mutex<Vec<Weak<Parking>>>, go_on: impl Fn(Connection, Vec<Reply>)) {
     loop {
         let now = Instant::now();
-        // An operation that starts from now on cannot time out any earlier.
+        // No operation that starts after this point can time out sooner.
         let mut next = now + OPERATION_TIME;
         let mut late = Vec::new();
         places.lock().retain(|place| {

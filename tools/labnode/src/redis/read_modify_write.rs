@@ -10,7 +10,7 @@ use super::request::VALUE_BYTES_MAX;
 
 const NO_INTEGER: &str = "value is not an integer or out of range";
 
-/// The options of `SET` that concern key expiry.
+/// The `SET` options that control key expiry.
 const TIMES: [&str; 5] = ["EX", "PX", "EXAT", "PXAT", "KEEPTTL"];
 
 /// Maps a key's current value to a reply and a new value, or `None` to leave the value unchanged.
@@ -102,7 +102,7 @@ fn add(by: i64) -> Rule {
     })
 }
 
-/// Reads an integer in the only form that Redis accepts: without a plus sign or leading zeros.
+/// Parses an integer in the only form that Redis accepts: no plus sign and no leading zeros.
 fn integer(text: &str) -> Result<i64, Reply> {
     let number = text.parse().ok().filter(|number: &i64| number.to_string() == text);
     number.ok_or_else(|| Reply::error(NO_INTEGER))

@@ -14,7 +14,7 @@ pub(super) enum Version {
 pub(super) enum Reply {
     /// A simple string, such as `OK`.
     Word(&'static str),
-    /// An error: its code, and what went wrong.
+    /// An error code and message.
     Error(&'static str, String),
     Number(i64),
     Text(String),

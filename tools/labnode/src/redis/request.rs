@@ -1,4 +1,4 @@
-//! Parses requests: RESP arrays of bulk strings, or inline commands as people type them.
+//! Parses requests: RESP arrays of bulk strings, or inline commands typed by hand.
 //!
 //! RESP libraries buffer anything that a *server* may send, including arbitrarily nested arrays. Requests are simpler
 //! and their senders are untrusted, so this parser accepts only requests and buffers only what it can use.
@@ -8,20 +8,20 @@ use std::io::{self, BufRead, ErrorKind, Read};
 /// The maximum length of a key, in bytes.
 pub(super) const KEY_BYTES_MAX: usize = 1 << 10;
 
-/// The maximum length of a value, in bytes. Servers send every value to each other, some more than once.
+/// The maximum length of a value, in bytes. Every value is sent between servers, sometimes more than once.
 pub(super) const VALUE_BYTES_MAX: usize = 64 << 10;
 
 /// The maximum length of a line, in bytes.
 const LINE_BYTES_MAX: u64 = 4 << 10;
 
-/// The maximum number of arguments in a request, and how many are kept: enough to report why the request is invalid.
+/// The maximum number of arguments in a request, and the number kept (enough to report why a request is invalid).
 const ARGUMENTS_MAX: u64 = 1 << 20;
 const KEPT_MAX: usize = 8;
 
 /// A request from a client.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Request {
-    /// A command and its first arguments.
+    /// A command and its first few arguments.
     Command(Vec<Vec<u8>>),
     /// An empty line.
     Empty,
@@ -95,8 +95,8 @@ fn read_parts(reader: &mut impl BufRead) -> io::Result<Request> {
 
 /// Parses an inline command. As in Redis, quotes group words that contain spaces.
 fn typed(mut line: &[u8]) -> io::Result<Request> {
-    // Users do not type control characters, but every TLS connection starts with some, and a web page controls what
-    // follows.
+    // Users do not type control characters, but every TLS connection starts with some, and a web page can control
+    // the bytes that follow.
     if line.iter().any(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace()) {
         return Err(ErrorKind::InvalidData.into());
     }
@@ -155,7 +155,7 @@ fn take_escaped(line: &mut &[u8]) -> Option<u8> {
     })
 }
 
-/// Reads a line, and returns it without the line break.
+/// Reads a line and returns it without the line terminator.
 fn read_line(reader: &mut impl BufRead) -> io::Result<Vec<u8>> {
     let mut line = Vec::new();
     reader.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line)?;

@@ -18,14 +18,14 @@ use super::Secret;
 /// The maximum frame size. It must accommodate a service snapshot.
 pub(super) const FRAME_BYTES_MAX: usize = 1 << 30;
 
-/// The size at which a frame counts as large: transferring it takes noticeable time.
+/// The size at which a frame counts as large, meaning that it takes noticeable time to transfer.
 pub(super) const LARGE_BYTES: usize = 4 << 20;
 
 /// The frame that precedes a large one: a request with an empty name. A snapshot must be encoded before any of it can
 /// be sent, and the receiver must not mistake that delay for a leader failure.
 pub(super) const ANNOUNCEMENT: [u8; 1] = [0];
 
-/// The size of the chunks in which a frame is read, and how long a chunk may take before the sender counts as stuck.
+/// The chunk size for reading a frame, and how long a chunk may take before the sender is considered stuck.
 const PART_BYTES: usize = 1 << 20;
 const PART_TIME: Duration = Duration::from_secs(1);
 
@@ -169,8 +169,8 @@ impl Connection {
         if content.is_empty() { Ok(()) } else { write(&mut content) }
     }
 
-    /// Stops this server's clock until [`Connection::settle`], because the leader sends nothing else during a large
-    /// frame.
+    /// Stops this server's clock until [`Connection::settle`] is called, because the leader sends nothing else while
+    /// it transmits a large frame.
     pub(super) fn expect_large(&mut self) {
         self.still.get_or_insert_with(|| ClockStop::after(Duration::ZERO));
     }
@@ -242,11 +242,11 @@ fn handshake(secret: &Secret) -> io::Result<snow::Builder<'_>> {
 
 /// True if the error is a timeout.
 pub(super) fn is_timeout(error: &io::Error) -> bool {
-    // The operating system reports timeouts with either of two error codes.
+    // A timeout is reported as one of two error kinds, depending on the operating system.
     matches!(error.kind(), ErrorKind::TimedOut | ErrorKind::WouldBlock)
 }
 
-/// Returns the error for input that is rejected.
+/// Builds the error for rejected input.
 pub(super) fn refused(error: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, error)
 }
@@ -265,7 +265,7 @@ mod tests {
             let listener = TcpListener::bind("127.0.0.1:0").expect("there is a port");
             let stream = TcpStream::connect(listener.local_addr().expect("it has one")).expect("it listens");
             let (accepted, _) = listener.accept().expect("there is a connection");
-            // Including the length prefix, some of these sizes fill a Noise message exactly.
+            // With the length prefix added, some of these sizes fill a Noise message exactly.
             let full = CONTENT_BYTES_MAX - 4;
             let sizes =
                 [0, 1, ROOM_AT_ONCE + 1, full - 1, full, full + 1, 3 * CONTENT_BYTES_MAX - 4, LARGE_BYTES];

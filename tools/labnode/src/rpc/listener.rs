@@ -14,7 +14,7 @@ use crate::accept::accept_all;
 /// The maximum number of connections from peers. A server with many clients needs one for each operation in flight.
 const CONNECTIONS_MAX: usize = 4096;
 
-/// How long a peer may keep an idle connection. It opens a new one when needed.
+/// How long a peer's connection may remain idle. The peer reconnects when needed.
 const IDLE_TIME: Duration = Duration::from_secs(60);
 
 /// How long a peer may take to encode a large request that it has announced.

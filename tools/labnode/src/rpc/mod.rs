@@ -1,8 +1,8 @@
 //! RPCs between the servers of a cluster, over TCP.
 //!
 //! `connection.rs` implements framing, `peer.rs` the caller, and `listener.rs` the callee. A connection carries one
-//! call at a time and is then reused. A slow call therefore delays no other, and the thread that reads a request can
-//! also run its handler.
+//! call at a time and is then reused. A slow call therefore never delays other calls, and the thread that reads a
+//! request can also run its handler.
 
 mod connection;
 mod listener;
@@ -67,8 +67,8 @@ impl Network {
         }
     }
 
-    /// Records that this server is sending a request. A vote request shows that it is not leader, and a client
-    /// request shows nothing, because followers also have clients. Any other request may come from a leader.
+    /// Records that this server is sending a request. A vote request implies that it is not leader. A client request
+    /// implies nothing, because followers also have clients. Any other request may come from a leader.
     fn speaks(kind: &str) {
         if ![RequestVoteArgs::KIND, GetArgs::KIND, PutAppendArgs::KIND, TRY_SWAP].contains(&kind) {
             let mut led = LED.lock();
@@ -101,7 +101,7 @@ impl Network {
     }
 }
 
-/// Decodes a heartbeat. Larger messages are not worth the time to decode.
+/// Decodes a heartbeat. Larger messages are skipped because decoding them is too expensive.
 fn heartbeat(kind: &str, request: &[u8]) -> Option<AppendEntriesArgs> {
     const HEARTBEAT_BYTES_MAX: usize = 64;
     let is_heartbeat = kind == AppendEntriesArgs::KIND && request.len() <= HEARTBEAT_BYTES_MAX;

@@ -23,15 +23,15 @@ const PART_BYTES: usize = 1 << 20;
 /// The delay before a call to a stopped server fails. It keeps code that retries immediately from spinning.
 const DOWN_TIME: Duration = Duration::from_millis(50);
 
-/// The maximum number of idle connections that are kept.
+/// The maximum number of idle connections to keep.
 const IDLE_MAX: usize = 256;
 
-/// Another server of the cluster.
+/// Another server in the cluster.
 pub(crate) struct Remote {
     network: Arc<Network>,
     server: usize,
     address: SocketAddr,
-    /// Connections that no call is using.
+    /// Connections not currently in use.
     idle: Mutex<Vec<Connection>>,
     /// The kinds of the large requests in flight, and the connections on which they were announced.
     large: Mutex<BTreeMap<String, Option<Connection>>>,
@@ -243,7 +243,7 @@ mod tests {
         let _clock = CLOCK.lock();
         let (listener, address) = listener();
         let stands_still = |Large(_)| {
-            // The caller is in the same process, and its request counts as a leader's.
+            // The caller is in the same process, so its request marks the process as a possible leader.
             ClockStop::allow(true);
             let (begun, real) = (Instant::now(), std::time::Instant::now());
             while real.elapsed() < Duration::from_millis(5) {

@@ -1,4 +1,4 @@
-//! A minimal Redis client for `torture`. A library parses the replies, so that the server is tested against an
+//! A minimal Redis client for `torture`. A library parses the replies, so the server is tested against an
 //! independent implementation.
 
 use std::io::{self, ErrorKind, Read, Write};

@@ -1,6 +1,6 @@
 //! The history of the clients' operations, in real-time order.
 //!
-//! Everything is also written to a file, in the format of `cargo lab check-history`, with the faults as comments.
+//! The history is also written to a file in the `cargo lab check-history` format, with faults recorded as comments.
 
 use std::fs::File;
 use std::io::{BufWriter, Write};

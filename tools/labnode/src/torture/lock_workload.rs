@@ -1,4 +1,4 @@
-//! The lock workload: clients compete for the student's lock, and are paused while they hold it.
+//! The lock workload: clients compete for the student's lock and are paused while holding it.
 
 use std::io::{BufRead, BufReader, Write};
 use std::panic::{self, AssertUnwindSafe};
@@ -22,10 +22,10 @@ use crate::print::put;
 /// The number of lock clients.
 const HOLDERS: usize = 4;
 
-/// The holder is paused on one in every `TURNS` acquisitions.
+/// The holder is paused once every `TURNS` acquisitions.
 const TURNS: u64 = 10;
 
-/// The maximum time for which a holder is paused. Usually another client writes much sooner.
+/// The maximum time a holder stays paused. Usually another client writes much sooner.
 const PAUSE_MAX: Duration = Duration::from_secs(10);
 
 /// The lock clients. They are killed when this is dropped.
@@ -37,7 +37,7 @@ pub(super) struct LockWorkload {
 #[derive(Default)]
 struct Shared {
     state: Mutex<State>,
-    /// Notified when the state has changed.
+    /// Notified when the state changes.
     changed: Condvar,
 }
 
@@ -82,7 +82,7 @@ impl LockWorkload {
         Ok(locks)
     }
 
-    /// Stops the clients, and returns their results. If the cluster `is_whole`, they must be able to make progress.
+    /// Stops the clients and returns their results. If `is_whole` is set, they must be able to make progress.
     pub(super) fn finish(self, is_whole: bool) -> Found {
         let Shared { state, changed } = &*self.shared;
         let mut state = state.lock();

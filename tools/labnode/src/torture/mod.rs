@@ -109,7 +109,7 @@ pub(crate) fn run(arguments: &TortureArguments) -> Result<u8, Error> {
     let data = out.join("servers");
     cluster::remove(&data)?;
     let (said, heard) = mpsc::channel();
-    // With a log this short, a snapshot is always in progress.
+    // With such a low threshold, a snapshot is always in progress.
     let mut options = vec!["--snapshot-at", "10000"];
     options.extend(arguments.no_batch.then_some("--no-batch"));
     let cluster = Cluster::start(&data, Some(nodes.into()), None, &options, said);

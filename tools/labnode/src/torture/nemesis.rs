@@ -1,7 +1,7 @@
 //! The nemesis: injects faults into a running cluster, and waits for their effects.
 //!
-//! `scenarios.rs` is written with these operations. An expected effect may never occur, because the code under test
-//! is wrong or the machine is busy, so every wait has a timeout after which the run continues.
+//! `scenarios.rs` is built on these operations. An expected effect may never occur if the code under test is buggy
+//! or the machine is busy, so every wait has a timeout, after which the run continues.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -24,7 +24,7 @@ use crate::cluster::{Action, Cluster, LogLine, State};
 use crate::error::{Error, WRONG_USAGE};
 use crate::node::NodeStatus;
 
-/// The polling intervals while waiting for a condition, and otherwise. Each poll adds some load to the servers.
+/// The polling intervals: one while waiting for a condition, one for all other times. Polls add load to the servers.
 const CLOSE_LOOK_INTERVAL: Duration = Duration::from_millis(15);
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -38,8 +38,8 @@ const LAST_WORDS_TIME: Duration = Duration::from_millis(100);
 /// How many consecutive polls must show the same logs before the cluster counts as quiescent.
 const SAME_LOOKS: usize = 6;
 
-/// The size of a value that makes every server take a snapshot, in bytes, and how many such values are written
-/// concurrently. The size exceeds `--snapshot-at`.
+/// The size in bytes of a value large enough to trigger a snapshot on every server (it exceeds `--snapshot-at`), and
+/// the number of such values written concurrently.
 const LONG_VALUE: usize = 12_000;
 const LONG_VALUES: usize = 8;
 
@@ -50,7 +50,7 @@ pub(super) struct Nemesis<'a> {
     heard: &'a Receiver<LogLine>,
     is_interrupted: &'a AtomicBool,
     random: Stream,
-    /// The servers that were killed, and those that were paused.
+    /// The killed servers and the paused servers.
     down: BTreeSet<usize>,
     paused: BTreeSet<usize>,
     /// Servers that exited unexpectedly, with their output.
@@ -59,7 +59,7 @@ pub(super) struct Nemesis<'a> {
     append_log: Vec<Entry>,
 }
 
-/// An action on the cluster, and its time relative to the start of its part.
+/// An action on the cluster, and its offset from the start of its part of the plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Step {
     pub(super) at: Duration,
@@ -86,7 +86,7 @@ impl Exit {
     }
 }
 
-/// The servers' reports; `None` for a server that is down, paused, or has just been started.
+/// The servers' status reports; `None` for a server that is down, paused or still starting.
 pub(super) type NodeStatuses = [Option<NodeStatus>];
 
 /// A leader.
@@ -188,7 +188,7 @@ impl<'a> Nemesis<'a> {
         self.act(Action::Cut { one, other })
     }
 
-    /// Partitions a server from all others that are up.
+    /// Partitions a server from all other running servers.
     pub(super) fn isolate(&mut self, server: usize) -> Result<(), Exit> {
         let mut others = self.others(&[server]);
         // A call to a server that is down fails fast, whereas a call across a partition waits for the timeout.
@@ -226,7 +226,7 @@ impl<'a> Nemesis<'a> {
         written.map(drop).map_err(|_| Exit::Unmet("a long value could not be written"))
     }
 
-    /// Pauses the clients until the result is dropped, and waits until all servers have the same log.
+    /// Pauses the clients until the returned guard is dropped, and waits until all servers have the same log.
     pub(super) fn quiet(&mut self) -> Result<PauseGuard<'a>, Exit> {
         let quiet = self.load.quiet().ok_or(Exit::Unmet("the clients did not finish their operations"))?;
         let (mut before, mut times) = (None, 0);
@@ -312,7 +312,7 @@ impl<'a> Nemesis<'a> {
         self.random.pick(&keys).expect("there are shared keys").clone()
     }
 
-    /// Returns the servers other than these, in a random order.
+    /// Returns all servers except the given ones, in random order.
     pub(super) fn others(&mut self, than: &[usize]) -> Vec<usize> {
         let mut others: Vec<usize> =
             (0..self.cluster.len()).filter(|server| !than.contains(server)).collect();
@@ -405,10 +405,10 @@ impl<'a> Nemesis<'a> {
         Ok(())
     }
 
-    /// Returns a server's output before it exited, without log lines, which begin with the date.
+    /// Returns the last output of an exited server, excluding log lines (which begin with a date).
     fn last_log_lines(&self, server: usize) -> String {
         let is_log = |line: &str| line.starts_with(|first: char| first.is_ascii_digit());
-        // The exit of a process is sometimes detected before its last lines have been read.
+        // A process's exit is sometimes detected before its last lines have been read.
         let said = iter::from_fn(|| self.heard.recv_timeout(LAST_WORDS_TIME).ok());
         let said = said.filter(|(id, line)| *id == server && !is_log(line));
         said.map(|(_, line)| format!("\n      {line}")).collect()
@@ -428,11 +428,11 @@ impl<'a> Nemesis<'a> {
             (Ok(()), Action::Pause { server }) => _ = self.paused.insert(server),
             (Ok(()), Action::Resume { server }) => _ = self.paused.remove(&server),
             (Ok(()), _) => {}
-            // The server has just exited unexpectedly. The next poll detects that.
+            // The server has just exited unexpectedly. The next poll will detect it.
             (Err(error), _) if error.code == WRONG_USAGE => {}
             (Err(error), Action::Start { server }) => {
                 let said = self.last_log_lines(server);
-                // Only a panic is the fault of the code under test.
+                // Only a panic is attributed to the code under test.
                 if !said.contains("panicked") {
                     return Err(Exit::Error(Error { text: format!("{error}{said}"), ..error }));
                 }
@@ -445,7 +445,7 @@ impl<'a> Nemesis<'a> {
     }
 }
 
-/// Returns the leader with the highest term. A stale leader may not know yet that it was deposed.
+/// Returns the leader with the highest term. A stale leader may not yet know that it has been deposed.
 fn leader(statuses: &NodeStatuses) -> Option<Leader> {
     let leads = |(server, status): (usize, &Option<NodeStatus>)| {
         status.filter(|status| status.leads).map(|NodeStatus { term, .. }| Leader { term, server })

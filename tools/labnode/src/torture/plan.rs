@@ -13,11 +13,11 @@ use super::nemesis::{Step, describe};
 use super::scenarios::{Faults, SCENARIOS, Scenario};
 use crate::cluster::Action;
 
-/// The plan of a run.
+/// The plan for a run.
 pub(super) struct Plan {
     /// The number of clients.
     pub(super) clients: u64,
-    /// The average pause between two operations of a client.
+    /// The average pause between a client's operations.
     pub(super) rest: Duration,
     pub(super) parts: Vec<Part>,
 }
@@ -43,10 +43,10 @@ const RESTS: [Duration; 3] = [Duration::from_millis(2), Duration::from_millis(5)
 /// The fraction of each kind of fault that scenarios may use, as numerator and denominator.
 const SCENES_SHARE: (usize, usize) = (4, 5);
 
-/// How long a scenario takes, roughly.
+/// The approximate duration of a scenario.
 const SCENE_TIME: Duration = Duration::from_secs(3);
 
-/// The time between two faults. Usually it is enough for an election and some work by clients.
+/// The interval between faults. It is usually long enough for an election and some client operations.
 const GAP: Range<Duration> = Duration::from_millis(100)..Duration::from_millis(1400);
 
 /// How long a fault lasts. Some overlap, so occasionally there is no majority. After a short fault, servers and
@@ -57,7 +57,7 @@ const LASTS_SHORTLY: Range<Duration> = Duration::from_millis(0)..Duration::from_
 /// The probability that a fault is short.
 const SHORT: f64 = 0.3;
 
-/// The probability that a kill hits all servers simultaneously, as in a power failure.
+/// The probability that all servers are killed simultaneously, as in a power failure.
 const ALL_AT_ONCE: f64 = 0.1;
 
 impl Plan {
@@ -91,7 +91,7 @@ impl Plan {
         Plan { clients, rest, parts }
     }
 
-    /// How long the plan takes, roughly.
+    /// The approximate duration of the plan.
     pub(super) fn length(&self) -> Duration {
         let length = |part: &Part| match part {
             Part::Faults(steps) => steps.last().map_or(Duration::ZERO, |last| last.at),
@@ -139,7 +139,7 @@ fn draw_scenarios(
 fn draw_steps(random: &mut Stream, servers: usize, faults: &[Fault]) -> Vec<Step> {
     let mut steps = Vec::new();
     let mut now = Duration::ZERO;
-    // When each server can be killed or paused again.
+    // The earliest time at which each server can be killed or paused again.
     let mut free = vec![Duration::ZERO; servers];
     let mut kills = faults.iter().filter(|fault| matches!(fault, Fault::Kill)).count();
     for fault in faults {
@@ -179,7 +179,7 @@ fn draw_steps(random: &mut Stream, servers: usize, faults: &[Fault]) -> Vec<Step
             }
         }
     }
-    // Steps at the same time stay in order.
+    // Steps scheduled for the same time keep their order.
     steps.sort_by_key(|step| step.at);
     steps
 }

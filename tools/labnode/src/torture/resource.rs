@@ -1,8 +1,8 @@
 //! The resource that the lock protects: a counter outside the store. Each holder reads it and writes it back
 //! incremented, so two concurrent holders cause a lost update.
 //!
-//! There are two counters, and each client updates both. The student's `Guard` checks the fencing token for one, and
-//! the other is unprotected. Their difference shows what fencing prevents.
+//! There are two counters, and each client updates both. One is fenced by the student's `Guard`, and the other is
+//! unprotected. The difference between them shows how many lost updates fencing prevented.
 
 use labkv::{Guard, KvGuard, Token};
 use serde::{Deserialize, Serialize};
@@ -18,7 +18,7 @@ pub(super) struct Resources<G = Guard> {
     pub(super) open: Resource,
 }
 
-/// A counter, and how often it was written.
+/// A counter, and the number of writes to it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Resource {
     number: u64,
@@ -131,7 +131,7 @@ impl Found {
 mod tests {
     use super::*;
 
-    /// Accepts only the highest token that it has seen.
+    /// Rejects any token lower than the highest it has seen.
     #[derive(Default)]
     struct Latest(Token);
 

@@ -1,7 +1,7 @@
 //! Scripted fault scenarios: rare sequences of events that a cluster must survive.
 //!
-//! Random faults seldom hit the moment that reveals a subtle bug. A scenario steers the cluster there step by step,
-//! and waits for each step to take effect. To add one, write it with the operations of `nemesis.rs`, and list it in
+//! Random faults rarely have the exact timing needed to expose a subtle bug. A scenario sets up that timing step by
+//! step, waiting for each step to take effect. To add one, build it from the `nemesis.rs` operations and list it in
 //! [`SCENARIOS`].
 
 use std::fmt::{self, Display};
@@ -11,7 +11,7 @@ use super::nemesis::{Exit, Nemesis, NodeStatuses};
 
 /// A scenario.
 pub(super) struct Scenario {
-    /// Its name, for the option `--scenario`.
+    /// The name accepted by `--scenario`.
     pub(super) name: &'static str,
     /// A one-line description.
     pub(super) title: &'static str,
@@ -100,7 +100,7 @@ impl Display for Scenario {
     }
 }
 
-/// How long to wait for behaviour that only a buggy server shows.
+/// How long to wait for behaviour that only a buggy server exhibits.
 const TEMPTATION: Duration = Duration::from_millis(300);
 
 /// Sizes of bursts of concurrent clients.
@@ -212,8 +212,8 @@ fn last_writes(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     nemesis.work(SOME)
 }
 
-/// A server is isolated while its clients write, so some of them miss the reply. The others take snapshots and
-/// restart. When the server rejoins, it needs a snapshot, and its clients retry.
+/// A server is isolated while its clients write, so some of them miss their replies. The other servers take snapshots
+/// and restart. When the isolated server rejoins, it needs a snapshot, and its clients retry.
 fn late_return(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     let leader = nemesis.leader()?;
     let late = nemesis.others(&[leader.server])[0];
@@ -232,7 +232,7 @@ fn late_return(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     nemesis.compare(&quiet)
 }
 
-/// Three times, a leader crashes while taking a series of snapshots.
+/// A leader crashes while taking a series of snapshots. This is repeated three times.
 fn torn_snapshot(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     for _ in 0..3 {
         let leader = nemesis.leader()?;
@@ -242,14 +242,14 @@ fn torn_snapshot(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     nemesis.work(SOME)
 }
 
-/// True if all servers that are up have logs of the same length.
+/// True if all running servers have logs of the same length.
 fn have_same_log(statuses: &NodeStatuses) -> bool {
     let mut last = statuses.iter().flatten().map(|status| status.last);
     let first = last.next();
     last.all(|last| Some(last) == first)
 }
 
-/// True if all servers that are up have applied their whole log.
+/// True if every running server has applied its entire log.
 fn have_committed_all(statuses: &NodeStatuses) -> bool {
     statuses.iter().flatten().all(|status| status.applied == status.last)
 }

@@ -9,7 +9,7 @@ use super::resource::Found;
 use super::workload::{Entry, RECOVERY_TIME};
 use crate::error::{FAILED, PASSED, UNDECIDED};
 
-/// The maximum number of append log entries that a report names.
+/// The maximum number of append log entries listed in a report.
 const NAMED: usize = 5;
 
 /// The results of a run, apart from its history.
@@ -19,7 +19,7 @@ pub(super) struct Findings {
     pub(super) append_log: Vec<Entry>,
     /// The final value of each key: several values if the servers disagree.
     pub(super) found: BTreeMap<String, BTreeSet<String>>,
-    /// The first of the final reads that received no reply.
+    /// The first unanswered read among the final reads.
     pub(super) silence: Option<UnansweredRead>,
     /// Servers that exited unexpectedly, with their output.
     pub(super) ended: Vec<String>,
@@ -88,7 +88,7 @@ pub(super) fn judge(history: &KvHistory, findings: &Findings) -> (u8, String) {
 
 /// Checks that each acknowledged entry is in its append log exactly once. Returns the entry count or the violations.
 fn count(findings: &Findings) -> Result<usize, Vec<String>> {
-    // Compare whole entries: 11.7; also ends with 1.7;
+    // Compare whole entries, because "11.7;" also ends with "1.7;".
     let times =
         |entry: &Entry, value: &String| value.split_inclusive(';').filter(|part| *part == entry.text).count();
     // The lowest and the highest count on any server.
@@ -114,7 +114,7 @@ fn count(findings: &Findings) -> Result<usize, Vec<String>> {
     if wrong.is_empty() { Ok(acknowledged) } else { Err(wrong) }
 }
 
-/// Summarizes the number of operations.
+/// Summarizes the operation counts.
 pub(super) fn work_done(history: &KvHistory) -> String {
     let unknown = history.operations().filter(|operation| operation.outcome == KvOutcome::Unknown).count();
     format!("{} operations, {unknown} of them with an unknown outcome", history.len())

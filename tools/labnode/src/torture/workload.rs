@@ -16,11 +16,11 @@ use parking_lot::{RwLock, RwLockWriteGuard};
 use super::client::Connection;
 use super::history::{History, Outcome};
 
-/// The number of keys that all clients share. The fewer there are, the more conflicts.
+/// The number of keys shared by all clients. Fewer keys cause more conflicts.
 const SHARED_KEYS: u64 = 4;
 
-/// The operation mix: the share of appends to the client's append log, of gets among the rest, and of puts among the
-/// remaining writes.
+/// The operation mix: the fraction of operations that go to the client's append log, the fraction of the rest that
+/// are gets, and the fraction of the remaining writes that are puts.
 const APPEND_LOG_SHARE: f64 = 0.3;
 const GETS: f64 = 0.4;
 const PUTS: f64 = 0.2;
@@ -28,7 +28,7 @@ const PUTS: f64 = 0.2;
 /// The number of entries under each key of an append log.
 const ENTRIES: usize = 50;
 
-/// How long to wait before the next server is tried when one is down.
+/// How long to wait before trying the next server when one is down.
 const DOWN_TIME: Duration = Duration::from_millis(10);
 
 /// How long the cluster may take to respond when a majority is up and connected.
@@ -43,13 +43,13 @@ pub(super) struct Workload {
     pub(super) record: History,
     /// Set once the last fault is healed.
     pub(super) stop: AtomicBool,
-    /// The average pause between two operations of a client.
+    /// The average pause between a client's operations.
     rest: Duration,
     /// Each client holds a read lock during an operation, so the write lock gives exclusive use of the cluster.
     turn: RwLock<()>,
     /// Generates unique client IDs.
     names: AtomicU64,
-    /// Numbers the written values, so that none is written twice.
+    /// A counter that makes every written value unique.
     values: AtomicU64,
 }
 
@@ -66,7 +66,7 @@ pub(super) struct Client<'a> {
     under_way: Option<OpId>,
 }
 
-/// An entry of an append log.
+/// An append log entry.
 pub(super) struct Entry {
     pub(super) key: String,
     pub(super) text: String,
@@ -170,12 +170,12 @@ impl<'a> Client<'a> {
         self.connection = sent.is_ok().then_some(connection);
     }
 
-    /// Waits for the reply to the operation that was sent last.
+    /// Waits for the reply to the most recently sent operation.
     pub(super) fn outcome(&mut self) -> Outcome {
         let Some(id) = self.under_way.take() else { return Outcome::Unknown };
         let reply =
             self.connection.as_mut().map_or(Err(io::ErrorKind::NotConnected.into()), Connection::answer);
-        // Without a reply, or with an error, the outcome is unknown.
+        // If there is no reply, or the reply is an error, the outcome is unknown.
         let outcome = reply.map_or(Outcome::Unknown, |value| Outcome::Done(value.unwrap_or_default()));
         self.load.record.end(id, &outcome);
         if outcome == Outcome::Unknown {

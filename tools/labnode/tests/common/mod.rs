@@ -10,7 +10,7 @@ use redis_protocol::resp2::decode::decode;
 use redis_protocol::resp2::types::{OwnedFrame, Resp2Frame};
 use tempfile::TempDir;
 
-/// The program.
+/// The path to the binary.
 pub(crate) const LABNODE: &str = env!("CARGO_BIN_EXE_labnode");
 
 /// A running cluster. It is killed when this is dropped.
@@ -26,7 +26,7 @@ impl Cluster {
         Cluster::start_in(tempfile::tempdir().expect("the disk has space"), options)
     }
 
-    /// Starts the cluster in a folder, which may already contain one.
+    /// Starts a cluster in a folder, which may already contain cluster data.
     pub(crate) fn start_in(folder: TempDir, options: &[&str]) -> Cluster {
         Cluster::start_with(folder, options, Stdio::inherit())
     }
@@ -66,7 +66,7 @@ impl Cluster {
         String::from_utf8(output.stdout).expect("it is text")
     }
 
-    /// The process IDs of the servers, from the table of `status`.
+    /// The servers' process IDs, parsed from the `status` table.
     pub(crate) fn processes(&self) -> Vec<u32> {
         let status = self.obeyed(&["status"]);
         status.lines().skip(1).filter_map(|line| line.split_whitespace().nth(2)?.parse().ok()).collect()

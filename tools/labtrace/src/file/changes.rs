@@ -1,4 +1,4 @@
-//! The `changes` section of a trace file: each change to a server's state, and its reason.
+//! The `changes` section of a trace file: each change to a server's state, and the reason for it.
 
 use serde::{Deserialize, Serialize};
 
@@ -30,7 +30,7 @@ pub struct StateSpan {
     pub is_cut_off: bool,
 }
 
-/// The part of a server's state that has changed, as a number in a trace file.
+/// The part of a server's state that changed, stored as a number in a trace file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 enum Part {
@@ -45,7 +45,7 @@ enum Part {
     Log,
 }
 
-/// The rule from the paper that explains a change, as a number in a trace file. The viewer describes each rule.
+/// The rule from the paper that explains a change, stored as a number in a trace file. The viewer describes each one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 enum Rule {
@@ -56,7 +56,7 @@ enum Rule {
     Restart,
     /// Its election timeout expired, so it started an election (Figure 2: Followers, Candidates).
     Timeout,
-    /// A message had a higher term (Figure 2: All Servers).
+    /// A message carried a higher term (Figure 2: All Servers).
     LaterTerm,
     /// A majority voted for it (Figure 2: Candidates).
     Elected,
@@ -64,7 +64,7 @@ enum Rule {
     OtherLeader,
     /// It had not voted in this term, and the candidate's log was up to date (Figure 2: RequestVote).
     Vote,
-    /// A client's command arrived (Figure 2: Leaders).
+    /// A client command arrived (Figure 2: Leaders).
     Command,
     /// It stored a leader's entries (Figure 2: AppendEntries).
     Stored,
@@ -112,7 +112,7 @@ impl Changes {
                 changes.add_log(distance, event.node, first, terms, rule(Part::Log));
             }
             if changes.event.len() > count {
-                // Every change after an event's first has a delta of 0.
+                // Only an event's first change can have a nonzero delta.
                 changes.event[count + 1..].fill(0);
                 last = place;
             }
@@ -128,7 +128,7 @@ impl Changes {
         self.rule.push(rule as u8);
     }
 
-    /// Records that a log now has entries of these terms, starting at index `first`.
+    /// Records that a log now has entries with these terms, starting at index `first`.
     fn add_log(&mut self, distance: u32, node: usize, first: Index, terms: Vec<Term>, rule: Rule) {
         let mut text = first.to_string();
         for run in terms.chunk_by(|one, next| one == next) {
@@ -225,7 +225,7 @@ fn rule_of(what: Part, event: &Event, me: Option<usize>, before: &Known, after: 
         (_, Part::Up | Part::CutOffFrom) => Rule::Unknown,
         (_, Part::Applied) => Rule::Applied,
         (_, Part::Covered) => Rule::Snapshot,
-        // A new leader's commit index becomes known only now.
+        // This is merely the first time that the new leader's commit index is visible.
         (_, Part::Commit) if before.commit().is_none() => Rule::Unknown,
         (_, Part::Commit) if after.role == Role::Leader => Rule::Committed,
         (_, Part::Role) if after.role == Role::Leader => Rule::Elected,

@@ -25,7 +25,7 @@ pub(super) struct Columns {
     cause: Vec<u32>,
     first: Vec<i64>,
     count: Vec<usize>,
-    /// The kinds of request, which `name` refers to.
+    /// The request kinds that `name` refers to.
     requests: Vec<String>,
 }
 
@@ -79,7 +79,7 @@ impl Columns {
         columns
     }
 
-    /// The index of a request kind, counted from 1.
+    /// The 1-based index of a request kind.
     fn place_of(&mut self, name: &str) -> u32 {
         let known = self.requests.iter().position(|request| request == name);
         let place = known.unwrap_or_else(|| {
@@ -106,7 +106,7 @@ impl Columns {
             let text = reader.read(self.text[event]);
             let link = (self.link[event] > 0).then(|| event - self.link[event] as usize);
             let (first, count) = (self.first[event], self.count[event]);
-            // A stall has no first entry, and stores its duration as the count.
+            // A stall has no first entry and stores its duration in `count`.
             let own = match (first, count) {
                 (_, 0) => (0, 0),
                 (0, count) if kind == Kind::Stalled => (0, count - 1),

@@ -20,8 +20,8 @@
 //!
 //! Each request starts a call; calls are numbered from 1 in file order.
 //!
-//! `changes` contains the state of the servers, as far as the run has revealed it. Initially, a server is a follower
-//! that is up and has an empty log. Element `n` of every list belongs to change `n`:
+//! `changes` contains the servers' state, to the extent that the run revealed it. Initially, each server is a running
+//! follower with an empty log. Element `n` of every list belongs to change `n`:
 //!
 //! | list | value |
 //! |---|---|
@@ -82,7 +82,7 @@ pub struct TraceFile {
     pub operations: Vec<Operation>,
     /// Linearizations that explain some of the operations.
     pub orders: Vec<Linearization>,
-    /// The groups of the servers; empty for a single cluster.
+    /// The server groups; empty for a single cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<Group>,
     /// Which group owned which shard, and when.
@@ -103,11 +103,11 @@ pub struct Run {
     pub test: String,
     /// The seed.
     pub seed: u64,
-    /// The options of `cargo lab replay` besides the test and the seed, such as ` --keep 3,8`.
+    /// The `cargo lab replay` options other than the test and the seed, such as ` --keep 3,8`.
     pub options: String,
     /// The trace hash.
     pub hash: String,
-    /// Its length in virtual microseconds.
+    /// The run's length in virtual microseconds.
     pub length_us: u64,
     /// True if times represent line numbers in a history file, at 1,000 microseconds per line.
     pub counts_lines: bool,
@@ -122,9 +122,9 @@ pub struct Verdict {
     pub class: String,
     /// The violated rule.
     pub rule: String,
-    /// The failure in one line.
+    /// A one-line summary of the failure.
     pub summary: String,
-    /// The report, as the student reads it.
+    /// The report, as shown to the student.
     pub report: String,
     /// The events that the report shows, each with its text.
     pub told: Vec<(usize, String)>,
@@ -137,7 +137,7 @@ pub struct Verdict {
 /// A client operation.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Operation {
-    /// Its number in the history, counted from 1.
+    /// Its 1-based number in the history.
     pub number: usize,
     /// The call and its result, as text.
     pub text: String,
@@ -179,7 +179,7 @@ impl Display for Unreadable {
 }
 
 impl TraceFile {
-    /// The trace of a run that ended with this verdict.
+    /// Builds the trace file for a run that ended with this verdict.
     pub fn new(run: Run, trace: &Trace, verdict: Option<Verdict>) -> TraceFile {
         let mut texts = StringTable::default();
         let events = Columns::of(trace, &mut texts);
@@ -211,7 +211,7 @@ impl TraceFile {
     /// # Errors
     ///
     /// If the text is not a trace file, or is a trace file that this kit cannot read.
-    // Inline, so that the caller compiles the deserializers. Optimizing them here would double the build time of this crate.
+    // Inlined so that the caller compiles the deserializers; optimizing them here would double the build time.
     #[inline]
     pub fn read(text: &str) -> Result<TraceFile, Unreadable> {
         #[derive(Deserialize)]

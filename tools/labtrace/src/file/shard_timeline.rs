@@ -17,7 +17,7 @@ const ATTEMPTS: usize = 6;
 pub struct ShardTimeline {
     /// The shard.
     pub shard: usize,
-    /// Its requests and replies, by their send events.
+    /// Its requests and replies, identified by their send events.
     pub messages: BTreeSet<usize>,
     /// The numbers of the operations that these messages belong to, or that prove the history non-linearizable.
     pub operations: BTreeSet<usize>,
@@ -49,8 +49,8 @@ impl ShardTimeline {
         let called = operations.iter().map(|operation| &operation.called);
         let moments = told.iter().chain(called).chain(messages.first()).chain(attempts.last());
         let time = |&event: &usize| micros(trace.events[event].at);
-        // The migration that loses a write is the one during or after that write, so include it even if the report
-        // shows others.
+        // A lost write is caused by the migration that overlaps or follows it, so include that migration even if the
+        // report shows others.
         let moves =
             operations.iter().filter_map(|operation| next_move(stays, shard, time(&operation.called)));
         let steps = moves
@@ -66,7 +66,7 @@ impl ShardTimeline {
     }
 }
 
-/// The ownership period ended by the shard's first migration that has not completed by `at_us`.
+/// The ownership period that ends with the shard's first migration not completed by `at_us`.
 fn next_move(stays: &[ShardOwnership], shard: usize, at_us: u64) -> Option<&ShardOwnership> {
     stays.iter().find(|stay| stay.shard == shard && stay.deleted_us.is_none_or(|deleted| deleted > at_us))
 }

@@ -16,7 +16,7 @@ impl Script {
         self.add(ms, server, EventKind::Saved(Box::new(saved)));
     }
 
-    /// The anomalies of S0.
+    /// The anomalies reported for S0.
     fn anomalies(self) -> Vec<String> {
         self.told().anomalies(1..2, Duration::MAX, true)
     }

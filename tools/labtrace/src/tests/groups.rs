@@ -15,7 +15,7 @@ fn ms(milliseconds: u64) -> Duration {
     Duration::from_millis(milliseconds)
 }
 
-/// Y1 and X0 are each leader of their group's term 1. Shard 3 migrates from X to Y, and then K0 keeps calling X2,
+/// Y1 and X0 are the leaders of their groups in term 1. Shard 3 migrates from X to Y, and then K0 keeps calling X2,
 /// which is down.
 fn two_groups() -> Trace {
     let mut script = Script { writer: Writer::new(Trace::new(6, false, true)), calls: 0 };
