@@ -1,8 +1,8 @@
-//! Copies the test catalogue and the hints into `OUT_DIR`, from where the crate includes them.
+//! Copies the test catalogue and the hints into `OUT_DIR` for the crate to include.
 //!
 //! The two files are outside the package. If the source included them directly, the compiler would record their
-//! absolute paths. A kit that was copied together with its `target` folder would then keep watching the original kit's
-//! files. Cargo resolves the paths below relative to the package, wherever that is.
+//! absolute paths. A kit that was copied together with its `target` folder would then keep watching the original
+//! kit's files. Cargo resolves the paths below relative to the package, wherever it is located.
 
 use std::path::Path;
 use std::{env, fs};

@@ -16,12 +16,12 @@ pub type KvVerdict = Verdict<KvWitness>;
 /// Operations that prove a key-value history illegal, and the anomaly they exhibit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KvWitness {
-    /// The key of the operations.
+    /// The key that the operations access.
     pub key: String,
     /// The kind of violation.
     pub anomaly: Anomaly,
     /// The operations, in invocation order. Usually there are two to four, or one if its value alone proves the
-    /// violation. No order of them explains what clients observed, regardless of what the other operations did
+    /// violation. No ordering of them explains what clients observed, regardless of what the other operations did
     /// between their invocations and responses.
     pub operations: Vec<OpId>,
     /// The full proof, for the report.
@@ -90,7 +90,7 @@ fn histories<'k, 'a>(keys: &[&'k (&'a str, KeyHistory<'a>)]) -> Vec<&'k KeyHisto
     keys.iter().map(|(_, key)| key).collect()
 }
 
-/// Checks a single key of a history, or a part of it.
+/// Checks all or part of a single key's history.
 pub(crate) fn judge_key<'a>(
     history: &'a KvHistory,
     key: &KeyHistory<'a>,

@@ -4,7 +4,7 @@
 //! effect atomically at some instant between its invocation and its response, called its *linearization point*. The
 //! order of these points, a *linearization*, explains everything that clients observed as if the operations had run
 //! sequentially. This crate takes the *history* of client operations and finds a linearization, proves that none
-//! exists, or gives up on reaching its limits.
+//! exists, or gives up when it reaches its limits.
 //!
 //! | to check | use |
 //! |---|---|
@@ -21,7 +21,7 @@
 //! in general, so the search may reach its [`Limits`]. Engine B shrinks each refutation to a minimal proof. Both
 //! engines replay a linearization before trusting it.
 //!
-//! Verdicts and reports never depend on a clock, on threads, or on the order of a hash map. The crate depends only on
+//! Verdicts and reports never depend on clocks, thread scheduling or hash map iteration order. The crate uses only
 //! the standard library.
 //!
 //! To read the code, start with `history.rs`, `verdict.rs` and `kv.rs`. No file imports one listed above it:

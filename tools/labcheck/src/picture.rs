@@ -1,4 +1,4 @@
-//! Partial linearizations, which a diagram uses to explain a history.
+//! Partial linearizations, used in diagrams to explain a history.
 
 use crate::dispatch::Objects;
 use crate::history::{KvHistory, OpId};
@@ -10,7 +10,7 @@ use crate::swaps::Swaps;
 /// The maximum length of a value that is shown in full.
 const VALUE_MAX: usize = 60;
 
-/// Operations on one key, in an order in which a single copy of the store could have executed them.
+/// Operations on one key, in an order that an unreplicated store could have produced.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Explained {
     /// The operations.

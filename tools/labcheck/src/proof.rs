@@ -1,4 +1,4 @@
-//! Why the history of a key is illegal: the anomaly and its proof.
+//! Anomalies and proofs, which explain why a key's history is illegal.
 //!
 //! Engine A produces a proof directly, `explain.rs` derives one from engine B's witness, and `report/explanation.rs`
 //! renders it as text.
@@ -17,7 +17,7 @@ pub enum Anomaly {
     NeverWritten,
     /// An append took effect twice: a get observed its value more times than it had been written.
     DuplicateAppend,
-    /// A put's value appears after another write's, although a put replaces the whole value.
+    /// A put's value appears after data from another write, although a put replaces the whole value.
     PutInside,
     /// Two gets disagree on which appends took effect, or in which order.
     Disagreement,
@@ -50,8 +50,8 @@ pub(crate) enum Proof {
     NeverWritten { get: OpId, at: Option<usize> },
     /// The value of `get` contains `append` twice.
     DuplicateAppend { append: OpId, get: OpId },
-    /// The value of `get` contains a string more times than `writes` wrote it before `get` completed. If the value
-    /// starts with a put, writes that completed before that put was invoked do not count.
+    /// The value of `get` contains more copies of a string than `writes` had written by the time `get` completed. If
+    /// the value starts with a put, writes that completed before that put was invoked do not count.
     ShownTooOften { writes: Vec<OpId>, get: OpId, begun_by: Option<OpId> },
     /// The value of `get` contains `put` after other data.
     PutInside { put: OpId, get: OpId },
@@ -83,9 +83,9 @@ pub(crate) enum Proof {
     Lost { write: OpId, before: Option<OpId>, after: OpId, shown_by: Option<OpId>, is_stale_read: bool },
     /// `seen` completed before `last` was invoked, but `last` belongs to an epoch that had already ended.
     ///
-    /// `earlier` proves that the epoch had ended: its first operation, from that epoch, completed before the
-    /// invocation of its second, from `seen`'s epoch. The initial epoch needs no such pair. `puts` start the two
-    /// epochs, and the gets in `shown_by` establish which epoch each write belongs to.
+    /// `earlier` proves that the epoch had ended: its first operation (in that epoch) completed before its second (in
+    /// `seen`'s epoch) was invoked. The initial epoch needs no such pair. `puts` start the two epochs, and the gets
+    /// in `shown_by` establish which epoch each write belongs to.
     OldEpoch {
         earlier: Option<(OpId, OpId)>,
         seen: OpId,
@@ -123,9 +123,9 @@ pub(crate) enum Proof {
 /// The write that a get missed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Missed {
-    /// This write.
+    /// Exactly this write.
     Write(OpId),
-    /// One of several writes of the same string, such as this one.
+    /// One of several writes of the same string; the given write is an example.
     Like(OpId),
 }
 

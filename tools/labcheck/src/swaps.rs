@@ -8,14 +8,14 @@ use crate::key_history::{KeyHistory, Op};
 use crate::proof::Proof;
 use crate::search::{Model, Operation};
 
-/// Keys of a history that has swaps.
+/// The keys in a history that contains swaps.
 #[derive(Clone)]
 pub(crate) struct Swaps<'a> {
     history: &'a KvHistory,
     model: SwapModel<'a>,
 }
 
-/// A key of a store with puts, appends and swaps.
+/// A single key in a store that supports puts, appends and swaps.
 #[derive(Clone)]
 pub(crate) struct SwapModel<'a> {
     /// False if there are no appends. Each value then comes from a single write, which speeds up the search.
@@ -53,7 +53,7 @@ impl<'a> Swaps<'a> {
     }
 }
 
-/// Blames the swap that wrote a value, if no other operation could have written it.
+/// Attributes a value to a swap if no other operation could have written it.
 pub(crate) fn blame(history: &KvHistory, key: &KeyHistory<'_>, proof: Proof) -> Proof {
     let (Proof::NeverWritten { get, .. } | Proof::FutureRead { get, .. }) = proof else { return proof };
     let value = history.found_by(get);
@@ -115,7 +115,7 @@ impl SwapModel<'_> {
 }
 
 impl<'a> SwapInput<'a> {
-    /// The value that a key must have for this operation to return `output`; `None` if any will do.
+    /// The value that a key must have for this operation to return `output`, or `None` if any value is acceptable.
     fn needs(self, output: &'a str) -> Option<&'a str> {
         match self {
             SwapInput::Get => Some(output),

@@ -8,7 +8,7 @@ use std::fmt;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[must_use]
 pub enum Verdict<W> {
-    /// A linearization exists. One was found, and replayed step by step.
+    /// A linearization was found and verified by replaying it step by step.
     Linearizable,
     /// No linearization exists.
     Illegal(Box<W>),
@@ -28,18 +28,18 @@ pub enum Undecided {
     /// A linearization was found, but replaying it did not reproduce the history. This is a bug in this
     /// crate: please report it with the history.
     NotCertified {
-        /// The invalid operation and the reason.
+        /// Which operation was invalid, and why.
         reason: String,
     },
 }
 
-/// The limits of a search. They count steps and bytes, never seconds, so that verdicts do not depend on the machine.
+/// Search limits. They count steps and bytes, never seconds, so that verdicts do not depend on the machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The number of operations that a search may try to place, across all keys. A step takes about a
+    /// The maximum number of attempts to linearize an operation, across all keys. Each such step takes about a
     /// microsecond, or about ten microseconds if many long values overlap.
     pub steps: u64,
-    /// The number of bytes that the search of each key may use.
+    /// The memory limit for each key's search, in bytes.
     pub bytes: u64,
 }
 

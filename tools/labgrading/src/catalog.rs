@@ -35,22 +35,22 @@ pub struct Catalog {
 /// One graded test.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Test {
-    /// For example, `2a::initial_election`: the stage, and the name of the test's function.
+    /// The stage and the name of the test function, such as `2a::initial_election`.
     pub id: String,
     /// A short description of what it checks.
     pub title: String,
-    /// The points for passing it.
+    /// The points awarded for passing the test.
     pub points: u32,
     /// How many seeds `cargo lab test` runs by default.
     pub seeds: u64,
-    /// Virtual seconds after which a run fails.
+    /// The time limit for a run, in virtual seconds.
     pub time_limit_s: u64,
-    /// The number of operations, such as locks and sends, after which a run fails.
+    /// The maximum number of operations in a run, such as lock acquisitions and sends.
     pub step_limit: u64,
-    /// Whether it is a checkpoint: a test of a single rule, whose function is in its stage's module `rules`.
+    /// True for a checkpoint: a single-rule test whose function is in the stage's `rules` module.
     pub is_checkpoint: bool,
-    /// The first task in the stage's chapter after which the test can pass. Every checkpoint has a task; a test
-    /// without a task may need the whole stage.
+    /// The task in the stage's chapter that first makes it possible to pass the test. Every checkpoint has a task; a
+    /// test without a task may need the whole stage.
     pub task: Option<u32>,
 }
 
@@ -59,7 +59,7 @@ pub struct Test {
 pub struct UnknownName {
     /// The name.
     pub name: String,
-    /// Similar existing names, the closest first.
+    /// Similar existing names, closest first.
     pub nearest: Vec<String>,
 }
 
@@ -74,7 +74,7 @@ impl Display for UnknownName {
 }
 
 impl Test {
-    /// The number of the lab that it belongs to, such as `2`.
+    /// The number of the test's lab, such as `2`.
     pub fn lab(&self) -> &str {
         lab_of(&self.id)
     }
@@ -108,7 +108,7 @@ impl Test {
         serde_json::from_str(line).expect("the line is an encoded test")
     }
 
-    /// Virtual time after which a run fails.
+    /// The virtual time limit for a run.
     pub fn time_limit(&self) -> Duration {
         Duration::from_secs(self.time_limit_s)
     }
@@ -119,7 +119,7 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// The first error in the built-in file.
+    /// Returns the first error in the built-in file.
     pub fn load() -> Result<Catalog, CatalogError> {
         Catalog::read(include_str!(concat!(env!("OUT_DIR"), "/catalog.toml")))
     }
@@ -128,7 +128,7 @@ impl Catalog {
     ///
     /// # Errors
     ///
-    /// The first error in it.
+    /// Returns the first error in the text.
     pub fn read(text: &str) -> Result<Catalog, CatalogError> {
         file::parse(text)
     }
@@ -161,8 +161,8 @@ impl Catalog {
         self.tests.iter().filter(move |test| test.stage() == stage)
     }
 
-    /// The tests selected by `names` (stages or test ids), in catalogue order and without duplicates. Without names,
-    /// selects the tests of all required stages.
+    /// The tests selected by `names` (stages or test ids), in catalogue order and without duplicates. If `names` is
+    /// empty, selects the tests of all required stages.
     ///
     /// # Errors
     ///

@@ -23,7 +23,7 @@ impl Hints {
     ///
     /// # Errors
     ///
-    /// A description of the first error in the built-in file.
+    /// Returns a description of the first error in the built-in file.
     pub fn load() -> Result<Hints, String> {
         Hints::read(include_str!(concat!(env!("OUT_DIR"), "/hints.toml")))
             .map_err(|error| format!("handouts/hints.toml: {error}"))
@@ -33,12 +33,12 @@ impl Hints {
     ///
     /// # Errors
     ///
-    /// A description of the first error in it.
+    /// Returns a description of the first error in the text.
     pub fn read(text: &str) -> Result<Hints, String> {
         toml::from_str(text).map(|stages| Hints { stages }).map_err(|error| error.to_string())
     }
 
-    /// The hints for a task of a stage's chapter, counted from 1.
+    /// The hints for a task in a stage's chapter. Tasks are numbered from 1.
     pub fn of_task(&self, stage: &str, task: u32) -> Option<&HintLevels> {
         self.stages.get(stage)?.get(&format!("task_{task}"))
     }

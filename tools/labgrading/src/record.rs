@@ -2,7 +2,7 @@
 //!
 //! The process reads the request from standard input before any student code runs. The request contains a nonce.
 //! Records are lines of standard output that begin with this nonce, so no other output can be mistaken for one.
-//! Requests and records are JSON, and are the same on every platform.
+//! Requests and records are encoded as JSON, identically on every platform.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -58,14 +58,14 @@ pub enum Class {
     Safety,
     /// Something that must eventually happen did not.
     Liveness,
-    /// The code works, but at too high a cost.
+    /// The code is correct but uses too many resources.
     Performance,
     /// The program neither made progress nor terminated.
     Stuck,
     /// The run reached an unimplemented function.
     NotStarted,
-    /// The test could not check this implementation, because it relies on messages that the implementation does not
-    /// use.
+    /// The test could not check this implementation, because the test relies on messages that the implementation does
+    /// not use.
     NotJudged,
     /// The kit itself has a bug.
     KitFault,
@@ -93,11 +93,11 @@ pub enum Evidence {
     Line,
     /// An action that violates a rule.
     Act,
-    /// Only the absence of an expected event.
+    /// No evidence other than the absence of an expected event.
     Silence,
 }
 
-/// The failure of a test.
+/// A test failure.
 ///
 /// To show each cause once, group failures by `cause`, and take from each group the report whose `evidence` sorts
 /// first, breaking ties by test order. Then show the groups in the order of these reports.
@@ -110,31 +110,31 @@ pub struct FailureReport {
     pub cause: String,
     /// The kind of evidence in the report.
     pub evidence: Evidence,
-    /// The failure in one short line.
+    /// A short, one-line summary of the failure.
     pub summary: String,
     /// The full report that the student reads.
     pub report: String,
 }
 
 /// The name of a metric that is present if the servers use custom messages. In that case, the test checked only the
-/// behaviour visible to their services.
+/// behaviour that is visible to the services running on them.
 pub const OWN_MESSAGES: &str = "own_messages";
 
-/// The name of the metric for the shortest time in a run between a server's startup and its first election, in
-/// seconds.
+/// The name of the metric that records a run's shortest delay, in seconds, between a server's startup and its first
+/// election.
 pub const FIRST_WAIT: &str = "first_wait_s";
 
 /// The outcome of one seed, or of a whole test.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Outcome {
-    /// It passed.
+    /// The seed or test passed.
     Passed,
-    /// It failed.
+    /// The seed or test failed.
     Failed(FailureReport),
 }
 
-/// One piece of a test process's output.
+/// A single record in a test process's output.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "kebab-case")]
 pub enum Record {
@@ -156,7 +156,7 @@ pub enum Record {
     /// The trace of the next seed, or of the run that decided the verdict, as the text of a trace file (see the
     /// `labtrace` crate).
     Trace {
-        /// The text.
+        /// The contents of the trace file.
         file: String,
     },
     /// All seeds have run, or one has failed. Always the last record.
@@ -168,7 +168,7 @@ pub enum Record {
     },
 }
 
-/// Formats a record as a line of output. It starts with a newline, in case the program has printed a partial line.
+/// Formats a record as a line of output, with a leading newline in case the program has printed a partial line.
 pub fn format_record(nonce: &str, record: &Record) -> String {
     let json = serde_json::to_string(record).expect("records consist of plain data");
     format!("\n{nonce} {json}\n")

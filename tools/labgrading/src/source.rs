@@ -1,6 +1,6 @@
-//! Hashes source files, to verify which ones a binary was built from.
+//! Hashes source files, to verify which sources a binary was built from.
 //!
-//! The build scripts of the first labs include this file, so it uses only std.
+//! The build scripts of the first labs include this file, so it depends only on the standard library.
 
 use std::fs;
 use std::io;
@@ -71,8 +71,8 @@ pub fn note(variable: &str, folders: &[&str]) {
     }
 }
 
-/// Sets `cfg(has_todo)` for the crate being built while any file in `folders` contains a `todo!`. Unused imports and
-/// parameters are expected until then.
+/// Sets `cfg(has_todo)` for the crate being built if any file in `folders` contains a `todo!`. Unused imports and
+/// parameters are expected as long as one remains.
 ///
 /// # Panics
 ///
@@ -126,8 +126,8 @@ fn is_stub(code: &str, function: &str) -> bool {
     false
 }
 
-/// Students' code in `folders`, file by file, without line comments. Skips `lib.rs`, which contains the kit's
-/// contract.
+/// The student's code in `folders`, one item per file, with line comments removed. Skips `lib.rs`, which contains the
+/// kit's contract.
 fn code_in(folders: &[&str]) -> impl Iterator<Item = String> {
     let files =
         |folder: &&str| sources_under(&root().join(folder)).expect("the crate's own files can be read");
@@ -155,7 +155,7 @@ pub fn file_hash(file: &Path) -> io::Result<String> {
     Ok(bytes_hash(&fs::read(file)?))
 }
 
-/// Returns the hash that [`file_hash`] returns for a file with this content.
+/// Like [`file_hash`], but takes the file's contents directly.
 pub fn bytes_hash(content: &[u8]) -> String {
     let mut hash = Fnv::new();
     hash.write(content);
@@ -180,7 +180,7 @@ pub fn files_under(folder: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-/// Like [`files_under`], but without the files that file managers and editors leave behind, such as `.DS_Store`.
+/// Like [`files_under`], but skips files that file managers and editors leave behind, such as `.DS_Store`.
 ///
 /// # Errors
 ///

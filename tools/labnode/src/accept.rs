@@ -9,7 +9,7 @@ use std::time::Duration;
 /// How long to wait when the operating system cannot provide another connection or thread.
 const NO_ROOM_TIME: Duration = Duration::from_millis(100);
 
-/// A slot in a listener's connection limit. Dropping it frees the slot.
+/// One of a listener's limited connection slots. Dropping the permit frees the slot.
 pub(crate) struct Permit {
     _counted: Arc<()>,
 }

@@ -1,4 +1,4 @@
-//! A pool of the student's clients.
+//! A pool of instances of the student's client.
 //!
 //! A client executes one operation at a time, on the calling thread, and retries forever. An operation therefore
 //! blocks while no majority is available; `redis/parking.rs` reports the timeout to the Redis client.
@@ -16,7 +16,7 @@ use crate::optional_ops::{Swaps, Unimplemented};
 /// The maximum number of clients, including those whose operation has not returned.
 const CLIENTS_MAX: usize = 2000;
 
-/// All clients of a server.
+/// A server's client pool.
 pub(crate) struct Clients {
     servers: Vec<Peer>,
     swaps: Swaps,
@@ -65,7 +65,7 @@ impl Clients {
         let idle = self.idle.lock().pop();
         let client = idle.unwrap_or_else(|| Client::make(self.servers.clone()));
         let done = operation(&client);
-        // Unimplemented code aborts the client in the middle of an operation, so it cannot be reused.
+        // Reaching unimplemented code aborts the client mid-operation, so it cannot be reused.
         if done.is_ok() {
             self.idle.lock().push(client);
         }

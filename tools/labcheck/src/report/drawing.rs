@@ -13,8 +13,8 @@ struct Row {
     free_from: usize,
 }
 
-/// Draws the operations below an empty line. Returns nothing if they do not fit in `most` columns. Distances are not to
-/// scale.
+/// Draws the operations, preceded by a blank line. Returns nothing if they do not fit in `most` columns. Distances
+/// are not to scale.
 pub(super) fn draw(shown: &[Shown], most: usize) -> Vec<String> {
     let mut events: Vec<(u64, &str)> = Vec::new();
     for op in shown {

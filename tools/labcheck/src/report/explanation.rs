@@ -48,7 +48,7 @@ pub(super) fn in_one_sentence(proof: &Proof) -> &'static str {
     }
 }
 
-/// Returns the most common cause of the anomaly. The text follows a colon.
+/// Returns the most common cause of the anomaly, worded to follow a colon.
 pub(super) fn usual_cause(proof: &Proof) -> &'static str {
     if let Proof::Lost { is_stale_read: true, .. } = proof {
         return "a server served a read from local state when it was not (or no longer) the leader, or \
@@ -391,7 +391,7 @@ fn overlap(source: &impl Source, one: OpId, other: OpId) -> Vec<String> {
     ]
 }
 
-/// Describes how an operation fails in the wrong state. Returns `None` for a write, which always succeeds.
+/// Describes how an operation fails if the state is wrong. Returns `None` for a write, which always succeeds.
 fn impossible(source: &impl Source, id: OpId) -> Option<String> {
     let shown = source.show(id);
     let Some(Piece::Plain(text)) = shown.text.first() else { return None };
@@ -402,7 +402,7 @@ fn impossible(source: &impl Source, id: OpId) -> Option<String> {
     }
 }
 
-/// Explains that `last` is invalid in every order of the others.
+/// Explains that `last` is invalid however the other operations are ordered.
 fn whatever_the_order(source: &impl Source, others: &[OpId], last: OpId, wrong: &str) -> Vec<String> {
     if let [other] = others
         && let (one, two) = (source.show(*other), source.show(last))

@@ -29,7 +29,7 @@ pub(crate) struct Page<'a> {
     pub(crate) width: usize,
 }
 
-/// Information about a witness's operations from outside the history.
+/// Extra information about a witness's operations that the history does not contain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Background {
     /// Additional observations, in full sentences.
@@ -99,7 +99,7 @@ impl Page<'_> {
     }
 }
 
-/// Adds a line for each operation, in columns.
+/// Adds one line per operation, aligned in columns.
 fn operation_lines(lines: &mut Vec<String>, shown: &[Shown], source: &impl Source, width: usize) {
     let returned = |op: &Shown| match &op.response {
         Some((_, label)) => format!("completed {label}"),

@@ -4,10 +4,10 @@
 //! Read this file first, then `layout.rs`. The wording is in `explanation.rs`; the other files draw timelines and
 //! shorten text.
 //!
-//! A report is self-contained. It has at most 25 lines of at most 100 columns, or more lines if the proof has more
-//! than four operations. Reports on files have 80 columns. The parts always appear in the same order: the verdict,
-//! the cause, the operations in the proof, why no valid order exists, the longest linearizable prefix, and a
-//! timeline. As in Jepsen, an operation is "invoked" and "completes".
+//! A report is self-contained. It has at most 25 lines of up to 100 columns, or more lines if the proof has more than
+//! four operations. Reports on files are 80 columns wide. The parts always appear in the same order: the verdict, the
+//! cause, the operations in the proof, why no valid order exists, the longest linearizable prefix, and a timeline. As
+//! in Jepsen, an operation is "invoked" and "completes".
 
 mod drawing;
 mod explanation;
@@ -60,7 +60,7 @@ pub fn report_kv_in(
     }
 }
 
-/// Describes the longest linearizable prefix of a register in a file, unless it takes too long to find.
+/// Describes the longest linearizable prefix of a register's history in a file, unless finding it takes too long.
 pub(crate) fn longest_prefix<'a, O: Objects<'a>>(
     history: &KvHistory,
     key: &KeyHistory<'a>,

@@ -87,7 +87,7 @@ fn could_return(history: &KvHistory, key: &KeyHistory<'_>, now: u32, state: &str
     kv::judge_key(history, &longer, LIMITS_PER_STATE).is_linearizable()
 }
 
-/// Returns likely states: recently read or put values, alone or followed by one or two of the latest appends.
+/// Returns likely states: values from recent gets or puts, alone or followed by one or two of the latest appends.
 fn likely_states(key: &KeyHistory<'_>) -> Vec<String> {
     let latest = |wanted: fn(&Op<'_>) -> bool, many: usize| {
         let mut ops: Vec<&Op<'_>> = key.ops.iter().filter(|op| wanted(op)).collect();

@@ -13,11 +13,11 @@ pub(crate) trait Source {
     fn result(&self, value: &str) -> Piece;
     /// Quotes a value if it is text, and shortens it to `room` columns.
     fn quoted(&self, value: &str, room: usize) -> String;
-    /// Names the kinds of write that could have produced a read's value. The text follows the word "no".
+    /// Names the kinds of write that could have produced a read's value, worded to follow "no".
     fn last_writes(&self) -> &'static str;
     /// Returns the writes that make up the value of a read, in order, if they are known.
     fn writes_in(&self, read: OpId) -> Option<Vec<OpId>>;
-    /// Suggests the origin of a value that was never written, if there is a clue.
+    /// Suggests where a never-written value came from, if there is any evidence.
     fn remark_on(&self, read: OpId) -> Option<String>;
 
     /// Returns the value that a read returned.

@@ -6,7 +6,7 @@ use crate::key_history::Op;
 
 /// The values written to a key, used to split longer values.
 pub(crate) struct Tokens<'a> {
-    /// Sorted.
+    /// Kept in sorted order.
     written: Vec<(&'a str, OpId)>,
 }
 

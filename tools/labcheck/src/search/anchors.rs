@@ -3,8 +3,8 @@
 //! Read `engine.rs` first.
 //!
 //! A read may depend on a write that starts its value, that is, a put whose value is a prefix of the value read. Once
-//! all such writes are placed, the read is *anchored*. No later write can start its value, so the read must remain
-//! reachable from every state until it is placed, however far ahead it is.
+//! all such writes are linearized, the read is *anchored*. No later write can start its value, so the read must
+//! remain reachable from every state until it is linearized, however far ahead it is.
 
 use super::model::Model;
 use super::states::States;
@@ -24,7 +24,7 @@ pub(super) struct Anchors {
 const NOWHERE: u32 = u32::MAX;
 
 impl Anchors {
-    /// Takes the class of each unplaced operation.
+    /// Takes the class of each operation that is not yet linearized.
     pub(super) fn new<M: Model>(states: &States<'_, M>, open: impl Iterator<Item = u32>) -> Anchors {
         let classes = states.classes();
         let mut counts = vec![0; classes];
@@ -49,12 +49,12 @@ impl Anchors {
         anchors
     }
 
-    /// Returns true if a read of this class is still unplaced.
+    /// Returns true if a read of this class has yet to be linearized.
     pub(super) fn is_open(&self, read: u32) -> bool {
         self.left[read as usize].1 > 0
     }
 
-    /// Records that an operation of this class was placed or removed.
+    /// Records that an operation of this class was added to or removed from the linearization.
     pub(super) fn change(&mut self, class: u32, is_read: bool, is_placed: bool) {
         let count = |number: &mut u32| if is_placed { *number -= 1 } else { *number += 1 };
         if is_read {

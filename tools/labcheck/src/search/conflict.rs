@@ -15,11 +15,11 @@ pub(super) struct Prefix {
     steps: Vec<Step>,
 }
 
-/// An operation of a linearization.
+/// One step of a linearization.
 #[derive(Clone, Copy)]
 struct Step {
     op: usize,
-    /// The state after it.
+    /// The resulting state.
     state: u32,
     /// The earliest event after which it may have taken effect, given all earlier steps.
     since: u32,
@@ -152,8 +152,8 @@ impl Prefix {
         false
     }
 
-    /// Adds the operations after the first `cut` steps that disagree with the known states, and writes that would take
-    /// effect twice.
+    /// Adds the operations after the first `cut` steps that contradict the known states, as well as any writes that
+    /// would take effect twice.
     fn disagree<M: Model>(
         &self,
         sweep: &mut Sweep<'_, M>,
@@ -188,7 +188,7 @@ impl Prefix {
     }
 }
 
-/// Returns true if an operation fits one of the known states.
+/// Returns true if an operation is consistent with one of the known states.
 fn agrees<M: Model>(sweep: &mut Sweep<'_, M>, known: &[Moment], op: usize) -> bool {
     let Span { invocation, response, always_succeeds, .. } = sweep.spans[op];
     known.iter().enumerate().any(|(index, moment)| {

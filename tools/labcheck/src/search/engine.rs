@@ -1,30 +1,30 @@
 //! Engine B: a depth-first search for a linearization, for any [`Model`].
 //!
-//! Read `model.rs` first. The parts of a search are in `timeline.rs`, `states.rs`, `visited.rs` and `lookahead.rs`.
+//! Read `model.rs` first. The components are in `timeline.rs`, `states.rs`, `visited.rs` and `lookahead.rs`.
 //!
-//! The search places operations one at a time. The candidates for the next position are the unplaced operations
-//! invoked before the first unplaced response. A branch ends when no candidate fits. This is the algorithm of J. Wing
-//! and C. Gong (1993), with G. Lowe's cache (*Testing for Linearizability*, 2017): once a set of operations has led
-//! to some state, it need not be tried again in another order. This implementation adds these optimisations:
+//! The search linearizes operations one at a time. The next candidates are the remaining operations invoked before
+//! the first remaining response. A branch ends when no candidate is valid. This is the algorithm of J. Wing and C.
+//! Gong (1993), with G. Lowe's cache (*Testing for Linearizability*, 2017): once a set of operations has led to some
+//! state, it need not be tried again in another order. This implementation adds the following optimisations:
 //!
 //! - States are interned, and a set of operations is represented by the XOR of one random 128-bit key per operation,
 //!   so the cost of a step does not grow with the history. A verdict could be wrong only if two sets collided.
-//! - A read that matches the state is placed immediately, with no alternative tried. It changes nothing, so any
-//!   linearization that places it later remains valid if the read is moved here.
-//! - Among operations with the same input and output, the one that completes first is placed first. They are
+//! - A read that matches the state is linearized immediately, without trying alternatives. It changes nothing, so any
+//!   linearization in which it comes later remains valid if the read is moved here.
+//! - Among operations with the same input and output, the one that completes first is linearized first. They are
 //!   interchangeable in any linearization.
-//! - A pending operation that would change nothing is not placed. Each cached state records the pending operations
+//! - A pending operation that would change nothing is skipped. Each cached state records the pending operations
 //!   consumed to reach it, and a path that reaches the same state after consuming more of them is pruned.
-//! - Writes that always succeed, such as puts, can be *dropped* when their response is due: placed just before an
+//! - Writes that always succeed, such as puts, can be *dropped* when their response is due: linearized just before an
 //!   earlier write that overwrote the whole state, where no read could observe them. The search therefore never
-//!   permutes unobserved writes, and places a write only if it is due or something may depend on it.
+//!   permutes unobserved writes, and linearizes a write only if it is due or something may depend on it.
 //! - A state is pruned if one of the next operations to complete is reachable neither from that state nor from a
 //!   remaining write. It is also pruned if an operation is invoked after the state must have been overwritten, and no
 //!   remaining write can start the value that the operation needs.
-//! - A search that reaches a dead end restarts with a longer lookahead. A search that proves hard restarts with
+//! - A search that reaches a dead end restarts with a longer lookahead. One that proves difficult restarts with
 //!   *anchors* (`anchors.rs`): reads that must be reachable from the current state, however far ahead they are.
 //! - The operation that completes first is tried first, followed by the operations that enable it.
-//! - The search ends once all completed operations are placed. Pending operations need not have taken effect.
+//! - The search ends once all completed operations are linearized. Pending operations need not have taken effect.
 
 use super::anchors::Anchors;
 use super::lookahead::Lookahead;
@@ -61,13 +61,13 @@ pub(super) struct Search<'a, M: Model> {
     timeline: Timeline,
     /// The class of each operation.
     class: Vec<u32>,
-    /// The operations placed so far, in order.
+    /// The operations linearized so far, in order.
     trail: Vec<u32>,
     /// The same operations as a set.
     placed: OpSet,
     /// Writes that were invoked before this timeline entry may be dropped.
     covered: u32,
-    /// The number of complete operations that are not placed. At 0, the trail is a linearization.
+    /// The number of completed operations not yet linearized. When it reaches 0, the trail is a linearization.
     missing: usize,
     /// The choices made so far, each with its alternatives in `choices`.
     frames: Vec<Frame>,
@@ -85,7 +85,7 @@ pub(super) struct Search<'a, M: Model> {
 
 struct Frame {
     state: u32,
-    /// The length of the trail before the operations that led here were placed.
+    /// The length of the trail before the operations leading to this frame were linearized.
     trail: usize,
     /// The index of the frame's first choice. Its choices end where the next frame's begin.
     choices: usize,
@@ -93,15 +93,15 @@ struct Frame {
     /// The operation that completes first.
     urgent: u32,
     covered: u32,
-    /// True if the state was produced by a write that nothing depends on yet and that could have been placed later.
+    /// True if the state came from a write that nothing depends on yet and that could have been linearized later.
     is_idle: bool,
 }
 
 #[derive(Clone, Copy)]
 enum Choice {
-    /// Places an operation.
+    /// Linearizes an operation.
     Op(u32),
-    /// Places a write where another write immediately overwrites it.
+    /// Linearizes a write just before another write that overwrites it.
     Drop(u32),
 }
 
@@ -113,7 +113,7 @@ const DROPPED: u32 = 1 << 31;
 const LOOK_AHEAD: usize = 2;
 const LOOK_FAR_AHEAD: usize = 16;
 
-/// The number of steps after which a search is hard enough for [`Anchors`] to pay off.
+/// The number of steps after which a search is considered hard enough for [`Anchors`] to pay off.
 const HARD: u64 = 1_000;
 
 /// Salts for the random Zobrist keys.
@@ -154,7 +154,7 @@ impl<'a, M: Model> Search<'a, M> {
         search
     }
 
-    /// Continues for at most this many steps.
+    /// Runs the search for at most `steps` more steps.
     pub(super) fn run(&mut self, steps: u64) -> Progress {
         let end = self.steps.saturating_add(steps);
         loop {
@@ -187,7 +187,7 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    /// Returns the linearization, once it is found.
+    /// Returns the linearization after a successful search.
     pub(super) fn linearization(&self) -> Vec<u32> {
         // Each dropped write belongs before the preceding overwriting write. Walking the trail in reverse reaches the
         // dropped write first.
@@ -241,7 +241,7 @@ impl<'a, M: Model> Search<'a, M> {
             return;
         }
         if !self.is_useful(next) {
-            // It can equally be placed later, just before its response or before an overwriting write.
+            // It could just as well be linearized later, right before its response or an overwriting write.
             if op != urgent {
                 return;
             }
@@ -254,8 +254,8 @@ impl<'a, M: Model> Search<'a, M> {
         self.enter(next, trail, op != urgent && self.states.always_succeeds(class));
     }
 
-    /// Enters a state and places all matching reads. Pushes a frame unless that completes a linearization or the
-    /// state is a dead end.
+    /// Enters a state and linearizes all matching reads. Pushes a frame unless the linearization is now complete or
+    /// the state is a dead end.
     fn enter(&mut self, state: u32, trail: usize, is_idle: bool) {
         let before = self.trail.len();
         let droppable = self.place_reads(state);
@@ -296,7 +296,7 @@ impl<'a, M: Model> Search<'a, M> {
         self.enter(0, 0, false);
     }
 
-    /// Returns true if reaching this state can matter. If writes always succeed, only a read can observe it.
+    /// Returns true if this state is worth reaching. If writes always succeed, only a read can observe the state.
     fn is_useful(&mut self, state: u32) -> bool {
         let Some(anchors) = self.anchors.as_ref().filter(|_| self.states.writes_always_succeed()) else {
             return true;
@@ -314,8 +314,8 @@ impl<'a, M: Model> Search<'a, M> {
         false
     }
 
-    /// Places every read that fits the state and may come next. Reads do not change the state, so one pass finds them
-    /// all. Returns the invocation of the last write that may be dropped, or 0.
+    /// Linearizes every read that matches the state and may come next. Reads do not change the state, so one pass
+    /// finds them all. Returns the invocation of the last write that may be dropped, or 0.
     fn place_reads(&mut self, state: u32) -> u32 {
         let mut droppable = 0;
         let mut entry = self.timeline.first();
@@ -341,7 +341,7 @@ impl<'a, M: Model> Search<'a, M> {
         droppable
     }
 
-    /// Returns true if a write may have been immediately overwritten by one that is already placed.
+    /// Returns true if a write may have been immediately overwritten by one that is already linearized.
     fn may_drop(&self, op: u32) -> bool {
         self.timeline.invocation(op) < self.covered
             && !self.is_open(op)

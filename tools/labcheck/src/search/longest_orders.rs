@@ -1,22 +1,22 @@
 //! The longest partial linearizations of a history, for diagrams.
 //!
-//! This is the plain search of Wing and Gong with Lowe's cache. For each operation, it keeps the longest order found
-//! that contains it. No verdict depends on it.
+//! This is the unoptimised Wing and Gong search with Lowe's cache. For each operation, it keeps the longest order
+//! found that contains that operation. No verdict depends on the result.
 
 use std::collections::HashSet;
 
 use super::model::{Model, Operation};
 use super::timeline::Timeline;
 
-/// The maximum number of placements, and the maximum size of the cache in 64-bit words.
+/// The maximum number of search steps, and the maximum size of the cache in 64-bit words.
 const STEPS_MAX: usize = 200_000;
 const WORDS_MAX: usize = 20_000_000;
 
 /// A subset of a history's operations, in an order in which the object could have executed them.
 pub(crate) struct Order<S> {
-    /// Their indices in the history.
+    /// The indices of the operations in the history.
     pub(crate) operations: Vec<u32>,
-    /// The state after each of them.
+    /// The state after each operation.
     pub(crate) states: Vec<S>,
 }
 
@@ -36,7 +36,7 @@ pub(crate) fn longest_orders<M: Model>(
     let words = history.len().div_ceil(64);
     let mut placed = vec![0_u64; words];
     let mut tried = HashSet::new();
-    // The operations placed so far, each with the preceding state and its invocation's timeline entry.
+    // The operations linearized so far, each with the preceding state and its invocation's timeline entry.
     let mut stack: Vec<(u32, M::State, u32)> = Vec::new();
     let mut found = Found::new(history.len());
     let (mut state, mut entry, mut steps) = (model.initial(), timeline.first(), 0);
@@ -59,7 +59,7 @@ pub(crate) fn longest_orders<M: Model>(
             entry = next;
             continue;
         }
-        // Nothing more can be placed: the next event is a response, or no events remain.
+        // Nothing more can be linearized: the next event is a response, or no events remain.
         found.note(&stack);
         let is_whole = entry == 0;
         let Some((op, before, invocation)) = stack.pop().filter(|_| !is_whole && !is_over) else { break };

@@ -7,7 +7,7 @@ use super::model::Model;
 pub(super) struct Lookahead<'a, M: Model> {
     /// The current scan number.
     number: u32,
-    /// For each class, the last scan that found it, and the index of its choice at that time.
+    /// For each class, the last scan that encountered it and the index of its choice in that scan.
     met: Vec<(u32, u32)>,
     /// The classes of the writes found.
     pub(super) writes: Vec<u32>,
@@ -21,7 +21,7 @@ pub(super) struct Lookahead<'a, M: Model> {
 }
 
 impl<'a, M: Model> Lookahead<'a, M> {
-    /// Allocates buffers for this many operation classes.
+    /// Allocates buffers for the given number of operation classes.
     pub(super) fn new(classes: usize) -> Lookahead<'a, M> {
         Lookahead {
             number: 0,

@@ -1,4 +1,4 @@
-//! Engine B: checks histories of any model by search.
+//! Engine B: a search-based checker for histories of any model.
 //!
 //! Read `model.rs` first, then `engine.rs`, then `shrink.rs`, which finds the witness.
 
@@ -26,9 +26,9 @@ use engine::{Progress, Search, SearchOp};
 /// Operations of an illegal history that contradict each other.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Witness {
-    /// Their indices in the history, ascending. No order explains them, even if every other write may take effect any
-    /// number of times (including zero) between its invocation and its response, and every other read may return
-    /// anything.
+    /// Their indices in the history, in ascending order. No ordering explains them, even if every other write may
+    /// take effect any number of times (including zero) between its invocation and its response, and every other read
+    /// may return anything.
     ///
     /// Usually there are two. If a small proof takes too long to find, this lists all operations up to the offending
     /// one.
@@ -81,7 +81,7 @@ pub(crate) fn check_in_turn<M: Model>(
     undecided.map_or(Verdict::Linearizable, Verdict::Undecided)
 }
 
-/// The number of steps in a search's first and longest time slices. Memory is measured between slices.
+/// The step budgets of a search's first and longest time slices. Memory is measured between slices.
 const FIRST_SLICE: u64 = 1 << 10;
 const LAST_SLICE: u64 = 1 << 15;
 
@@ -112,7 +112,7 @@ impl<'a, M: Model> Check<'a, M> {
         Check { model, ops, indices, search }
     }
 
-    /// Continues for at most this many steps. Returns `None` if that was not enough.
+    /// Runs for at most `steps` more steps. Returns `None` if the check is still unfinished.
     fn proceed(&mut self, steps: u64, bytes: u64) -> Option<Verdict<Witness>> {
         match self.search.run(steps) {
             Progress::Found => Some(match self.certify() {

@@ -8,7 +8,7 @@ use std::hash::Hash;
 /// The sequential specification of a deterministic object: its initial state and its transitions.
 ///
 /// Only [`initial`](Model::initial) and [`step`](Model::step) are required. The other methods let the search prune
-/// branches; without them, verdicts are the same but take longer.
+/// branches; without them, it reaches the same verdicts but takes longer.
 ///
 /// ```
 /// use labcheck::{Limits, Model, Operation, check_model};
@@ -56,8 +56,8 @@ pub trait Model {
 
     /// Returns the state after an operation, or `None` if it cannot return `output` in this state.
     ///
-    /// If `output` is `None`, the outcome is unknown: return the next state if this state allows the operation at
-    /// all.
+    /// If `output` is `None`, the outcome is unknown: return the next state as long as the operation is allowed in
+    /// this state.
     fn step(
         &self,
         state: &Self::State,
@@ -82,8 +82,8 @@ pub trait Model {
         None
     }
 
-    /// Returns true if an operation may still return `output` after `state`, without an operation in between
-    /// for which [`may_start`](Model::may_start) holds.
+    /// Returns true if an operation may still return `output` after `state`, with no intervening operation for which
+    /// [`may_start`](Model::may_start) holds.
     fn may_follow(&self, state: &Self::State, input: &Self::Input, output: &Self::Output) -> bool {
         let _ = (state, input, output);
         true
@@ -96,7 +96,7 @@ pub trait Model {
         true
     }
 
-    /// Returns true if `read` may still return `output` after `write` in `state`, without an operation in between for
+    /// Returns true if `read` may still return `output` after `write` in `state`, with no intervening operation for
     /// which [`may_start`](Model::may_start) holds. The search calls this before it computes the state after `write`.
     fn may_lead(
         &self,
@@ -152,9 +152,9 @@ pub trait Model {
 pub struct Operation<I, O> {
     /// The request.
     pub input: I,
-    /// When it was invoked.
+    /// The invocation time.
     pub invocation: u64,
-    /// When it completed, and its result. A response time before the invocation is clamped to the invocation.
+    /// The response time and the result. A response time earlier than the invocation is clamped to the invocation.
     ///
     /// `None` if the outcome is unknown: the operation may have taken effect at any time since its invocation, may
     /// still do so, or may never do so.

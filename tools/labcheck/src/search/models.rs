@@ -1,4 +1,4 @@
-//! Two models: a key of a key-value store, and a register with compare-and-set.
+//! Two models: a single key in a key-value store, and a register with compare-and-set.
 //!
 //! Read `model.rs` first.
 
@@ -7,13 +7,13 @@ use std::marker::PhantomData;
 use super::model::Model;
 use crate::history::KvInput;
 
-/// A key of a key-value store. It starts out empty, and every write succeeds.
+/// A single key in a key-value store. Its value is initially empty, and every write succeeds.
 ///
 /// Gets return the value; writes return the empty string.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct KvModel<'a>(PhantomData<&'a str>);
 
-/// A register with compare-and-set. It starts out without a value.
+/// A register with compare-and-set. It initially has no value.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RegisterModel;
 

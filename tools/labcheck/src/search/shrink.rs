@@ -16,14 +16,14 @@
 //! find smallest unsatisfiable subsets this way: *Smallest MUS Extraction with Minimal Hitting Set Dualization*, CP
 //! 2015.)
 //!
-//! Whether a proof is valid depends only on the final check in `sweep.rs`. Everything else just makes it small.
+//! A proof's validity depends only on the final check in `sweep.rs`. Everything else serves only to keep it small.
 
 use super::conflict::Prefix;
 use super::engine::{Progress, Search, SearchOp};
 use super::model::Model;
 use super::sweep::{MOST_KEPT, Outcome, Sweep};
 
-/// Proofs of up to this many operations have minimum size. Larger proofs merely contain no redundant operation.
+/// Proofs of up to this many operations are the smallest possible. Larger ones only avoid redundant operations.
 const MOST_OF_FEW: usize = 5;
 
 /// The maximum number of sets considered for a minimum proof, and the maximum number of operations tried per
@@ -34,8 +34,8 @@ const CHOICES: usize = 64;
 /// The maximum number of steps for one check.
 const ONE_CHECK: u64 = 20_000;
 
-/// Returns the indices of contradictory operations, ascending. `ops` must already be non-linearizable at the response
-/// of `last`. `steps` is the approximate step budget.
+/// Returns the indices of contradictory operations in ascending order. `ops` must already be non-linearizable at the
+/// response of `last`. `steps` is the approximate step budget.
 pub(super) fn find<M: Model>(model: &M, ops: &[SearchOp<'_, M>], last: usize, steps: u64) -> Vec<usize> {
     let (last, order) = longest_prefix(model, ops, last, steps);
     let mut sweep = Sweep::new(model, ops);
@@ -88,12 +88,12 @@ fn longest_prefix<M: Model>(
 struct Shrinker<'a, M: Model> {
     sweep: Sweep<'a, M>,
     prefix: Prefix,
-    /// Sets of operations, each with its most promising operation first. A proof must keep at least one from each
-    /// set.
+    /// Sets of operations, each with its most promising operation first. A proof must keep at least one operation
+    /// from each set.
     conflicts: Vec<Vec<usize>>,
     /// The number of sets considered.
     sets: u64,
-    /// The maximum number of steps for all checks together.
+    /// The total step budget for all checks.
     steps: u64,
 }
 

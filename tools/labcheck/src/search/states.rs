@@ -17,9 +17,9 @@ pub(super) struct States<'a, M: Model> {
     class_numbers: FastMap<Exchange<'a, M>, u32>,
     states: Vec<Rc<M::State>>,
     state_numbers: FastMap<Rc<M::State>, u32>,
-    /// For a state and a class, the next state, or [`IMPOSSIBLE`].
+    /// Maps a state and a class to the next state, or to [`IMPOSSIBLE`].
     steps: FastMap<u64, u32>,
-    /// The memory that the states use, in bytes.
+    /// The memory used by the states, in bytes.
     bytes: usize,
     writes_always_succeed: bool,
     /// For each state, the classes of reads that may follow it, computed lazily.
@@ -31,14 +31,14 @@ struct Class<'a, M: Model> {
     is_read: bool,
     /// The resulting state, if it is independent of the previous state.
     after: Option<u32>,
-    /// True if it is a write that every state allows.
+    /// True for a write that is valid in every state.
     always_succeeds: bool,
 }
 
 const IMPOSSIBLE: u32 = u32::MAX;
 
-/// Represents all states that no read can follow, if writes always succeed. Only an overwrite leads out of this
-/// state.
+/// Represents all states that no read can follow, provided that writes always succeed. The only way out of this state
+/// is an overwrite.
 pub(super) const DEAD_END: u32 = u32::MAX - 1;
 
 impl<'a, M: Model> States<'a, M> {
@@ -106,7 +106,7 @@ impl<'a, M: Model> States<'a, M> {
         next
     }
 
-    /// Returns true if every state allows the writes of this class.
+    /// Returns true if the writes of this class are valid in every state.
     pub(super) fn always_succeeds(&self, class: u32) -> bool {
         self.classes[class as usize].always_succeeds
     }
@@ -116,7 +116,7 @@ impl<'a, M: Model> States<'a, M> {
         self.always_succeeds(class) && self.after(class).is_some()
     }
 
-    /// Returns true if every state allows every write of every class.
+    /// Returns true if all writes, of any class, are valid in every state.
     pub(super) fn writes_always_succeed(&self) -> bool {
         self.writes_always_succeed
     }

@@ -1,6 +1,6 @@
 //! Decides whether a few operations contradict each other, regardless of what the others did.
 //!
-//! Read `shrink.rs` first, which defines what the other operations may do, then `states.rs`.
+//! First read `shrink.rs`, which defines what the other operations may do, and then `states.rs`.
 //!
 //! A *kept* operation takes effect as recorded in the history. Every other write is *free*: it may take effect any
 //! number of times (including zero) between its invocation and its response. Every other read is ignored. Few
@@ -32,14 +32,14 @@ pub(super) struct Sweep<'a, M: Model> {
 pub(super) struct Span {
     pub(super) class: u32,
     pub(super) is_read: bool,
-    /// True for a write that every state allows.
+    /// True for a write that is valid in every state.
     pub(super) always_succeeds: bool,
     pub(super) invocation: u32,
     /// [`u32::MAX`] if it never responds.
     pub(super) response: u32,
 }
 
-/// The result for a set of kept operations.
+/// The result of checking a set of kept operations.
 pub(super) enum Outcome {
     /// They contradict each other.
     Impossible,
@@ -49,7 +49,7 @@ pub(super) enum Outcome {
     TooHard,
 }
 
-/// From event number `from` on, the object is in `state`, which is a state ID or [`ANYTHING`].
+/// The object is in `state` (a state ID or [`ANYTHING`]) from event number `from` onwards.
 #[derive(Clone, Copy)]
 pub(super) struct Moment {
     pub(super) from: u32,
@@ -57,7 +57,7 @@ pub(super) struct Moment {
     pub(super) cause: Cause,
 }
 
-/// Why an object is in a state.
+/// How the object reached a state.
 #[derive(Clone, Copy)]
 pub(super) enum Cause {
     /// It was in that state when the walk began.
@@ -80,13 +80,13 @@ pub(super) const MOST_KEPT: usize = 32;
 struct Config {
     placed: u32,
     state: u32,
-    /// The previous configuration, by its index in [`Walk::configs`], and the event at which it changed.
+    /// The index of the previous configuration in [`Walk::configs`], and the event at which it changed.
     before: u32,
     since: u32,
     cause: Cause,
 }
 
-/// The state of one walk along the events.
+/// The state of one pass over the events.
 struct Walk<'k> {
     kept: &'k [usize],
     /// A bitmask of the kept operations that are pending.
@@ -97,7 +97,7 @@ struct Walk<'k> {
     free: FastMap<u32, u32>,
     free_classes: Vec<u32>,
     configs: Vec<Config>,
-    /// The configurations that are still possible, by their indices in `configs`.
+    /// The indices in `configs` of the configurations that are still possible.
     alive: Vec<u32>,
     met: FastMap<u64, ()>,
     now: u32,
@@ -123,8 +123,8 @@ impl<'a, M: Model> Sweep<'a, M> {
         Sweep { states, spans, events, steps: 0 }
     }
 
-    /// Decides whether these operations contradict each other, in at most this many steps. Starts in the initial
-    /// state if `from_start` is set, and in the wildcard state otherwise.
+    /// Decides whether the `kept` operations contradict each other, using at most `steps` steps. Starts in the
+    /// initial state if `from_start` is set, and in the wildcard state otherwise.
     pub(super) fn run(&mut self, kept: &[usize], from_start: bool, steps: u64) -> Outcome {
         let complete = || kept.iter().map(|&op| &self.spans[op]).filter(|span| span.response != u32::MAX);
         let first = complete().map(|span| span.invocation).min().filter(|_| !from_start).unwrap_or_default();
@@ -216,7 +216,7 @@ impl<'a, M: Model> Sweep<'a, M> {
         self.complete(walk, known);
     }
 
-    /// Expands all configurations that are reachable now, starting at index `next`.
+    /// Expands all currently reachable configurations, starting at index `next`.
     fn complete(&mut self, walk: &mut Walk<'_>, mut next: usize) {
         while let Some(&config) = walk.alive.get(next)
             && self.steps <= walk.limit
@@ -248,7 +248,7 @@ impl<'a, M: Model> Sweep<'a, M> {
         if state == ANYTHING {
             return;
         }
-        // If writes always succeed, only a read can show whether a free one took effect.
+        // If writes always succeed, only a read can show whether a free write took effect.
         let is_useful = !self.states.writes_always_succeed()
             || walk.kept.iter().enumerate().any(|(bit, &op)| {
                 let Span { class: read, is_read, .. } = self.spans[op];

@@ -1,4 +1,4 @@
-//! Invocations and responses in chronological order. The search removes operations as it places them.
+//! Invocations and responses in chronological order. The search removes operations as it linearizes them.
 //!
 //! Read `engine.rs` first.
 
@@ -8,7 +8,7 @@ use crate::event::Event;
 pub(super) struct Timeline {
     /// Entry 0 is the head. A link to it marks the end.
     links: Vec<Link>,
-    /// For each operation, the entries of its invocation and of its response; 0 if it never responds.
+    /// Each operation's invocation and response entries; the latter is 0 if there is no response.
     entries: Vec<[u32; 2]>,
 }
 
@@ -20,7 +20,7 @@ struct Link {
 }
 
 impl Timeline {
-    /// Takes the times of each operation's invocation and of its response, if any.
+    /// Takes each operation's invocation time and response time, if any.
     pub(super) fn new(intervals: impl ExactSizeIterator<Item = (u64, Option<u64>)>) -> Timeline {
         let mut entries = vec![[0; 2]; intervals.len()];
         let events = Event::in_order(intervals);

@@ -7,7 +7,7 @@ use crate::history::OpId;
 use crate::key_history::Op;
 use crate::proof::Proof;
 
-/// A sentinel for no epoch or no operation.
+/// A sentinel meaning "no epoch" or "no operation".
 pub(super) const NONE: u32 = u32::MAX;
 
 /// An operation's position: its epoch, and its rank within that epoch.
@@ -16,7 +16,7 @@ pub(super) struct Position {
     /// The index of its epoch, or of its own cluster if it is an unobserved write; [`NONE`] if the operation belongs
     /// to neither.
     pub(super) cluster: u32,
-    /// An epoch's write number `p` has rank `2p`. A get whose value ends with that write has rank `2p + 1`.
+    /// Write number `p` in an epoch has rank `2p`. A get whose value ends with that write has rank `2p + 1`.
     pub(super) rank: u32,
 }
 
@@ -41,11 +41,11 @@ pub(super) struct Reading<'a> {
     code: Tokenizer<'a>,
     /// The initial epoch comes first.
     pub(super) epochs: Vec<Epoch<'a>>,
-    /// One for each operation.
+    /// One entry per operation.
     pub(super) positions: Vec<Position>,
 }
 
-/// Analyses the gets in order. Fails with a proof if one contradicts an earlier one.
+/// Analyses the gets in order. Fails with a proof if a get contradicts an earlier one.
 pub(super) fn read<'a>(ops: &'a [Op<'a>], code: Tokenizer<'a>) -> Result<Reading<'a>, Proof> {
     let positions = vec![Position { cluster: NONE, rank: 0 }; ops.len()];
     let mut reading = Reading { ops, code, epochs: vec![Epoch::initial()], positions };
@@ -85,7 +85,7 @@ impl<'a> Reading<'a> {
         (epoch.first_write == 0).then(|| epoch.writes[0])
     }
 
-    /// Finds the epoch of a get by the first write in its value. `latest` is a guess that is tried first.
+    /// Finds a get's epoch from the first write in its value. `latest` is a hint that is tried first.
     fn epoch_of(&mut self, get: usize, latest: usize) -> Result<usize, Proof> {
         let text = self.ops[get].value;
         if text.is_empty() {
@@ -156,7 +156,7 @@ impl<'a> Reading<'a> {
         Ok(())
     }
 
-    /// Proves that a get does not fit into its epoch.
+    /// Proves that a get is inconsistent with its epoch.
     fn refute(&self, get: usize, number: usize) -> Proof {
         let epoch = &self.epochs[number];
         let text = self.ops[get].value;

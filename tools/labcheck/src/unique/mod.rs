@@ -1,10 +1,10 @@
-//! Engine A: checks the history of a key whose written values are unique, without a search.
+//! Engine A: a search-free checker for keys whose written values are unique.
 //!
 //! Read this file, then the others in the order listed below.
 //!
-//! If every written value can be recognized inside a longer one, each get reveals everything that happened since the
-//! last put: which writes made up its value, and in which order. It remains to check that the gets agree with one
-//! another and with real time.
+//! If every written value can be recognised inside a longer one, each get reveals everything that happened since the
+//! last put: which writes made up its value, and in which order. All that remains is to check that the gets agree
+//! with one another and with real time.
 //!
 //! 1. `tokenize.rs` splits values into their constituent writes. If the split could be ambiguous, the engine returns
 //!    no verdict.
@@ -17,8 +17,8 @@
 //! If only some values are unique, `partial.rs` checks whether those contradict each other. If they do not, there is
 //! no verdict.
 //!
-//! The proof that a history is illegal consists of the operations that contradict each other. A check takes O(n log n)
-//! steps for `n` operations and reads every byte a few times, regardless of concurrency.
+//! The proof that a history is illegal consists of the operations that contradict each other. A check takes O(n log
+//! n) steps for `n` operations and reads each byte only a few times, regardless of concurrency.
 //!
 //! Clusters, and the comparison of their first response with their last invocation, come from P. Gibbons and E. Korach,
 //! *Testing Shared Memories*, SIAM Journal on Computing 26(4), 1997, which covers registers with unique writes. The

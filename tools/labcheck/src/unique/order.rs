@@ -11,7 +11,7 @@ use crate::proof::{Missed, Proof};
 /// effect between two gets of an epoch without being observed.
 #[derive(Clone, Copy)]
 struct Cluster {
-    /// The time of the first response. Every operation invoked later is ordered after it.
+    /// The time of the first response. Every operation invoked later is ordered after this cluster.
     first_response: u32,
     /// The time of the last invocation.
     last_invocation: u32,
@@ -31,7 +31,7 @@ pub(super) fn find(key: &KeyHistory<'_>, reading: &mut Reading<'_>) -> Result<Ve
     Ok(emit(&key.ops, reading, &clusters, by_response))
 }
 
-/// Checks in one pass over the events that the ranks within each epoch agree with real time.
+/// Checks, in a single pass over the events, that the ranks within each epoch agree with real time.
 fn sweep(key: &KeyHistory<'_>, reading: &mut Reading<'_>) -> Result<Vec<Cluster>, Proof> {
     let mut clusters = vec![Cluster::empty(); give_clusters_to_unseen(&key.ops, reading)];
     // The initial epoch begins before everything else.
@@ -109,7 +109,7 @@ fn in_order_of_first_response(clusters: &[Cluster]) -> Vec<u32> {
 /// predecessor, and `c` the predecessor of `b`. `a` responded before `c` did, and `c` responded before the last
 /// invocation in `b`. So `a` must come before `b`, and `b` before `a`.
 fn find_cycle(clusters: &[Cluster], by_response: &[u32]) -> Option<(u32, u32)> {
-    // For each prefix of `by_response`, the cluster whose last invocation is the latest.
+    // For each prefix of `by_response`, the cluster that contains the latest invocation.
     let mut latest: Vec<u32> = Vec::with_capacity(by_response.len());
     for (index, &number) in by_response.iter().enumerate() {
         let cluster = &clusters[number as usize];

@@ -2,10 +2,10 @@
 //!
 //! Read `mod.rs`, `epochs.rs` and `order.rs` first: this file performs the subset of their checks that still applies.
 //!
-//! A value written by only one operation can still be recognized inside a longer one, which also identifies the
-//! initial epoch and the epochs that start with such a value. A contradiction among these refutes the history,
-//! regardless of the other writes. A get that observed a value more times than it had been written also refutes it.
-//! Otherwise there is no verdict.
+//! A value written by only one operation can still be recognised inside a longer one. This is enough to identify the
+//! initial epoch and any epoch that starts with such a value. A contradiction among these refutes the history,
+//! regardless of the other writes. So does a get that observed a value more times than it had been written. Otherwise
+//! there is no verdict.
 
 use super::order;
 use crate::key_history::{KeyHistory, Op};
@@ -14,7 +14,7 @@ use crate::proof::{Missed, Proof};
 /// A string written by one or more operations.
 struct Text<'a> {
     text: &'a str,
-    /// The operations that wrote it, in the order of invocation.
+    /// The operations that wrote it, in invocation order.
     writes: Vec<u32>,
     puts: usize,
     appends: usize,
@@ -67,8 +67,8 @@ pub(super) fn refute(key: &KeyHistory<'_>) -> Option<Proof> {
     sweep(key, &texts, &epochs, &positions)
 }
 
-/// Checks in one pass over the events that no operation ranks higher than one in the same epoch that was invoked
-/// after it completed.
+/// Checks, in a single pass over the events, that no operation outranks a later operation in the same epoch, meaning
+/// one that was invoked after it completed.
 fn sweep(key: &KeyHistory<'_>, texts: &Texts<'_>, epochs: &[Epoch], positions: &[Position]) -> Option<Proof> {
     let mut highest: Vec<Option<(u32, usize)>> = vec![None; epochs.len()];
     for event in &key.events {
@@ -112,7 +112,7 @@ impl<'a> Texts<'a> {
         (!is_ambiguous).then_some(Texts(texts))
     }
 
-    /// Splits a value into written strings. Fails with the offset of the first byte that matches none.
+    /// Splits a value into written strings. On failure, returns the offset of the first unmatched byte.
     fn read(&self, value: &str) -> Result<Vec<usize>, usize> {
         let mut shown = Vec::new();
         let mut at = 0;
@@ -203,7 +203,7 @@ impl Text<'_> {
 }
 
 impl Epoch {
-    /// Adds a get. Its value must be a prefix or an extension of the longest value.
+    /// Adds a get, whose value must be either a prefix or an extension of the longest value.
     fn place(&mut self, ops: &[Op<'_>], texts: &Texts<'_>, get: u32, shown: Vec<usize>) -> Result<(), Proof> {
         let same = self.chain.iter().zip(&shown).take_while(|(one, other)| one == other).count();
         if same < self.chain.len().min(shown.len()) {

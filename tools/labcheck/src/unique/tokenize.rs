@@ -6,7 +6,7 @@ use crate::key_history::Op;
 
 /// The values written to a key, treated as a uniquely decodable code.
 pub(super) struct Tokenizer<'a> {
-    /// Sorted. A string can only start with the greatest token that is less than or equal to it.
+    /// Sorted, so the only token that can be a prefix of a string is the greatest one not exceeding it.
     tokens: Vec<Token<'a>>,
     /// True if nothing is ever appended, so that every value is a single token or empty.
     pub(super) is_whole: bool,
@@ -14,7 +14,7 @@ pub(super) struct Tokenizer<'a> {
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Token<'a> {
-    /// The first bytes packed into an integer, which decides most comparisons without reading the text.
+    /// The leading bytes packed into an integer, so that most comparisons need not read the text.
     head: u64,
     text: &'a str,
     op: u32,
@@ -33,7 +33,7 @@ impl<'a> Tokenizer<'a> {
         }
         tokens.sort_unstable();
         let is_whole = !ops.iter().any(Op::is_append);
-        // A token that is a prefix of others comes directly before one of them.
+        // A token that is a prefix of other tokens sorts immediately before one of them.
         let is_ambiguous = tokens.windows(2).any(|pair| {
             if is_whole { pair[0].text == pair[1].text } else { pair[1].text.starts_with(pair[0].text) }
         });

@@ -1,4 +1,4 @@
-//! Each anomaly gets the right name, witness and report.
+//! Tests that each anomaly gets the right name, witness and report.
 //!
 //! Students see these reports. After a change, update them with `INSTA_UPDATE=always` and review each one.
 

@@ -141,7 +141,7 @@ fn compare(history: &KvHistory, seed: u64, counts: &mut Counts) {
     }
 }
 
-/// The witness must be small and on one key, and the history must stay illegal when all other gets are removed.
+/// The witness must be small and confined to one key, and the history must stay illegal without the other gets.
 fn assert_witness_is_enough(history: &KvHistory, witness: &KvWitness, seed: u64) {
     let range = match witness.anomaly {
         Anomaly::NeverWritten => 1..=1,
@@ -188,7 +188,7 @@ fn without_other_gets(history: &KvHistory, witness: &KvWitness) -> KvHistory {
     rest
 }
 
-/// Returns true if engine B finds every key linearizable, or `None` if it does not decide.
+/// Returns whether engine B finds every key linearizable, or `None` if it reaches no verdict.
 fn search(history: &KvHistory, limits: Limits) -> Option<bool> {
     let mut is_linearizable = true;
     for key in ["0", "1"] {

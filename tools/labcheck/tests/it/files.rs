@@ -382,7 +382,7 @@ fn damaged_files_do_no_harm() {
     assert!(refused > 5_000 && refused < 20_000, "{refused}");
 }
 
-/// A write of 3 and a read of it, in the log format of each Jepsen release.
+/// Parses a write of 3 followed by a read of that value, in the log format of each Jepsen release.
 #[test]
 fn logs_of_all_releases_of_jepsen() {
     let lines = [

@@ -1,4 +1,4 @@
-//! Every proof is valid on its own, regardless of what the omitted operations did.
+//! Tests that every proof is valid on its own, regardless of what the omitted operations did.
 //!
 //! This test shares no code with the checker. It tries everything that the omitted operations may have done: a read may
 //! have returned anything; a write may have taken effect at any time between its invocation and its response, any

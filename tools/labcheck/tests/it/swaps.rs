@@ -11,7 +11,7 @@ use crate::common::script::history;
 struct Running {
     id: OpId,
     request: Request,
-    /// The value it found, once executed.
+    /// The value that the operation read, once it has been executed.
     found: Option<String>,
 }
 
@@ -80,7 +80,7 @@ fn invoke(rng: &mut Rng, history: &mut KvHistory, client: usize, has_appends: bo
     Running { id, request, found: None }
 }
 
-/// Executes an operation, against the value `old` if given. Returns the value it found.
+/// Executes an operation, using the stale value `old` if one is given. Returns the value that it read.
 fn execute(request: &Request, held: &mut Vec<String>, old: Option<String>) -> String {
     let found = old.or_else(|| held.last().cloned()).unwrap_or_default();
     match request {

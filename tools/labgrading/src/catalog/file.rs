@@ -13,16 +13,16 @@ use super::{Catalog, Lab, Policy, Requirement, Scope, Stage, Test, lab_of, relea
 /// An error in the catalogue, and the line that contains it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CatalogError {
-    /// The line number, counting from 1.
+    /// The 1-based line number.
     pub line: usize,
-    /// The line itself, which is usually one test.
+    /// The text of the line, which usually defines one test.
     pub text: String,
     /// The error message.
     pub message: String,
 }
 
 impl CatalogError {
-    /// An error at a byte range of `file`.
+    /// Creates an error located at a byte range in `file`.
     fn at(file: &str, place: Range<usize>, message: String) -> CatalogError {
         let before = file.get(..place.start).unwrap_or(file);
         let line = before.matches('\n').count() + 1;
@@ -191,7 +191,7 @@ impl StageEntry {
 }
 
 impl TestEntry {
-    /// The test, with `defaults` for the fields that the entry omits.
+    /// Builds the test, using `defaults` for any fields that the entry omits.
     fn with(&self, defaults: Defaults, stage: &str, is_checkpoint: bool) -> Test {
         Test {
             id: format!("{stage}::{}", self.name.get_ref()),

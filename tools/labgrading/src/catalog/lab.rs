@@ -1,27 +1,27 @@
-//! A lab: a crate in which students write some files.
+//! A lab: a crate in which students implement some of the modules.
 
 /// One lab. Its stages are graded in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Lab {
-    /// For example, `2`. The ids of its stages begin with it.
+    /// The lab's id, such as `2`. Its stage ids begin with this prefix.
     pub id: String,
-    /// What students implement in it, such as `Raft`.
+    /// What students implement in the lab, such as `Raft`.
     pub title: String,
-    /// Its crate, which is also its folder in the kit.
+    /// The name of the lab's crate, which is also its folder in the kit.
     pub package: String,
-    /// The modules that students write, by their paths in the kit without `.rs`. Each is a file, a folder, or both.
+    /// The modules that students write, as kit-relative paths without `.rs`. Each is a file, a folder, or both.
     pub modules: Vec<String>,
-    /// The lab whose code it uses, if any.
+    /// The lab that this one builds on, if any.
     pub builds_on: Option<String>,
 }
 
 impl Lab {
-    /// Its source folder, relative to the kit.
+    /// The lab's source folder, relative to the kit.
     pub fn source(&self) -> String {
         format!("{}/src", self.package)
     }
 
-    /// Its name without the prefix `lab`, such as `raft`.
+    /// The crate name without the `lab` prefix, such as `raft`.
     pub fn short_name(&self) -> &str {
         self.package.strip_prefix("lab").unwrap_or(&self.package)
     }

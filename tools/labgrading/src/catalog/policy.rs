@@ -8,13 +8,13 @@ use serde::{Deserialize, Serialize};
 pub struct Policy {
     /// How a test awards its points.
     pub credit: Credit,
-    /// The number of days after the deadline without a penalty.
+    /// The number of late days allowed without a penalty.
     pub free_late_days: u32,
-    /// The penalty for each additional day, as a percentage of all points.
+    /// The penalty for each additional day, as a percentage of the total points.
     pub percent_per_late_day: u32,
-    /// The number of submissions without a penalty.
+    /// The number of submissions allowed without a penalty.
     pub free_attempts: u32,
-    /// The penalty for each additional submission, as a percentage of all points.
+    /// The penalty for each additional submission, as a percentage of the total points.
     pub percent_per_attempt: u32,
 }
 
@@ -22,15 +22,15 @@ pub struct Policy {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Credit {
-    /// Full points if it passes on every seed, otherwise none.
+    /// Full points if the test passes on every seed, and none otherwise.
     #[default]
     AllOrNothing,
-    /// In proportion to the seeds that pass, unless a run violates safety.
+    /// Points in proportion to the share of passing seeds, unless a run violates safety.
     ShareOfSeeds,
 }
 
 impl Policy {
-    /// The percentage to deduct from the points of a submission.
+    /// The percentage to deduct from a submission's score.
     pub fn percent_off(&self, late_days: u32, attempts: u32) -> u32 {
         let days = late_days.saturating_sub(self.free_late_days).saturating_mul(self.percent_per_late_day);
         let attempts = attempts.saturating_sub(self.free_attempts).saturating_mul(self.percent_per_attempt);

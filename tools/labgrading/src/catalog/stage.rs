@@ -4,20 +4,20 @@ use serde::Deserialize;
 
 use super::lab::lab_of;
 
-/// One stage of the labs.
+/// One stage of a lab.
 #[derive(Clone, Debug)]
 pub struct Stage {
-    /// For example, `2a`.
+    /// The stage's id, such as `2a`.
     pub id: String,
-    /// Its title.
+    /// The stage's title.
     pub title: String,
-    /// Its handout chapter, as a path relative to the kit.
+    /// The path of the stage's handout chapter, relative to the kit.
     pub chapter: String,
     /// The file in which the student starts, relative to the kit.
     pub file: String,
     /// The binary that contains its tests.
     pub binary: String,
-    /// The package of that binary.
+    /// The package that contains the binary.
     pub package: String,
     /// True for an optional stage: unless it is requested by name, it is neither built nor graded, and its points do
     /// not count.
@@ -29,7 +29,7 @@ pub struct Stage {
 }
 
 impl Stage {
-    /// The number of the lab that it belongs to, such as `2`.
+    /// The number of the stage's lab, such as `2`.
     pub fn lab(&self) -> &str {
         lab_of(&self.id)
     }
@@ -42,11 +42,11 @@ impl Stage {
 pub enum Scope {
     /// Votes, terms and leaders.
     Elections,
-    /// Also logs and commits, as observed in messages. No server crashes.
+    /// Adds logs and commits, as observed in messages. Servers do not crash.
     Logs,
-    /// Also disks.
+    /// Adds persistent state.
     Disk,
-    /// Also snapshots.
+    /// Adds snapshots.
     Snapshots,
     /// All of Raft, underneath a student's service. The tests do not submit commands directly.
     Service,
@@ -58,8 +58,8 @@ pub enum Scope {
 pub struct Requirement {
     /// The path of a constant that is true once the code is written, such as `labraft::HAS_READ_INDEX`.
     pub flag: String,
-    /// The student's file in which it belongs.
+    /// The student's file in which the code belongs.
     pub file: String,
-    /// What to write, worded like a `todo!`.
+    /// A description of the missing code, worded like a `todo!` message.
     pub todo: String,
 }

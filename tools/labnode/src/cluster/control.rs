@@ -1,4 +1,4 @@
-//! The control port of a cluster, for commands such as `kill 0` from a second terminal.
+//! A cluster's control port, which accepts commands such as `kill 0` from a second terminal.
 //!
 //! The supervisor listens on the last of the cluster's ports, and writes the port and a password to the cluster's
 //! folder: anyone who can read that folder may send commands.
@@ -19,13 +19,13 @@ use crate::accept::accept_all;
 use crate::error::Error;
 use crate::suggest::command;
 
-/// The file with the port and the password.
+/// The file that stores the port and the password.
 const FILE: &str = "control.json";
 
 /// The maximum length of a command, in bytes.
 const ORDER_BYTES_MAX: u64 = 1000;
 
-/// How long a connection may take to send its command.
+/// The timeout for receiving a command on a new connection.
 const ORDER_TIME: Duration = Duration::from_secs(5);
 
 /// The keepalive interval while a command runs, and the timeout after which the supervisor is deemed unresponsive.
@@ -45,7 +45,7 @@ pub(super) struct ControlRequest {
     pub(super) answer: Sender<Result<String, String>>,
 }
 
-/// Accepts commands for the cluster in a folder until dropped.
+/// Accepts commands for the cluster in a given folder. Stops when dropped.
 pub(super) struct Control(PathBuf);
 
 impl Control {
@@ -76,7 +76,7 @@ impl Control {
 
 impl Drop for Control {
     fn drop(&mut self) {
-        // A leftover file is harmless: commands then find the port closed.
+        // A leftover file is harmless: later commands simply find that the port is closed.
         _ = fs::remove_file(&self.0);
     }
 }

@@ -1,4 +1,4 @@
-//! The folder of a cluster: its description, and a folder for each server.
+//! A cluster's folder, which contains its description and one subfolder per server.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, TryLockError};
@@ -13,13 +13,13 @@ use crate::error::Error;
 use crate::files::{create_folder, write_whole};
 use crate::suggest::command;
 
-/// The maximum number of servers in a cluster. More would only be slower.
+/// The maximum number of servers in a cluster. A larger cluster would only be slower.
 pub(crate) const SERVERS_MAX: usize = 9;
 
 /// The file that describes the cluster.
 const DESCRIPTION: &str = "cluster.json";
 
-/// The folder of a cluster. No other supervisor can use it until this is dropped.
+/// A cluster's folder. No other supervisor can use it until this value is dropped.
 pub(super) struct Folder {
     path: PathBuf,
     description: Description,
@@ -29,7 +29,7 @@ pub(super) struct Folder {
 /// Describes the cluster stored in a folder.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Description {
-    /// The cluster name, which servers use to recognize their peers.
+    /// The cluster name, which servers use to recognise their peers.
     name: String,
     /// The number of servers.
     servers: usize,
@@ -79,13 +79,13 @@ impl Folder {
         self.description.servers
     }
 
-    /// The folder of a server.
+    /// The given server's folder.
     pub(super) fn of_server(&self, server: usize) -> PathBuf {
         self.path.join(server.to_string())
     }
 
-    /// Refuses to start a server that has run before and lost its persistent state. With an empty disk, it could vote
-    /// twice in a term and elect a leader that lacks acknowledged writes.
+    /// Refuses to start a server that has run before but has lost its persistent state. With an empty disk, it could
+    /// vote twice in a term and help elect a leader that lacks acknowledged writes.
     pub(super) fn check(&self, server: usize) -> Result<(), Error> {
         let folder = self.of_server(server);
         let has_run = self.description.started.as_ref().is_some_and(|started| started.contains(&server));
@@ -114,10 +114,10 @@ impl Folder {
     }
 }
 
-/// Removes the cluster in a folder with all of its data, and nothing else.
+/// Removes a cluster and all of its data from a folder, leaving other files untouched.
 pub(crate) fn remove(folder: &Path) -> Result<(), Error> {
     let path = folder.join(DESCRIPTION);
-    // An unreadable description must not prevent creating a new cluster.
+    // An unreadable description must not prevent a new cluster from being created.
     if !path.exists() && from_servers(folder).is_none() {
         return Ok(());
     }
@@ -156,7 +156,7 @@ fn read(folder: &Path) -> Result<Option<Description>, Error> {
         }
         text => text.unwrap_or_default(),
     };
-    // Earlier releases left an empty file on a full disk, or after a power failure.
+    // Earlier releases could leave an empty file if the disk was full or the power failed.
     if text.is_empty() {
         return Ok(from_servers(folder));
     }
@@ -188,7 +188,7 @@ mod tests {
     fn a_description_that_was_lost_is_written_anew() {
         let folder = tempfile::tempdir().expect("the disk has space");
         let path = folder.path().join(DESCRIPTION);
-        // The disk was full at the first start.
+        // The disk was full when the cluster first started.
         fs::write(&path, "").expect("the disk has space");
         let first = Folder::open(folder.path(), Some(5)).expect("there is no cluster yet").description;
         assert_eq!((first.servers, first.started), (5, Some(BTreeSet::new())));

@@ -30,11 +30,11 @@ pub(crate) use self::supervisor::{ClusterArguments, run};
 const FIRST_PORT: u16 = 7100;
 const PORT_STEP: u16 = 100;
 
-/// The offsets of the first peer port and of the supervisor's port from the first client port.
+/// The offsets from the first client port to the first peer port and to the supervisor's port.
 const PEERS_ABOVE: u16 = 50;
 const SUPERVISOR_ABOVE: u16 = 99;
 
-/// A cluster and its server processes. They are killed when this is dropped or this process exits.
+/// A cluster and its server processes, which are killed when this value is dropped or the supervisor exits.
 pub(crate) struct Cluster {
     folder: Folder,
     ports: Ports,
@@ -44,7 +44,7 @@ pub(crate) struct Cluster {
     claim: TcpListener,
 }
 
-/// The ports of a cluster's servers, on this machine.
+/// The local ports used by a cluster's servers.
 #[derive(Clone, Copy, Debug)]
 struct Ports(u16);
 
@@ -175,12 +175,12 @@ impl Cluster {
         self.servers.len()
     }
 
-    /// The folder of the cluster.
+    /// The cluster's folder.
     pub(crate) fn folder(&self) -> &Path {
         self.folder.path()
     }
 
-    /// The cluster name, which servers use to recognize their peers.
+    /// The cluster name, which servers use to recognise their peers.
     pub(crate) fn name(&self) -> &str {
         self.folder.name()
     }
@@ -263,8 +263,8 @@ impl Cluster {
 }
 
 impl Ports {
-    /// Finds ports for a cluster: the range that starts at `port`, or else the first free range. It stays reserved
-    /// while the supervisor's port is in use.
+    /// Finds ports for a cluster: the range that starts at `port` if given, or else the first free range. The range
+    /// stays reserved while the supervisor's port is in use.
     fn find(port: Option<u16>, servers: usize) -> Result<(Ports, TcpListener), Error> {
         let claim = |ports: Ports| {
             let claim =
@@ -280,7 +280,7 @@ impl Ports {
                 Error::failed(format!("ports {port} to {last} are not all free; choose another --port"))
             });
         }
-        // The operating system assigns ephemeral ports from 32768 up, and could take one while its server is down.
+        // The OS assigns ephemeral ports from 32768 upwards, and could reuse a server's port while it is down.
         let mut all = (FIRST_PORT..32_000).step_by(PORT_STEP.into()).map(Ports);
         all.find_map(claim).ok_or_else(|| Error::failed("there are no free ports"))
     }

@@ -1,4 +1,4 @@
-//! One server of a cluster: a process that its supervisor starts, stops and monitors.
+//! A single server in a cluster: a process that the supervisor starts, stops and monitors.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -25,15 +25,15 @@ pub(crate) type LogLine = (usize, String);
 /// A server.
 pub(crate) struct Server {
     id: usize,
-    /// The program and the arguments that start it.
+    /// The command line that starts the server.
     words: Vec<OsString>,
     process: Option<Process>,
     is_paused: bool,
-    /// The servers from which it is partitioned.
+    /// The peers that this server is partitioned from.
     cut: BTreeSet<usize>,
 }
 
-/// A process that runs a server. It is killed when this is dropped.
+/// A server process, which is killed when this value is dropped.
 struct Process {
     child: Child,
     commands: ChildStdin,
@@ -51,7 +51,7 @@ struct Reports {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum State {
     Down,
-    /// It has not reported yet.
+    /// The server has not reported its status yet.
     Starting {
         process: u32,
     },
@@ -66,7 +66,7 @@ pub(crate) enum State {
 }
 
 impl Server {
-    /// Creates a server that is not running yet. `words` are the program and the arguments that start it.
+    /// Creates a server without starting it. `words` is its command line.
     pub(crate) fn new(id: usize, words: Vec<OsString>) -> Server {
         Server { id, words, process: None, is_paused: false, cut: BTreeSet::new() }
     }
@@ -114,13 +114,13 @@ impl Server {
         })
     }
 
-    /// Kills the process, as `kill -9` does. Returns false if there was none.
+    /// Kills the process, as `kill -9` does. Returns false if it was not running.
     pub(crate) fn kill(&mut self) -> bool {
         self.is_paused = false;
         self.process.take().is_some()
     }
 
-    /// Suspends the process, or resumes it. To the others, a suspended server looks like a very slow one.
+    /// Suspends or resumes the process. To its peers, a suspended server just appears very slow.
     pub(crate) fn set_paused(&mut self, is_paused: bool) -> Result<(), Error> {
         if !self.is_up() {
             return Err(Error::usage(format!("server {} is down", self.id)));
@@ -136,7 +136,7 @@ impl Server {
         self.send(&SupervisorCommand::Cut(self.cut.clone()));
     }
 
-    /// The servers from which it is partitioned.
+    /// The peers that this server is partitioned from.
     pub(crate) fn cut(&self) -> &BTreeSet<usize> {
         &self.cut
     }
@@ -167,7 +167,7 @@ impl Server {
         State::Up { process: id, status, operations_per_second }
     }
 
-    /// Returns true while the process exists, paused or not.
+    /// Returns true if the process is alive, even if it is paused.
     pub(crate) fn is_up(&mut self) -> bool {
         if self.process.as_mut().is_some_and(|process| !matches!(process.child.try_wait(), Ok(None))) {
             self.process = None;

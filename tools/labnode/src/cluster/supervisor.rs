@@ -196,8 +196,8 @@ fn describe(cluster: &mut Cluster, action: &Action) -> String {
     }
 }
 
-/// Shows the states of the servers: in a terminal as a table that is updated in place, otherwise as a line for each
-/// change.
+/// Displays the servers' states. On a terminal, this is a table that is updated in place; otherwise, each change is
+/// printed on its own line.
 struct Screen {
     is_terminal: bool,
     /// The lines that are currently shown.
@@ -228,7 +228,7 @@ impl Screen {
         put(format_args!("{line}\n"));
     }
 
-    /// Removes the table to make room for something else.
+    /// Erases the table to make room for other output.
     fn clear(&self) {
         if !self.shown.is_empty() {
             put(format_args!("\x1b[{}A\x1b[J", self.shown.len()));

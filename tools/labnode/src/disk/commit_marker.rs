@@ -1,18 +1,18 @@
 //! The commit marker at the start of a store's file: the sequence number of the last acknowledged write.
 //!
-//! If the database finds its newest transaction unreadable, it assumes a torn write and rolls back. That is right
+//! If the database finds its newest transaction unreadable, it assumes a torn write and rolls back. That is correct
 //! after a crash, but loses an acknowledged write if the transaction was corrupted later. The marker distinguishes
-//! the two cases.
+//! between the two cases.
 //!
-//! It is written after each write without a sync, so it is nearly free. A power failure may leave it stale, which
-//! is harmless: it is never ahead of the data on disk.
+//! The marker is updated after each write without a sync, so it costs almost nothing. A power failure may leave it
+//! stale, which is harmless: it is never ahead of the data on disk.
 
 use std::io;
 use std::sync::Arc;
 
 use redb::StorageBackend;
 
-/// The number of bytes before the database. The marker occupies the first sixteen, which a disk writes atomically.
+/// The size of the area before the database. The marker fills the first 16 bytes, which disks write atomically.
 const ROOM: u64 = 4096;
 
 /// A file that starts with a commit marker, followed by a database.
@@ -63,8 +63,8 @@ impl<B: StorageBackend> StorageBackend for MarkedFile<B> {
         self.0.read(ROOM + offset, out)
     }
 
-    /// The database stores its length in its header. Without these syncs, only one of the two might be updated after a
-    /// power failure, and the database could not be opened. The length changes rarely.
+    /// The database stores the file length in its header. Without these syncs, a power failure could leave the header
+    /// and the file out of step, and the database could not be opened. The length rarely changes.
     fn set_len(&self, len: u64) -> io::Result<()> {
         self.0.sync_data()?;
         self.0.set_len(ROOM + len)?;

@@ -1,9 +1,9 @@
 //! Group commit: makes many writes durable with one sync.
 //!
-//! A server that waits for the disk after every command is as slow as the disk. With group commit, a write returns
-//! immediately, but no message leaves the server until all earlier writes are durable. No other process can therefore
-//! depend on a write that a crash undoes: from the outside, the server appears to have crashed just before that
-//! write. This is known as output commit, or external synchrony (Nightingale et al., OSDI 2006).
+//! A server that waits for the disk after every command is limited by disk latency. With group commit, a write
+//! returns immediately, but no message leaves the server until all earlier writes are durable. As a result, no other
+//! process can depend on a write that a crash undoes: from the outside, the server appears to have crashed just
+//! before that write. This is known as output commit, or external synchrony (Nightingale et al., OSDI 2006).
 
 use std::sync::{Arc, OnceLock};
 use std::thread;
@@ -14,7 +14,7 @@ use parking_lot::{Condvar, Mutex};
 
 use super::{LARGE_BYTES, OnDisk};
 
-/// The longest that a disk write normally takes.
+/// An upper bound on the duration of a normal disk write.
 const WRITE_TIME: Duration = Duration::from_millis(20);
 
 /// Writes that are not durable yet, and the thread that writes them.
@@ -31,7 +31,7 @@ struct Queue {
     /// Set once the latest write is durable. Each batch has its own cell, so setting it wakes exactly the threads
     /// that are waiting for that batch.
     written: Option<Arc<OnceLock<()>>>,
-    /// The number of writes since the start.
+    /// The number of writes since startup.
     made: u64,
     /// The last write with a large snapshot, and the last write after which no background work remained.
     large: u64,

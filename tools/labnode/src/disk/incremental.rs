@@ -17,7 +17,7 @@ pub struct IncrementalStore<B> {
     store: Store<B>,
     /// The minimum size of a snapshot that is written incrementally.
     large: usize,
-    /// The header as the server last saved it.
+    /// The header that the server most recently saved.
     header: Vec<u8>,
     coming: Option<PendingSnapshot>,
 }
@@ -32,7 +32,7 @@ struct PendingSnapshot {
 }
 
 impl<B: StorageBackend> IncrementalStore<B> {
-    /// Wraps a store whose content has this header. Snapshots of at least `large` bytes are written incrementally.
+    /// Wraps a store whose current header is `header`. Snapshots of at least `large` bytes are written incrementally.
     pub fn new(store: Store<B>, header: Vec<u8>, large: usize) -> IncrementalStore<B> {
         IncrementalStore { store, large, header, coming: None }
     }
@@ -42,7 +42,7 @@ impl<B: StorageBackend> IncrementalStore<B> {
     ///
     /// # Errors
     ///
-    /// Like [`Store::write`].
+    /// Same as [`Store::write`].
     pub fn write(&mut self, writes: &[DiskWrite]) -> Result<(), StoreError> {
         let mut now = Vec::with_capacity(writes.len());
         for write in writes {
@@ -73,11 +73,11 @@ impl<B: StorageBackend> IncrementalStore<B> {
         if writes.is_empty() { Ok(()) } else { self.store.write(writes) }
     }
 
-    /// Writes another part of the snapshot, or removes a part of the previous one. Returns true if work remains.
+    /// Writes the next chunk of the snapshot, or removes a chunk of the previous one. Returns true if work remains.
     ///
     /// # Errors
     ///
-    /// Like [`Store::write`].
+    /// Same as [`Store::write`].
     pub fn go_on(&mut self) -> Result<bool, StoreError> {
         let Some(coming) = &self.coming else { return self.store.clean_up() };
         if self.store.prepare(&coming.snapshot)? {
@@ -94,8 +94,8 @@ impl<B: StorageBackend> IncrementalStore<B> {
         Some(DiskWrite { header, drop_front: covered, blob: Some(snapshot), ..DiskWrite::default() })
     }
 
-    /// Returns a write's snapshot if it can be deferred, which is the case if it only replaces the records that the
-    /// write drops.
+    /// Returns a write's snapshot if it can be deferred, that is, if it replaces only the records that the write
+    /// drops.
     fn put_off(&self, write: &DiskWrite) -> Result<Option<PendingSnapshot>, StoreError> {
         let Some(snapshot) = write.blob.clone() else { return Ok(None) };
         let covered = write.drop_front;

@@ -1,4 +1,4 @@
-//! A server's disk: a folder that belongs to one server of one cluster.
+//! A server's disk: a folder owned by a single server in a single cluster.
 //!
 //! `store.rs` keeps the server's persistent state in a file, and `records.rs` lays out the log in it.
 //! `commit_marker.rs` distinguishes corruption from a torn write. Next to that file, `server.json` identifies the
@@ -38,16 +38,16 @@ pub use self::store::{Store, StoreError};
 /// The file that names the owner of a folder. It is written last, so a folder that contains it is complete.
 const OWNER: &str = "server.json";
 
-/// The file with the server's persistent state.
+/// The file that stores the server's persistent state.
 const STORE: &str = "saved.redb";
 
 /// The minimum size of a snapshot that is written incrementally.
 const LARGE_BYTES: usize = 4 << 20;
 
-/// The size beyond which log growth must not push a snapshot, because a snapshot has to fit into one message.
+/// The size limit that log growth must not push a snapshot past, since a snapshot has to fit in one message.
 const SNAPSHOT_BYTES_MAX: usize = 960 << 20;
 
-/// Caps the uncounted log size at half the last snapshot's size plus this much. The log is held in memory twice.
+/// Caps the uncounted log size at this value plus half the last snapshot's size. The log is held in memory twice.
 const LOG_BYTES_MORE: usize = 32 << 20;
 
 /// The number of records at which a log is considered long.
@@ -68,12 +68,12 @@ pub(crate) struct Owner {
     pub(crate) servers: usize,
 }
 
-/// Lets a server wait until everything that it has saved is durable, as it must before it sends anything.
+/// Lets a server wait until everything it has saved is durable, which it must do before sending a message.
 #[derive(Clone)]
 pub(crate) struct Durable(Option<Arc<Batch>>);
 
 impl Durable {
-    /// For a server whose writes are durable when they return, and for a client, which saves nothing.
+    /// Creates a handle that never waits, for servers with synchronous writes and for clients, which save nothing.
     pub(crate) fn at_once() -> Durable {
         Durable(None)
     }
@@ -140,8 +140,8 @@ fn refusal(path: &Path, error: &StoreError) -> String {
         StoreError::NoLock(_) => {
             "Network file systems often do not. Use --data to choose a folder on a\nlocal disk.".into()
         }
-        // With an empty disk, the server could vote twice in a term and elect a leader that lacks entries it had
-        // stored.
+        // With an empty disk, the server could vote twice in a term and help elect a leader that lacks entries the
+        // server had stored.
         StoreError::Damaged(_) => format!(
             "Keep this server down; the others work without it. A server that has\nlost its votes must not \
              rejoin. To start over with a new, empty\ncluster, use {}.",
@@ -176,7 +176,7 @@ pub(crate) fn is_data(folder: &Path) -> bool {
     [OWNER, STORE].iter().any(|file| folder.join(file).exists())
 }
 
-/// Claims a folder.
+/// Records the owner of a folder.
 fn write_owner(folder: &Path, owner: &Owner) -> Result<(), Error> {
     let path = folder.join(OWNER);
     let text = serde_json::to_vec(owner).expect("an owner can be written");

@@ -1,8 +1,8 @@
-//! The log in a store's database.
+//! The layout of the log in a store's database.
 //!
-//! The database allocates dedicated pages for a large value: 4 kB times a power of two. Stored individually, a record
-//! with a 4 kB value would occupy 8 kB. Records that become durable together are therefore packed into groups, each
-//! stored as one value and sized to fill its pages well.
+//! The database gives each large value dedicated pages, totalling 4 kB times a power of two. If stored individually,
+//! a record with a 4 kB value would occupy 8 kB. Records that become durable together are therefore packed into
+//! groups, each stored as one value and sized to use its pages efficiently.
 
 use std::ops::Range;
 
@@ -22,7 +22,7 @@ const PAGE_HEAD_BYTES: usize = 16;
 /// The size of a record's length prefix.
 const LENGTH_BYTES: usize = 8;
 
-/// The maximum size of a group of several records. Dropping only some of a group's records rewrites the group.
+/// The maximum size of a multi-record group. Dropping only some of a group's records rewrites the group.
 const GROUP_BYTES_MAX: usize = 256 << 10;
 
 /// The combined effect of several writes on the log.
@@ -31,7 +31,7 @@ pub(super) struct LogChange<'a> {
     old: Range<u64>,
     /// The numbers of the records that are kept.
     kept: Range<u64>,
-    /// The records that follow them.
+    /// The new records, which follow the kept ones.
     new: Vec<&'a [u8]>,
 }
 
@@ -44,7 +44,7 @@ impl<'a> LogChange<'a> {
     ///
     /// # Panics
     ///
-    /// If it drops more records than there are.
+    /// If the write drops more records than the log contains.
     pub(super) fn add(&mut self, write: &'a DiskWrite) {
         let (kept, new) = ((self.kept.end - self.kept.start) as usize, self.new.len());
         let DiskWrite { drop_front, drop_back, append, .. } = write;
@@ -115,7 +115,7 @@ fn remove(table: &mut Table<'_, u64, &'static [u8]>, gone: Range<u64>) -> Result
     Ok(())
 }
 
-/// Splits a group if necessary, so that this record falls on a group boundary.
+/// Splits a group if necessary, so that the given record falls on a group boundary.
 fn split(table: &mut Table<'_, u64, &'static [u8]>, number: u64) -> Result<(), StoreError> {
     let Some((first, group)) = group_before(table, number)? else { return Ok(()) };
     let records = records_in(&group)?;
@@ -158,7 +158,7 @@ fn insert(
     Ok(())
 }
 
-/// Returns the number of records for the next group, aiming to leave at most a quarter of its pages empty.
+/// Returns how many records to put in the next group, aiming to waste at most a quarter of its space.
 fn next_group(records: &[&[u8]]) -> usize {
     let ends = records.iter().scan(PAGE_HEAD_BYTES, |end, record| {
         *end += LENGTH_BYTES + record.len();

@@ -1,7 +1,7 @@
 //! A server's persistent state, in a single-file database.
 //!
-//! Writes are transactions, and durable when they return. When a store is opened, the whole file is verified and read
-//! into memory, where [`labrpc::Disk`] keeps a copy.
+//! Writes are transactional and are durable by the time they return. When a store is opened, the whole file is
+//! verified and read into memory, where [`labrpc::Disk`] keeps a copy.
 
 use std::fmt::Display;
 use std::ops::Range;
@@ -18,8 +18,8 @@ use redb::{
 use super::commit_marker::MarkedFile;
 use super::records::{self, LogChange};
 
-/// The records, as laid out by `records.rs`. The [`HEAD`] follows the last one, so that most small writes change a
-/// single page.
+/// The records, as laid out by `records.rs`. The [`HEAD`] follows the last record, so that most small writes modify
+/// only one page.
 const RECORDS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("records");
 
 /// The key of the head: the sequence number of the last write (eight bytes, counted from 1), followed by the header.
@@ -29,22 +29,22 @@ pub(super) const HEAD: u64 = u64::MAX;
 /// could not be written incrementally.
 const PIECES: TableDefinition<'_, (u64, u64), &[u8]> = TableDefinition::new("pieces");
 
-/// The current blob: its number, and how many pieces it has.
+/// The current blob's number and piece count.
 const CURRENT: TableDefinition<'_, (), (u64, u64)> = TableDefinition::new("current blob");
 
-/// The blob as earlier releases stored it, in one piece. It is current until a newer one is written.
+/// The blob in the single-piece format of earlier releases. It remains current until a newer blob is written.
 const OLD_BLOB: TableDefinition<'_, (), &[u8]> = TableDefinition::new("blob");
 
 /// The size of a piece. Including the database's overhead, it fills a one-megabyte page.
 const PIECE_BYTES: usize = (1 << 20) - 512;
 
-/// How many pieces [`Store::prepare`] writes per call. Other writes are blocked for that long.
+/// The number of pieces that [`Store::prepare`] writes per call. Other writes are blocked in the meantime.
 const PIECES_AT_ONCE: usize = 4;
 
-/// The database only reads what it needs for writing. Everything else is in memory anyway.
+/// The cache can be small: the database reads only what it needs for writes, and the rest is already in memory.
 const CACHE_BYTES: usize = 16 << 20;
 
-/// A store that can be written to.
+/// A writable store.
 pub struct Store<B> {
     database: Database,
     mark: MarkedFile<B>,
@@ -52,14 +52,14 @@ pub struct Store<B> {
     place: Mutex<Position>,
 }
 
-/// The position of a store.
+/// A store's current write position.
 #[derive(Clone, Default)]
 struct Position {
     /// The sequence number of the last write.
     number: u64,
     /// The numbers of the stored records.
     records: Range<u64>,
-    /// The blob's number, and how many pieces it has.
+    /// The blob's number and piece count.
     blob: (u64, u64),
     /// The next blob, and how many of its pieces have been written.
     prepared: Option<(Bytes, u64)>,
@@ -67,21 +67,21 @@ struct Position {
     unused: Vec<(u64, u64)>,
 }
 
-/// The reason why a store cannot be used or written to.
+/// The reason that a store cannot be used or written to.
 #[derive(Debug)]
 pub enum StoreError {
-    /// Another process is using it.
+    /// Another process is using the store.
     InUse,
-    /// The file system cannot lock it, so nothing would keep other processes out.
+    /// The file system cannot lock the file, so other processes could not be kept out.
     NoLock(std::io::Error),
-    /// It is corrupt. The text describes how.
+    /// The store is corrupt. The string describes the damage.
     Damaged(String),
     /// An I/O operation failed.
     Io(std::io::Error),
 }
 
 impl<B: StorageBackend> Store<B> {
-    /// Creates a store in a file that is empty, or that has never received a write.
+    /// Creates a store in a file that is empty or has never received a write.
     ///
     /// # Errors
     ///
@@ -101,17 +101,17 @@ impl<B: StorageBackend> Store<B> {
         Ok(store)
     }
 
-    /// Opens a store, and returns it with its content.
+    /// Opens a store and returns it along with its contents.
     ///
     /// # Errors
     ///
-    /// If the file cannot be read, or if anything in it is damaged.
+    /// If the file cannot be read or any part of it is corrupt.
     pub fn open(file: B) -> Result<(Store<B>, Content), StoreError> {
         let mark = MarkedFile::new(file);
         let Some(noted) = mark.last()?.filter(|_| mark.is_empty().is_ok_and(|is_empty| !is_empty)) else {
             return Err(StoreError::Damaged("the start of the file is missing".into()));
         };
-        // The database panics on some kinds of corruption. It is discarded after a panic.
+        // The database panics on some kinds of corruption, in which case it is discarded.
         let opened = panic::catch_unwind(AssertUnwindSafe(|| open_sound(mark.clone())));
         let (database, place, content) =
             opened.unwrap_or_else(|_| Err(StoreError::Damaged("its header is invalid".into())))?;
@@ -137,7 +137,7 @@ impl<B: StorageBackend> Store<B> {
     ///
     /// # Panics
     ///
-    /// If a write drops more records than there are.
+    /// If a write drops more records than the store contains.
     pub fn write(&self, writes: &[DiskWrite]) -> Result<(), StoreError> {
         let mut place = self.place.lock();
         let mut next = place.clone();
@@ -167,7 +167,7 @@ impl<B: StorageBackend> Store<B> {
     ///
     /// # Errors
     ///
-    /// Like [`Store::write`].
+    /// Same as [`Store::write`].
     pub fn prepare(&self, blob: &Bytes) -> Result<bool, StoreError> {
         let mut place = self.place.lock();
         let (mut next, written) = (place.clone(), place.written_of(blob));
@@ -185,7 +185,7 @@ impl<B: StorageBackend> Store<B> {
     ///
     /// # Errors
     ///
-    /// Like [`Store::write`].
+    /// Same as [`Store::write`].
     pub fn clean_up(&self) -> Result<bool, StoreError> {
         let mut place = self.place.lock();
         if place.unused.is_empty() {
@@ -239,8 +239,8 @@ fn replace_blob(
     remove_unused(transaction, place, now)
 }
 
-/// Removes some unused pieces, at least as many as were `written`: otherwise, blobs written in quick succession would
-/// fill the disk. A small blob is removed completely.
+/// Removes at least as many unused pieces as were `written`; otherwise, blobs written in quick succession would fill
+/// the disk. A small blob is removed completely.
 fn remove_unused(
     transaction: &WriteTransaction,
     place: &mut Position,
@@ -283,8 +283,8 @@ fn write_pieces(
 /// Opens a database, verifies it completely, and reads it.
 fn open_sound<B: StorageBackend>(file: MarkedFile<B>) -> Result<(Database, Position, Content), StoreError> {
     let mut database = database_in(file)?;
-    // If a checksum is wrong, this rolls back to the previous transaction, which the last write's sequence number
-    // reveals. It also repairs the free page list, which may be stale after a power failure.
+    // On a checksum mismatch, this rolls back to the previous transaction; the last write's sequence number reveals
+    // the rollback. It also repairs the free page list, which may be stale after a power failure.
     database.check_integrity().map_err(damaged)?;
     let (place, content) = read(&database)?;
     Ok((database, place, content))
@@ -327,7 +327,7 @@ fn read_blob(transaction: &ReadTransaction) -> Result<Found, StoreError> {
     }
 }
 
-/// Reads everything, and checks that it is consistent.
+/// Reads the entire database and checks that it is consistent.
 fn read(database: &Database) -> Result<(Position, Content), StoreError> {
     let missing = || StoreError::Damaged("its header is missing".into());
     let transaction = database.begin_read().map_err(damaged)?;
@@ -344,7 +344,7 @@ fn read(database: &Database) -> Result<(Position, Content), StoreError> {
 }
 
 impl StoreError {
-    /// Returns the reason why a file could not be locked.
+    /// Converts a failure to lock the file into a `StoreError`.
     pub(super) fn of_lock(error: DatabaseError) -> StoreError {
         match error {
             DatabaseError::Storage(StorageError::Io(error)) => StoreError::NoLock(error),

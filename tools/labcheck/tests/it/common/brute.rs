@@ -15,10 +15,10 @@ pub(crate) struct Action<S> {
     pub(crate) apply: Apply<S>,
 }
 
-/// Returns the state after an action, or `None` if the previous state does not allow it.
+/// Returns the state after an action, or `None` if the action is invalid in the previous state.
 pub(crate) type Apply<S> = Box<dyn Fn(&S) -> Option<S>>;
 
-/// Returns true if each key of a history is linearizable.
+/// Returns true if the history is linearizable for every key.
 pub(crate) fn is_kv_linearizable(history: &KvHistory) -> bool {
     let mut keys: Vec<&str> = history.operations().map(|operation| &*operation.key).collect();
     keys.sort_unstable();

@@ -1,5 +1,5 @@
-//! Shared by the tests and benchmarks: random numbers, scripted and random histories, and a checker that tries every
-//! order.
+//! Helpers shared by the tests and benchmarks: random numbers, scripted and random histories, and a brute-force
+//! checker.
 
 #![allow(dead_code, reason = "not every test needs everything")]
 

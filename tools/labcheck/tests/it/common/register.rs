@@ -13,7 +13,7 @@ pub(crate) struct RegisterPlan {
     pub(crate) rests: usize,
     /// Each operation has an unknown outcome with probability 1/n; 0 disables this.
     pub(crate) unknown: usize,
-    /// The length of a window of consecutive operations in which every read returns a wrong value.
+    /// The length of the window of consecutive operations during which every read returns an incorrect value.
     pub(crate) wrong_reads: usize,
 }
 
@@ -31,7 +31,7 @@ enum Client {
     Executed(usize, Option<i64>),
 }
 
-/// Simulates a register. Its clients read, write and compare-and-set equally often.
+/// Simulates a register whose clients issue reads, writes and compare-and-sets with equal probability.
 pub(crate) fn run(rng: &mut Rng, plan: RegisterPlan) -> Vec<RegisterOperation> {
     let RegisterPlan { operations, rests, unknown, .. } = plan;
     let mut value: Option<i64> = None;

@@ -22,7 +22,7 @@ pub(crate) struct Plan {
     /// Each operation fails with probability 1/n; 0 disables this.
     pub(crate) failed: usize,
     pub(crate) fault: Option<Fault>,
-    /// The fault occurs exactly once, near the end.
+    /// If set, the fault occurs exactly once, near the end of the run.
     pub(crate) late_fault: bool,
 }
 
@@ -31,7 +31,7 @@ pub(crate) struct Plan {
 pub(crate) enum Values {
     /// Each value is written once and is distinguishable from all others.
     Unique,
-    /// Like `Unique`, but the values repeat after this many operations.
+    /// Like `Unique`, but the values repeat after the given number of operations.
     Restarting(usize),
     /// A few short, repeated values. Some are prefixes of others.
     Few,
@@ -80,7 +80,7 @@ impl Plan {
 struct Running {
     id: OpId,
     request: Request,
-    /// The value that a get found when it was executed.
+    /// The value that a get read when it was executed.
     found: Option<String>,
     is_executed: bool,
     is_unknown: bool,
@@ -97,7 +97,7 @@ struct Store<'a> {
     rng: &'a mut Rng,
     plan: Plan,
     history: KvHistory,
-    /// For each key, all values that it has held, ending with the current one.
+    /// Every value that each key has held, ending with the current one.
     held: Vec<Vec<String>>,
     written: Vec<String>,
     /// Operations with an unknown outcome that may still take effect.
