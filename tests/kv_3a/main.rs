@@ -1,7 +1,7 @@
 //! Stage 3A: a key-value service on Raft.
 //!
-//! Each test drives a service and its clients with the methods of `KvCluster`, and the servers with those of
-//! `Cluster`. The harness records every client operation, reads every key once more at the end, and checks the
+//! Each test drives a service and its clients through `KvCluster`, and controls the servers through `Cluster`.
+//! The harness records every client operation, reads every key once more at the end, and checks the
 //! history for linearizability. All lab 2 checks apply to the underlying Raft.
 //!
 //! A test named after an MIT 6.824 test runs the same scenario, with random choices derived from the seed.
@@ -15,10 +15,10 @@ use std::time::Duration;
 use harness::{Client, Graded, KvCluster, Load, Use};
 use labrpc::{Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, Stalls};
 
-// The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
+// The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/kv_3a.rs"));
 
-/// One client uses the service, and there are no faults.
+/// One client uses the service, with no faults.
 fn basic(test: Graded) {
     test.with_service(5, None, |kv| kv.use_service(Use { clients: 1, ..Use::default() }));
 }
@@ -156,7 +156,7 @@ fn persist_partition_unreliable_linearizable(test: Graded) {
     });
 }
 
-/// Leaders crash around the time an operation commits, usually before the client has the reply: right after
+/// Leaders crash around the time an operation commits, usually before the client receives the reply: right after
 /// persisting the operation, sending it to followers, or sending a reply that is lost in the crash.
 fn crash_before_reply(test: Graded) {
     test.with_service(3, None, |kv| {
@@ -182,7 +182,7 @@ fn crash_before_reply(test: Graded) {
     });
 }
 
-/// A leader replicates an operation, receives no reply, and crashes. The client retries at the next leader, which
+/// A leader replicates an operation, receives no reply, and crashes. The client retries with the next leader, which
 /// already has the uncommitted operation in its log, so the log ends up containing it twice.
 fn same_request_twice(test: Graded) {
     test.with_service(3, None, |kv| {
@@ -206,7 +206,7 @@ fn same_request_twice(test: Graded) {
     });
 }
 
-/// Most requests are duplicated. The duplicate arrives up to a second later, after the client has moved on.
+/// Most requests are duplicated. Each duplicate arrives up to a second later, after the client has moved on.
 fn late_duplicates(test: Graded) {
     test.with_service(3, None, |kv| {
         let late = Effect::Duplicate { chance: 0.7, delay: Duration::ZERO..Duration::from_secs(1) };
@@ -242,8 +242,8 @@ fn cut_leader_off(kv: &mut KvCluster, of_old: &[Client], of_new: Client) -> usiz
     leader
 }
 
-/// An isolated leader accepts operations and waits for them, while the other servers commit different entries at the
-/// same indexes. When it rejoins and applies those entries, none of its own operations has been executed.
+/// An isolated leader accepts operations and waits for them to commit, while the other servers commit different
+/// entries at the same indexes. When it rejoins and applies those entries, none of its operations has been executed.
 fn index_taken(test: Graded) {
     test.with_service(3, None, |kv| {
         let [of_old, reader, of_new] = [(); 3].map(|()| kv.new_client());
@@ -279,8 +279,8 @@ at that point may miss writes that have already completed.",
 }
 
 /// An isolated leader accepts a write, and its handler stalls. Meanwhile a new leader commits different entries at
-/// the same indexes and is then disconnected. The old leader follows the new one, and has been re-elected by the
-/// time its handler resumes.
+/// the same indexes and is then disconnected. The old leader steps down to follow the new one, but is re-elected
+/// before its handler resumes.
 fn leads_again(test: Graded) {
     test.with_service(3, None, |kv| {
         let [of_old, reader, of_new] = [(); 3].map(|()| kv.new_client());
@@ -364,11 +364,11 @@ fn new_leader_reads(test: Graded) {
     });
 }
 
-/// Longer than it takes to commit and apply an operation.
+/// Stalls that last longer than it takes to commit and apply an operation.
 const STALLS: Stalls = Stalls { one_in: 60, span: Duration::from_millis(1)..Duration::from_millis(60) };
 
-/// Server threads stall at random while a client waits for one operation. Then the stalls end, and no other operation
-/// arrives.
+/// Server threads stall at random while a client waits for one operation. The stalls then end, and no further
+/// operations arrive.
 fn stalled_handlers(test: Graded) {
     test.with_service(3, None, |kv| {
         let client = kv.new_client();
@@ -383,7 +383,7 @@ fn stalled_handlers(test: Graded) {
     });
 }
 
-/// Fifteen seconds of random faults in the servers, network and clients. The seed picks the number of servers and
+/// Fifteen seconds of random server, network and client faults. The seed determines the number of servers and
 /// clients. Some clients crash in the middle of an operation, which may or may not take effect.
 fn fault_storm(test: Graded) {
     test.with_any_service(None, |kv| kv.storm_under_load(Duration::from_secs(15), 20));

@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use harness::{Answer, Graded, ServiceScript, Tried, append_of, get_of, put_of, rule};
 
-/// The client tries each server in turn, moving on after a rejection or a missing reply, until a server executes the
-/// operation. That may take many attempts.
+/// The client tries each server in turn, moving on if it is rejected or gets no reply, until a server executes the
+/// operation. This may take many attempts.
 pub(super) fn client_finds_leader(test: Graded) {
     test.with_client_script(3, |script| {
         let client = script.new_client();
@@ -157,12 +157,12 @@ pub(super) fn repeated_request_once(test: Graded) {
     });
 }
 
-/// An append that is in the log twice, because it was retried before it was committed, takes effect once.
+/// An append that appears in the log twice, because it was retried before it committed, takes effect only once.
 pub(super) fn logged_twice_executed_once(test: Graded) {
     test.with_service_script(3, None, log::logged_twice_executed_once);
 }
 
-/// Checks that the reply to an operation was not Ok; `why` explains why it must not be.
+/// Checks that the reply to an operation was not Ok. `why` explains why Ok would be wrong.
 fn check_refused(script: &ServiceScript, operation: &str, is_ok: bool, why: &str) {
     script.raft.expect(
         rule::OPERATION_NEEDS_MAJORITY,

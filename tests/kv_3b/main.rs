@@ -14,7 +14,7 @@ use std::time::Duration;
 use harness::{Graded, KvCluster, Load, Use, node_of, rule};
 use labrpc::{Effect, Kinds, Leg, LinkRule, Links, Stalls};
 
-// The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
+// The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/kv_3b.rs"));
 
 /// The log size in bytes at which a server takes a snapshot, as in the classic tests.
@@ -222,7 +222,7 @@ the whole state: the data, and the sessions that record executed operations.",
     });
 }
 
-/// Longer than it takes to commit and apply an operation.
+/// Stalls that last longer than it takes to commit and apply an operation.
 const STALLS: Stalls = Stalls { one_in: 40, span: Duration::from_millis(4)..Duration::from_millis(50) };
 
 /// Server threads stall at random while clients run and servers take snapshots. Then all servers crash and restart

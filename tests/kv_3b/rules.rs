@@ -6,10 +6,10 @@
 use harness::{Graded, Rule, ServiceScript, append_of, get_of, heartbeat, rule};
 use labraft::{InstallSnapshotArgs, Term};
 
-/// The client whose operation a snapshot covers.
+/// The client whose operation is covered by a snapshot.
 const EARLY: u64 = 0xc1;
 
-/// The client that writes until there is a snapshot.
+/// The client that writes until a snapshot is taken.
 const BUSY: u64 = 0xc2;
 
 /// A server takes a snapshot when its log reaches the limit.
@@ -20,7 +20,7 @@ pub(super) fn snapshot_at_limit(test: Graded) {
     });
 }
 
-/// After a restart, the service restores the state in its snapshot.
+/// After a restart, the service restores its state from its snapshot.
 pub(super) fn starts_from_snapshot(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         restart_from_snapshot(script);
@@ -28,7 +28,7 @@ pub(super) fn starts_from_snapshot(test: Graded) {
     });
 }
 
-/// After a restart, a client retries the last append that the snapshot covers.
+/// After a restart, a client retries the last append covered by the snapshot.
 pub(super) fn sessions_survive_restart(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         restart_from_snapshot(script);
@@ -46,7 +46,7 @@ pub(super) fn snapshot_becomes_state(test: Graded) {
     });
 }
 
-/// A client retries the last append that another server's snapshot covers.
+/// A client retries the last append covered by another server's snapshot.
 pub(super) fn sessions_arrive_with_snapshot(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         receive_snapshot(script);
@@ -91,7 +91,7 @@ fn lead_with_snapshot(script: &mut ServiceScript) -> Term {
     term
 }
 
-/// Checks that each append covered by the snapshot took effect exactly once. `story` describes the events since then.
+/// Checks that each append covered by the snapshot took effect exactly once. `story` describes subsequent events.
 fn check_early(script: &ServiceScript, rule: Rule, story: &str) {
     let value = script.ask(&get_of(EARLY, 3, "early"));
     script.raft.expect(

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use harness::{Graded, ServiceScript, get_of, put_of, rule};
 
-/// A leader whose peers all respond serves a get without a log entry.
+/// A leader whose peers all respond serves a get without appending a log entry.
 pub(super) fn gets_leave_no_entry(test: Graded) {
     test.with_service_script(3, None, |script| {
         const GETS: u64 = 20;

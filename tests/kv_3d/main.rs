@@ -11,7 +11,7 @@ use std::time::Duration;
 use harness::Graded;
 use labrpc::{InFlight, Leg, Moment};
 
-// The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
+// The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/kv_3d.rs"));
 
 /// The log size in bytes at which a server takes a snapshot, as in 3B.

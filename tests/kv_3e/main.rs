@@ -1,8 +1,8 @@
 //! Stage 3E: a distributed lock on top of the service.
 //!
-//! Clients on different machines share the student's lock, which protects a counter on a separate node, the resource:
-//! see `Programs`. In every run, the harness checks the fencing tokens, every result of `is_held`, and the fencing
-//! check, so a test only has to set up the contention.
+//! Clients on different machines share the student's lock, which protects a counter on a separate node (the
+//! resource): see `Programs`. In every run, the harness verifies the fencing tokens, every result of `is_held`, and
+//! the fencing check, so a test only has to set up the contention.
 
 #![cfg(all(feature = "kv", in_catalog = "kv_3e"))]
 
@@ -13,7 +13,7 @@ use std::time::Duration;
 use harness::{Graded, KvCluster, LEASE, Programs};
 use labrpc::{Effect, Kinds, Leg, LinkRule, Links};
 
-// The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
+// The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/kv_3e.rs"));
 
 /// Five clients take twenty turns each, without faults. The resource has no fencing check, so the lock alone must
@@ -45,8 +45,8 @@ fn crashed_holder(test: Graded) {
     });
 }
 
-/// A holder reads the counter and is then paused for three leases, while another client writes. The stale holder then
-/// resumes and tries to write.
+/// A holder reads the counter and is then paused for three lease periods, while another client writes. The stale
+/// holder then resumes and tries to write.
 fn paused_writer(test: Graded) {
     test.with_service(3, None, |kv| {
         in_turns(kv, 3, |programs, first, next| {
@@ -83,8 +83,8 @@ fn in_turns(kv: &mut KvCluster, rounds: usize, mut round: impl FnMut(&mut Progra
     (0..rounds).for_each(|number| round(&mut programs, number % 3, (number + 1) % 3));
 }
 
-/// The reply that confirms an acquisition is lost. The next such reply is delayed by more than a lease, while another
-/// client takes over the lock. The last is delayed by half a lease, and then the holder is disconnected.
+/// The reply confirming an acquisition is lost. The next such reply is delayed by over a lease period, while another
+/// client takes over the lock. The last is delayed by half a lease period, and then the holder is disconnected.
 fn slow_answer(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::new(kv, 2);
@@ -122,7 +122,7 @@ fn slow_answer(test: Graded) {
 }
 
 /// Swap requests are delayed and reordered, so a renewal may be in flight when its holder releases the lock. Then all
-/// requests are duplicated; the duplicate arrives up to two leases later, when the lock is free.
+/// requests are duplicated; each duplicate arrives up to two lease periods later, when the lock is free.
 fn late_request(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::new(kv, 4);
@@ -183,7 +183,7 @@ fn herd(test: Graded) {
     });
 }
 
-/// Twenty seconds of random faults in the clients, servers and network.
+/// Twenty seconds of random client, server and network faults.
 fn fault_storm(test: Graded) {
     test.with_any_service(None, |kv| {
         let count = kv.servers.faults().range(2..7) as usize;

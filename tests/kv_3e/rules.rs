@@ -55,7 +55,7 @@ pub(super) fn takes_over(test: Graded) {
 }
 
 /// Three clients wait for a crashed holder. When one of them acquires the lock, the others have waited for more than
-/// a lease, but the new holder's lease has only just started.
+/// a lease period, but the new holder's lease has only just started.
 pub(super) fn leaves_alone(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::new(kv, 4);
@@ -74,9 +74,9 @@ pub(super) fn leaves_alone(test: Graded) {
     });
 }
 
-/// A client holds the lock for several leases while another waits, and releases it during a renewal. Renewals must
-/// stop after a release or a crash. Finally, a client that has acquired and released the lock many times acquires it
-/// again, and must not renew its lease more often than usual.
+/// A client holds the lock for several lease periods while another waits, and releases it during a renewal. Renewals
+/// must stop after a release or a crash. Finally, a client that has acquired and released the lock many times
+/// acquires it again, and must not renew its lease more often than usual.
 pub(super) fn renews(test: Graded) {
     test.with_service(3, None, |kv| {
         let mut programs = Programs::new(kv, 3);

@@ -1,6 +1,6 @@
 //! Stage 2A: leader election.
 //!
-//! Each test drives a cluster through the methods of `Cluster`. In addition to the test's own checks, the Raft checks
+//! Each test drives a cluster through the `Cluster` API. In addition to the test's own checks, the Raft checks
 //! monitor every run: each server votes once per term, each term has at most one leader, each leader was elected by a
 //! majority, and terms never decrease.
 //!
@@ -19,7 +19,7 @@ use std::time::Duration;
 use harness::{CALLS_RETURN_WITHIN, Cluster, DEPOSED_WITHIN, Graded, Mix, POLL_INTERVAL, node_of, rule};
 use labrpc::{Effect, HeldMessage, Kinds, Leg, LinkRule, Links};
 
-// The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
+// The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/raft_2a.rs"));
 
 /// Long enough for any server without a leader to start several elections.
@@ -41,7 +41,7 @@ fn initial_election(test: Graded) {
     });
 }
 
-/// An isolated leader is replaced and does not resume its old leadership. Without a majority, there is no leader.
+/// An isolated leader is replaced and does not resume leading its old term. Without a majority, there is no leader.
 fn re_election(test: Graded) {
     test.with_cluster(3, |cluster| {
         let first = cluster.check_one_leader();
@@ -127,7 +127,7 @@ fn even_cluster(test: Graded) {
 
 /// A leader that can no longer send is replaced, and steps down because it can still receive. A leader that receives
 /// only replies also steps down, provided that the replies carry a term. A leader that receives nothing may remain
-/// leader or step down; once it can receive again, there is one leader.
+/// leader or step down; once it can receive again, the cluster settles on one leader.
 fn one_way_link(test: Graded) {
     test.with_cluster(3, |cluster| {
         let leader = cluster.check_settled();
@@ -269,7 +269,7 @@ fn two_leaders_two_terms(test: Graded) {
     });
 }
 
-/// Threads wake up late while leadership changes, so the cluster's state may be different by the time a thread
+/// Threads wake up late while leadership changes, so the cluster's state may have changed by the time a thread
 /// resumes. Then the delays end, and the cluster settles on one leader.
 fn slow_servers(test: Graded) {
     test.with_cluster(3, |cluster| {
@@ -292,8 +292,8 @@ fn slow_servers(test: Graded) {
 /// The wake-up delay of a slow server's threads: long enough for a request to arrive and be handled in the meantime.
 const LATENESS: std::ops::Range<Duration> = Duration::ZERO..Duration::from_millis(30);
 
-/// With five servers, a leader and no faults, no server starts an election for 30 s. Then all servers are paused
-/// together, as if the computer were suspended, and later resumed.
+/// In a fault-free five-server cluster with a leader, no server starts an election for 30 s. Then all servers are
+/// paused together, as if the computer were suspended, and later resumed.
 fn quiet_cluster(test: Graded) {
     test.with_cluster(5, |cluster| {
         cluster.check_quiet(Duration::from_secs(30));

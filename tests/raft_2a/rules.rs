@@ -14,7 +14,7 @@ use harness::{
 use labgrading::Class;
 use labraft::{RequestVoteReply, Term};
 
-/// A table of vote requests. The first candidate in a term gets the vote, even if it repeats its request, and no
+/// Table-driven vote requests. The first candidate in a term gets the vote, even if it repeats its request, and no
 /// other candidate does. A higher term resets the vote; a request with a stale term is rejected.
 pub(super) fn vote_table(test: Graded) {
     test.with_script(3, |script| {
@@ -76,7 +76,7 @@ pub(super) fn old_leader_rejected(test: Graded) {
     });
 }
 
-/// The server immediately adopts a higher term from any message, and becomes a follower.
+/// The server immediately adopts a higher term from any message and becomes a follower.
 pub(super) fn higher_term_adopted(test: Graded) {
     test.with_script(3, |script| {
         script.append_entries(1, heartbeat(10, 1));
@@ -136,7 +136,7 @@ pub(super) fn stands_for_election(test: Graded) {
         }
         let gaps: Vec<Duration> = stands.windows(2).map(|pair| pair[1].0 - pair[0].0).collect();
         let (shortest, longest) = shortest_and_longest(&gaps);
-        // Messages take 0.5 to 2 ms, so equal timeouts can look up to 1.5 ms apart.
+        // Messages take 0.5 to 2 ms, so equal timeouts can appear to differ by up to 1.5 ms.
         script.expect(
             rule::TIMEOUTS_ARE_RANDOM,
             EQUAL_BY_CHANCE,
@@ -166,7 +166,7 @@ fn check_asks_everybody(script: &mut Script) {
     }
 }
 
-/// The expected spread of seven timeouts, and the chance that random ones nevertheless look equal: `n` values
+/// The expected spread of seven timeouts, and the chance that random timeouts nevertheless look equal: `n` values
 /// from a range of width `w` all lie within `r` with probability `n (r/w)^(n-1) - (n-1) (r/w)^n`.
 const EQUAL_BY_CHANCE: &str = "the intervals differ by at least 3 ms. Random timeouts from a 45 ms range \
                                look equal in one run in a million; with a random choice between two fixed \
@@ -292,7 +292,7 @@ pub(super) fn refused_candidate_adopts(test: Graded) {
     test.with_script(3, roles::refused_candidate_adopts);
 }
 
-/// A server does not start an election while it receives its leader's heartbeats.
+/// A server does not start an election as long as it receives heartbeats from its leader.
 pub(super) fn heartbeats_hold_off(test: Graded) {
     test.with_script(3, |script| {
         script.check_holds_off(
@@ -400,12 +400,12 @@ pub(super) fn first_heartbeat(test: Graded) {
 /// The interval is the longest gap between consecutive messages.
 const HEARTBEATS: usize = 12;
 
-/// Votes that arrive after a majority is reached do not make the server become leader a second time.
+/// Votes that arrive after a majority is reached do not cause the server to become leader a second time.
 pub(super) fn wins_once(test: Graded) {
     test.with_script(9, roles::wins_once);
 }
 
-/// A leader stops all work that belongs to a term when that term ends.
+/// A leader stops all work associated with a term when that term ends.
 pub(super) fn leadership_ends(test: Graded) {
     test.with_script(3, roles::leadership_ends);
 }
@@ -419,7 +419,7 @@ fn candidacy_after(script: &mut Script, term: Term) -> Option<Arrived> {
     script.arrived().into_iter().find(|arrived| arrived.is_candidacy_after(term))
 }
 
-/// The first message that S0 sends as leader within this time. Skips all earlier messages.
+/// The first message that S0 sends as leader within the given time. Skips all earlier messages.
 fn leaders_claim(script: &mut Script, within: Duration) -> Option<Arrived> {
     let claim = script.next_request(within, |arrived| arrived.request.is_leaders());
     script.forget();

@@ -5,7 +5,7 @@ use std::time::Duration;
 use harness::Cluster;
 use labrpc::Stalls;
 
-/// Long enough for a new term to begin between two steps of a candidate.
+/// Stalls long enough for a new term to begin between two of a candidate's steps.
 const STALLS: Stalls = Stalls { one_in: 25, span: Duration::from_millis(1)..Duration::from_millis(700) };
 
 /// Threads stall while leaders are isolated and rejoin. Servers whose elections failed rejoin with higher terms.

@@ -1,6 +1,6 @@
 //! Stage 2B: log replication.
 //!
-//! Each test drives a cluster through the methods of `Cluster`. In addition to the test's own checks, the Raft checks
+//! Each test drives a cluster through the `Cluster` API. In addition to the test's own checks, the Raft checks
 //! monitor every run. From this stage on, they also cover the log: logs that share an entry are identical up to it,
 //! only candidates with up-to-date logs receive votes, a majority accepts an entry in its leader's term before it is
 //! committed, every later leader has it, and every service receives the same commands.
@@ -23,10 +23,10 @@ use harness::{
 use labraft::{Command, EntryId};
 use labrpc::{Effect, HeldMessage, Kinds, Leg, LinkRule, Links, long_reordering};
 
-// The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
+// The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/raft_2b.rs"));
 
-/// A request and its reply.
+/// Messages per call: a request and its reply.
 const LEGS: u64 = 2;
 
 /// The number of calls that a leader and two followers may make in an idle second: thirty heartbeats per follower.
@@ -38,8 +38,8 @@ const CALLS_FOR_TEN: u64 = 42;
 /// Long enough for any server without a leader to start several elections.
 const SEVERAL_TIMEOUTS: Duration = Duration::from_secs(2);
 
-/// Three consecutive commands get indexes 1, 2 and 3, and no server applies one before it is submitted. A command
-/// that is lost in a leader change, and replaced by another, may still use up its index.
+/// Three consecutive commands get indexes 1, 2 and 3, and no server applies a command before it is submitted. A
+/// command that is lost in a leader change and replaced by another may still consume an index.
 fn basic_agree(test: Graded) {
     test.with_cluster(3, |cluster| {
         let mut everywhere = Everywhere::default();
@@ -54,7 +54,7 @@ fn basic_agree(test: Graded) {
 
 /// A leader sends each command to each follower once or twice, not repeatedly.
 ///
-/// Ten commands of 5,000 bytes arrive one at a time. A plain Raft sends each of them twice, once to each follower,
+/// Ten 5,000-byte commands arrive one at a time. A basic Raft sends each of them twice, once to each follower,
 /// with a few hundred bytes of overhead. The limit is the classic one: three times the size of the commands, plus 200
 /// bytes for each of the thirty messages per second that each pair of servers may exchange in each direction.
 fn rpc_bytes(test: Graded) {
@@ -179,7 +179,7 @@ fn concurrent_starts(test: Graded) {
             let started = cluster.start_together(leader, &commands);
             let Some(last) = started.iter().max_by_key(|started| started.index) else { continue };
             if started.iter().any(|other| other.term != last.term) {
-                // The leader has changed in the meantime, so entries may have been lost.
+                // Leadership changed in the meantime, so entries may have been lost.
                 continue;
             }
             cluster.wait_in_term(last.index, last.term, 3);
@@ -247,11 +247,11 @@ fn backup(test: Graded) {
     });
 }
 
-/// The servers send few messages for a burst of ten commands, and in an idle second before and after it.
+/// The servers send few messages, both for a burst of ten commands and in the idle seconds before and after it.
 ///
-/// The limits are those of the classic test. They count a leader's requests to two followers, allowing thirty
-/// heartbeats per second per follower. In a plain Raft, an election takes 4 requests, ten commands take about 10, and
-/// an idle second takes 20. Each request may have a response, either as a reply or as a separate request.
+/// The limits come from the classic test. They count a leader's requests to two followers, allowing thirty heartbeats
+/// per second per follower. In a basic Raft, an election takes 4 requests, ten commands take about 10, and an idle
+/// second takes 20. Each request is allowed one response, sent either as a reply or as a separate request.
 fn count(test: Graded) {
     test.with_cluster(3, |cluster| {
         let leader = cluster.check_settled();
@@ -336,8 +336,8 @@ fn service_calls_back(test: Graded) {
 
 /// A command is committed as soon as a majority has replied, without waiting for a tick.
 ///
-/// A plain Raft needs two or three message delays, 3 to 6 ms; one that waits for its next heartbeat needs 50
-/// ms or more. The verdict uses the median over all seeds.
+/// A basic Raft needs two or three message delays (3 to 6 ms); one that waits for its next heartbeat needs 50 ms or
+/// more. The verdict uses the median over all seeds.
 fn commit_time(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -368,7 +368,7 @@ fn backup_time(test: Graded) {
         }
         cluster.disconnect(second);
         cluster.one(3);
-        // Calls to `old` that are in progress may keep a leader busy for seconds.
+        // In-flight calls to `old` may keep a leader busy for several seconds.
         cluster.sleep(CALLS_RETURN_WITHIN);
         cluster.connect(old);
         let begun = cluster.now();
@@ -386,7 +386,7 @@ fn backup_time(test: Graded) {
     });
 }
 
-/// Requests are duplicated, and reordered by delays of up to seconds. An old message must not undo a newer one.
+/// Requests are duplicated and reordered, with delays of up to several seconds. Old messages must not undo new ones.
 fn reordered_appends(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -457,7 +457,7 @@ fn stalled_starts(test: Graded) {
     test.with_cluster(3, stalls::starts);
 }
 
-/// Threads stall at random while commands arrive, and then the commands stop.
+/// Threads stall at random while commands arrive; then no further commands are submitted.
 fn stalled_applies(test: Graded) {
     test.with_cluster(3, stalls::applies);
 }

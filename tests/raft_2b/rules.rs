@@ -19,7 +19,7 @@ use labraft::{AppendEntriesArgs, AppendEntriesReply, ApplyMsg, EntryId, RequestV
 /// The expected behaviour, the preceding entry, the entries' terms, and whether the server must accept the entries.
 type Row = (&'static str, EntryId, &'static [Term], bool);
 
-/// `start` accepts a command on a leader, and on no other server.
+/// `start` accepts a command only on a leader.
 pub(super) fn start_appends(test: Graded) {
     test.with_script(3, |script| {
         if let Some(started) = script.start(&command("early")) {
@@ -74,7 +74,7 @@ pub(super) fn sends_entries(test: Graded) {
     });
 }
 
-/// A table of AppendEntries requests, which the server accepts or rejects depending on whether its log matches.
+/// Table-driven AppendEntries requests, which the server accepts or rejects depending on whether its log matches.
 pub(super) fn append_table(test: Graded) {
     test.with_script(3, |script| {
         let rows: [Row; 10] = [
@@ -185,7 +185,7 @@ pub(super) fn vote_restriction(test: Graded) {
                 ),
             );
         }
-        // S0's own vote requests must let other servers apply the same rule.
+        // S0's own vote requests must carry the information that other servers need to apply the same rule.
         claimed_last(script, term, entry_id(1, 1));
         overlaps::entries_overtake_votes(script);
     });
@@ -228,7 +228,7 @@ pub(super) fn resends(test: Graded) {
 /// A leader finds where a follower's log diverges from its own, with or without conflict hints, and repairs it.
 pub(super) fn backs_up(test: Graded) {
     test.with_script(3, |script| {
-        // The conflicts of Figure 7 in the paper, and a term that only the follower has.
+        // The conflicts from Figure 7 of the paper, plus a term that only the follower has.
         let leaders: &[Term] = &[1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
         let followers: [&[Term]; 7] = [
             &[1, 1, 1, 4, 4, 5, 5, 6, 6],
@@ -308,7 +308,7 @@ pub(super) fn ack_of_earlier_term(test: Graded) {
     test.with_script(5, acknowledgements::ack_of_earlier_term);
 }
 
-/// A leader whose entries are rejected with a higher term steps down instead of backtracking.
+/// A leader whose entries are rejected in a reply with a higher term steps down instead of backtracking.
 pub(super) fn refused_by_later_term(test: Graded) {
     test.with_script(3, |script| {
         let term = script.elect();
@@ -387,7 +387,7 @@ pub(super) fn refusal_changes_nothing(test: Graded) {
     test.with_script(3, refusals::refusal_changes_nothing);
 }
 
-/// A conflict hint, if present, gives an index from which the leader can continue.
+/// A conflict hint, if present, gives an index from which the leader can resume replication.
 pub(super) fn hints_are_in_range(test: Graded) {
     test.with_script(3, refusals::hints_are_in_range);
 }
@@ -412,7 +412,7 @@ pub(super) fn silent_follower(test: Graded) {
     test.with_script(3, acknowledgements::silent_follower);
 }
 
-/// Sends `args` from S1 as leader, and checks that S0 accepts the request, which `what` describes.
+/// Sends `args` from S1 as leader, and checks that S0 accepts the request. `what` describes the request.
 fn append_accepted(script: &Script, args: AppendEntriesArgs, what: &str) {
     let text = format!("{args:?}");
     script.expect(
@@ -424,7 +424,7 @@ fn append_accepted(script: &Script, args: AppendEntriesArgs, what: &str) {
 }
 
 /// Waits until S0 starts an election in a term above `after`, and returns the last entry that it advertises. Fails
-/// the run if it advertises an empty log although it has the entry `first`.
+/// the run if S0 advertises an empty log despite having the entry `first`.
 fn claimed_last(script: &mut Script, after: Term, first: EntryId) -> EntryId {
     script.forget();
     let (_, args) = script.wait_for_candidate(after);

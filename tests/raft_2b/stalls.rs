@@ -5,11 +5,11 @@ use std::time::Duration;
 use harness::Cluster;
 use labrpc::Stalls;
 
-/// Long enough for a leader to replace a whole log between two steps of a stalled thread.
+/// Stalls long enough for a leader to replace a whole log between two of a thread's steps.
 const WHILE_DEPOSED: Stalls =
     Stalls { one_in: 20, span: Duration::from_millis(1)..Duration::from_millis(200) };
 
-/// Longer than the round trip needed to commit a command.
+/// Stalls that last longer than the round trip needed to commit a command.
 const WHILE_BUSY: Stalls = Stalls { one_in: 40, span: Duration::from_millis(2)..Duration::from_millis(60) };
 
 /// An isolated leader accepts commands that are never committed. When it rejoins, more commands
@@ -38,7 +38,7 @@ pub(crate) fn starts(cluster: &mut Cluster) {
     cluster.one(3);
 }
 
-/// Commands arrive while threads stall, and then stop. Every committed command must still be applied.
+/// Commands arrive while threads stall, and then stop arriving. Every committed command must still be applied.
 pub(crate) fn applies(cluster: &mut Cluster) {
     cluster.one(3);
     for _ in 0..8 {

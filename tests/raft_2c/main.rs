@@ -1,6 +1,6 @@
 //! Stage 2C: persistence.
 //!
-//! Each test drives a cluster through the methods of `Cluster`. From this stage on, servers crash, both at random and
+//! Each test drives a cluster through the `Cluster` API. From this stage on, servers crash, both at random and
 //! at chosen moments, and the Raft checks also inspect disks: a server persists its promises before it replies, and
 //! keeps them on disk for as long as they are binding.
 //!
@@ -18,10 +18,10 @@ use std::time::Duration;
 use harness::{Cluster, Graded, LEADER_WITHIN, Mix, node_of};
 use labrpc::{Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, long_reordering};
 
-// The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
+// The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/raft_2c.rs"));
 
-/// All servers crash and restart, individually and together, without losing anything.
+/// All servers crash and restart, individually and together, without losing any data.
 fn persist1(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -91,7 +91,7 @@ fn persist3(test: Graded) {
     });
 }
 
-/// A randomised version of Figure 8 of the paper: leaders crash soon after accepting a command, and restart several
+/// A randomised version of the paper's Figure 8: leaders crash soon after accepting a command, and restart several
 /// rounds later with entries from old terms.
 fn figure_8(test: Graded) {
     test.with_cluster(5, |cluster| {
@@ -118,7 +118,7 @@ fn figure_8(test: Graded) {
     });
 }
 
-/// Many concurrent commands, over a network that loses 10 % of messages in each direction.
+/// Many concurrent commands, over a network that drops 10% of messages in each direction.
 fn unreliable_agree(test: Graded) {
     test.with_cluster(5, |cluster| {
         cluster.make_unreliable();
@@ -133,7 +133,7 @@ fn unreliable_agree(test: Graded) {
     });
 }
 
-/// Figure 8 over a network that also loses messages and delays two thirds of the replies by up to two
+/// Figure 8 over a network that also drops messages and delays two thirds of the replies by up to two
 /// seconds.
 fn figure_8_unreliable(test: Graded) {
     test.with_cluster(5, |cluster| {
@@ -167,13 +167,13 @@ fn figure_8_unreliable(test: Graded) {
     });
 }
 
-/// Servers crash, restart, and are isolated and reconnected, while clients submit commands to any server that accepts
+/// Servers crash, restart, disconnect and reconnect while clients submit commands to any server that accepts
 /// them.
 fn reliable_churn(test: Graded) {
     test.with_cluster(5, churn);
 }
 
-/// Churn over a network that loses 10 % of messages in each direction.
+/// Churn over a network that drops 10% of messages in each direction.
 fn unreliable_churn(test: Graded) {
     test.with_cluster(5, |cluster| {
         cluster.make_unreliable();
@@ -210,7 +210,7 @@ fn crash_points(test: Graded) {
     });
 }
 
-/// Saves take up to 20 ms, and servers crash in the meantime. In the later rounds, a duplicate request arrives during
+/// Saves take up to 20 ms, and servers crash while saving. In later rounds, a duplicate request arrives during
 /// the save triggered by the original.
 fn slow_disks(test: Graded) {
     test.with_cluster(3, |cluster| {
@@ -240,7 +240,7 @@ fn slow_disks(test: Graded) {
     });
 }
 
-/// Two of four servers crash in each round, not always the same two.
+/// Two of four servers crash in each round, and the pair varies from round to round.
 fn even_cluster(test: Graded) {
     test.with_cluster(4, |cluster| {
         for _ in 0..6 {
@@ -288,7 +288,7 @@ fn churn(cluster: &mut Cluster) {
             let server = cluster.faults().below(5) as usize;
             cluster.crash1(server);
         }
-        // Enough time for a client to submit a command, but often not to get a reply before the next fault.
+        // Long enough for a client to submit a command, but often too short to get a reply before the next fault.
         for _ in 0..7 {
             cluster.start_everywhere();
             cluster.sleep_some(20..160);
@@ -369,7 +369,7 @@ fn two_ask_one(cluster: &mut Cluster) {
                 break;
             }
             cluster.sleep(Duration::from_millis(5));
-            // `get_state` reveals two leaders in one term, since both remain leader until they hear of each other.
+            // `get_state` would reveal two leaders in one term: neither steps down until it hears of the other.
             if step % 8 == 0 {
                 others.iter().for_each(|&server| _ = cluster.get_state(server));
             }
@@ -407,7 +407,7 @@ fn sleeper_stands(cluster: &mut Cluster) {
         cluster.start1(voter);
         cluster.connect(sleeper);
         cluster.resume(sleeper);
-        // Polling reveals two leaders in one term.
+        // Polling would reveal two leaders in one term.
         let woken = cluster.now();
         while cluster.now() - woken < Duration::from_secs(1) && !leads(cluster, sleeper) {
             leads(cluster, winner);

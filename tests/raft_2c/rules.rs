@@ -99,7 +99,7 @@ pub(super) fn entries_survive(test: Graded) {
     });
 }
 
-/// A server also replaces conflicting entries on disk.
+/// When a server replaces conflicting entries, it also replaces them on disk.
 pub(super) fn replaced_entries_survive(test: Graded) {
     test.with_script(3, |script| {
         store(script, append(1, 1, NO_ENTRY, &[1, 1, 1], 0));
@@ -141,7 +141,7 @@ pub(super) fn start_is_saved(test: Graded) {
     });
 }
 
-/// A candidate persists its new term and its vote for itself before it acts as leader.
+/// A candidate persists its new term and its own vote before it acts as leader.
 pub(super) fn candidacy_is_saved(test: Graded) {
     test.with_script(3, |script| {
         let term = script.elect();
@@ -272,7 +272,7 @@ pub(super) fn leader_comes_back(test: Graded) {
         let first = script.elect();
         script.lose_requests();
         script.start_as_leader(&command("a"));
-        // `start` makes no promise, so a server may save the entry a moment later, or lose it.
+        // `start` does not guarantee durability, so a server may save the entry a moment later, or lose it.
         script.sleep(Duration::from_millis(100));
         let terms = terms_of(&script.disk());
         script.restart();

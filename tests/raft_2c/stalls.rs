@@ -5,7 +5,7 @@ use std::time::Duration;
 use harness::Cluster;
 use labrpc::Stalls;
 
-/// Longer than a round trip to a majority.
+/// Stalls that last longer than a round trip to a majority.
 const STALLS: Stalls = Stalls { one_in: 40, span: Duration::from_millis(1)..Duration::from_millis(200) };
 
 /// Threads stall and servers crash while only two of three servers are connected, so the leader's own replica counts.

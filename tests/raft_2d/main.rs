@@ -1,6 +1,6 @@
 //! Stage 2D: snapshots.
 //!
-//! Each test drives a cluster through the methods of `Cluster`. The services take a snapshot after every tenth
+//! Each test drives a cluster through the `Cluster` API. The services take a snapshot after every tenth
 //! command, so servers compact their logs, and a server that is far behind receives a snapshot instead of entries.
 //! From this stage on, the Raft checks also cover snapshots: there is no gap between the snapshot and the log on
 //! disk, and servers deliver only snapshots that a service has taken, with the correct term.
@@ -19,10 +19,10 @@ use std::time::Duration;
 use harness::{Cluster, Graded, Mix, Violation, node_of, rule};
 use labrpc::{Effect, InFlight, Leg, LinkRule, Links, Moment};
 
-// The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
+// The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/raft_2d.rs"));
 
-/// The number of commands from one snapshot to the next.
+/// The number of commands between snapshots.
 const SNAPSHOT_EVERY: usize = 10;
 
 /// A log exceeds this size in bytes only if it is not compacted. The classic tests use the same limit.
@@ -38,7 +38,7 @@ fn snapshot_install(test: Graded) {
     test.with_cluster(3, |cluster| snapshots(cluster, Trouble::CutOff));
 }
 
-/// A follower that was isolated receives a snapshot over a network that loses 10 % of messages in each direction.
+/// A follower that was isolated receives a snapshot over a network that drops 10% of messages in each direction.
 fn snapshot_install_unreliable(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.make_unreliable();
@@ -51,7 +51,7 @@ fn snapshot_install_crash(test: Graded) {
     test.with_cluster(3, |cluster| snapshots(cluster, Trouble::Crash));
 }
 
-/// A follower that was down receives a snapshot over a network that loses 10 % of messages in each direction.
+/// A follower that was down receives a snapshot over a network that drops 10% of messages in each direction.
 fn snapshot_install_un_crash(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.make_unreliable();
@@ -98,7 +98,7 @@ fn snapshot_init(test: Graded) {
     });
 }
 
-/// InstallSnapshot messages are held, duplicated and reordered. A stale snapshot must not undo newer messages.
+/// InstallSnapshot messages are held, duplicated and reordered. A stale snapshot must not overwrite newer state.
 fn late_snapshots(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.snapshot_every(SNAPSHOT_EVERY);
@@ -124,7 +124,7 @@ fn late_snapshots(test: Graded) {
             cluster.connect(behind);
             cluster.sleep(Duration::from_millis(400));
             cluster.remove_rule(held);
-            // The follower receives a newer snapshot, and entries, before the old snapshots arrive.
+            // The follower receives a newer snapshot and further entries before the old snapshots arrive.
             cluster.start_with_leaders(SNAPSHOT_EVERY / 2);
             cluster.sleep_some(0..800);
             cluster.release(|_| true);

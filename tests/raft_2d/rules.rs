@@ -32,7 +32,7 @@ pub(super) fn snapshot_cuts_log(test: Graded) {
     });
 }
 
-/// The log works as before after compaction: indexes do not change.
+/// Compaction does not affect how the log behaves: indexes stay the same.
 pub(super) fn indexes_after_cut(test: Graded) {
     test.with_script(3, |script| {
         take_snapshot(script);
@@ -66,7 +66,7 @@ pub(super) fn indexes_after_cut(test: Graded) {
     });
 }
 
-/// Delayed duplicates of entries that the snapshot covers count as matching, and leave the log unchanged.
+/// Delayed duplicates of entries covered by the snapshot count as matching and leave the log unchanged.
 pub(super) fn entries_under_snapshot(test: Graded) {
     test.with_script(3, |script| {
         take_snapshot(script);
@@ -124,7 +124,7 @@ pub(super) fn snapshot_is_installed(test: Graded) {
     });
 }
 
-/// A snapshot of entries that the server has already applied changes nothing.
+/// A snapshot that covers only entries the server has already applied has no effect.
 pub(super) fn old_snapshot_ignored(test: Graded) {
     test.with_script(3, |script| {
         script.snapshot_at(7);
@@ -150,7 +150,7 @@ pub(super) fn old_snapshot_ignored(test: Graded) {
 }
 
 /// S0 has restarted with a snapshot up to entry 7. It knows of no later commit, but the entries in the snapshot are
-/// certainly committed.
+/// guaranteed to be committed.
 fn check_old_snapshot_after_restart(script: &Script) {
     let before = script.disk_snapshot();
     let term = script.lead(1);
@@ -190,7 +190,7 @@ pub(super) fn snapshots_hold_off(test: Graded) {
 /// it must keep them.
 pub(super) fn snapshot_keeps_suffix(test: Graded) {
     test.with_script(3, |script| {
-        // S0 has acknowledged entries 1 to 6, and knows only that the first one is committed.
+        // S0 has acknowledged entries 1 to 6, but knows only the first to be committed.
         script.append_entries(1, append(3, 1, NO_ENTRY, &[3; 6], 1));
         script.wait_applied(1);
         script.install_snapshot(1, snapshot(3, 1, entry_id(4, 3)));
@@ -295,8 +295,8 @@ pub(super) fn snapshot_survives(test: Graded) {
     });
 }
 
-/// A server crashes while it installs a snapshot, after any of its saves. The log and the snapshot on its
-/// disk are consistent, and the server recovers from them.
+/// A server crashes while installing a snapshot, after any one of its saves. The log and the snapshot on its disk
+/// remain consistent, and the server recovers from them.
 pub(super) fn crash_in_install(test: Graded) {
     test.with_script(3, |script| {
         script.append_entries(1, append(3, 1, NO_ENTRY, &[3; 4], 2));

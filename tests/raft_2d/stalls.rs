@@ -5,7 +5,7 @@ use std::time::Duration;
 use harness::Cluster;
 use labrpc::Stalls;
 
-/// Longer than it takes to commit two commands, after which there is a newer snapshot.
+/// Stalls that last longer than it takes to commit two commands, by which time a newer snapshot exists.
 const STALLS: Stalls = Stalls { one_in: 30, span: Duration::from_millis(5)..Duration::from_millis(100) };
 
 /// A follower that is far behind receives a snapshot while threads stall and the services take newer ones.

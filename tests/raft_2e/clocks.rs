@@ -8,7 +8,7 @@ use harness::{Cluster, node_of};
 use labraft::ServerId;
 use labrpc::{Effect, Leg, LinkRule, Links};
 
-/// The drift that the contract of `read_index` allows for, in parts per million: 20 % fast or slow.
+/// The clock drift that the `read_index` contract allows for, in parts per million: 20% fast or slow.
 const DRIFT: i64 = 200_000;
 
 /// A server that does not hear from a leader starts an election within this time. With PreVote, it never starts one
@@ -19,7 +19,7 @@ const STANDS_WITHIN: Duration = Duration::from_secs(2);
 const READS_FOR: Duration = Duration::from_millis(700);
 
 /// A leader can reach only one of its two followers. The other starts an election, and the leader is isolated at that
-/// moment, so a lease confirmed by the first follower is still running when the new leader commits.
+/// moment, so a lease confirmed by the first follower has not yet expired when the new leader commits.
 pub(crate) fn drifting(cluster: &mut Cluster) {
     for _ in 0..4 {
         let leader = cluster.check_reads();
@@ -39,7 +39,7 @@ pub(crate) fn drifting(cluster: &mut Cluster) {
     cluster.check_reads();
 }
 
-/// Delays a follower's replies so much that a lease measured from their arrival would last too long.
+/// Delays a follower's replies enough that a lease measured from their arrival would last too long.
 fn answer_late(cluster: &mut Cluster, follower: ServerId, leader: ServerId) {
     let effect =
         Effect::ExtraDelay { chance: 1.0, delay: Duration::from_millis(100)..Duration::from_millis(300) };

@@ -1,6 +1,6 @@
 //! Stage 2E: linearizable reads.
 //!
-//! Each test drives a cluster through the methods of `Cluster`, and requests read indexes at the worst possible
+//! Each test drives a cluster through the `Cluster` API, and requests read indexes at the worst possible
 //! moments. A Raft check verifies that every returned index covers everything that any service had received before
 //! the call. An error is always allowed, since the read then goes through the log, but a stable leader must return
 //! indexes.
@@ -18,7 +18,7 @@ use harness::{Cluster, Graded, Mix, node_of};
 use labraft::ServerId;
 use labrpc::{Effect, Leg, LinkRule, Links, Stalls};
 
-// The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
+// The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/raft_2e.rs"));
 
 /// Long enough for a lease to expire and for the other servers to elect a new leader.
@@ -183,7 +183,7 @@ fn two_of_five(test: Graded) {
     });
 }
 
-/// Clocks run up to 20 % fast or slow while leaders are replaced.
+/// Clocks run up to 20% fast or slow while leaders are replaced.
 fn drifting_clocks(test: Graded) {
     test.with_cluster(3, clocks::drifting);
 }

@@ -74,7 +74,7 @@ pub(super) fn old_answers(test: Graded) {
     test.with_script(3, |script| {
         lead(script);
         (1..3).for_each(|peer| script.hold_replies(peer));
-        // The replies for this read are also held, so it fails. They must not count for the next read.
+        // The replies for this read are also held, so it fails. They must not count towards the next read.
         let first = script.begin_read();
         script.sleep(LEASES_ARE_OVER);
         script.wait_read(&first);
@@ -157,7 +157,7 @@ fn check_asks(script: &Script) {
     check_unconfirmed(script, index, "no other server has replied to S0 for more than a second");
 }
 
-/// Checks that S0, which is leader and has committed everything, returns the index of its last entry.
+/// Checks that S0, which is leader and has committed its whole log, returns the index of its last entry.
 fn check_index(script: &Script, last: usize) {
     let mut index = None;
     script.wait_until(AGREED_WITHIN, Duration::from_millis(10), || {

@@ -16,7 +16,7 @@ const WORK: Duration = Duration::from_secs(1);
 /// The time limit for each step of the example.
 const STEP: Duration = Duration::from_secs(60);
 
-/// What the holder logs before it releases the lock.
+/// The message that the holder logs before releasing the lock.
 const LETS_GO: &str = "releases the lock";
 
 /// Which client a waiting client watches.

@@ -1,4 +1,4 @@
-//! RedLock, Redis's algorithm for a lock across five independent stores, and two faults that let two clients hold it.
+//! RedLock (Redis's lock algorithm for five independent stores) and two faults that let two clients hold the lock.
 
 use std::time::Duration;
 
@@ -37,12 +37,12 @@ impl Request for SetIfAbsent {
     const KIND: &'static str = "SET";
 }
 
-/// A store with a single key, in memory.
+/// An in-memory store with a single key.
 #[derive(Default)]
 struct Store {
     /// The value of the key, and its expiry time.
     lock: Option<(String, Instant)>,
-    /// How far this machine's clock was set ahead.
+    /// How far this machine's clock has been set forward.
     ahead: Duration,
 }
 
@@ -97,7 +97,7 @@ fn acquire(client: &str, stores: Vec<NodeId>) -> bool {
         let (answer, client) = (answer.clone(), client.to_owned());
         thread::spawn(move || {
             let said = Peer::simulated(store).call(&SetIfAbsent { client });
-            // The receiver is dropped once there is a majority.
+            // The receiver is dropped once a majority is reached.
             let _ = answer.send((said == Some(Answer::Yes)).then(|| format!("M{number}")));
         });
     }
@@ -141,7 +141,7 @@ fn story(world: &World, happens: impl FnOnce(NodeId, Arc<Mutex<Store>>)) {
     }
 }
 
-/// M2's clock jumps ahead by a lease, so its key expires early.
+/// M2's clock jumps forward by one lease period, so its key expires early.
 pub(crate) fn clock_jumps(world: World) {
     story(&world, |node, store| {
         world.note_network("M2's clock jumps 10 s ahead");

@@ -1,4 +1,4 @@
-//! Writes the `#[test]` functions of the stages whose tests are in the folder `tests`.
+//! Generates the `#[test]` functions for the stages whose tests are in the `tests` folder.
 
 fn main() {
     // The catalogue is part of `labgrading`, so this script is rebuilt and rerun whenever it changes.

@@ -1,4 +1,4 @@
-//! The entry point of graded tests: one method for each kind of test.
+//! The entry point for graded tests, with one method for each kind of test.
 
 use std::sync::Arc;
 
@@ -11,25 +11,25 @@ use harness_raft::{Cluster, Monitor, Script};
 use harness_shard::{SHARD_SERVICE, Setup, ShardCluster};
 use labgrading::{Catalog, Test};
 
-/// The body of a test that has a cluster.
+/// The body of a test that runs a cluster.
 pub type ClusterBody = fn(&mut Cluster);
 
-/// The body of a test that has one server among scripted peers.
+/// The body of a test that runs one server against scripted peers.
 pub type ScriptBody = fn(&mut Script);
 
-/// The body of a test that has a service and its clients.
+/// The body of a test that runs a service and its clients.
 #[cfg(feature = "kv")]
 pub type KvBody = fn(&mut KvCluster);
 
-/// The body of a test that has one service server on top of a Raft with scripted peers.
+/// The body of a test that runs one service server on top of a Raft with scripted peers.
 #[cfg(feature = "kv")]
 pub type ServiceScriptBody = fn(&mut ServiceScript);
 
-/// The body of a test that has real clients and scripted service servers.
+/// The body of a test that runs real clients against scripted service servers.
 #[cfg(feature = "kv")]
 pub type ClientScriptBody = fn(&mut ClientScript);
 
-/// Decodes the messages of all labs that are built.
+/// Decodes the messages of every lab included in this build.
 #[cfg(feature = "kv")]
 pub(crate) const DECODER: &Decoder = &harness_kv::DECODER;
 #[cfg(not(feature = "kv"))]
@@ -59,7 +59,7 @@ const fn suffix() -> &'static str {
 #[derive(Debug)]
 pub struct Graded {
     test: Test,
-    /// The hashes of the students' files under test, at the time this binary was built.
+    /// The hashes of the student's files under test, as of when this binary was built.
     source: String,
     /// `None` until it is looked up in the catalogue.
     scope: Option<Scope>,
@@ -67,8 +67,8 @@ pub struct Graded {
 }
 
 impl Graded {
-    /// The test that the build script found in the catalogue, encoded by [`Test::to_line`]. Every test runs in its own
-    /// process, and parsing the whole catalogue would take as long as twenty seeds of a checkpoint.
+    /// Creates a test from its catalogue entry, which the build script encoded with [`Test::to_line`]. Each test runs
+    /// in its own process, and parsing the whole catalogue would take as long as running a checkpoint on 20 seeds.
     ///
     /// # Panics
     ///
@@ -92,7 +92,7 @@ impl Graded {
         Graded { scope: Some(scope), ..self }
     }
 
-    /// Reports the stage as not started unless `is_written`, and asks the student to write `what` in `file`.
+    /// Unless `is_written` is true, reports the stage as not started and asks the student to write `what` in `file`.
     pub fn requiring(self, is_written: bool, file: &str, what: &str) -> Graded {
         let seen = format!("write this next, in {file}: {what}");
         let missing =
@@ -115,7 +115,7 @@ impl Graded {
         self.run_cluster(Servers::BySeed(least), body);
     }
 
-    /// Runs the test on one real server among `servers - 1` scripted peers.
+    /// Runs the test on one real server with `servers - 1` scripted peers.
     pub fn with_script(self, servers: usize, body: ScriptBody) {
         self.run(Servers::Always(servers), Style::Script, move |context| {
             body(&mut Script::new(context, None))
@@ -152,8 +152,8 @@ impl Graded {
         self.run(Servers::BySeed(2), Style::Cluster, move |context| KvCluster::run(context, limit, body));
     }
 
-    /// Runs the test on one real service server, on top of a Raft with `servers - 1` scripted peers. It takes a
-    /// snapshot when its log reaches `limit` bytes.
+    /// Runs the test on one real service server, on top of a Raft with `servers - 1` scripted peers. The server takes
+    /// a snapshot when its log reaches `limit` bytes.
     pub fn with_service_script(self, servers: usize, limit: Option<usize>, body: ServiceScriptBody) {
         self.run(Servers::Always(servers), Style::ServiceScript, move |context| {
             body(&mut ServiceScript::new(context, KV_SERVICE.make, limit));
@@ -170,14 +170,14 @@ impl Graded {
 
 #[cfg(feature = "shard")]
 impl Graded {
-    /// Runs the test on a store of several groups.
+    /// Runs the test on a store sharded across several groups.
     pub fn with_groups(self, setup: Setup, body: fn(&mut ShardCluster)) {
         self.run(Servers::Always(setup.servers()), Style::Groups, move |context| {
             ShardCluster::run(context, setup, body)
         });
     }
 
-    /// Runs the test on one real server of a group, as [`Graded::with_service_script`] does.
+    /// Like [`Graded::with_service_script`], but runs the test on one real group server.
     pub fn with_group_script(self, limit: Option<usize>, body: ServiceScriptBody) {
         self.run(Servers::Always(3), Style::ServiceScript, move |context| {
             body(&mut ServiceScript::new(context, SHARD_SERVICE.make, limit));
@@ -185,9 +185,9 @@ impl Graded {
     }
 }
 
-/// Runs before any student code does.
+/// Runs before any student code.
 fn confine() {
-    // The code is confined only when a class is graded.
+    // Student code is confined only when grading a class.
     // release: omit begin
     #[cfg(feature = "confined")]
     labconfine::student_code().expect("the grader has checked that confinement works");
@@ -202,8 +202,8 @@ fn scope_of(catalog: &Catalog, test: &Test) -> Scope {
     catalog.stage(test.stage()).expect("the catalogue lists the test's stage").scope
 }
 
-/// Runs a script twice on seed 1, as [`Graded::with_script`] does with the first seed that passes. Returns the report if
-/// the two runs differ. For tests of the harness.
+/// Runs a script twice on seed 1, as [`Graded::with_script`] does with the first seed that passes. Returns the report
+/// if the two runs differ. Used to test the harness itself.
 ///
 /// # Panics
 ///

@@ -1,14 +1,14 @@
-//! The test harness, as the graded tests use it.
+//! The test harness API used by the graded tests.
 //!
 //! Each stage's tests have a folder in `tests`; read `raft_2a/main.rs` first. This crate provides their entry point,
 //! [`Graded`], and re-exports the parts of the harness, each of which builds on the one before:
 //!
 //! | folder | contents |
 //! |---|---|
-//! | `core` | what every lab shares: context, tasks, workloads, nemesis, runner and reports |
+//! | `core` | code shared by all labs: context, tasks, workloads, nemesis, runner and reports |
 //! | `raft` | lab 2: clusters, the Raft checks, scripted peers |
-//! | `kv` | lab 3, with the feature `kv`: clients, histories, the service checks, the lock |
-//! | `shard` | lab 4, with the feature `shard`: groups, controllers, migration checks |
+//! | `kv` | lab 3, with the `kv` feature: clients, histories, the service checks, the lock |
+//! | `shard` | lab 4, with the `shard` feature: groups, controllers, migration checks |
 
 mod graded;
 mod ungraded;

@@ -1,4 +1,4 @@
-//! Ungraded runs: benchmarks, and the book's examples.
+//! Ungraded runs: benchmarks and the book's examples.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use labtrace::{Trace, TraceFile};
 
 use crate::graded::{ClusterBody, DECODER};
 
-/// The instrumentation of a cluster in a benchmark.
+/// How a cluster is instrumented in a benchmark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Instrumentation {
     /// No instrumentation.
@@ -47,7 +47,7 @@ pub fn run_unjudged(
 ///
 /// # Panics
 ///
-/// If the run fails other than by [`World::fail`].
+/// If the run fails for any reason other than [`World::fail`].
 pub fn record_example(name: &str, seed: u64, example: impl FnOnce(World) + Send + 'static) -> TraceFile {
     runner::record_example(name, seed, DECODER, example)
 }

@@ -1,7 +1,7 @@
-//! Checkpoints of stage 2A about roles: when a candidate becomes a follower, when a leader stays leader, and
+//! Stage 2A checkpoints about roles: when a candidate becomes a follower, when a leader remains leader, and
 //! whether a leader stops its work when its term ends.
 //!
-//! S0 may already have started elections, so the scripts use terms far above any that it can have reached.
+//! S0 may already have started elections, so the scripts use terms far above any it could have reached.
 
 use std::time::Duration;
 
@@ -10,11 +10,11 @@ use labgrading::Class;
 use labraft::{RequestVoteReply, ServerId, Term};
 use labrpc::Leg;
 
-/// A term far above any that S0 can have reached on its own.
+/// A term far above any that S0 could have reached on its own.
 const TERM: Term = 1_000;
 
 /// A server that starts an election this soon after a heartbeat has not reset its timer: the shortest
-/// timeouts in use are twice as long.
+/// timeouts in common use are twice as long.
 const SOON: Duration = Duration::from_millis(75);
 
 /// S0 is a candidate, and hears from the leader of its own term just before its next election is due. A server that
@@ -160,10 +160,10 @@ pub(super) fn leader_stays(script: &mut Script) {
     }
 }
 
-/// S0 sends as many requests when all nine servers vote for it as when only five do. The test compares two
-/// counts from the same server, so its heartbeat interval does not matter. A server that becomes leader again on each
-/// of the four surplus votes sends five times as many. The round with all votes comes first, because threads left
-/// over from an earlier leadership are covered by another rule.
+/// S0 sends as many requests when all nine servers vote for it as when only five do. The test compares two counts
+/// from the same server, so its heartbeat interval does not matter. A server that becomes leader again on each of the
+/// four surplus votes sends five times as many. The round with all votes comes first, because threads left over from
+/// an earlier term as leader are covered by another rule.
 pub(super) fn wins_once(script: &mut Script) {
     script.append_entries(1, heartbeat(TERM, 1));
     let term = elect_by(script, 8, TERM);
@@ -210,7 +210,7 @@ pub(super) fn leadership_ends(script: &mut Script) {
     );
 }
 
-/// Requests are counted for this many seconds.
+/// The number of seconds over which requests are counted.
 const IDLE_S: u64 = 2;
 
 /// The number of requests that S0 sends as an idle leader.
@@ -227,7 +227,7 @@ fn stands_after(script: &mut Script, term: Term) -> (Duration, Term) {
     (at, args.term)
 }
 
-/// Elects S0 in a term above `after`, with its own vote and the votes of S1 through server `last`.
+/// Elects S0 in a term above `after`, with its own vote and those of servers 1 through `last`.
 fn elect_by(script: &mut Script, last: ServerId, after: Term) -> Term {
     script.answer_votes(move |peer, args| RequestVoteReply { term: args.term, vote_granted: peer <= last });
     script.forget();

@@ -1,7 +1,7 @@
-//! Checkpoints of stage 2B about acknowledgements: how long they remain valid, and how much a leader sends to a
+//! Stage 2B checkpoints about acknowledgements: how long they remain valid, and how much a leader sends to a
 //! follower that is up to date or unresponsive.
 //!
-//! S0 may already have started elections, so the scripts use terms far above any that it can have reached.
+//! S0 may already have started elections, so the scripts use terms far above any it could have reached.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use super::commits::check_applied_up_to;
 /// The logs of the scripted peers.
 type Logs = Arc<Mutex<Vec<FollowerLog>>>;
 
-/// A term far above any that S0 can have reached on its own.
+/// A term far above any that S0 could have reached on its own.
 const TERM: Term = 1_000;
 
 pub(super) fn ack_for_what_was_sent(script: &mut Script) {
@@ -117,14 +117,14 @@ pub(super) fn match_of_earlier_term(script: &mut Script) {
     script.wait_applied(old);
 }
 
-/// Requests to an unresponsive server are counted for this long.
+/// The window over which requests to an unresponsive server are counted.
 const WINDOW: Duration = Duration::from_secs(5);
 
 /// S2 receives S0's requests, but its replies are lost. S0's message rate must not keep growing.
 ///
 /// A leader that sends each message once, or one message at a time, sends as much after a minute as after 20 s. The
 /// same holds for a leader that tries each message up to five times, because five failed calls take 18 s; with ten
-/// tries, it sends 50 % more. A leader that retries each message until it gets a reply adds a thread per heartbeat,
+/// attempts, it sends 50% more. A leader that retries each message until it gets a reply adds a thread per heartbeat,
 /// and sends two and a half times as much.
 pub(super) fn silent_follower(script: &mut Script) {
     script.append_entries(1, heartbeat(TERM, 1));
@@ -148,7 +148,7 @@ pub(super) fn silent_follower(script: &mut Script) {
     );
 }
 
-/// S2 has acknowledged everything; then its replies are lost during six two-second periods. There are no new
+/// S2 has acknowledged every entry; its replies are then lost during six two-second periods. There are no new
 /// entries, so S0 only needs to send heartbeats, although a duplicate message or a resent log tail would be harmless.
 /// A leader that resets its `next_index` for S2 after a failed call sends the whole log at least six times.
 pub(super) fn acknowledged_once(script: &mut Script) {
@@ -232,7 +232,7 @@ fn hold_an_answer(script: &Script, logs: &Logs) {
     );
 }
 
-/// The number of S0's requests that arrive at `peer` in the next `span`.
+/// The number of requests from S0 that arrive at `peer` during the next `span`.
 fn sent_to(script: &mut Script, peer: usize, span: Duration) -> usize {
     script.forget();
     script.sleep(span);

@@ -1,4 +1,4 @@
-//! Checkpoints of stage 2B about commits: which entries a leader may commit, and which entries its followers then
+//! Stage 2B checkpoints about commits: which entries a leader may commit, and which entries its followers then
 //! commit.
 
 use std::time::Duration;
@@ -47,7 +47,7 @@ pub(super) fn applies_in_order(script: &mut Script) {
 pub(super) fn commits_with_leader(script: &mut Script) {
     script.append_entries(1, append(1, 1, NO_ENTRY, &[1, 1, 1], 1));
     script.wait_applied(1);
-    // The leader of term 2 has different entries 3 and 4. Both are committed, but it does not send them yet.
+    // The term 2 leader has different entries at indexes 3 and 4. Both are committed, but it does not send them yet.
     script.append_entries(2, append(2, 2, entry_id(2, 1), &[], 4));
     script.wait_applied(2);
     // The leader keeps sending heartbeats; otherwise S0 would start an election.
@@ -126,13 +126,13 @@ pub(super) fn figure_8_rule(script: &mut Script) {
     if script.random().chance(0.5) {
         old_entries_are_replaced(script);
     } else {
-        // (e) Committing an entry of S0's own term also commits everything before it.
+        // (e) Committing an entry from S0's own term also commits everything before it.
         script.start_as_leader(&command("own"));
         script.wait_applied(4);
     }
 }
 
-/// (d) S4, which has entry 2 of term 3, wins and replaces S0's entries after entry 1. S0 may still be counting
+/// (d) S4, whose entry 2 is from term 3, wins and replaces S0's entries after entry 1. S0 may still be counting
 /// replicas, or appending a command that no other server receives.
 fn old_entries_are_replaced(script: &mut Script) {
     let stall = Duration::from_secs(1);

@@ -1,4 +1,4 @@
-//! Checkpoints of stage 2B in which S0 handles two messages concurrently, because the first handler stalls.
+//! Stage 2B checkpoints in which S0 handles two messages concurrently because the first handler stalls.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -8,7 +8,7 @@ use harness::{NO_ENTRY, Script, append, entry_id, rule, vote_request_with};
 use labraft::{EntryId, Term};
 use labrpc::{Leg, Request};
 
-/// A term far above any that S0 can have reached on its own.
+/// A term far above any that S0 could have reached on its own.
 const TERM: Term = 1_000;
 
 /// The number of attempts per scenario. The thread stalls at a different point each time.

@@ -1,7 +1,7 @@
-//! Checkpoints of stage 2B about rejections: a server that rejects a request leaves its log unchanged, may return a
+//! Stage 2B checkpoints about rejections: a server that rejects a request leaves its log unchanged, may return a
 //! valid conflict hint, and still adopts a higher term.
 //!
-//! S0 may already have started elections, so the scripts use terms far above any that it can have reached.
+//! S0 may already have started elections, so the scripts use terms far above any it could have reached.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use labraft::{AppendEntriesArgs, ConflictHint, EntryId, RequestVoteReply, Term};
 
 use super::claimed_last;
 
-/// A term far above any that S0 can have reached on its own.
+/// A term far above any that S0 could have reached on its own.
 const TERM: Term = 1_000;
 
 /// S0 has [1000, 1000, 1010], of which entry 1 is committed. It must reject three messages. It may delete entry 3
@@ -74,7 +74,7 @@ pub(super) fn hints_are_in_range(script: &mut Script) {
 }
 
 /// S0 is leader and has one entry, so it denies its vote to a candidate with an empty log, and rejects an
-/// AppendEntries that follows entry 5. Both requests carry higher terms.
+/// AppendEntries whose previous index is 5. Both requests carry higher terms.
 pub(super) fn refusing_leader_steps_down(script: &mut Script) {
     script.answer_appends_truthfully(&[FollowerLog::default(), FollowerLog::default()]);
     script.append_entries(1, heartbeat(TERM, 1));

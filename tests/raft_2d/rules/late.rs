@@ -1,20 +1,20 @@
-//! Checkpoints of stage 2D in which something arrives late: an older commit index, an older snapshot, or
+//! Stage 2D checkpoints about late arrivals: an older commit index, an older snapshot, or
 //! entries for a slow service.
 //!
-//! S0 may start elections of its own, so the scripts use terms far above any that it can have reached.
+//! S0 may start elections of its own, so the scripts use terms far above any it could have reached.
 
 use std::time::Duration;
 
 use harness::{NO_ENTRY, Rule, Script, append, entry_id, index_of, rule, snapshot};
 use labraft::{ApplyMsg, Term};
 
-/// The leader's term, far above any that S0 can have reached on its own.
+/// The leader's term, far above any that S0 could have reached on its own.
 const TERM: Term = 100;
 
 /// The next leader's term.
 const NEXT: Term = 200;
 
-/// The delay of a slow service: long enough for a message or two, but too short for an election.
+/// A slow service's delay: long enough for a message or two to arrive, but too short for an election.
 const SLOW: Duration = Duration::from_millis(60);
 
 pub(super) fn commit_index_stays(script: &mut Script) {
@@ -101,7 +101,7 @@ fn wait_for(script: &Script, index: usize, what: &str) {
     );
 }
 
-/// Checks that each message continues where the previous one ended.
+/// Checks that each message picks up where the previous one left off.
 fn check_not_back(script: &Script, rule: Rule, expected: &str) {
     let applied = script.applied();
     let mut last = 0;

@@ -1,4 +1,4 @@
-//! A real server in a test: a student's Raft on its node, and the harness's calls to it.
+//! A real server under test: a student's Raft running on its node, and the harness's calls into it.
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};
@@ -28,7 +28,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_millis(50);
 /// A pending call to a server's `read_index`. It returns `None` if the read must go through the log.
 pub type Read = Task<Option<Index>, ServerId>;
 
-/// The messages that a server uses to talk to the others.
+/// The message types a server uses to communicate with its peers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Messages {
     /// The paper's messages, which the harness can decode.
@@ -82,7 +82,7 @@ impl Slot {
 
 /// A server, across all its incarnations.
 pub(crate) struct Server {
-    /// The nodes of its cluster.
+    /// The nodes in the server's cluster.
     nodes: Nodes,
     id: ServerId,
     raft: Slot,
@@ -128,7 +128,7 @@ impl Server {
             handlers.and(above)
         });
         match started {
-            // A test may crash a server while it starts, which is not the server's fault.
+            // A test may crash a server during startup, which is not the server's fault.
             Err(NoResult::TimedOut) => Err(self.never_returned(world, Function::Make)),
             Err(NoResult::Down) if world.is_up(node) => Err(self.never_returned(world, Function::Make)),
             _ => Ok(messages.get()),
@@ -229,7 +229,7 @@ impl Server {
         }
     }
 
-    /// Calls a server function on a thread on the server's node, and waits up to `limit`.
+    /// Calls a server function in a thread on the server's node, and waits up to `limit`.
     fn call<T: 'static>(
         &self,
         world: &World,
@@ -244,7 +244,7 @@ impl Server {
         })
     }
 
-    /// Calls `get_state` repeatedly on a thread of the server's node, and passes the term to `tell` whenever the
+    /// Calls `get_state` repeatedly in a thread on the server's node, and passes the term to `tell` whenever the
     /// server claims to be leader. Stops when `is_over` is true or the incarnation ends.
     pub(crate) fn keep_asking(&self, world: &World, is_over: Rc<Cell<bool>>, tell: impl Fn(Term) + 'static) {
         let slot = self.raft.clone();
@@ -259,7 +259,7 @@ impl Server {
         });
     }
 
-    /// Submits `command` on a thread of the server's node, without waiting. The thread first calls `before`, and
+    /// Submits `command` in a thread on the server's node, without waiting. The thread first calls `before`, and
     /// passes the result to `tell` if the server accepts the command.
     pub(crate) fn begin_start(
         &self,
@@ -279,7 +279,7 @@ impl Server {
         });
     }
 
-    /// Calls `read_index` on a thread of the server's node, without waiting. If the call returns an index, the thread
+    /// Calls `read_index` in a thread on the server's node, without waiting. If the call returns an index, the thread
     /// passes it to `on_index`.
     pub(crate) fn begin_read(&self, world: &World, on_index: impl FnOnce(Index) + 'static) -> Read {
         let (slot, node, told) = (self.raft.clone(), self.node(), world.clone());
@@ -294,7 +294,7 @@ impl Server {
         })
     }
 
-    /// Calls `read_index` repeatedly on a thread of the server's node, sleeping for `pause()` between calls. The
+    /// Calls `read_index` repeatedly in a thread on the server's node, sleeping for `pause()` between calls. The
     /// thread calls `begin` before each read and, if the read succeeds, passes `begin`'s result and the index to
     /// `tell`. Stops when the incarnation ends.
     pub(crate) fn keep_reading<T>(
@@ -323,7 +323,7 @@ impl Server {
         self.never_returned(world, Function::ReadIndex)
     }
 
-    /// The time that the server may take to respond.
+    /// The time limit for the server to respond.
     pub(crate) fn time_limit(&self, world: &World) -> Duration {
         if world.has_stalls(self.node()) { STALLED_ANSWER_WITHIN } else { ANSWER_WITHIN }
     }

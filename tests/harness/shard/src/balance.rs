@@ -1,4 +1,4 @@
-//! Checks that a configuration is balanced, and moves as few shards as possible.
+//! Checks that a configuration is balanced and moves as few shards as possible.
 
 use std::collections::BTreeSet;
 

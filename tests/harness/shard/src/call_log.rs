@@ -59,7 +59,7 @@ pub(super) struct Call {
 
 #[derive(Clone)]
 pub(super) enum Asked {
-    /// A read of the configuration log: a get, or the given swap.
+    /// A request that returns the configuration log: a get, or the given swap.
     List(Option<SwapArgs>),
     Operation(ExecuteArgs),
     MoveRequest(MoveRequest),
@@ -83,7 +83,7 @@ pub(super) struct Note {
     pub(super) what: String,
 }
 
-/// What an event is about.
+/// The subject of an event.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Topic {
     /// A line of the configuration log with this configuration number.
@@ -144,7 +144,7 @@ impl CallLog {
         self.confirmed.borrow_mut().remove(&client)
     }
 
-    /// The destination group of each operation request that a client has sent since call `since`.
+    /// The destination group of each operation request that a client has sent since the call with ID `since`.
     pub(super) fn groups_asked(&self, client: NodeId, since: u64) -> Vec<GroupId> {
         let calls = self.calls.borrow();
         let is_operation = |call: &&Call| call.by == client && matches!(call.asked, Asked::Operation(_));
@@ -223,7 +223,7 @@ impl CallLog {
                 return Ok(());
             }
             let (rule, expected) = match (&known.args.action, &args.action) {
-                // Written values are unique in a run.
+                // Written values are unique within a run.
                 (old, new @ Action::Write(_)) if old == new => {
                     (rule::REPEATED_WITH_ITS_NUMBER, "the same sequence number in every retry, to any group")
                 }
@@ -260,7 +260,7 @@ impl CallLog {
         let answer = match asked {
             Asked::List(swap) => {
                 body.downcast_ref::<GetReply>().and_then(|reply| reply.as_ref().ok()).map(|found| {
-                    // With the student's own store, only its replies are visible, and a reply may be stale.
+                    // When the student's own store is used, only its replies are visible, and they may be stale.
                     let text =
                         swap.as_ref().filter(|swap| swap.expected == *found).map_or(found, |swap| &swap.new);
                     if !is_kit_code && !self.list.borrow().starts_with(text) {
@@ -307,7 +307,7 @@ impl CallLog {
         let topic = impossible.map_or(Topic::Answer(message.to, message.call), |_| Topic::Move(shard));
         self.note(message, topic, || format!("confirms {}, seq {}", call_of(args), args.number));
         let Some(frozen) = impossible else { return "Executed" };
-        // The shard may have moved again since it left this group, so the latest Freeze can be another group's.
+        // The shard may have moved again since it left this group, so the latest Freeze may be another group's.
         let (group, latest) = (self.group_of(message.from.node), frozen.map_or(0, |request| request.number));
         let is_own = |request: &&MoveRequest| {
             (request.step, request.shard, Some(request.group)) == (Step::Freeze, shard, group)

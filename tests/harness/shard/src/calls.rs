@@ -48,7 +48,7 @@ impl ShardCluster {
         Task::spawn(&self.world, node, "caller", Description { what, rule }, call)
     }
 
-    /// True once a call has returned, or its node has crashed.
+    /// True once a call has returned or its node has crashed.
     pub(super) fn is_over<T>(&self, job: &Job<T>) -> bool {
         job.is_over() || !self.world.is_up(job.node)
     }
@@ -58,7 +58,7 @@ impl ShardCluster {
         self.wait_or_crash(job).expect("its node stays up")
     }
 
-    /// Waits until a call returns, or its node crashes. Fails the run if that takes too long.
+    /// Waits until a call returns or its node crashes. Fails the run if that takes too long.
     ///
     /// A test must therefore wait only when progress is guaranteed: the configuration store and the groups that the
     /// call needs have majorities, and a controller is working on any unfinished migration.
@@ -91,7 +91,7 @@ impl ShardCluster {
                 return;
             }
         }
-        // For a client that runs a workload, report its pending operation.
+        // If the client is running a workload, report its pending operation.
         let history = self.history.borrow();
         let open = history.open().find(|(id, ..)| history.calls_during(*id).0 == job.node);
         let what = open.map_or(job.call.what.clone(), |(_, operation, _)| operation.to_string());

@@ -100,7 +100,7 @@ impl ShardCluster {
         (0..count).map(|_| self.new_client()).collect()
     }
 
-    /// Invokes an append of a unique value on a client without waiting. The job returns the append's latency.
+    /// Starts appending a unique value through a client, without waiting. The job returns the append's latency.
     pub fn begin_append(&self, client: &Client, shard: ShardId) -> Job<Duration> {
         self.begin_operation(client, &format!("k{shard}"), KvInput::Append(()))
     }
@@ -152,7 +152,7 @@ impl ShardCluster {
         workload.clients.into_iter().filter_map(|job| self.wait_or_crash(job)).max().unwrap_or_default()
     }
 
-    /// Reads every key used in the run through a new client.
+    /// Uses a new client to read every key used in the run.
     pub(super) fn read_all(&self) {
         let keys = self.history.borrow().keys();
         let mut reader = None;

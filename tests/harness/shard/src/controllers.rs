@@ -114,7 +114,7 @@ impl ShardCluster {
         listed().expect("it was appended")
     }
 
-    /// Picks a random set of groups that differs from the set in the newest configuration.
+    /// Picks a random set of groups that differs from the set in the latest configuration.
     pub fn other_groups(&self) -> Vec<GroupId> {
         let now = BTreeSet::from_iter(self.listed().into_iter().flat_map(|config| config.owners));
         loop {
@@ -154,7 +154,7 @@ impl ShardCluster {
         );
     }
 
-    /// Runs the first `steps` migration steps of the newest configuration, shard by shard. Returns its configuration
+    /// Runs the first `steps` migration steps of the latest configuration, shard by shard. Returns its configuration
     /// number.
     pub fn take_steps(&self, steps: usize) -> u64 {
         let number = self.listed().expect("the configuration log is not empty").number;
@@ -163,7 +163,7 @@ impl ShardCluster {
         number
     }
 
-    /// Runs all migration steps of the newest configuration and marks it done.
+    /// Runs all migration steps of the latest configuration and marks it done.
     pub fn take_over(&self) {
         self.add_line(&format!("{} done", self.take_steps(usize::MAX)));
     }

@@ -1,7 +1,7 @@
 //! What the harness observed about the operations that make a lab 4 history non-linearizable.
 //!
-//! A lost or repeated write looks the same whether a migration, a snapshot or a session is at fault, so the report
-//! names no cause. It follows the written value through snapshots and shard data instead.
+//! A lost or duplicated write looks the same whether a migration, a snapshot or a session is at fault, so the report
+//! does not name a cause. Instead, it traces the written value through snapshots and shard data.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -16,10 +16,10 @@ use labshard::{GroupId, ShardId, shard_of};
 use crate::call_log::{Acknowledged, Asked, CallLog, Topic};
 use crate::migrations::Step;
 
-/// The maximum number of operations that are described.
+/// The maximum number of operations to describe.
 const SHOWN: usize = 4;
 
-/// The service checks of each group.
+/// The service checks for each group.
 type Checks = BTreeMap<GroupId, Rc<ServiceChecks>>;
 
 /// A server's `Executed` reply.
@@ -32,7 +32,7 @@ struct Confirmation {
 }
 
 impl CallLog {
-    /// The facts about an illegal history, and the events up to `end`.
+    /// Returns the facts observed about a non-linearizable history, and the events up to `end`.
     pub(super) fn explain(
         &self,
         checks: &Checks,
@@ -118,7 +118,7 @@ impl CallLog {
             }
             let Acknowledged { at, node, request, content } = freeze?;
             if !has_value(&content.as_ref()?.0, value) {
-                // A write that was confirmed much later may have been executed after the shard came back.
+                // A write confirmed much later may have been executed after the shard migrated back.
                 let has_returned = later.any(|step| {
                     (step.request.step, step.request.group) == (Step::Install, group) && step.at < write.at
                 });

@@ -34,7 +34,7 @@ impl FakeServers {
         self.0.lock().get(CONFIGURATIONS)
     }
 
-    /// The handlers of a lab 3 store.
+    /// The RPC handlers for a lab 3 store.
     pub(super) fn store(&self) -> Handlers {
         let [reader, writer, swapper] = [(); 3].map(|()| self.0.clone());
         Handlers::new()
@@ -48,7 +48,7 @@ impl FakeServers {
             })
     }
 
-    /// The handlers of a server in a group.
+    /// The RPC handlers for a server in a group.
     pub(super) fn server(&self, group: GroupId, leads: bool) -> Handlers {
         let [executor, freezer, installer, deleter] = [(); 4].map(|()| self.0.clone());
         let leader = if leads { Ok(()) } else { Err(WrongLeader) };

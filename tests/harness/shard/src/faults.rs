@@ -1,4 +1,4 @@
-//! Faults in whole groups, in the network between them, and in controllers. For faults within a group, see `Cluster`.
+//! Faults affecting whole groups, inter-group links and controllers. For faults within a group, see `Cluster`.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use crate::{Controller, Job, SERVERS, ShardCluster};
 const FAULTS: usize = 10;
 
 impl ShardCluster {
-    /// Crashes all servers of a group. They stay down until [`ShardCluster::switch_on`].
+    /// Crashes all servers in a group. They stay down until [`ShardCluster::switch_on`].
     pub fn switch_off(&mut self, group: GroupId) {
         self.switched_off.insert(group);
         match self.clusters.get(&group) {
@@ -26,7 +26,7 @@ impl ShardCluster {
         }
     }
 
-    /// Starts any servers of a group that are down.
+    /// Starts any servers in a group that are down.
     pub fn switch_on(&mut self, group: GroupId) {
         self.switched_off.remove(&group);
         let leader = self.random().below(SERVERS as u64) as usize;
@@ -49,7 +49,7 @@ impl ShardCluster {
         on.into_iter().for_each(|group| self.switch_on(group));
     }
 
-    /// Adds a rule to the network, until [`ShardCluster::heal`].
+    /// Adds a network rule that stays in effect until [`ShardCluster::heal`].
     pub fn add_rule(&self, rule: LinkRule) {
         self.world.note_network(&rule.describe(|node| self.call_log.name(node)));
         self.world.add_rule(rule);
@@ -82,7 +82,7 @@ impl ShardCluster {
         change
     }
 
-    /// Crashes a controller right after it sends its `nth` message from now. The seed decides whether that message is
+    /// Crashes a controller right after it sends `nth` more messages. The seed determines whether the last one is
     /// delivered.
     pub fn crash_after(&self, controller: &Controller, nth: u64) {
         let in_flight = if self.random().chance(0.5) { InFlight::Delivered } else { InFlight::Lost };

@@ -1,7 +1,7 @@
-//! The harness of lab 4: a store sharded across several groups, with its configuration log, clients and controllers.
+//! The lab 4 harness: a store sharded across several groups, with its configuration log, clients and controllers.
 //!
-//! Each group is a [`Cluster`], under the Raft checks of lab 2 and the service checks of lab 3. The clients' history is
-//! checked as in lab 3. `migrations.rs` has the checks that lab 4 adds to every run.
+//! Each group is a [`Cluster`], subject to the Raft checks from lab 2 and the service checks from lab 3. The client
+//! history is checked as in lab 3. `migrations.rs` contains the checks that lab 4 adds to every run.
 
 // Observing, checking and reporting messages.
 mod balance;
@@ -60,7 +60,7 @@ const CONFIG_NODE: &str = "config";
 /// The number of servers in a group.
 const SERVERS: usize = 3;
 
-/// The service of a group.
+/// The service that each group runs.
 pub const SHARD_SERVICE: Service = Service {
     make: |raft, applied, persister, limit| ShardServer::make(raft, applied, persister, limit).handlers(),
     is_write: |request| match request.downcast_ref::<ExecuteArgs>() {
@@ -79,7 +79,7 @@ fn is_refusal<T: 'static>(reply: &dyn Any) -> bool {
 pub struct Setup {
     /// The groups. Unless [`LIST`] is among them, the harness simulates the configuration store.
     pub groups: &'static [GroupId],
-    /// The log size in bytes at which servers take a snapshot; `None` for never.
+    /// The log size in bytes at which servers take a snapshot; `None` disables snapshots.
     pub limit: Option<usize>,
     /// True if the harness simulates the groups, so that only clients and controllers run the student's code.
     pub is_played: bool,
@@ -94,7 +94,7 @@ impl Setup {
         Setup { groups, limit: None, is_played: false }
     }
 
-    /// The number of servers in all groups.
+    /// The total number of servers across all groups.
     pub fn servers(self) -> usize {
         self.groups.len() * SERVERS
     }
@@ -114,7 +114,7 @@ pub struct ShardCluster {
     nodes: BTreeMap<GroupId, Nodes>,
     /// The groups that run the student's servers.
     clusters: BTreeMap<GroupId, Rc<RefCell<Cluster>>>,
-    /// The service checks of those groups.
+    /// The service checks for those groups.
     checks: Rc<BTreeMap<GroupId, Rc<ServiceChecks>>>,
     switched_off: BTreeSet<GroupId>,
     /// True once a storm may have changed the snapshot limit of a server.
@@ -124,7 +124,7 @@ pub struct ShardCluster {
     fakes: FakeServers,
     call_log: Rc<CallLog>,
     history: Rc<RefCell<History>>,
-    /// The numbers of clients and controllers created so far.
+    /// Counts of the clients and controllers created so far.
     clients: Cell<usize>,
     controllers: Cell<usize>,
     random: RefCell<Stream>,
@@ -173,12 +173,12 @@ impl ShardCluster {
         store
     }
 
-    /// The servers of a group that runs the student's code. Tests inject faults into them here.
+    /// The servers of a group that runs the student's code. Tests use this to inject faults into them.
     pub fn group(&self, group: GroupId) -> RefMut<'_, Cluster> {
         self.clusters[&group].borrow_mut()
     }
 
-    /// The newest configuration in the configuration log, as observed by the harness rather than reported by a
+    /// The latest configuration in the configuration log, as observed by the harness rather than reported by a
     /// controller.
     pub fn listed(&self) -> Option<Config> {
         self.call_log.migrations().newest()
@@ -205,7 +205,7 @@ impl ShardCluster {
         checked.unwrap_or_else(|violation| self.call_log.fail(violation, None));
     }
 
-    /// Records a time as a metric: see [`Context::measure`].
+    /// Records a duration as a metric: see [`Context::measure`].
     pub fn measure(&mut self, name: &str, time: Duration) {
         self.call_log.context.measure(name, time.as_secs_f64());
     }

@@ -1,4 +1,4 @@
-//! The configuration log and the shard migrations that it requires, with the checks on them.
+//! Tracks and checks the configuration log and the shard migrations it requires.
 //!
 //! A step may take effect as soon as a controller *sends* it, and has certainly taken effect once a group
 //! *acknowledges* it. Each check uses whichever of the two events is more permissive, so delayed and duplicate
@@ -61,7 +61,7 @@ impl Migrations {
         self.configs.last().copied()
     }
 
-    /// The newest configuration number, if that configuration is done.
+    /// The latest configuration number, if that configuration is done.
     pub(super) fn settled(&self) -> Option<u64> {
         self.newest().map(|config| config.number).filter(|&number| number == self.done)
     }
@@ -84,7 +84,7 @@ impl Migrations {
             .collect()
     }
 
-    /// The first request of this configuration that has not been acknowledged.
+    /// The first unacknowledged request for this configuration.
     pub(super) fn missing(&self, number: u64) -> Option<MoveRequest> {
         self.requests(number).into_iter().find(|request| !self.answered.contains(request))
     }
@@ -105,7 +105,7 @@ impl Migrations {
         (frozen..=self.configs.len() as u64).any(|number| self.sent.contains(&install(number)))
     }
 
-    /// True if a line takes effect, that is, if no earlier line supersedes it.
+    /// True if a line takes effect, that is, if no earlier line takes precedence over it.
     pub(super) fn counts(&self, line: Line) -> bool {
         match line {
             Line::Config(config) => self.config(config.number).is_none(),
@@ -219,7 +219,7 @@ impl Migrations {
         }
     }
 
-    /// Checks the reply to a Freeze. Returns the step that the reply proves to have taken effect.
+    /// Checks the reply to a Freeze. Returns the step that, given this reply, must have taken effect.
     pub(super) fn frozen(
         &mut self,
         by: &str,

@@ -1,4 +1,4 @@
-//! One real server of a group, S0, on a Raft with scripted peers. The script also acts as client and controller.
+//! Runs one real group server, S0, with scripted Raft peers. The script also acts as client and controller.
 
 use std::ops::{Deref, DerefMut};
 use std::time::Duration;
@@ -18,8 +18,8 @@ use crate::call_log::call_of;
 const READER: u64 = 0xce;
 const FILLER: u64 = 0xcf;
 
-/// The number of attempts per operation. A server may reject a request without going through the log, so it may
-/// wrongly reject a request while catching up.
+/// The number of attempts per operation. A server may reject a request without going through the log, so spurious
+/// rejections are possible while it catches up.
 const ATTEMPTS: usize = 3;
 
 /// S0 as the leader of a group.
@@ -33,7 +33,7 @@ pub struct GroupScript<'a> {
     role: Option<&'static str>,
 }
 
-/// A client's append to the key of a shard, such as `k3`.
+/// A client's append to a shard's key, such as `k3`.
 pub fn append_to(shard: ShardId, value: &str, client: u64, number: u64) -> ExecuteArgs {
     let action = Action::Write(Write::Append(value.into()));
     ExecuteArgs { key: format!("k{shard}"), action, client: ClientId(client), number }

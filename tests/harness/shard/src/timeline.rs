@@ -1,4 +1,4 @@
-//! The timeline in a lab 4 report: the events of one shard, and the attempts of a blocked client or controller.
+//! The timeline in a lab 4 report: one shard's events, and the attempts made by a blocked client or controller.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -37,8 +37,8 @@ impl CallLog {
     }
 
     /// The events up to `end` that concern a shard: all events that `label` maps to an operation, plus the events
-    /// around the first labelled event. If no event is labelled, returns the latest events. Also shows the snapshots of
-    /// each of `servers` before the given time.
+    /// around the first labelled event. If no event is labelled, returns the latest events. Also shows the snapshots
+    /// that each server in `servers` took before the given time.
     pub(super) fn timeline(
         &self,
         shard: Option<ShardId>,
@@ -107,8 +107,8 @@ impl CallLog {
         Timeline { title: Some(title), lines, told }
     }
 
-    /// Describes the requests that a client or a controller has sent since call `since`. Also returns the shard of
-    /// its last request.
+    /// Describes the requests that a client or controller has sent since the call with ID `since`. Also returns the
+    /// shard that its last request targeted.
     pub(super) fn attempts(&self, by: NodeId, since: u64) -> (String, Option<ShardId>) {
         let calls = self.calls.borrow();
         let (mut reads, mut shard, mut counts) = (0, None, BTreeMap::<_, BTreeMap<_, usize>>::new());

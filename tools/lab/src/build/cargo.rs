@@ -67,7 +67,7 @@ impl Diagnostic {
     }
 }
 
-/// The signals that kill a compiler that exceeds its CPU time, is terminated, or runs out of memory.
+/// The signals that kill a compiler when it exceeds its CPU time limit, is terminated, or runs out of memory.
 const SIGXCPU: u32 = 24;
 const SIGTERM: u32 = 15;
 const SIGABRT: u32 = 6;
@@ -75,7 +75,7 @@ const SIGABRT: u32 = 6;
 /// Why cargo failed.
 pub(super) struct Failed {
     pub(super) error: Error,
-    /// True if leftovers of an earlier build may be the cause.
+    /// True if leftovers from an earlier build may be the cause.
     pub(super) is_doubtful: bool,
 }
 
@@ -86,7 +86,7 @@ impl From<Error> for Failed {
     }
 }
 
-/// The first error that a compiler reported.
+/// The first error reported by the compiler.
 struct FirstError {
     package: String,
     is_of_what_was_built: bool,
@@ -136,7 +136,7 @@ struct Built {
 }
 
 /// Reads all of cargo's messages. Compiler errors go to `log` if given, and otherwise to standard error along with
-/// the warnings about students' crates.
+/// warnings from the student's crates.
 fn read_messages(
     output: ChildStdout,
     progress: &Progress,
@@ -200,7 +200,7 @@ fn read_own(errors: ChildStderr, progress: Arc<Progress>) -> JoinHandle<String> 
     })
 }
 
-/// Explains a failed build by its first error or, if no compiler reported one, by cargo's own message.
+/// Explains a failed build using its first compiler error or, if there is none, cargo's own message.
 fn failure(first_error: Option<FirstError>, said: &str) -> Failed {
     if let Some(FirstError { package, is_of_what_was_built }) = first_error {
         let is_students = is_students_crate(&package);
@@ -222,7 +222,7 @@ fn compiler_that_ended(said: &str) -> Option<(&str, String)> {
     let (package, rest) = rest.split_once('`')?;
     let signal = rest.rsplit_once("(signal: ").and_then(|(_, ending)| ending.split_once(')'));
     let signal = signal.map(|(signal, _)| signal);
-    // Cargo names some signals, and gives only the number of others.
+    // Cargo prints a name for some signals and only a number for others.
     let number = signal.and_then(|signal| signal.split(',').next()?.parse::<u32>().ok());
     let how = match (number, signal) {
         (Some(SIGXCPU), _) => {

@@ -1,4 +1,4 @@
-//! Builds the tests of a stage together with the code to be graded.
+//! Builds a stage's tests together with the code to be graded.
 //!
 //! `cargo.rs` runs cargo and works out whose code caused a failure. `recovery.rs` cleans up after an interrupted
 //! build, `randomness.rs` rejects unseeded random number crates, and `on_demand.rs` builds the kit's helper
@@ -31,12 +31,12 @@ use crate::{lint, students};
 pub use self::stages_unchecked as whatever_it_reaches;
 pub use crate::run::binaries::Binaries;
 
-/// Builds the binaries that contain `tests`. Progress, compiler errors and warnings about students' crates go to
-/// standard error. With a `log`, errors go there instead and all other output is discarded.
+/// Builds the binaries that contain `tests`. Progress, compiler errors and warnings from the student's crates go to
+/// standard error. If `log` is given, errors go there instead and all other output is discarded.
 ///
 /// # Errors
 ///
-/// If the code does not compile, if students' code uses something that is off limits, or if the kit or the
+/// If the code does not compile, if the student's code uses a forbidden construct, or if the kit or the
 /// machine is at fault.
 pub fn stages(
     catalog: &Catalog,
@@ -110,7 +110,7 @@ pub fn stages_unchecked(
     Ok(binaries)
 }
 
-/// Builds the test binaries of `stages`. If leftovers of an interrupted build make it fail, removes them and retries.
+/// Builds the test binaries for `stages`. If that fails due to an interrupted build's leftovers, cleans and retries.
 fn build(
     kit: &Kit,
     stages: &[&Stage],
@@ -149,7 +149,7 @@ fn build(
         .collect()
 }
 
-/// The cargo command that builds the test binaries of `stages`.
+/// The cargo command that builds the test binaries for `stages`.
 fn command(kit: &Kit, stages: &[&Stage], code: Code, for_humans: bool) -> Command {
     let mut cargo = kit.cargo();
     cargo.args(["test", "--no-run"]);
@@ -159,8 +159,8 @@ fn command(kit: &Kit, stages: &[&Stage], code: Code, for_humans: bool) -> Comman
     for stage in stages {
         cargo.args(["--test", &stage.binary]);
     }
-    // The first lab does not need the others. If a later lab is also being built, keep the default features to avoid
-    // compiling twice.
+    // The first lab does not depend on the others. If a later lab is also being built, keep the default features to
+    // avoid compiling twice.
     if !stages.iter().any(|stage| students::builds_on_another(stage.lab())) {
         cargo.arg("--no-default-features");
     }

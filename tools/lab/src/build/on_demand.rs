@@ -7,7 +7,7 @@ use crate::error::Error;
 use crate::kit::Kit;
 use crate::terminal::progress::Progress;
 
-/// Builds the binary of `package`, with `feature` if given, and returns its path. `what` names it in error messages.
+/// Builds `package`'s binary, with `feature` if given, and returns its path. `what` names it in error messages.
 ///
 /// # Errors
 ///
@@ -33,7 +33,7 @@ pub fn build(
     Ok(place(kit, package))
 }
 
-/// The path of the binary of `package`.
+/// The path to `package`'s binary.
 pub(crate) fn place(kit: &Kit, package: &str) -> PathBuf {
     kit.target().join("debug").join(format!("{package}{EXE_SUFFIX}"))
 }

@@ -1,8 +1,8 @@
-//! Refuses crates that take random numbers from the operating system, because no seed controls them.
+//! Rejects crates that get random numbers from the operating system, because the seed cannot control them.
 //!
 //! The simulator intercepts std's requests for randomness, such as those for hash map keys. Some crates make the
 //! system call directly, where it cannot be intercepted, or use a seed that differs between threads. `lint/` finds
-//! the lines that use them. A crate that neither the source nor the manifest reveals is detected by repeating a run.
+//! the lines that use them. Any such crate not evident from the source or manifest is detected by repeating a run.
 
 use std::process::Stdio;
 
@@ -14,7 +14,7 @@ use crate::students::{SourceFile, is_students_crate, labs};
 /// these.
 const CRATES: [&str; 2] = ["getrandom", "fastrand"];
 
-/// Refuses the crates containing `files` if they depend on one of [`CRATES`].
+/// Rejects the crates containing `files` if they depend on any of [`CRATES`].
 ///
 /// # Errors
 ///

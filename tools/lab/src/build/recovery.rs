@@ -1,4 +1,4 @@
-//! Detects an interrupted build, and removes its incomplete artifacts.
+//! Detects an interrupted build and removes its incomplete artifacts.
 //!
 //! A marker file exists in cargo's target folder from the start of a build until it ends normally. A later build that
 //! finds the marker can tell that a build was interrupted, and that files written since it began may be incomplete.
@@ -19,7 +19,7 @@ const MARK: &str = "lab-building";
 /// The timestamp resolution of some file systems.
 const COARSE: Duration = Duration::from_secs(2);
 
-/// The marker of a build in progress.
+/// The marker for a build in progress.
 pub(super) struct Mark {
     target: PathBuf,
     since: SystemTime,
@@ -95,7 +95,7 @@ fn remove_since(folder: &Path, since: SystemTime, but: &Path) -> Result<(), Erro
             remove_since(&path, since, but)?;
         } else if path != but && metadata.modified().is_ok_and(|modified| modified >= since) {
             match remove(&path) {
-                // Windows cannot delete a running program, such as this one. It runs, so it is complete.
+                // Windows cannot delete a running program, such as this one. A program that runs must be complete.
                 Err(_) if path.extension().is_some_and(|extension| extension == "exe") => {}
                 removed => removed?,
             }

@@ -1,4 +1,4 @@
-//! The command line of student kits. Commands with many options define them in their own modules.
+//! The command-line interface of student kits. Commands with many options define them in their own modules.
 
 use std::path::PathBuf;
 
@@ -32,17 +32,17 @@ pub struct Arguments {
 }
 
 impl Arguments {
-    /// Parses the arguments of this process. If they are invalid or request help, clap prints a message and exits.
+    /// Parses this process's arguments. If they are invalid or request help, clap prints a message and exits.
     ///
     /// # Errors
     ///
-    /// If they name a command that only the staff's kit has.
+    /// If they name a command that is available only in the staff kit.
     pub fn read() -> Result<Arguments, Error> {
         Arguments::try_parse().map_err(|error| staff_only(&error).unwrap_or_else(|| error.exit()))
     }
 }
 
-/// Explains that a command is missing because this is a student kit.
+/// Explains that a command is unavailable because this is a student kit.
 fn staff_only(error: &clap::Error) -> Option<Error> {
     const STAFF_ONLY: [(&str, &str); 3] =
         [("bugs", "the bug catalogue"), ("grade", "the class grading tool"), ("release", "the release tool")];

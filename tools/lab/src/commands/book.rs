@@ -1,4 +1,4 @@
-//! `cargo lab book`: builds the book with mdBook, and opens it.
+//! `cargo lab book`: builds the book with mdBook and opens it.
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -19,7 +19,7 @@ const BOOKS: [&str; 2] = ["handouts", "handouts/zh"];
 ///
 /// # Errors
 ///
-/// If mdBook is not installed, or if it fails.
+/// If mdBook is not installed or fails.
 pub(crate) fn run(kit: &Kit, open: bool, in_chinese: bool) -> Result<(), Error> {
     // The Chinese book goes into a subfolder of the English one, where the links expect it. mdBook clears its output
     // folder, so the English book is built first.

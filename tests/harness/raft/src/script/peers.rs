@@ -1,4 +1,4 @@
-//! Scripted peers: the requests that they have received, and how they reply.
+//! Scripted peers: the requests they receive and how they reply.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use crate::message::RaftRequest;
 pub struct Arrived {
     /// When it arrived, in virtual time.
     pub at: Duration,
-    /// The peer that it reached.
+    /// The peer that received it.
     pub peer: ServerId,
     /// The request.
     pub request: RaftRequest,

@@ -13,8 +13,8 @@ impl Script {
         self.server.begin_read(self.world(), |_| ())
     }
 
-    /// Waits for a read to complete, and returns its index; `None` if the read must go through the log. Fails the run
-    /// if `read_index` does not return.
+    /// Waits for a read to complete and returns its index, or `None` if the read must go through the log. Fails the
+    /// run if `read_index` does not return.
     pub fn wait_read(&self, read: &Read) -> Option<Index> {
         let end = read.begun + ANSWER_WITHIN;
         if !self.wait_until(end.saturating_sub(self.now()), SCRIPT_POLL, || read.is_over()) {
@@ -24,7 +24,7 @@ impl Script {
         read.index()
     }
 
-    /// Calls S0's `read_index`, and returns the index; `None` if the read must go through the log.
+    /// Calls S0's `read_index` and returns the index, or `None` if the read must go through the log.
     pub fn read_index(&self) -> Option<Index> {
         self.wait_read(&self.begin_read())
     }

@@ -14,8 +14,8 @@ use super::{S0, Script};
 const LOOK: Duration = Duration::from_millis(100);
 
 impl Script {
-    /// While `meanwhile` runs, stalls about half of S0's threads that receive a message of this leg and kind. Each
-    /// thread stalls for `stall` at one of its next steps.
+    /// While `meanwhile` runs, stalls about half of the S0 threads that receive a message with the given leg and
+    /// kind. Each thread stalls for `stall` within its next few steps.
     pub fn stall_over(&self, leg: Leg, kind: &'static str, stall: Duration, meanwhile: impl FnOnce()) {
         let target = StallTarget { node: node_of(S0), kind, leg, span: stall };
         self.targeted_stalls.begin(target);
@@ -23,7 +23,7 @@ impl Script {
         self.targeted_stalls.end(target);
     }
 
-    /// Submits `command` to S0 on a thread that stalls for `stall` at one of its next steps.
+    /// Submits `command` to S0 on a thread that stalls for `stall` within its next few steps.
     pub fn stall_over_start(&self, command: Command, stall: Duration) {
         let targeted_stalls = self.targeted_stalls.clone();
         self.server.begin_start(self.world(), command, move || targeted_stalls.stall_here(stall), |_| ());

@@ -1,10 +1,10 @@
 //! Scripts for a server whose election timeouts are unknown.
 //!
-//! Students choose their own timeouts, and a dozen samples may not include a short one. Suppose that the timeouts
-//! range from 150 to 1,500 ms, and that the server sleeps until an old deadline before it checks the new one: in one
-//! run out of four, the shortest of twelve samples is then 600 ms or more. A script therefore always sends messages
-//! often enough for the shortest timeouts in use. Observed timeouts can only raise that rate, for a server with
-//! unusually short timeouts.
+//! Students choose their own timeouts, and a dozen samples may not include a short one. Suppose the timeouts range
+//! from 150 to 1,500 ms and the server sleeps until an old deadline before checking the new one: in one run out of
+//! four, the shortest of twelve samples is then 600 ms or more. A script therefore always sends messages often
+//! enough for the shortest timeouts in common use. The observed timeouts can only raise that rate, which happens
+//! when they are unusually short.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use labraft::{ServerId, Term};
 use super::messages::heartbeat;
 use super::{STANDS_WITHIN, Script};
 
-/// The shortest timeout in use. This is the paper's value, which the chapter also mentions.
+/// The shortest timeout in common use. This is the paper's value, which the chapter also mentions.
 const SHORTEST_IN_USE: Duration = Duration::from_millis(150);
 
 /// The number of election timeouts to sample.
@@ -31,10 +31,10 @@ pub struct Timeouts {
 
 impl Timeouts {
     /// A server that hears from its leader at this interval never starts an election. The interval is a quarter of
-    /// the shortest timeout, in use or observed.
+    /// the shortest timeout, whether in common use or observed.
     ///
     /// A correct server with timeouts of 150 ms or more cannot time out: 38 ms plus a 4 ms round trip is less than a
-    /// third of that. Only a server that has timeouts below 42 ms, but showed none below 150 ms, could time out.
+    /// third of that. A server could time out only if it has timeouts below 42 ms but no sample was below 150 ms.
     pub fn interval(&self) -> Duration {
         self.shortest.min(SHORTEST_IN_USE) / 4
     }
@@ -52,12 +52,12 @@ impl Timeouts {
 pub struct HeardOften {
     /// "a heartbeat arrives"
     pub happens: &'static str,
-    /// `, while its leader ...`, or nothing.
+    /// `, while its leader ...`, or empty.
     pub meanwhile: &'static str,
 }
 
 impl Script {
-    /// Measures, a dozen times, how long S0 takes to start an election after a leader's heartbeat.
+    /// Takes a dozen samples of how long S0 takes to start an election after a leader's heartbeat.
     pub fn watch_timeouts(&mut self) -> Timeouts {
         let mut seen = Timeouts { shortest: STANDS_WITHIN, longest: Duration::ZERO, term: 1_000 };
         for _ in 0..TRIES {
