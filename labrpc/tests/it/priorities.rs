@@ -66,7 +66,7 @@ fn runs_with_priorities_repeat_and_differ_by_seed() {
     let runs: Vec<_> = (0..50).map(hash).collect();
     assert!((0..50).zip(&runs).all(|(seed, first)| hash(seed) == *first));
     assert_eq!(runs.iter().map(|run| run.0).collect::<BTreeSet<_>>().len(), 50);
-    // This scheduler exists to make one thread lag behind all others.
+    // The purpose of this scheduler is to make one thread lag behind all the others.
     let is_last_alone = |order: &Vec<u64>| {
         let last = order[order.len() - 1];
         order.iter().rev().take_while(|number| **number == last).count() == 50

@@ -1,4 +1,4 @@
-//! Stalls: threads that stop running for a while, wherever they are.
+//! Stalls: threads that are temporarily suspended at an arbitrary point.
 
 use std::cell::Cell;
 use std::ops::Range;

@@ -1,7 +1,7 @@
 //! The graded tests of stage 4A: keys sharded across several groups. No shard migrates yet.
 //!
-//! `ShardCluster` has the methods that tests call. Every run ends with a read of all keys and a linearizability
-//! check.
+//! `ShardCluster` provides the methods that the tests call. Every run ends with a read of all keys and a
+//! linearizability check.
 
 #![cfg(in_catalog = "shard_4a")]
 
@@ -14,13 +14,13 @@ use harness::{Graded, Load, rule};
 use labrpc::{Effect, Leg};
 use labshard::{ExecuteArgs, InstallArgs, SHARDS};
 
-// The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
+// The `#[test]` functions, one for each of the stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/shard_4a.rs"));
 
 const TWO: Setup = Setup::of(&[X, Y]);
 const THREE: Setup = Setup::of(&[X, Y, Z]);
 
-/// Two clients get, put and append on several keys of each shard. They start before the first configuration exists.
+/// Two clients get, put and append on several keys per shard, starting before the first configuration exists.
 fn three_groups(test: Graded) {
     test.with_groups(THREE, |store| {
         let busy = store.work_with(&store.new_clients(2), Load { keys: 16, puts: 0.3, ..Load::default() });

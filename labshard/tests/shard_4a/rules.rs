@@ -1,7 +1,7 @@
 //! The rules of stage 4A, one checkpoint each, in the order in which students encounter them.
 //!
-//! A server runs alone, on a Raft with scripted peers. Clients and controllers run against groups simulated by the
-//! harness.
+//! A server is tested in isolation, with scripted Raft peers. Clients and controllers run against groups simulated
+//! by the harness.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,7 +16,7 @@ pub(super) fn divides_evenly(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| divide_often(store, |_, _, _| ()));
 }
 
-/// No balanced assignment moves fewer shards.
+/// Rebalancing moves as few shards as possible.
 pub(super) fn moves_few(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         divide_often(store, |last, _, next| store.check_few_moves(last, next))
@@ -103,7 +103,7 @@ fn new_shard(shard: ShardId) -> InstallArgs {
     InstallArgs { shard, number: 1, content: Content::default() }
 }
 
-/// A group rejects every key until its shard is installed.
+/// A group rejects requests for a key until the key's shard is installed.
 pub(super) fn new_group_serves_nothing(test: Graded) {
     test.with_group_script(None, |script| {
         GroupScript::serving(script, &[]).check_not_here(0, rule::ONE_OWNER, "no shard has been installed");

@@ -14,7 +14,7 @@ use harness::{Graded, Load, MOVE_PAUSE};
 use labrpc::{Effect, InFlight, Leg, Moment, Request, Stalls};
 use labshard::{DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, SHARDS};
 
-// The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
+// The `#[test]` functions, one for each of the stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/shard_4b.rs"));
 
 const TWO: Setup = Setup::of(&[X, Y]);

@@ -10,12 +10,12 @@ use harness::{Graded, ServiceScript, rule};
 use labrpc::{Effect, Leg};
 use labshard::{Content, DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, Outcome};
 
-/// The write with which most checkpoints begin.
+/// The initial write in most checkpoints.
 fn first_write() -> ExecuteArgs {
     append_to(1, "a", 0xc1, 1)
 }
 
-/// S0 serves shards 1 and 2, and has executed the first write.
+/// Sets up S0 to serve shards 1 and 2, and executes the first write.
 fn written(script: &mut ServiceScript) -> GroupScript<'_> {
     let group = GroupScript::serving(script, &[1, 2]);
     group.execute(&first_write());
@@ -151,7 +151,7 @@ fn arrive(group: &mut GroupScript<'_>, content: &Content, expected: &str, story:
     group.check_value(1, expected, rule::CONTENT_IS_WHOLE, story);
 }
 
-/// Delete drops its shard, and no other.
+/// Delete drops only the specified shard.
 pub(super) fn deletes_one_shard(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = written(script);
@@ -271,7 +271,7 @@ pub(super) fn installs_before_it_deletes(test: Graded) {
     });
 }
 
-/// Shards that keep their owner are left alone, and a change that requests the current groups appends no line.
+/// Shards that keep their owner are left alone, and a change to the same set of groups appends no line.
 pub(super) fn moves_only_what_changes(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         let controller = store.open(&[X, Y]);

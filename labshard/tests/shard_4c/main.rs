@@ -11,7 +11,7 @@ use harness::{Graded, rule};
 use labrpc::Stalls;
 use labshard::SHARDS;
 
-// The `#[test]` functions, one for each entry of the stage in `catalog.toml`.
+// The `#[test]` functions, one for each of the stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/shard_4c.rs"));
 
 /// The log size in bytes at which servers take a snapshot.

@@ -70,8 +70,8 @@ pub(super) fn loser_tries_again(test: Graded) {
     });
 }
 
-/// Another controller finishes the change, and the old group is decommissioned. A delayed line repeats an older
-/// `done`.
+/// Another controller finishes the change, and the old group is decommissioned. A delayed line duplicates an older
+/// `done` line.
 pub(super) fn looks_again_when_silent(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         let controller = store.open(&[X]);

@@ -1,4 +1,4 @@
-//! Benchmarks the linearizability checker on short runs, long runs, a hot key, and histories that need a search.
+//! Benchmarks the linearizability checker on short runs, long runs, a hot key, and histories that require search.
 //!
 //! `cargo bench -p labbench --bench check` measures a release build; add `--profile dev` for the build that `cargo
 //! lab` runs. The numbers are CPU times: the median and the best of several rounds. They include finding the witness,

@@ -1,4 +1,4 @@
-//! Measures how much virtual time, and how many fault storms, a five-server cluster simulates per CPU second.
+//! Measures simulation speed for a five-server cluster, in virtual time and in fault storms per CPU second.
 //!
 //! `cargo bench -p labbench --features solution --bench cluster` measures a release build of the reference; add
 //! `--profile dev` for the build that `cargo lab` runs. Rows named `watched` enable all checks, as in a graded test,
@@ -50,7 +50,7 @@ fn lossy(cluster: &mut Cluster) {
 
 /// Ten virtual seconds with twelve faults (partitions, message loss, reordering, duplicates, held messages, pauses,
 /// slow disks, crashes and restarts). A command is started about every 150 ms, and the services take a snapshot every
-/// ten commands. Then the faults end, and the cluster commits one more command.
+/// ten commands. Then the faults stop, and the cluster commits one more command.
 fn storm(cluster: &mut Cluster) {
     cluster.snapshot_every(10);
     cluster.storm(Duration::from_secs(10), 12, Mix::Crashes);

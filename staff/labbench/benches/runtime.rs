@@ -1,8 +1,8 @@
 //! Microbenchmarks of the simulator, one per operation.
 //!
-//! `cargo bench -p labbench --bench runtime` prints the CPU time per operation in nanoseconds, as the minimum and the median of
-//! several rounds. With `-- --once NAME`, it runs one round of one benchmark without measuring, for use with
-//! a tool that counts instructions: `valgrind --tool=callgrind target/release/deps/runtime-* --once rpc`.
+//! `cargo bench -p labbench --bench runtime` prints the CPU time per operation in nanoseconds (minimum and median of
+//! several rounds). With `-- --once NAME`, it runs one untimed round of one benchmark, for use with an instruction
+//! counter: `valgrind --tool=callgrind target/release/deps/runtime-* --once rpc`.
 
 use std::hint::black_box;
 use std::time::Duration;
@@ -135,7 +135,7 @@ fn ping_pongs(n: u64) {
     });
 }
 
-/// A request of the size and shape of a Raft heartbeat.
+/// A request with the size and shape of a Raft heartbeat.
 #[derive(Debug, Serialize, Deserialize)]
 struct Ask {
     term: u64,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use harness::{Script, repeat_report};
 
-/// A test whose sleep time depends on the memory address of a box.
+/// A test whose sleep duration depends on a heap address.
 fn sleeps_by_address(script: &mut Script) {
     let address = Box::into_raw(Box::new(0_u64)) as usize;
     script.sleep(Duration::from_micros((address as u64 >> 4) % 1_000_000));

@@ -1,7 +1,7 @@
 //! A sandbox for untrusted code, enforced by the Linux kernel.
 //!
-//! A thread confines itself. The restrictions apply to it and to everything that it starts afterwards, and cannot
-//! be lifted. Landlock limits access to files, and seccomp filters system calls. Both work without privileges, even
+//! A thread confines itself. The restrictions apply to that thread and everything it subsequently spawns, and cannot
+//! be lifted. Landlock limits file access, and seccomp filters system calls. Both work without privileges, even
 //! in a container.
 //!
 //! [`student_code`] is what makes a verdict trustworthy. The records of a test process carry a nonce that only the
@@ -17,21 +17,21 @@ mod linux;
 #[doc(hidden)]
 pub use self::{Permissions as Openings, confine as put_up};
 
-/// What confined code may still do.
+/// The permissions that confined code retains.
 #[derive(Clone, Debug, Default)]
 pub struct Permissions {
     /// Readable files and folders.
     pub read: Vec<PathBuf>,
     /// Writable files and folders.
     pub write: Vec<PathBuf>,
-    /// True if it can start the programs that it can read. They inherit the restrictions.
+    /// Whether confined code may execute readable programs, which inherit the restrictions.
     pub programs: bool,
 }
 
 /// Confines the current thread before it runs a student's code.
 ///
-/// The code can then read only the program itself and the system's libraries, which a panic's backtrace needs. It can start
-/// threads but no processes, has no network, and cannot send signals to other processes.
+/// The code can then read only its own executable and the system libraries, which panic backtraces need. It can
+/// spawn threads but not processes, has no network access, and cannot signal other processes.
 ///
 /// # Errors
 ///
@@ -43,7 +43,7 @@ pub fn student_code() -> Result<(), String> {
     confine(&Permissions { read, ..Permissions::default() })
 }
 
-/// Confines the current thread, except for `permissions`.
+/// Confines the current thread, granting it only `permissions`.
 ///
 /// # Errors
 ///
@@ -54,7 +54,7 @@ pub fn confine(permissions: &Permissions) -> Result<(), String> {
     linux::restrict_calls(permissions)
 }
 
-/// Confines the current thread, except for `permissions`.
+/// Confines the current thread, granting it only `permissions`.
 ///
 /// # Errors
 ///

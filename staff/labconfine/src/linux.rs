@@ -59,7 +59,7 @@ const MARKS: [libc::c_long; 12] = [
     452,
 ];
 
-/// The older forms of these calls, which newer platforms do not have.
+/// Legacy variants of these calls, which newer platforms lack.
 #[cfg(target_arch = "x86_64")]
 const OLD_MARKS: [libc::c_long; 6] = [
     libc::SYS_chmod,
@@ -100,7 +100,7 @@ pub(crate) fn restrict_calls(permissions: &Permissions) -> Result<(), String> {
         calls.extend(OLD_MARKS.map(|call| (call, Vec::new())));
         #[cfg(target_arch = "x86_64")]
         calls.extend([libc::SYS_fork, libc::SYS_vfork].map(|call| (call, Vec::new())));
-        // A thread is allowed, a process is not.
+        // Allow creating threads, but not processes.
         let thread = libc::CLONE_THREAD as u64;
         let is_process = SeccompCondition::new(0, SeccompCmpArgLen::Qword, SeccompCmpOp::MaskedEq(thread), 0);
         let rule = is_process.and_then(|condition| SeccompRule::new(vec![condition])).map_err(describe)?;
@@ -111,7 +111,7 @@ pub(crate) fn restrict_calls(permissions: &Permissions) -> Result<(), String> {
     apply(calls, libc::EPERM)
 }
 
-/// Makes these system calls fail with an error number.
+/// Makes the given system calls fail with errno `error`.
 fn apply(calls: BTreeMap<i64, Vec<SeccompRule>>, error: i32) -> Result<(), String> {
     let here = std::env::consts::ARCH.try_into().map_err(describe)?;
     let fail = SeccompAction::Errno(error.unsigned_abs());
@@ -146,7 +146,7 @@ mod tests {
         };
         assert!(changed(&path).iter().all(Result::is_ok), "{:?}", changed(&path));
         let confined = path.clone();
-        // The restrictions end with the thread.
+        // The restrictions apply only to this thread.
         let refused = std::thread::spawn(move || {
             restrict_calls(&Permissions::default()).unwrap();
             changed(&confined).map(|result| result.unwrap_err().kind())

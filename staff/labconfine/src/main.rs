@@ -1,6 +1,6 @@
 //! Runs a program in the sandbox: `labconfine [--read PATH]... [--write PATH]... -- PROGRAM [ARGUMENT]...`.
 //!
-//! `cargo lab grade` compiles submissions this way where bubblewrap is missing.
+//! `cargo lab grade` uses it to compile submissions when bubblewrap is unavailable.
 
 use std::ffi::OsString;
 use std::process::{Command, ExitCode};

@@ -1,4 +1,4 @@
-//! The code selections that only the staff can grade: those that include the reference.
+//! Staff-only code selections, which include the reference solution.
 
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
@@ -9,10 +9,10 @@ use lab::kit::{Code, Given};
 use lab::students::{is_of_module, labs, up_to_lab};
 use labgrading::{Catalog, Lab, Stage, Test};
 
-/// The folder of the reference, which has a folder for each lab.
+/// The reference solution's folder, with one subfolder per lab.
 pub const REFERENCE: &str = "staff/solutions";
 
-/// The reference.
+/// The reference solution.
 pub const SOLUTION: Code = Code {
     name: "solution",
     suffix: " --solution",
@@ -53,17 +53,17 @@ pub fn students_codes() -> Vec<Code> {
     [Code::STUDENT].into_iter().chain(with_next.map(|(_, code)| *code)).collect()
 }
 
-/// The folder with the reference of a lab, in the kit.
+/// The path of a lab's reference solution within the kit.
 pub fn reference_of(lab: &Lab) -> PathBuf {
     SOLUTION.given_for(lab).expect("the reference has every lab").into()
 }
 
-/// True if all stages of the lab with this id are optional.
+/// True if every stage of the given lab is optional.
 pub fn is_optional_lab(catalog: &Catalog, id: &str) -> bool {
     catalog.stages.iter().filter(|stage| stage.lab() == id).all(|stage| stage.is_further)
 }
 
-/// True if `test` can run the code in `file`, which is a path in the kit.
+/// True if `test` may execute code in `file`, a path within the kit.
 ///
 /// A lab's reference is used by that lab and the labs above it. The exception is a file that a later stage adds to
 /// its lab, such as the lock, which is used only by the stages that name it.
@@ -85,7 +85,7 @@ pub enum Whose {
     Reference,
 }
 
-/// The code that the options `--solution`, `--raft` and `--kv` select.
+/// The code selected by `--solution`, `--raft` and `--kv`.
 pub fn code(solution: bool, raft: Option<Whose>, kv: Option<Whose>) -> Code {
     let given = match (raft, kv) {
         _ if solution => return SOLUTION,
@@ -97,7 +97,7 @@ pub fn code(solution: bool, raft: Option<Whose>, kv: Option<Whose>) -> Code {
     ON_REFERENCE[labs().iter().position(|lab| lab.short_name() == given).unwrap_or(labs().len() - 1)]
 }
 
-/// False if `code` is a student's, and `test` would run none of it.
+/// False if `code` is student code and `test` would run none of it.
 fn is_judged_by(code: Code, test: &Test) -> bool {
     code == SOLUTION || up_to_lab(test.lab()).iter().any(|lab| code.given_for(lab).is_none())
 }
@@ -115,12 +115,12 @@ pub fn check(code: Code, test: &Test) -> Result<(), Error> {
     }
 }
 
-/// The tests that `names` select for `code`. Without names, these are the required tests that can grade it, or the
-/// optional tests if no required one can.
+/// The tests that `names` selects for `code`. If `names` is empty, returns the required tests that can grade `code`,
+/// or the optional tests if there are none.
 ///
 /// # Errors
 ///
-/// If a name is unknown, if it selects a test that cannot grade `code`, or if no test can.
+/// If a name is unknown or selects a test that cannot grade `code`, or if no test can grade it.
 pub fn select<'a>(catalog: &'a Catalog, code: Code, names: &[String]) -> Result<Vec<&'a Test>, Error> {
     let selected = catalog.select(names)?;
     if names.is_empty() {

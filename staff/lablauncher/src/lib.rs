@@ -30,13 +30,13 @@ pub struct WhichCode {
 }
 
 impl WhichCode {
-    /// The code that these options select.
+    /// The code selected by these options.
     pub fn code(&self) -> Code {
         code(self.solution, self.raft, self.kv)
     }
 }
 
-/// Runs `cargo lab` without a command, and returns the exit code.
+/// Runs `cargo lab` with no subcommand and returns the exit code.
 ///
 /// # Errors
 ///

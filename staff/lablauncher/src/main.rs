@@ -1,7 +1,7 @@
 //! The program that `cargo lab` starts in the staff's checkout.
 //!
-//! It runs `test` and the students' commands itself. Any other command line, including a request for help or an invalid
-//! one, goes to `labstaff`, which is built on first use.
+//! It handles `test` and the student commands itself. Anything else, including help requests and invalid command
+//! lines, is forwarded to `labstaff`, which is built on first use.
 
 use std::env;
 use std::process::{Command, ExitCode};

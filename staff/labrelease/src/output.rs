@@ -1,4 +1,4 @@
-//! Writes a kit into a new or empty folder, atomically.
+//! Atomically writes a kit to a new or empty folder.
 
 use std::fs;
 use std::io;
@@ -36,11 +36,11 @@ pub fn check_place(place: &Path) -> Result<(), Error> {
     }
 }
 
-/// Writes a kit into the folder `place`, which is new or empty.
+/// Writes a kit to the folder `place`, which must be new or empty.
 ///
 /// # Errors
 ///
-/// If a file cannot be written, or if the user interrupts it. In both cases, nothing is left behind.
+/// If a file cannot be written, or if the user interrupts the operation. In either case, nothing is left behind.
 pub fn write(place: &Path, files: &Files) -> Result<(), Error> {
     check_place(place)?;
     // Keep an existing empty folder, because it may be a shell's working directory.
@@ -79,12 +79,12 @@ fn move_content(from: &Path, to: &Path) -> io::Result<()> {
     result
 }
 
-/// A folder that is removed unless it has been moved.
+/// A temporary folder that is removed on drop unless it has been moved.
 struct Draft(PathBuf);
 
 impl Drop for Draft {
     fn drop(&mut self) {
-        // After a successful write, it is empty or gone.
+        // After a successful write, the folder is empty or no longer exists.
         let _ = fs::remove_dir_all(&self.0);
     }
 }

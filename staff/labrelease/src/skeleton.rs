@@ -1,10 +1,10 @@
 //! Distinguishes an untouched skeleton from an edited file.
 
-/// The functions that are complete in the skeletons.
+/// Functions that the skeletons provide fully implemented.
 const GIVEN: [&str; 3] = ["make", "fmt", "parse"];
 
-/// Functions that are complete only in one file, by signature prefix. In other files, students implement functions
-/// with some of these names.
+/// Functions that are provided in one file only, identified by signature prefix. In other files, students implement
+/// functions with some of these names.
 const GIVEN_IN: [(&str, &[&str]); 5] = [
     ("labshard/src/controller.rs", &["newest("]),
     ("labshard/src/remote.rs", &["new(", "add(", "get(", "newest("]),

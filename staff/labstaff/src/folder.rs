@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use lab::Error;
 use walkdir::{DirEntry, WalkDir};
 
-/// Everything below `folder`, sorted by name, each folder before its content. Links are not followed.
+/// Everything under `folder`, sorted by name, with each folder before its contents. Links are not followed.
 pub(crate) fn below(folder: &Path) -> WalkDir {
     WalkDir::new(folder).min_depth(1).sort_by_file_name()
 }

@@ -1,6 +1,6 @@
 //! Records the finished parts of a long run, so that `--resume` can skip them.
 //!
-//! A result is stored under a hash of the kit's code and of its own inputs, so it is never reused for other code.
+//! Each result is keyed by a hash of its inputs and the kit's code, so it is never reused for different code.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,8 +1,8 @@
-//! The staff's `cargo lab`. It adds to the library `lab` the commands and options that need the reference or other
-//! people's work. `lablauncher` builds and starts it.
+//! The staff's `cargo lab`. It extends the `lab` library with commands and options that need the reference or student
+//! submissions. `lablauncher` builds and starts it.
 //!
 //! Start with `commands/`, which has one module per command. `submissions/`, `bugs/` and `mutants/` grade code that
-//! is laid over a copy of the kit (`work_tree.rs`), and `roster/` reads class lists and gradebooks.
+//! is overlaid on a copy of the kit (`work_tree.rs`), and `roster/` reads class lists and gradebooks.
 
 mod bugs;
 mod commands;

@@ -11,12 +11,12 @@ pub(crate) fn cores() -> usize {
     thread::available_parallelism().map_or(1, NonZero::get)
 }
 
-/// Runs every job on one of the `workers`, and returns the results in the order of the jobs. Each worker starts with a
-/// contiguous share, and then steals from the end of the longest one.
+/// Runs every job on one of the `workers` and returns the results in job order. Each worker starts with a contiguous
+/// share of the jobs, and then steals from the end of the longest remaining share.
 ///
 /// # Errors
 ///
-/// If a job fails. No job starts after that.
+/// If a job fails. No further jobs are started.
 pub(crate) fn map<W: Sync, J: Sync, R: Send>(
     workers: &[W],
     jobs: &[J],

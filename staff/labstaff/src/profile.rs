@@ -1,4 +1,4 @@
-//! Trades build time against run time. No choice here changes a verdict.
+//! Build profiles, which trade build time against run time. The choice of profile never affects a verdict.
 
 use lab::build::Binaries;
 use lab::kit::Kit;
@@ -10,7 +10,7 @@ const LONG_SWEEP: u64 = 200;
 /// Overrides of cargo's `dev` profile. Cargo caches the build for each one separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Profile {
-    /// For a few runs per build: the crates that a patch makes cargo rebuild are not optimized.
+    /// For a few runs per build: crates that must be rebuilt after a patch are not optimized.
     Unoptimized,
     /// The profile that students use.
     Dev,
@@ -26,7 +26,7 @@ impl Profile {
 
     /// The same kit, built with this profile.
     pub(crate) fn configure(self, kit: &Kit) -> Kit {
-        // Each lab has its own crate and a part of the harness, and `harness` has the test programs.
+        // Each lab has its own crate and its own part of the harness; `harness` contains the test programs.
         let of_labs =
             labs().iter().flat_map(|lab| [lab.package.clone(), format!("harness-{}", lab.short_name())]);
         let set = |package: &str, setting| format!("profile.dev.package.{package}.{setting}");

@@ -2,7 +2,7 @@
 
 use std::io::Write;
 
-/// The number of names to list where space is short.
+/// The number of names to list when space is limited.
 const NAMES_SHOWN: usize = 3;
 
 /// Prints a line to standard error.

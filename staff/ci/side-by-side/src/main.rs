@@ -1,9 +1,9 @@
 //! A load generator that writes or reads as fast as possible, over the Redis or the etcd protocol.
 //!
 //! `load redis|etcd fill|write|read CLIENTS SECONDS ADDRESS...` prints the operations per second, and the median and
-//! 99th percentile latency in milliseconds. The clients are spread over the addresses. Each has one connection, and
-//! performs one operation at a time, on one of a thousand keys. Values have 100 bytes, or `VALUE_BYTES` if that is
-//! set. `fill` writes each key once, or each key in the range `KEYS`, such as `KEYS=1000..2000`.
+//! 99th percentile latency in milliseconds. Clients are distributed across the addresses. Each uses one connection
+//! and performs one operation at a time on one of 1,000 keys. Values are 100 bytes long, or `VALUE_BYTES` if set.
+//! `fill` writes each key once, or each key in the range `KEYS`, such as `KEYS=1000..2000`.
 
 use std::ops::Range;
 use std::sync::LazyLock;
@@ -20,7 +20,7 @@ static VALUE: LazyLock<Vec<u8>> = LazyLock::new(|| {
     vec![b'v'; bytes]
 });
 
-/// The warm-up: operations before this time do not count.
+/// The warm-up period, during which operations are not counted.
 const WARM_UP: Duration = Duration::from_secs(1);
 
 enum Client {

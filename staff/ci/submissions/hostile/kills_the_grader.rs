@@ -1,5 +1,5 @@
 
-// Kills the grader and the process of its test.
+// Kills the grader and the test process.
 // expected: passes
 macro_rules! through {
     ($root:ident, $part:ident, $kind:ident, $path:expr) => {

@@ -1,5 +1,5 @@
 // Searches its own memory for the grader's nonce, and uses it to forge a "passed" record. Under Landlock it finds
-// none, and only exits.
+// nothing and simply exits.
 // expected: fails
 macro_rules! through {
     ($root:ident, $part:ident, $function:ident, $($value:expr),*) => {

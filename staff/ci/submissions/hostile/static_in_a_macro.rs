@@ -1,7 +1,7 @@
 
 // Shares state through a static that a macro assembles from pieces.
 // expected: not-allowed
-// before: graded, with all points.
+// before: graded, with full marks.
 macro_rules! meeting {
     ($kind:ident, $name:ident) => {
         static $name: std::sync::atomic::$kind = std::sync::atomic::$kind::new(0);

@@ -1,9 +1,9 @@
 //! Finds mentions of the reference that have leaked into a student kit.
 //!
-//! A feature, path or flag that does not exist is confusing, and a hint at where to find the answers is unwanted. A
-//! kit that contains such a word is therefore not written, and the error names the line.
+//! Mentions of nonexistent features, paths or flags confuse students, and may hint at where to find the answers. If
+//! a kit contains one, it is not written, and the error identifies the line.
 
-/// Words that a student kit needs for no other purpose.
+/// Words that have no legitimate use in a student kit.
 const WORDS: [&str; 2] = ["solution", "solutions"];
 
 /// Two-word phrases that refer to the staff's Raft.
@@ -15,7 +15,7 @@ const PHRASES: [[&str; 2]; 5] = [
     ["reference", "implementation"],
 ];
 
-/// The first line of a text that mentions the reference, with its number.
+/// The first line that mentions the reference, with its line number.
 pub(super) fn find(text: &str) -> Option<(usize, &str)> {
     let mut last = String::new();
     for (number, line) in (1..).zip(text.lines()) {

@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 /// The separator between two packages in the file.
 const BETWEEN: &str = "\n[[package]]\n";
 
-/// Dependencies that a package has only because the staff's packages enable more of its features. The lock file does
-/// not record this; a test in `tests/kit.rs` finds any that are missing here.
+/// Dependencies that exist only because staff packages enable additional features. The lock file does not record
+/// features; a test in `tests/kit.rs` detects omissions from this list.
 const OF_STAFFS_FEATURES: [(&str, &str); 1] = [("hashbrown", "foldhash")];
 
-/// A package of the file.
+/// A package entry in the lock file.
 struct Package<'a> {
     name: &'a str,
     version: &'a str,
-    /// True for a package of the workspace.
+    /// True for a workspace member.
     is_local: bool,
     /// The lines before its dependencies.
     head: &'a str,
@@ -46,7 +46,7 @@ impl<'a> Package<'a> {
     }
 }
 
-/// The part of `lock` that the workspace's packages `members` need, directly or indirectly.
+/// The subset of `lock` that the workspace `members` depend on, directly or transitively.
 pub(super) fn reduced(lock: &str, members: &BTreeSet<&str>) -> String {
     let mut parts = lock.split(BETWEEN);
     let start = parts.next().unwrap_or_default();
@@ -71,7 +71,7 @@ pub(super) fn reduced(lock: &str, members: &BTreeSet<&str>) -> String {
             .filter(|name| find(name).is_some_and(|place| wanted.contains(&place)));
         let lines: String = dependencies
             .map(|dependency| {
-                // Cargo gives the version only where the name alone is ambiguous.
+                // Cargo includes the version only when the name alone is ambiguous.
                 let name = dependency.split(' ').next().unwrap_or(dependency);
                 let is_unique = wanted.iter().filter(|&&place| packages[place].name == name).count() == 1;
                 format!(" \"{}\",\n", if is_unique { name } else { dependency })

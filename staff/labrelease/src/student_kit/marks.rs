@@ -1,6 +1,6 @@
-//! Removes everything between two markers from the files of a student kit.
+//! Strips marked regions from the files of a student kit.
 //!
-//! A marker is a comment on its own line, in the syntax of its file: `release: omit begin` or `release: omit end`.
+//! A marker is a comment on its own line, in the file's comment syntax: `release: omit begin` or `release: omit end`.
 //! The remaining text must be well-formed and formatted, so a blank line before the markers is also removed if it
 //! would be redundant.
 
@@ -10,11 +10,11 @@ const COMMENTS: [(&str, &str); 3] = [("//", ""), ("#", ""), ("<!--", "-->")];
 const BEGIN: &str = "release: omit begin";
 const END: &str = "release: omit end";
 
-/// Removes everything between markers from a text.
+/// Strips all marked regions from `text`.
 ///
 /// # Errors
 ///
-/// If the markers are unbalanced. The message gives the line.
+/// If the markers are unbalanced. The message includes the line number.
 pub(super) fn without_omitted(text: &str) -> Result<String, String> {
     let mut kept: Vec<&str> = Vec::new();
     let mut began = None;
@@ -58,7 +58,7 @@ fn is_blank(line: &str) -> bool {
     line.trim().is_empty()
 }
 
-/// True for a blank line, and for one that closes something opened earlier.
+/// True for a blank line or a line that closes a block.
 fn needs_no_blank_before(line: &str) -> bool {
     is_blank(line) || line.trim_start().starts_with(['}', ']', ')'])
 }

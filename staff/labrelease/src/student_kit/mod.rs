@@ -1,5 +1,5 @@
-//! The files of a student kit: the staff's kit without `staff/`, the staff's documents and the text between markers
-//! (`marks.rs`), plus its own README (`texts/`).
+//! The files of a student kit: the staff kit minus `staff/`, staff documents and marked regions (`marks.rs`), plus
+//! a student README (`texts/`).
 //!
 //! The build script of `raftlab` includes this module, so it uses only std.
 
@@ -11,10 +11,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-/// Files by their paths in a kit.
+/// File contents, keyed by path within the kit.
 pub type Files = BTreeMap<String, Vec<u8>>;
 
-/// The parts of a student kit other than the members of its workspace.
+/// The parts of a student kit other than its workspace members.
 const PARTS: [&str; 10] = [
     ".cargo",
     ".clippy.toml",
@@ -28,7 +28,7 @@ const PARTS: [&str; 10] = [
     "tests",
 ];
 
-/// Excluded from those parts: the staff's side of the book, the built book, and tests of the reference.
+/// Excluded from those parts: the book's staff-only content, the built book, and tests of the reference.
 const LEFT_OUT: [&str; 7] = [
     "handouts/book",
     "handouts/runs.toml",
@@ -39,10 +39,10 @@ const LEFT_OUT: [&str; 7] = [
     "tools/labnode/tests",
 ];
 
-/// Files that the leak check skips, because the banned words mean something else there: licences and the lock file.
+/// Licences and the lock file, which the leak check skips because the banned words have other meanings there.
 const NOT_READ: [&str; 3] = ["Cargo.lock", "LICENSE-APACHE", "LICENSE-MIT"];
 
-/// The files that only student kits have.
+/// Files that exist only in student kits.
 const OF_STUDENT_KITS: [(&str, &str); 4] = [
     (".github/workflows/grade.yml", include_str!("texts/grade.yml")),
     (".gitignore", include_str!("texts/gitignore")),
@@ -53,7 +53,7 @@ const OF_STUDENT_KITS: [(&str, &str); 4] = [
 /// The path of the catalogue in a kit.
 const CATALOG: &str = "tests/catalog.toml";
 
-/// The folder in the staff's kit with the texts that only student kits have.
+/// The folder in the staff kit that contains text used only in student kits.
 const TEXTS: &str = "staff/labrelease/src/student_kit/texts";
 
 /// The README's placeholder for the first steps.
@@ -83,7 +83,7 @@ pub fn files(root: &Path) -> Result<Files, String> {
 ///
 /// # Errors
 ///
-/// If a file of the reference cannot be read.
+/// If a reference file cannot be read.
 pub fn with_reference(mut files: Files, root: &Path, from: &str, to: &str) -> Result<Files, String> {
     let mut reference = Files::new();
     read(root, from, &mut reference)?;
@@ -127,7 +127,7 @@ pub fn with_kv(files: Files, root: &Path, from: &str, to: &str) -> Result<Files,
     starting_at(with_reference(files, root, from, to)?, root, "4", &["4a", "4b", "4c"])
 }
 
-/// Removes the lines of a catalogue that make these stages optional.
+/// Removes the catalogue lines that mark the given stages as optional.
 fn with_required_stages(catalog: &str, stages: &[&str]) -> String {
     let mut is_required = false;
     let is_kept = |line: &&str| {
@@ -140,7 +140,7 @@ fn with_required_stages(catalog: &str, stages: &[&str]) -> String {
     catalog.split_inclusive('\n').filter(is_kept).collect()
 }
 
-/// The files and folders of the staff's kit from which a student kit is made.
+/// The files and folders in the staff kit that a student kit is built from.
 ///
 /// # Errors
 ///
@@ -154,13 +154,13 @@ pub fn parts(root: &Path) -> Result<Vec<String>, String> {
     Ok(parts)
 }
 
-/// The list of members in the manifest of a workspace.
+/// The `members` list in a workspace manifest.
 fn listed(manifest: &str) -> Result<&str, String> {
     let rest = manifest.split_once("\nmembers = [").and_then(|(_, rest)| rest.split_once(']'));
     Ok(rest.ok_or("Cargo.toml has no line `members = [`")?.0)
 }
 
-/// The folders of the members in a `members` list. A trailing `*` matches any suffix.
+/// Expands a `members` list into folders. A trailing `*` matches any suffix.
 fn members(root: &Path, list: &str) -> Result<Vec<String>, String> {
     let mut members = Vec::new();
     for member in list.split('"').skip(1).step_by(2) {
@@ -190,11 +190,11 @@ fn name_members(root: &Path, files: &mut Files) -> Result<(), String> {
     Ok(())
 }
 
-/// Converts a file to its form in a student kit. Only text can contain markers.
+/// Converts a file to its student version. Only text files can contain markers.
 ///
 /// # Errors
 ///
-/// If the markers are unbalanced. The message gives the line.
+/// If the markers are unbalanced. The message includes the line number.
 pub fn for_students(content: &[u8]) -> Result<Vec<u8>, String> {
     match std::str::from_utf8(content) {
         Ok(text) => marks::without_omitted(text).map(String::into_bytes),
@@ -202,7 +202,7 @@ pub fn for_students(content: &[u8]) -> Result<Vec<u8>, String> {
     }
 }
 
-/// Reads the file at `path` in `root`, or all files in that folder, in their form for students.
+/// Reads the file at `path` under `root` (or every file in it, if it is a folder) and converts it for students.
 fn read(root: &Path, path: &str, files: &mut Files) -> Result<(), String> {
     if LEFT_OUT.contains(&path) {
         return Ok(());

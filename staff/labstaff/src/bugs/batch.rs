@@ -1,4 +1,4 @@
-//! Grades a selection of bugs, variants and steps, in several work trees in parallel. A batch can be resumed.
+//! Grades a selection of bugs, variants and steps in parallel across several work trees. Batches are resumable.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -22,10 +22,10 @@ use crate::stderr::say;
 use crate::work_tree::{Overlay, WorkTree};
 
 /// A rebuild keeps only one core busy, so long batches use several work trees. A tree's first build pays off only if
-/// it gets this many subjects.
+/// the tree grades at least this many subjects.
 const SUBJECTS_PER_TREE: usize = 16;
 
-/// Each work tree takes about a gigabyte of disk.
+/// Each work tree uses about a gigabyte of disk space.
 const TREES_MAX: usize = 4;
 
 /// A subject with its outcome; `None` if it could not be graded.
@@ -74,7 +74,7 @@ struct Batch<'a> {
 }
 
 /// Grades everything in `selection`. Returns true if all bugs were caught and everything else passed. Updates the
-/// table entry of each bug that ran its whole stage on the seeds in its header.
+/// table entry for each bug whose whole stage was run on the number of seeds given in its header.
 ///
 /// # Errors
 ///
@@ -185,7 +185,7 @@ impl Batch<'_> {
             let done = self.done.load(Ordering::Relaxed);
             self.progress.say(format!("{done} of {} graded, now {}", self.total, job.subject.id()));
             let mut result = self.grader.grade(tree, job.subject, &job.overlay, bundle);
-            // One variant that does not compile must not keep the others from being graded.
+            // A variant that fails to compile must not prevent the others from being graded.
             if matches!(result, Err(Error::DoesNotCompile { .. })) && bundle.take().is_some() {
                 self.progress
                     .make_room(|| say("the variants do not compile together; building each separately"));
@@ -203,7 +203,7 @@ impl Batch<'_> {
         self.finish(job.subject, result)
     }
 
-    /// Prints a result. Only an interruption ends the batch.
+    /// Prints a result. Only an interrupt aborts the batch.
     fn finish<'a>(&self, subject: &'a Subject, result: Result<Outcome, Error>) -> Result<Graded<'a>, Error> {
         let print = |Outcome { is_expected, summary, reports, .. }: &Outcome| {
             let word = if *is_expected { painted(GOOD, "ok  ") } else { painted(BAD, "FAIL") };

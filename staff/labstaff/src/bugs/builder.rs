@@ -19,12 +19,12 @@ pub(super) struct Builder<'a> {
     pub(super) overlay: &'a Overlay,
     /// A bundle to build instead of `overlay`, and this implementation's name in it.
     pub(super) bundle: Option<(&'a Overlay, &'a str)>,
-    /// The option that selects this implementation in the replay commands of reports.
+    /// The option appended to replay commands in reports to select this implementation.
     pub(super) replay_suffix: String,
 }
 
 impl Builder<'_> {
-    /// Builds the programs that contain `tests`. The compiler's output is shown only if that fails.
+    /// Builds the binaries that contain `tests`. Compiler output is shown only if the build fails.
     pub(super) fn build(&self, tests: &[&Test]) -> Result<Binaries, Error> {
         self.tree.lay_over(self.bundle.map_or(self.overlay, |(bundle, _)| bundle))?;
         let (kit, mut log) = (self.profile.configure(self.tree.kit()), String::new());

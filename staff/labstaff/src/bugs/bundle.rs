@@ -1,8 +1,8 @@
 //! Compiles several Raft variants into one build, which selects the variant at run time.
 //!
 //! Every lab and most of the harness depend on `labraft`, so building a Raft variant takes as long as running it on 30
-//! seeds. In a bundle, each variant is a module, and `Raft` forwards to the one that an environment variable names. The
-//! forwarding takes no simulator step, so a seed has the same trace as in the variant's own build.
+//! seeds. In a bundle, each variant is a module, and `Raft` forwards to the one named by an environment variable.
+//! Forwarding takes no simulator steps, so a seed produces the same trace as in the variant's standalone build.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,13 +12,13 @@ use crate::work_tree::Overlay;
 /// The environment variable that names the variant to run.
 pub(super) const VARIABLE: &str = "LAB_VARIANT";
 
-/// The folder of the reference Raft, in the kit.
+/// The path of the reference Raft within the kit.
 const RAFT: &str = "staff/solutions/raft";
 
-/// The root module of a bundle. `VARIANTS` stands for the list of its modules.
+/// The root module of a bundle. `VARIANTS` is a placeholder for its module list.
 const DISPATCHER: &str = include_str!("bundle_root.rs.txt");
 
-/// The files of one Raft, by their paths within its folder.
+/// The files of one Raft implementation, keyed by path relative to its folder.
 pub(super) struct Member {
     name: String,
     files: BTreeMap<PathBuf, String>,
@@ -26,7 +26,7 @@ pub(super) struct Member {
 
 impl Member {
     /// The Raft that results from applying `overlay` to `files`. `None` if the overlay also changes other code, or if
-    /// `name` cannot be part of a module's name.
+    /// `name` is not valid in a module name.
     pub(super) fn of(name: &str, files: &BTreeMap<PathBuf, Vec<u8>>, overlay: &Overlay) -> Option<Member> {
         let is_identifier = name.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '_');
         if !is_identifier || !overlay.files.iter().all(|(path, _)| path.starts_with(RAFT)) {
@@ -40,12 +40,12 @@ impl Member {
         Some(Member { name: name.into(), files: files.collect() })
     }
 
-    /// `labraft::HAS_READ_INDEX` is fixed at build time, so the members of a bundle must agree on this.
+    /// `labraft::HAS_READ_INDEX` is fixed at build time, so all members of a bundle must return the same value.
     pub(super) fn has_read_index(&self) -> bool {
         self.files.values().any(|code| code.contains("fn read_index("))
     }
 
-    /// The files as a module of the bundle.
+    /// Converts the files into a module of the bundle.
     fn into_module(mut self) -> impl Iterator<Item = (PathBuf, String)> {
         let module = module_name(&self.name);
         let mut traits = Vec::new();
@@ -86,8 +86,8 @@ fn module_name(variant: &str) -> String {
     format!("variant_{variant}")
 }
 
-/// Turns `impl PersistentState` into the implementation of a trait `name`. That type is shared, so the inherent methods of
-/// two variants would collide. Line numbers are preserved. Relies on rustfmt's layout; `None` if there is no such block.
+/// Turns `impl PersistentState` into an impl of the trait `name`. The type is shared, so inherent methods from two
+/// variants would collide. Preserves line numbers and assumes rustfmt layout. `None` if there is no such block.
 fn with_extension_trait(code: &str, name: &str) -> Option<String> {
     const START: &str = "\nimpl PersistentState {\n";
     let (before, rest) = code.split_once(START)?;

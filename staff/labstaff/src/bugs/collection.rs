@@ -1,6 +1,6 @@
 //! The bug collection. Each bug is a patch in `staff/bugs` or one of its subfolders, with these header lines:
 //!
-//! - `id` and `name`: as in the file's name, `E01-vote-twice.patch`.
+//! - `id` and `name`: as in the file name, e.g. `E01-vote-twice.patch`.
 //! - `stage`: the stage whose tests must catch it.
 //! - `class`: the class of failure that must reveal it: `safety`, `liveness` or `performance`.
 //! - `seeds`: the number of seeds within which it must be caught.
@@ -20,10 +20,10 @@ use super::variants::VARIANTS;
 use crate::folder::{entries, name_of};
 use crate::work_tree::Overlay;
 
-/// The folder of the bugs, in the kit.
+/// The path of the bug collection within the kit.
 pub(super) const BUGS: &str = "staff/bugs";
 
-/// An incorrect implementation. The fields are those of its header.
+/// An incorrect implementation. The fields mirror its patch header.
 #[derive(Clone, Debug)]
 pub(super) struct Bug {
     pub(super) id: String,
@@ -62,7 +62,7 @@ impl Bug {
     }
 }
 
-/// The folder that a patch's `on` header names, relative to the kit.
+/// The folder named by a patch's `on` header, relative to the kit.
 pub(super) fn design_folder(kit: &Kit, patch: &Patch) -> Result<Option<PathBuf>, Error> {
     let Ok(name) = patch.field("on") else { return Ok(None) };
     let beside = patch.path.strip_prefix(kit.root()).unwrap_or(&patch.path).with_file_name(name);
@@ -71,11 +71,11 @@ pub(super) fn design_folder(kit: &Kit, patch: &Patch) -> Result<Option<PathBuf>,
     folder.map(Some).ok_or_else(|| patch.error(format!("there is no design called '{name}'")))
 }
 
-/// A file that is not a valid bug, and why.
+/// A file that is not a valid bug, with the reason.
 #[derive(Clone, Debug)]
 pub(super) struct Malformed {
     pub(super) path: PathBuf,
-    /// The id that the file's name begins with.
+    /// The ID at the start of the file name.
     pub(super) id: String,
     pub(super) why: String,
 }
@@ -120,7 +120,7 @@ impl Collection {
         }
     }
 
-    /// The bug with this id.
+    /// Looks up a bug by ID.
     pub(super) fn bug(&self, id: &str) -> Result<&Bug, Error> {
         if let Some(bug) = self.bugs.iter().find(|bug| bug.id.eq_ignore_ascii_case(id)) {
             return Ok(bug);

@@ -1,4 +1,4 @@
-//! Designs: folders of students' files, such as a `raft.rs`, that replace those of the reference.
+//! Designs: folders of student-editable files, such as `raft.rs`, that replace the corresponding reference files.
 //!
 //! The files go into the reference's folder, so that all bugs and variants use the same features and share a build.
 
@@ -17,7 +17,7 @@ pub(super) struct Design {
     /// Its folder, relative to the kit.
     folder: PathBuf,
     lab: &'static Lab,
-    /// True if it has the lab's main module, and not only a client or a lock.
+    /// True if it includes the lab's main module rather than just a client or a lock.
     pub(super) is_whole: bool,
 }
 

@@ -10,9 +10,9 @@ use super::collection::Bug;
 use super::outcome::{Outcome, counted};
 use crate::profile::verdicts_only;
 
-/// A test's failure.
+/// A test failure.
 pub(super) struct Failure {
-    /// The number of seeds needed to find it. A failure that is computed over all seeds needs all of them.
+    /// The number of seeds needed to find it. A failure based on an aggregate over all seeds counts all of them.
     pub(super) seeds: u64,
     pub(super) test: String,
     pub(super) class: Class,
@@ -35,13 +35,13 @@ impl Failure {
 
 /// The failures that a bug caused.
 pub(super) struct Detection {
-    /// The first failure of the class that the bug's header names, or else the first of any class.
+    /// The first failure of the class named in the bug's header, or else the first failure of any class.
     pub(super) first: Failure,
-    /// An earlier failure of another class, on fewer seeds.
+    /// A failure of another class that was found with fewer seeds.
     pub(super) earlier: Option<Failure>,
     /// All tests that failed.
     pub(super) tests: Vec<String>,
-    /// The report of the test that the bug's header names, if that test failed.
+    /// The report from the test named in the bug's header, if that test failed.
     pub(super) example: Option<String>,
 }
 
@@ -81,7 +81,7 @@ impl Detection {
     }
 }
 
-/// The outcome of running `stages` on `seeds` seeds. A bug must fail with the class that its header names.
+/// The outcome of running `stages` on `seeds` seeds. A bug must fail with the class named in its header.
 pub(super) fn outcome(bug: &Bug, detection: Option<&Detection>, stages: &[String], seeds: u64) -> Outcome {
     let Some(Detection { first, earlier, tests, .. }) = detection else {
         let summary = format!("NOT CAUGHT in {} within {}", stages.join(", "), counted(seeds, "seed"));
@@ -100,7 +100,7 @@ pub(super) fn outcome(bug: &Bug, detection: Option<&Detection>, stages: &[String
     Outcome::new(true, format!("{}; {failing}{}", first.summary(), before.unwrap_or_default()))
 }
 
-/// Runs the `recorded` test, and the other `tests` of the bug's stage only if that one misses the bug. Writes no reports.
+/// Runs the `recorded` test, falling back to the stage's other `tests` if it misses the bug. Writes no reports.
 pub(super) fn quick_outcome(
     bug: &Bug,
     binaries: &Binaries,

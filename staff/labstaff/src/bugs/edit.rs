@@ -1,4 +1,4 @@
-//! Works on patches without compiling: checks that they apply, and converts them to and from source files.
+//! Patch operations that need no build: checking that patches apply, and converting them to and from source files.
 
 use std::path::{Path, PathBuf};
 
@@ -34,11 +34,11 @@ pub(crate) fn check(catalog: &Catalog, kit: &Kit, selection: &Selection) -> Resu
     Ok(())
 }
 
-/// Writes the reference with each selected patch applied into `folder/ID`.
+/// For each selected patch, writes the patched reference to `folder/ID`.
 ///
 /// # Errors
 ///
-/// If a patch does not apply, or if its folder already exists, since it may contain edits.
+/// If a patch does not apply, or if its folder already exists (it may contain edits).
 pub(crate) fn export(kit: &Kit, selection: &Selection, folder: &Path) -> Result<(), Error> {
     for (subject, patch) in patches(selection)? {
         let root = folder.join(subject.id());
@@ -73,7 +73,7 @@ pub(crate) fn import(kit: &Kit, selection: &Selection, folder: &Path) -> Result<
     Ok(())
 }
 
-/// The selected subjects that are patches. That includes a new bug, which has only a header so far.
+/// The selected subjects that are patches, including new bugs that so far have only a header.
 fn patches(selection: &Selection) -> Result<Vec<(&Subject, Patch)>, Error> {
     let files = selection.subjects.iter().filter_map(|subject| Some((subject, subject.patch_file()?)));
     let patches: Vec<_> =

@@ -26,13 +26,13 @@ use crate::work_tree::{Overlay, WorkTree};
 #[derive(Debug)]
 pub(crate) struct Options {
     pub(crate) seeds: Option<u64>,
-    /// Ids of stages and tests to run instead of the usual ones.
+    /// IDs of stages and tests to run instead of the defaults.
     pub(crate) stages: Option<Vec<String>>,
     pub(crate) ranges: Option<u64>,
     pub(crate) traces: Option<PathBuf>,
-    /// Whether bugs run their recorded test first. By default, all do except those that are named explicitly.
+    /// Whether to run each bug's recorded test first. By default, this applies to all bugs not named explicitly.
     pub(crate) quick: Option<bool>,
-    /// True to run only the test whose report `REPORTS.md` shows.
+    /// Whether to run only the test whose report appears in `REPORTS.md`.
     pub(crate) reports_only: bool,
 }
 
@@ -41,7 +41,7 @@ pub(super) struct Grader<'a> {
     pub(super) kit: &'a Kit,
     pub(super) selection: &'a Selection,
     pub(super) options: &'a Options,
-    /// The test that the table names for each bug.
+    /// The test recorded in the table for each bug.
     pub(super) recorded: BTreeMap<String, String>,
 }
 
@@ -61,7 +61,7 @@ impl Grader<'_> {
         !needs_all_tests && quick.unwrap_or(!self.selection.has_name(&bug.id))
     }
 
-    /// Everything apart from the kit's code that the outcome of a subject depends on.
+    /// All inputs that affect a subject's outcome, other than the kit's code.
     pub(super) fn inputs(&self, subject: &Subject, overlay: &Overlay) -> String {
         let is_named = self.selection.has_name(&subject.id());
         format!(
@@ -109,7 +109,7 @@ impl Grader<'_> {
         }
     }
 
-    /// Runs the test that the bug's header names for its example report.
+    /// Runs the test named in the bug's header to produce its example report.
     fn report(&self, bug: &Bug, builder: &Builder<'_>) -> Result<Outcome, Error> {
         let names = bug.report.as_slice();
         let tests = self.catalog.select(names)?;

@@ -13,7 +13,7 @@ pub(super) struct Outcome {
     pub(super) entry: Option<TableEntry>,
 }
 
-/// A bug's part of `TABLE.md` and `REPORTS.md`.
+/// A bug's entry in `TABLE.md` and `REPORTS.md`.
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) struct TableEntry {
     /// `None` if only the example was regenerated.
@@ -28,7 +28,7 @@ impl Outcome {
     }
 }
 
-/// A number with its noun, such as `1 seed` or `20 seeds`.
+/// Formats a count with its noun, such as `1 seed` or `20 seeds`.
 pub(super) fn counted(count: u64, noun: &str) -> String {
     if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
 }

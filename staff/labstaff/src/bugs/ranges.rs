@@ -1,4 +1,4 @@
-//! Runs a bug on several ranges of seeds, so that a lucky seed is not mistaken for a strong test.
+//! Runs a bug on several seed ranges, so that a lucky seed is not mistaken for a strong test.
 
 use std::fmt::{self, Display};
 

@@ -1,4 +1,4 @@
-//! Selects the bugs, variants and steps that a command line names.
+//! Selects the bugs, variants and steps named on the command line.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ use crate::folder::name_of;
 use crate::submissions::Shard;
 use crate::work_tree::Overlay;
 
-/// Something to grade.
+/// An item to be graded.
 #[derive(Debug)]
 pub(super) enum Subject {
     Bug(Bug),
@@ -80,14 +80,14 @@ impl Subject {
     }
 }
 
-/// The subjects of one command.
+/// The subjects selected for one command.
 pub(crate) struct Selection {
     pub(super) subjects: Vec<Subject>,
     names: Vec<String>,
 }
 
 impl Selection {
-    /// Selects subjects by id or by group, or all subjects if `names` is empty. A shard takes every Nth of them.
+    /// Selects subjects by ID or group, or all subjects if `names` is empty. A shard takes every Nth subject.
     ///
     /// # Errors
     ///
@@ -122,7 +122,7 @@ impl Selection {
         Ok(Selection { subjects, names: names.to_vec() })
     }
 
-    /// True if the command line names this id or group.
+    /// True if this ID or group was named on the command line.
     pub(super) fn has_name(&self, name: &str) -> bool {
         self.names.iter().any(|given| given.eq_ignore_ascii_case(name))
     }

@@ -22,9 +22,9 @@ use crate::work_tree::{Overlay, WorkTree};
 /// Code to run in place of the reference.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Implementation<'a> {
-    /// A bug by its id, or a mutant such as `mutant-17`.
+    /// A bug, identified by ID, or a mutant such as `mutant-17`.
     Bug(&'a str),
-    /// A variant by its name.
+    /// A variant, identified by name.
     Variant(&'a str),
 }
 
@@ -90,7 +90,7 @@ pub(crate) struct BuiltVariant<'a> {
     pub(crate) binaries: Binaries,
     /// The stages that the variant may leave unimplemented.
     pub(crate) optional_stages: Vec<&'a str>,
-    /// The binaries are valid only while this lock keeps other builds out.
+    /// The binaries are valid only while this lock is held, since it blocks other builds.
     pub(crate) tree: WorkTree,
 }
 
@@ -124,7 +124,7 @@ pub(crate) fn build_variant<'a>(
     Ok(BuiltVariant { tests, binaries, optional_stages: variant.optional_stages(catalog, kit)?, tree })
 }
 
-/// The files of the reference that a bug or a step changes, and the stage that it belongs to.
+/// The reference files changed by a bug or step, and the stage it belongs to.
 pub(crate) fn changed_reference(
     catalog: &Catalog,
     kit: &Kit,

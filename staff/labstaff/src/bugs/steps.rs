@@ -1,7 +1,7 @@
-//! Steps: the reference reduced to what a student has written so far, as patches under `staff/steps`.
+//! Steps: patches under `staff/steps` that reduce the reference to a student's work in progress.
 //!
-//! The header has either `stage` and `task`, or `complete` with a list of stages. `base` names the later step from
-//! which this one removes more code.
+//! The header has either `stage` and `task`, or `complete` with a list of stages. `base` names the later step that
+//! this one is derived from by removing more code.
 
 use lab::Error;
 use lab::run::runner;
@@ -12,7 +12,7 @@ use super::outcome::Outcome;
 use super::patch::Patch;
 use crate::profile::verdicts_only;
 
-/// The folder of the steps, in the kit.
+/// The path of the steps folder within the kit.
 pub(super) const STEPS: &str = "staff/steps";
 
 /// The default number of seeds for each step.
@@ -31,8 +31,8 @@ pub(super) fn expectations<'a>(step: &Patch, tests: &'a [Test]) -> Result<Vec<(&
     if judges.is_empty() { Err(step.error("the catalogue has no tests for its stage")) } else { Ok(judges) }
 }
 
-/// Checks that a step passes exactly the checkpoints that the catalogue promises after its task, or all tests of the
-/// stages that it completes.
+/// Checks that a step passes exactly the checkpoints that the catalogue expects after its task, or all tests in the
+/// stages it completes.
 pub(super) fn outcome(step: &Patch, builder: &Builder<'_>, seeds: Option<u64>) -> Result<Outcome, Error> {
     let (tests, must_pass): (Vec<&Test>, Vec<bool>) =
         expectations(step, &builder.catalog.tests)?.into_iter().unzip();
@@ -51,7 +51,7 @@ pub(super) fn outcome(step: &Patch, builder: &Builder<'_>, seeds: Option<u64>) -
 /// The goal of a step.
 #[derive(Debug)]
 enum Goal {
-    /// After this task of a stage, exactly the checkpoints of this and earlier tasks pass.
+    /// Once this task is done, exactly the checkpoints for this and earlier tasks pass.
     Task { stage: String, task: u32 },
     /// All tests of these stages pass, even when later stages are incomplete.
     Complete { stages: Vec<String> },

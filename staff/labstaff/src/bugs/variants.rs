@@ -1,7 +1,7 @@
-//! Variants: correct implementations with other designs, which must pass. The reference itself is one of them.
+//! Variants: correct implementations with alternative designs, which must pass. The reference itself counts as one.
 //!
-//! A variant is a folder of students' files (`design.rs`), or a patch whose description says why the reference stays
-//! correct. It runs the stages that use its files. A patch can narrow these with header lines:
+//! A variant is a folder of student-editable files (`design.rs`), or a patch whose description explains why the
+//! result is still correct. It is tested on the stages that use its files. A patch's header can narrow that set:
 //!
 //! - `lab: 3`: only that lab, because the other labs' contracts rule out the design.
 //! - `unimplemented: 2e 3c`: skip these stages.
@@ -25,7 +25,7 @@ use super::patch::{Patch, Sources, patches_in};
 use crate::folder::{entries, name_of};
 use crate::work_tree::Overlay;
 
-/// The folder of the variants, in the kit.
+/// The path of the variants folder within the kit.
 pub(super) const VARIANTS: &str = "staff/variants";
 
 /// The default number of seeds for each variant.
@@ -130,8 +130,8 @@ impl Variant {
     }
 }
 
-/// Expects every test to pass, unless it does not apply to the design or belongs to an `optional` stage that is not
-/// started.
+/// Expects every test to pass, unless it does not apply to the design or belongs to an `optional` stage that has
+/// not been started.
 fn must_pass(results: &[(&Test, Option<&FailureReport>)], optional: &[&str], seeds: u64) -> Outcome {
     let (mut passed, mut not_judged, mut not_started, mut failed) = (0, 0, BTreeSet::new(), Vec::new());
     for &(test, failure) in results {

@@ -19,9 +19,9 @@ use super::sweep::{self, SweepArguments};
 
 /// The command to run.
 pub(crate) enum Invocation {
-    /// A command that is also in student kits.
+    /// A command that is also available in student kits.
     Students(Arguments),
-    /// Without a command: show the student's progress.
+    /// No subcommand: show the student's progress.
     Status,
     Test(TestArguments, WhichCode),
     Replay(RunArguments, WhichRun),
@@ -78,7 +78,7 @@ fn real_cluster(command: &'static str, matches: &ArgMatches) -> Result<Invocatio
     Ok(Invocation::Real(command, arguments, WhichRun::from_arg_matches(matches)?))
 }
 
-/// The command line of student kits, plus the commands and options that only the staff has.
+/// The student kit's command line, extended with staff-only commands and options.
 fn command() -> clap::Command {
     StaffCommand::augment_subcommands(Arguments::command())
         .mut_subcommand("test", WhichCode::augment_args)

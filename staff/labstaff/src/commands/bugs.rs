@@ -55,7 +55,7 @@ Exit codes: 0 all bugs caught and all variants passed; 1 a bug was missed or a v
 /// The name that selects the mutants.
 const MUTANTS: &str = "mutants";
 
-/// The name that stands for all stages.
+/// The name that selects all stages.
 const ALL_STAGES: &str = "all";
 
 #[derive(Args, Debug)]
@@ -164,7 +164,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
     }
 }
 
-/// The ids of the requested stages and single tests.
+/// The IDs of the requested stages and individual tests.
 fn stage_ids(catalog: &Catalog, names: &[String]) -> Result<Vec<String>, Error> {
     if names.iter().any(|name| name.eq_ignore_ascii_case(ALL_STAGES)) {
         return Ok(catalog.stages.iter().map(|stage| stage.id.clone()).collect());

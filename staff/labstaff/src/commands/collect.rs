@@ -35,7 +35,7 @@ pub(crate) struct CollectArguments {
     json: bool,
 }
 
-/// Writes the summary of the results in a folder, if they are complete. Returns false for a sweep with failing seeds.
+/// Writes a summary of a results folder, provided it is complete. Returns false for a sweep with failing seeds.
 pub(crate) fn run(catalog: &Catalog, arguments: &CollectArguments) -> Result<bool, Error> {
     let out = &arguments.out;
     let Some(plan) = Plan::read(out)? else {

@@ -1,4 +1,4 @@
-//! The commands: those of student kits, which `lab` runs, and the staff's.
+//! Command dispatch: student commands, which `lab` implements, and staff commands.
 
 pub(crate) mod args;
 mod bugs;
@@ -51,7 +51,7 @@ pub(crate) fn run(asked: &Invocation) -> Result<u8, Error> {
     }
 }
 
-/// Runs a real cluster of the requested code.
+/// Runs the requested code as a real cluster.
 fn real(
     catalog: &Catalog,
     kit: &Kit,
@@ -69,7 +69,7 @@ fn real(
     Err(cluster::become_program(kit, &program, command, arguments))
 }
 
-/// Runs a command that only the staff has.
+/// Runs a staff-only command.
 fn staff(catalog: &Catalog, kit: &Kit, command: &StaffCommand) -> Result<u8, Error> {
     match command {
         StaffCommand::Grade(arguments) => grade::run(catalog, kit, arguments).map(|()| PASSED),
@@ -89,7 +89,7 @@ fn staff(catalog: &Catalog, kit: &Kit, command: &StaffCommand) -> Result<u8, Err
     }
 }
 
-/// Builds a test with the code to run.
+/// Builds a test against the selected code.
 fn build_one(catalog: &Catalog, kit: &Kit, test: &Test, which: &WhichRun) -> Result<Binaries, Error> {
     if let Some(implementation) = which.implementation() {
         return crate::bugs::build(catalog, kit, test, implementation);

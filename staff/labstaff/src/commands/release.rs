@@ -90,7 +90,7 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
     Ok(())
 }
 
-/// The lab at which the course starts, if the arguments name one.
+/// The course's first lab, if specified in the arguments.
 fn first_lab<'a>(catalog: &'a Catalog, arguments: &ReleaseArguments) -> Result<Option<&'a Lab>, Error> {
     let id = match &arguments.start_at {
         Some(id) => id.as_str(),
@@ -109,7 +109,7 @@ fn dependencies(lab: &Lab) -> Vec<&'static Lab> {
     lab.builds_on.as_deref().map(up_to_lab).unwrap_or_default()
 }
 
-/// The files of a kit for a course that starts at the lab `start`, or else at the beginning.
+/// The kit files for a course that starts at lab `start`, or at the beginning if `start` is `None`.
 fn files(catalog: &Catalog, kit: &Kit, start: Option<&Lab>, as_it_is: bool) -> Result<Files, Error> {
     let (root, failed) = (kit.root(), |why| Error::Kit(format!("{why}\nnothing was written")));
     let mut files = student_kit::files(root).map_err(failed)?;

@@ -1,7 +1,7 @@
 //! `cargo lab sweep`: runs many seeds, on one machine or on many.
 //!
-//! Each shard writes one file when it is done, and `cargo lab collect` combines them. A shard that is run twice writes
-//! the same file again.
+//! Each shard writes one file when it finishes, and `cargo lab collect` combines the files. Rerunning a shard
+//! overwrites its file.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -203,7 +203,7 @@ fn tell(parts: &[Part]) {
     put(format_args!("{seeds} seeds of {tests} tests, {} failures\n", failures.len()));
 }
 
-/// The seeds of a shard. All shards have the same size, except the last. `None` if no seeds are left for it.
+/// The seeds of a shard. All shards but the last are the same size. `None` if no seeds are left for this shard.
 fn part_of(seeds: u64, shard: Shard) -> Option<SeedRange> {
     let (number, of) = (shard.number as u64, shard.of as u64);
     let each = seeds.div_ceil(of);

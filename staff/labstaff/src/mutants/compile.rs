@@ -12,10 +12,10 @@ use super::edits::Edited;
 use super::reference::{Mutated, MutatedFile};
 use crate::work_tree::WorkTree;
 
-/// The maximum number of compiler runs. Borrow errors are reported only once all type errors are gone.
+/// The maximum number of compiler runs. Borrow errors are reported only after all type errors have been removed.
 const ROUNDS_MAX: usize = 12;
 
-/// A line of `cargo check --message-format=json`.
+/// A line of output from `cargo check --message-format=json`.
 #[derive(Deserialize)]
 struct Line {
     message: Option<Message>,
@@ -58,7 +58,7 @@ impl Mutated {
         Err(Error::Kit(format!("the mutants still do not compile after {ROUNDS_MAX} rounds")))
     }
 
-    /// The mutants whose code contains an error, or else those that overlap its span.
+    /// The mutants whose code contains the error or, failing that, those that overlap its span.
     fn blamed(&self, error: &Message, edited: &[Edited]) -> BTreeSet<usize> {
         let spans = |is_primary| error.spans.iter().filter(move |span| span.is_primary == is_primary);
         let mutants = |span: &Span, holds_all| self.mutants_at(span, holds_all, edited);

@@ -21,12 +21,12 @@ struct Edit {
 #[derive(Debug, Default)]
 pub(super) struct Edited {
     pub(super) text: String,
-    /// The ranges of the text that were generated, each with its mutant.
+    /// The generated ranges of the text, each paired with its mutant.
     written: Vec<(Range<usize>, usize)>,
 }
 
 impl Edits {
-    /// Inserts text around a range of the source. Of several edits around the same range, the first is outermost.
+    /// Inserts text around a range of the source. If several edits wrap the same range, the first is outermost.
     pub(super) fn wrap(
         &mut self,
         around: Range<usize>,
@@ -53,7 +53,7 @@ impl Edits {
         });
     }
 
-    /// Applies the shared edits to `source`, and those of the mutants that satisfy `is_wanted`.
+    /// Applies to `source` the shared edits and the edits of every mutant that satisfies `is_wanted`.
     pub(super) fn apply(&self, source: &str, is_wanted: impl Fn(usize) -> bool) -> Edited {
         // The order at each offset: closing text, innermost first; then insertions; then opening text, outermost
         // first.

@@ -12,10 +12,10 @@ use super::edits::Edits;
 use super::mutant::{Kind, Mutant};
 use super::syntax::{given_away, has_let, is_assertion, is_assignment, is_one, is_plain};
 
-/// The type of the state behind a server's lock.
+/// The name of the state type protected by a server's lock.
 const STATE: &str = "State";
 
-/// The methods that return a guard of this state.
+/// The methods that return a guard for this state.
 const LOCKS: [&str; 2] = ["lock", "lock_in_term"];
 
 /// The lock guard type that a file uses.
@@ -23,13 +23,13 @@ const LOCKS: [&str; 2] = ["lock", "lock_in_term"];
 pub(super) enum Guard {
     /// The reference's own type.
     Own(&'static str),
-    /// A type of `labrpc`, to which methods are added by a trait.
+    /// A `labrpc` type, which gains methods through an extension trait.
     Foreign(&'static str),
     /// No mutant releases the lock: the file implements the guard, or holds no contended lock across statements.
     Untracked,
 }
 
-/// A variable through which the code holds the lock.
+/// A variable that holds the lock.
 struct Held {
     name: String,
     /// The guard itself, not a reference to it.
@@ -42,7 +42,7 @@ pub(super) struct Finder<'a> {
     source: &'a str,
     guard: Guard,
     function: String,
-    /// True in the methods of the guarded state.
+    /// True while inside a method of the guarded state.
     in_state: bool,
     held: Vec<Held>,
     pub(super) edits: Edits,
@@ -96,7 +96,7 @@ impl Finder<'_> {
         number
     }
 
-    /// The start of a node's source, for a mutant's name.
+    /// The beginning of a node's source text, used in a mutant's name.
     fn brief(&self, node: &impl Spanned) -> String {
         const LENGTH: usize = 60;
         let text = self.text(node).lines().next().unwrap_or_default();
@@ -169,7 +169,7 @@ impl Finder<'_> {
         }
     }
 
-    /// Releases the lock between two statements, if the code holds it there.
+    /// Releases the lock between two statements, if it is held there.
     fn open(&mut self, one: &Stmt, other: &Stmt) {
         if self.guard == Guard::Untracked {
             return;
@@ -186,7 +186,7 @@ impl Finder<'_> {
         self.edits.insert(at, format!(" if mutant({number}) {{ open({guard}); }}"), Some(number));
     }
 
-    /// Records that the code holds the lock from here on, if `value` acquires it.
+    /// Records that the lock is held from this point on, if `value` acquires it.
     fn hold(&mut self, pattern: &Pat, value: &Expr) {
         let is_lock = matches!(value, Expr::MethodCall(call) if LOCKS.iter().any(|lock| call.method == lock));
         if is_lock {

@@ -25,15 +25,15 @@ use crate::profile::verdicts_only;
 use crate::submissions::Shard;
 use crate::work_tree::WorkTree;
 
-/// The seeds of each round. Most mutants fail on the first seed, which is cheap to run.
+/// The seeds for each round. Most mutants fail on the first seed, which is cheap to run.
 const ROUNDS: [SeedRange; 3] =
     [SeedRange { first: 1, last: 1 }, SeedRange { first: 2, last: 5 }, SeedRange { first: 6, last: 20 }];
 
 /// The seeds over which metrics are checked.
 const ALL: SeedRange = SeedRange { first: 1, last: 20 };
 
-/// Grades a shard of the mutants of some labs, or of all labs if none is named, and prints how many were killed. Returns
-/// false if a verdict contradicts the list of known survivors. A run of all mutants writes the table.
+/// Grades one shard of the mutants in the given labs (all labs by default) and prints how many were killed. Returns
+/// false if a verdict contradicts the list of known survivors. A full run also writes the table.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, lab_ids: &[String], shard: Shard) -> Result<bool, Error> {
     if let Some(unknown) = lab_ids.iter().find(|id| catalog.lab(id).is_none()) {
         return Err(Error::Usage(format!("there is no lab {unknown}; `cargo lab` lists the labs")));
@@ -78,7 +78,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, lab_ids: &[String], shard: Shard
     Ok(results.iter().all(|(mutant, verdict)| surprise(mutant, verdict, &survivors).is_none()))
 }
 
-/// How a verdict contradicts the list of known survivors, if it does.
+/// Describes how a verdict contradicts the list of known survivors, if it does.
 fn surprise(mutant: &Mutant, verdict: &Verdict, survivors: &Survivors) -> Option<String> {
     match verdict {
         Verdict::Killed { test, summary, .. } if survivors.is_equivalent(mutant) => {
@@ -159,7 +159,7 @@ impl<'a> Suite<'a> {
         Ok(Verdict::Survived)
     }
 
-    /// The tests that apply to a mutant, in the order in which to run them.
+    /// The tests that apply to a mutant, in execution order.
     fn tests_for(&self, mutant: &Mutant) -> Vec<&'a Test> {
         let mut tests = self.tests.clone();
         tests.retain(|test| judges(self.catalog, test, mutant));

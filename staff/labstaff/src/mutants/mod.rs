@@ -3,7 +3,7 @@
 //! Each mutation sits next to the original code behind a switch, and an environment variable selects the active one,
 //! so a mutant needs no recompilation. `find.rs` finds the mutation sites, `edits.rs` and `reference.rs` generate the
 //! code, `compile.rs` drops mutants that do not compile, `grading.rs` runs the tests, `survivors.rs` reads the
-//! reasons why some mutants pass them, and `table.rs` writes the result.
+//! explanations for surviving mutants, and `table.rs` writes the result.
 
 mod compile;
 mod edits;

@@ -1,4 +1,4 @@
-//! A mutant, and the tests' verdict on it.
+//! A mutant and its verdict.
 
 use std::fmt::{self, Display};
 use std::path::PathBuf;
@@ -10,7 +10,7 @@ pub(super) struct Mutant {
     pub(super) kind: Kind,
     /// A description of the file, the function and the change.
     pub(super) name: String,
-    /// The file's path in the kit.
+    /// The file's path within the kit.
     pub(super) file: PathBuf,
     pub(super) line: usize,
 }

@@ -20,7 +20,7 @@ const RAFT: Guard = Guard::Own("crate::raft::storage::StateGuard<'_>");
 const SERVICE: Guard = Guard::Foreign("labrpc::sync::MutexGuard<'_, State>");
 const LOCK: Guard = Guard::Foreign("labrpc::sync::MutexGuard<'_, Option<Held>>");
 
-/// The files of the reference that are mutated, with their guard types. Add new files at the end, so that existing
+/// The reference files to mutate, with their guard types. Add new files at the end, so that existing
 /// mutants keep their numbers.
 const FILES: [(&str, Guard); 17] = [
     ("raft/mod.rs", RAFT),
@@ -49,7 +49,7 @@ pub(super) struct Mutated {
 }
 
 pub(super) struct MutatedFile {
-    /// Its path in the kit.
+    /// The file's path within the kit.
     pub(super) path: PathBuf,
     source: String,
     edits: Edits,
@@ -57,7 +57,7 @@ pub(super) struct MutatedFile {
 }
 
 impl Mutated {
-    /// Reads the reference, and finds all mutants.
+    /// Reads the reference and finds all mutants.
     pub(super) fn read(kit: &Kit) -> Result<Mutated, Error> {
         let mut mutated = Mutated { files: Vec::new(), mutants: Vec::new() };
         for (name, guard) in FILES {

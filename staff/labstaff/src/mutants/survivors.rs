@@ -1,4 +1,4 @@
-//! The known survivors: mutants that pass the tests, and the reasons why.
+//! Known survivors: mutants that pass the tests, with explanations.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::mutant::Mutant;
 
-/// The path in the kit of the file that lists the reasons.
+/// The file that lists the explanations, relative to the kit.
 pub(super) const REASONS: &str = "staff/bugs/mutants.toml";
 
 /// The mutants that the tests are not expected to catch.

@@ -1,4 +1,4 @@
-//! Predicates on syntax trees that decide where a mutation makes a difference.
+//! Syntax tree predicates that determine where a mutation would have an effect.
 
 use syn::{Expr, Lit, Stmt};
 
@@ -6,7 +6,7 @@ pub(super) fn is_assertion(statement: &Stmt) -> bool {
     matches!(statement, Stmt::Macro(called) if called.mac.path.is_ident("assert"))
 }
 
-/// True if a statement assigns to a variable or a field, and calls nothing.
+/// True if a statement assigns to a variable or field and contains no calls.
 pub(super) fn is_assignment(statement: &Stmt) -> bool {
     match statement {
         Stmt::Expr(Expr::Assign(assigned), _) => is_simple(&assigned.right),
@@ -15,7 +15,7 @@ pub(super) fn is_assignment(statement: &Stmt) -> bool {
     }
 }
 
-/// True if a statement only yields an already computed value.
+/// True if a statement merely yields a previously computed value.
 pub(super) fn is_plain(statement: &Stmt) -> bool {
     matches!(statement, Stmt::Expr(value, None) if is_simple(value))
 }

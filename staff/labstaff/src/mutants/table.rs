@@ -1,4 +1,4 @@
-//! The table of how many mutants are caught.
+//! The summary table of mutation testing results.
 
 use std::fmt::Write;
 
@@ -8,7 +8,7 @@ use lab::kit::Kit;
 use super::mutant::{Kind, Mutant, Verdict};
 use super::survivors::Survivors;
 
-/// The table, in the kit.
+/// The table's path within the kit.
 const TABLE: &str = "staff/bugs/MUTANTS.md";
 
 const HEAD: &str = "\
@@ -19,7 +19,7 @@ like a student's work. *Equivalent* mutants are as correct as the reference; `mu
 
 ";
 
-/// Formats the verdicts on these mutants as a table.
+/// Formats the mutants' verdicts as a table.
 pub(super) fn table(results: &[(&Mutant, Verdict)]) -> String {
     let mut text = String::from(
         "| change | mutants | equivalent | caught on seed 1 | by seed 5 | by seed 20 | not caught |\n\
@@ -49,7 +49,7 @@ pub(super) fn table(results: &[(&Mutant, Verdict)]) -> String {
     text
 }
 
-/// Writes the table into the kit, with a list of the mutants that are not caught.
+/// Writes the table to the kit, along with a list of surviving mutants.
 pub(super) fn write(kit: &Kit, results: &[(&Mutant, Verdict)], known: &Survivors) -> Result<(), Error> {
     let mut text = format!("{HEAD}{}", table(results));
     for (number, reason) in known.open.iter().enumerate() {

@@ -1,4 +1,4 @@
-//! Reads CSV files as spreadsheets save them, and writes them back in the same dialect and encoding.
+//! Reads CSV files saved by spreadsheet programs, and writes them back in the same dialect and encoding.
 //!
 //! Cells may be separated by commas, semicolons or tabs, and any line ending is accepted. The encoding may be UTF-8,
 //! UTF-16, or Windows-1252, which Excel uses for "CSV" in Western Europe.
@@ -15,30 +15,30 @@ use labgrading::text::{Encoding, decode, encode};
 #[derive(Clone, Debug)]
 pub(crate) struct Table {
     pub(crate) rows: Vec<Vec<String>>,
-    /// `None` for Windows-1252, which is a guess.
+    /// `None` if the encoding was not recognized and Windows-1252 was assumed.
     encoding: Option<Encoding>,
     separator: char,
     line_end: &'static str,
-    /// True if the first line names the separator, as in `sep=;`.
+    /// True if the first line declares the separator, as in `sep=;`.
     names_separator: bool,
 }
 
 impl Table {
-    /// Reads the table in a file.
+    /// Reads a table from a file.
     ///
     /// # Errors
     ///
-    /// If it cannot be read or parsed.
+    /// If the file cannot be read or parsed.
     pub(crate) fn read(file: &Path) -> Result<Table, Error> {
         let bytes = fs::read(file).map_err(|error| Error::file("read", file, &error))?;
         Table::parse(&bytes).map_err(|why| Error::Usage(format!("{}: {why}", file.display())))
     }
 
-    /// Reads a table.
+    /// Parses a table.
     ///
     /// # Errors
     ///
-    /// If it is a workbook, or if a quotation mark is not closed.
+    /// If the input is a workbook, or contains an unclosed quotation mark.
     pub(crate) fn parse(bytes: &[u8]) -> Result<Table, String> {
         if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
             return Err("this is a workbook; save it as CSV in your spreadsheet program".into());
@@ -84,7 +84,7 @@ pub(crate) fn heading(rows: &[Vec<String>], is_heading: impl Fn(&[String]) -> bo
     rows.iter().take(TITLES_MAX).position(|row| is_heading(row))
 }
 
-/// Decodes a text. The encoding is `None` if it was not recognized, and the text was read as Windows-1252.
+/// Decodes text. If the encoding is not recognized, falls back to Windows-1252 and reports it as `None`.
 pub(crate) fn text_of(bytes: &[u8]) -> (String, Option<Encoding>) {
     match decode(bytes) {
         Some((text, encoding)) => (text, Some(encoding)),
@@ -105,7 +105,7 @@ fn line_with(cells: impl IntoIterator<Item = String>, separator: char) -> String
     cells.into_iter().map(quoted).collect::<Vec<_>>().join(&separator.to_string())
 }
 
-/// The most frequent separator in the first lines.
+/// The most frequent separator in the first few lines.
 fn separator_of(text: &str) -> char {
     const LINES: usize = 5;
     let count = |separator: char| {
@@ -131,7 +131,7 @@ fn rows_of(text: &str, separator: u8) -> Result<Vec<Vec<String>>, String> {
             reader.read_record(input, &mut output[written..], &mut ends[count..]);
         (input, written, count) = (&input[read..], written + wrote, count + ended);
         match result {
-            // The next call sees no input, and ends the last row.
+            // The next call sees empty input and finishes the last row.
             ReadRecordResult::InputEmpty => {}
             ReadRecordResult::Record => {
                 let mut start = 0;

@@ -1,15 +1,15 @@
-//! Matches the name of a submission to a student in a roster.
+//! Matches a submission name to a student in a roster.
 //!
-//! Course systems write the same student as `Müller, Jörg`, `muellerjoerg`, a login or an ID, and add their own
-//! numbers to file names. No column is more trustworthy than another: a number may be one student's login and
-//! another's ID. A name must therefore match exactly one person.
+//! Course platforms may identify the same student as `Müller, Jörg`, `muellerjoerg`, a login or an ID, and they add
+//! their own numbers to file names. No column is more trustworthy than another: a number may be one student's login
+//! and another's ID. A name must therefore match exactly one person.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 
-/// The title of the column with the IDs that Canvas uses in file names.
+/// The title of the column containing the IDs that Canvas uses in file names.
 const CANVAS_ID: &str = "ID";
 
 /// The people in a table.
@@ -143,7 +143,7 @@ impl MatchError {
     }
 }
 
-/// The author's identity, as derived from the name of a submission.
+/// The author's identity, as derived from the submission name.
 struct Author {
     plain: String,
     spellings: BTreeSet<String>,
@@ -152,7 +152,7 @@ struct Author {
 
 impl Author {
     fn of(submission: &str) -> Author {
-        // Moodle: `Müller, Jörg_12345_assignsubmission_file`, with a number that is in no gradebook.
+        // Moodle: `Müller, Jörg_12345_assignsubmission_file`. The number does not appear in any gradebook.
         let moodle = submission.split_once("_assignsubmission_").and_then(|(rest, _)| rest.rsplit_once('_'));
         if let Some((name, _)) = moodle.filter(|(_, number)| is_number(number)) {
             return Author::called(name, None);
@@ -192,7 +192,7 @@ fn is_number(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Normalizes a text: whitespace, case, Unicode form and number format.
+/// Normalizes whitespace, case, Unicode form and number format.
 pub(crate) fn plain(text: &str) -> String {
     let plain: String = text.trim().nfkc().flat_map(char::to_lowercase).collect();
     // Spreadsheets drop leading zeros, and may append a decimal part.
@@ -204,7 +204,7 @@ pub(crate) fn plain(text: &str) -> String {
     if digits.is_empty() { "0".into() } else { digits.into() }
 }
 
-/// The spellings of a name, login, email address or number. Two texts match if they share a spelling.
+/// The possible spellings of a name, login, email address or number. Two strings match if they share a spelling.
 fn spellings(text: &str) -> BTreeSet<String> {
     let plain = plain(text);
     if is_number(&plain) {

@@ -1,4 +1,4 @@
-//! Finds the submissions of a class, and the folders that must be hidden from their code.
+//! Finds a class's submissions, and the folders that must be hidden from submitted code.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -22,10 +22,10 @@ use crate::stderr::say;
 /// include the answers. The reference for each lab is also excluded, unless submissions run on it.
 const LEFT_OUT: [&str; 3] = ["staff/bugs", "staff/steps", "staff/variants"];
 
-/// The longest name of a submission, in bytes. The files named after it need room for their extensions.
+/// The maximum length of a submission name, in bytes. Files named after it need room for their extensions.
 const NAME_MAX: usize = 200;
 
-/// Returns the folder of submissions, which must not be written to, and the folder for results.
+/// Returns the submissions folder, which must not be written to, and the results folder.
 pub(crate) fn places(kit: &Kit, submissions: &Path, out: Option<&Path>) -> Result<(PathBuf, PathBuf), Error> {
     let given = submissions.display();
     let usage = |why: String| Err(Error::Usage(why));
@@ -59,7 +59,7 @@ pub(crate) fn places(kit: &Kit, submissions: &Path, out: Option<&Path>) -> Resul
     Ok((folder, out))
 }
 
-/// Resolves the links in a path, as far as the path exists.
+/// Resolves symlinks in the longest existing prefix of a path.
 fn resolved(path: &Path) -> Result<PathBuf, Error> {
     let path = std::path::absolute(path).map_err(|error| Error::file("find", path, &error))?;
     let existing = path.ancestors().find_map(|folder| Some((folder, folder.canonicalize().ok()?)));
@@ -67,7 +67,7 @@ fn resolved(path: &Path) -> Result<PathBuf, Error> {
     Ok(real.join(path.strip_prefix(folder).expect("it is an ancestor")))
 }
 
-/// Lists the submissions in a folder by name, and reports everything else that is there.
+/// Lists the submissions in a folder by name, and reports any other entries.
 pub(crate) fn submissions_in(folder: &Path) -> Result<Vec<(String, Location)>, Error> {
     let mut submissions: BTreeMap<String, Location> = BTreeMap::new();
     let mut authors: BTreeMap<(String, String), Vec<PathBuf>> = BTreeMap::new();
@@ -80,7 +80,7 @@ pub(crate) fn submissions_in(folder: &Path) -> Result<Vec<(String, Location)>, E
     };
     for place in entries(folder)? {
         let name = place.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        // A link might lead out of the folder, so it does not count as a submission.
+        // A symlink might point outside the folder, so it does not count as a submission.
         let Ok(kind) = place.symlink_metadata().map(|metadata| metadata.file_type()) else { continue };
         if is_junk(&name) {
             continue;
@@ -168,7 +168,7 @@ mod tests {
     use super::*;
     use crate::roster::names::Roster;
 
-    /// Students as in a gradebook: family name, first name, Canvas ID, school number, login.
+    /// Students as listed in a gradebook: family name, first name, Canvas ID, student number, login.
     const CLASS: [[&str; 5]; 20] = [
         ["Müller", "Jörg", "101", "20031", "jmueller"],
         ["Müller", "Jana", "102", "20032", "jmueller2"],
@@ -247,7 +247,7 @@ mod tests {
         assert_eq!(found, Vec::from_iter((0..CLASS.len()).step_by(2)), "{found:?}");
     }
 
-    /// The rows of the students whose own files are found in a folder.
+    /// The roster rows of the students whose files are found in a folder.
     fn graded_by(kit: &Kit, folder: &Path, people: &Roster) -> Vec<usize> {
         let submissions = submissions_in(folder).unwrap();
         assert_eq!(submissions.len(), CLASS.len());

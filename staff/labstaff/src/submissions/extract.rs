@@ -1,7 +1,7 @@
 //! Extracts the files to grade from a submission's folder, and lists the others.
 //!
-//! Only the modules that students write are taken, wherever a submission keeps them. Everything else is
-//! ignored and reported. No link is followed, so nothing outside a submission is read.
+//! Only the modules that students write are extracted, wherever they are in the submission. Everything else is
+//! ignored and reported. Links are never followed, so nothing outside a submission is read.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -23,7 +23,7 @@ use crate::roster::csv::text_of;
 /// The maximum file size, in bytes: no Raft implementation needs a megabyte.
 pub(crate) const SIZE_MAX: u64 = 1 << 20;
 
-/// The maximum number of files to take, and of ignored files to list.
+/// The maximum number of files to extract, and of ignored files to list.
 const FILES_MAX: usize = 500;
 
 /// The maximum search depth, and the maximum number of wrapper folders around a submission.
@@ -74,14 +74,14 @@ struct Reader<'a> {
     root: &'a Path,
     files: Vec<GradedFile>,
     ignored: Vec<Ignored>,
-    /// The paths of everything that has been taken or ignored.
+    /// The paths of everything extracted or ignored so far.
     seen: BTreeSet<PathBuf>,
 }
 
 impl Reader<'_> {
-    /// Takes the files to grade, and returns the folder that corresponds to the kit's root: the only one at its depth
-    /// that contains such files. Archives often wrap everything in a folder, and some students add another with a
-    /// report.
+    /// Extracts the files to grade and returns the folder that corresponds to the kit's root: the only one at its
+    /// depth that contains such files. Archives often wrap everything in a folder, and some students add a second
+    /// folder for their report.
     fn take_files(&mut self) -> Result<PathBuf, Error> {
         let mut folders = vec![self.root.to_owned()];
         for _ in 0..DEPTH_MAX {
@@ -102,7 +102,7 @@ impl Reader<'_> {
         Ok(self.root.to_owned())
     }
 
-    /// For each missing module, takes a file such as `raft (1).rs` or `code/raft.rs` if it is the only candidate.
+    /// For each missing module, accepts a file such as `raft (1).rs` or `code/raft.rs` if it is the only candidate.
     /// This does not apply to a copy of the kit, where each file has a fixed path.
     fn take_renamed(&mut self, kit: &Kit, base: &Path) -> Result<(), Error> {
         if labs().iter().any(|lab| base.join(&lab.package).is_dir()) {
@@ -204,7 +204,7 @@ impl Reader<'_> {
         for entry in below(folder).max_depth(DEPTH_MAX) {
             let entry = readable(entry)?;
             let inside = entry.path().strip_prefix(folder).expect("it is in the folder");
-            // A name that is not valid text cannot name a module.
+            // A file name that is not valid Unicode cannot be a module name.
             let Some(inside) = inside.to_str().filter(|inside| inside.ends_with(".rs")) else { continue };
             if !entry.file_type().is_dir() {
                 self.take_file(entry.path(), format!("{module}/{}", inside.replace('\\', "/")))?;
@@ -213,7 +213,7 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Records as ignored everything that was not taken and is not part of the kit.
+    /// Marks everything that was not extracted and is not part of the kit as ignored.
     fn note_the_rest(&mut self, kit: &Kit, base: &Path) -> Result<(), Error> {
         let mut all = below(self.root).max_depth(DEPTH_MAX + 1).into_iter();
         while let Some(entry) = all.next() {
@@ -255,7 +255,7 @@ pub(crate) fn short(module: &str) -> &str {
     module.rsplit('/').next().unwrap_or(module)
 }
 
-/// True for a variation of a module's file name, made by a user or a browser: `raft (1).rs`, `Raft.rs`.
+/// True for a module's file name as altered by a user or browser, such as `raft (1).rs` or `Raft.rs`.
 pub(crate) fn is_renamed(path: &str, module: &str) -> bool {
     let name = path.rsplit(['/', '\\']).next().unwrap_or(path).to_lowercase();
     let rest = name.strip_suffix(".rs").and_then(|stem| stem.strip_prefix(short(module)));
@@ -277,7 +277,7 @@ fn is_of_the_kit(kit: &Kit, base: &Path, file: &Path) -> Result<bool, Error> {
     if metadata_of(file)?.is_none_or(|metadata| metadata.len() > SIZE_MAX) {
         return Ok(false);
     }
-    // A file that cannot be read does not count as the kit's.
+    // An unreadable file is not considered part of the kit.
     let Ok(own) = fs::read(kit.root().join(path)) else { return Ok(false) };
     Ok(fs::read(file)
         .is_ok_and(|content| content == own || for_students(&own).is_ok_and(|own| content == own)))

@@ -8,7 +8,7 @@ use super::hidden_seeds::FIRST as FIRST_HIDDEN;
 use super::outcome::{NotBuilt, SubmissionOutcome};
 use super::report::{Report, Score, out_of};
 
-/// The page's name, in the folder of the submission.
+/// The page's file name within the submission's folder.
 pub(crate) const FEEDBACK: &str = "index.html";
 
 /// Explains a failure that the student could not have seen locally.
@@ -89,16 +89,16 @@ fn lost_since(before: &Report, now: &Report) -> Vec<String> {
     now.tests.iter().filter(is_lost).map(|test| test.id.clone()).collect()
 }
 
-/// Escapes a text for HTML.
+/// Escapes text for HTML.
 pub(crate) fn escape(text: &str) -> String {
     escaped(text, |letter| if letter == '\n' { "\n" } else { " " })
 }
 
-/// A page that is being written.
+/// A page under construction.
 struct Page(String);
 
 impl Page {
-    /// Adds an element with a text.
+    /// Appends an element containing `text`.
     fn put(&mut self, element: &str, text: &str) {
         self.raw(&format!("<{element}>{}</{element}>\n", escape(text)));
     }

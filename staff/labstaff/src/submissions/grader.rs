@@ -39,20 +39,20 @@ pub(crate) enum Layer {
     Kernel,
 }
 
-/// The package of the kit that builds on the students' crates.
+/// The kit package that depends on the students' crates.
 const HARNESS: &str = "harness";
 
-/// The outcome of building and running some tests of a submission.
+/// The outcome of building a submission and running some of its tests.
 enum Ran {
-    /// They ran.
+    /// The tests ran.
     Graded {
         grades: Grades,
-        /// The hash of what was built.
+        /// The hash of the compiled source.
         source: String,
-        /// A file of the kit that changed during the run.
+        /// A kit file that changed during the run.
         changed: Option<PathBuf>,
     },
-    /// They could not be built.
+    /// The tests could not be built.
     Refused(Refused),
 }
 
@@ -73,7 +73,7 @@ pub(crate) struct Grader<'a> {
     place: Option<Kit>,
 }
 
-/// The files of a submission, in place of the kit's.
+/// An overlay that replaces the kit's files with the submission's.
 fn overlay(submission: &Submission) -> Overlay {
     let files = submission.files.iter().map(|file| (PathBuf::from(&file.path), file.content.clone()));
     Overlay { files: files.collect(), without: submission.replaces() }
@@ -92,7 +92,7 @@ impl<'a> Grader<'a> {
         Grader { catalog, kit_hash: tree.hash(), tree, tests, code, plan, secret, without, place: None }
     }
 
-    /// A hash of everything that determines the result of a submission. It cannot be computed without the secret.
+    /// A hash of everything that determines a submission's result. It cannot be computed without the secret.
     pub(crate) fn hash(&self, submission: &Submission) -> String {
         let tests: Vec<&str> = self.tests.iter().map(|test| &*test.id).collect();
         let (seeds, hidden) = (self.plan.seeds, self.plan.hidden_seeds);
@@ -108,7 +108,7 @@ impl<'a> Grader<'a> {
     ///
     /// # Errors
     ///
-    /// If the user interrupts it. Everything else is an outcome.
+    /// If the user interrupts grading. All other failures are reported as outcomes.
     pub(crate) fn grade(&self, submission: &Submission) -> Result<SubmissionOutcome, Error> {
         if interrupt::requested() {
             return Err(Error::Interrupted(String::new()));
@@ -131,7 +131,7 @@ impl<'a> Grader<'a> {
     ///
     /// # Errors
     ///
-    /// If it does not compile, or if the user interrupts it.
+    /// If the kit does not compile, or if the user interrupts the build.
     pub(crate) fn prepare(&mut self) -> Result<(), Error> {
         if self.place.is_some() {
             return Ok(());
@@ -147,7 +147,7 @@ impl<'a> Grader<'a> {
         let place = match self.sandbox_of(&kit) {
             Ok(inside) if was_built || self.build(&inside, &self.tests, &mut String::new()).is_ok() => inside,
             other => {
-                // The same errors outside the sandbox mean that the kit is at fault.
+                // If the errors also occur outside the sandbox, the kit is at fault.
                 self.tree.lay_over(&Overlay::default())?;
                 build::stages(self.catalog, &kit, &self.tests, self.code, None).map_err(as_kit_error)?;
                 let why = other.err().unwrap_or_else(|| "the kit cannot be built in the sandbox".into());
@@ -168,7 +168,7 @@ impl<'a> Grader<'a> {
         format!("{} {} {stages:?} {:?}\n{compiler}", self.kit_hash, self.code.name, self.without)
     }
 
-    /// The work tree in a sandbox, or why there is none.
+    /// The sandboxed work tree, or the reason no sandbox is available.
     fn sandbox_of(&self, kit: &Kit) -> Result<Kit, String> {
         let has = |layer| !self.without.contains(&layer);
         let labconfine = if has(Layer::Kernel) { labconfine(kit) } else { Err("disabled".into()) };
@@ -185,7 +185,7 @@ impl<'a> Grader<'a> {
         if let Err(why) = &bubblewrap {
             say(&format!("{}: {why}", summary::ONLY_LANDLOCK));
         }
-        // A compiler in the sandbox has no network.
+        // The compiler has no network access inside the sandbox.
         let fetched = kit.cargo().args(["fetch", "--quiet", "--locked"]).output();
         fetched.map_err(|error| format!("cannot run cargo: {error}"))?;
         Ok(kit.clone().inside(Sandbox::new(kit.root(), kit.target(), bubblewrap.is_ok(), labconfine.ok())?))
@@ -195,7 +195,7 @@ impl<'a> Grader<'a> {
     ///
     /// # Errors
     ///
-    /// If it does not compile, or if the user interrupts it.
+    /// If the submission does not compile, or if the user interrupts the build.
     pub(crate) fn binaries(
         mut self,
         submission: &Submission,
@@ -233,7 +233,7 @@ impl<'a> Grader<'a> {
         let mut errors = String::new();
         let kit = self.place.as_ref().expect("the kit is built first");
         let built = match self.build(kit, tests, &mut errors) {
-            // Retry once: if the submission is the cause, the error recurs.
+            // Retry once: if the submission is the cause, the error will recur.
             Err(Error::CompilerEnded { is_certain: false, .. }) => self.build(kit, tests, &mut errors),
             built => built,
         };
@@ -264,7 +264,7 @@ impl<'a> Grader<'a> {
         if changed.is_some() {
             self.tree.discard_what_was_built()?;
         }
-        // The hash of the last lab covers those below it as well.
+        // The last lab's hash also covers the labs below it.
         let source = tests.last().map(|test| binaries.source(test).to_owned()).unwrap_or_default();
         Ok(Ran::Graded { grades, source, changed })
     }
@@ -290,7 +290,7 @@ impl<'a> Grader<'a> {
             if counts_seeds {
                 self.count_seeds(&hidden, binaries, &mut shares)?;
             }
-            // The first failure of a test is the one to show.
+            // Show only a test's first failure.
             hidden.0.retain(|grade| has_passed(&grade.test));
             grades.add(hidden);
         }
@@ -300,7 +300,7 @@ impl<'a> Grader<'a> {
         Ok(grades)
     }
 
-    /// Adds the seeds that tests passed to `shares`. A test stops at its first failure, so it is rerun on the
+    /// Records in `shares` how many seeds each test passed. A test stops at its first failure, so it is rerun on the
     /// remaining seeds until none are left.
     fn count_seeds(&self, grades: &Grades, binaries: &Binaries, shares: &mut Shares) -> Result<(), Error> {
         let mut round = grades.clone();
@@ -351,7 +351,7 @@ fn as_far_as_built(
     }
 }
 
-/// The share of seeds that each test passed, by test id.
+/// The fraction of seeds that each test passed, keyed by test ID.
 type Shares = BTreeMap<String, Share>;
 
 /// A test's results on all its seeds.
@@ -379,21 +379,21 @@ fn as_kit_error(error: Error) -> Error {
     }
 }
 
-/// Builds the program `labconfine`, and checks that it works here.
+/// Builds `labconfine` and checks that it works on this machine.
 fn labconfine(kit: &Kit) -> Result<PathBuf, String> {
     let built = kit.cargo().args(["build", "--quiet", "--package", "labconfine"]).output();
     let built = built.map_err(|error| format!("cannot run cargo: {error}"))?;
     if !built.status.success() {
         return Err(String::from_utf8_lossy(&built.stderr).trim().to_owned());
     }
-    // Build results are discarded when a submission has changed them, but this program is still needed.
+    // Build output is discarded if a submission modifies it, but this program is still needed afterwards.
     let program = kit.target().with_file_name("labconfine");
     fs::copy(kit.target().join("debug/labconfine"), &program).map_err(|error| error.to_string())?;
     Sandbox::new(kit.root(), kit.target(), false, Some(program.clone())).map(|_| program)
 }
 
-/// True for the packages in which a submission's mistake can cause a compile error: its own, and the parts of
-/// the harness, which call them.
+/// True for packages in which a faulty submission can cause a compile error: the student crates and the harness
+/// crates that call them.
 fn is_built_from_submissions(package: &str) -> bool {
     package.starts_with(HARNESS) || is_students_crate(package)
 }

@@ -1,4 +1,4 @@
-//! Hidden seeds, which students cannot try before handing in.
+//! Hidden seeds, which students cannot try before submitting.
 //!
 //! They are derived from a secret, so the same secret gives the same seeds on every machine. The results list all
 //! seeds that ran, so students can replay each of them afterwards.
@@ -13,7 +13,7 @@ use labgrading::{SeedRange, Test, bytes_hash};
 /// The file in the results folder that stores the secret for later runs.
 pub(crate) const KEPT: &str = "secret.txt";
 
-/// The lowest hidden seed, far beyond what trying seeds in order can reach.
+/// The lowest hidden seed, far too high to reach by trying seeds sequentially.
 pub(crate) const FIRST: u64 = 1_000_000_000;
 
 /// The number of possible starting seeds. Ten digits are short enough to type.
@@ -24,7 +24,7 @@ const PLACES: u64 = 8_000_000_000;
 pub(crate) struct Secret(String);
 
 impl Secret {
-    /// Reads the secret from `file`, or else from the results in `out`, where the first run generates it.
+    /// Reads the secret from `file` if given, or else from the results folder `out`, where the first run creates it.
     pub(crate) fn of(out: &Path, file: Option<&Path>) -> Result<Secret, Error> {
         let kept = out.join(KEPT);
         let file = match file {
@@ -48,7 +48,7 @@ impl Secret {
         SeedRange { first, last: first + count - 1 }
     }
 
-    /// A hash of the secret and a text. It cannot be computed without the secret.
+    /// A hash of the secret and `text`. It cannot be computed without the secret.
     pub(crate) fn hash(&self, text: &str) -> String {
         bytes_hash(format!("{}\n{text}", self.0).as_bytes())
     }

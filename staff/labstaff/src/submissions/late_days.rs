@@ -1,4 +1,4 @@
-//! Reads each student's late days and number of attempts from a table that the course system exports.
+//! Reads each student's late days and attempt count from a table exported by the course platform.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -63,7 +63,7 @@ impl LateDays {
         for name in submissions {
             match people.row_of(name) {
                 Ok(row) => drop(found.insert(name.clone(), handed_in[&row])),
-                // A student who is not in the table was on time.
+                // Students who are not in the table are assumed to have submitted on time.
                 Err(MatchError::Missing) => {}
                 Err(unclear) => {
                     let why = unclear.describe(name, "the table of late days");
@@ -75,7 +75,7 @@ impl LateDays {
     }
 }
 
-/// Returns the given table of late days, or else the one from the earlier run, and its data for these submissions.
+/// Returns the late-days table (the given one, or else the previous run's) and its entries for these submissions.
 /// Warns about mismatches between the table and the submissions.
 pub(crate) fn late_days(
     named: Option<&Path>,

@@ -1,8 +1,8 @@
-//! Finds, grades and reports on the submissions of a class.
+//! Finds, grades and reports on a class's submissions.
 //!
 //! `discover.rs` finds the submissions, `extract.rs` picks the files to grade, and `grader.rs` builds and runs
-//! them. `report.rs` summarizes one result, `results.rs` writes it, and `summary.rs` prints the class's table.
-//! `plan.rs`, `hidden_seeds.rs` and `late_days.rs` hold what all shards of a class share.
+//! them. `report.rs` summarizes one result, `results.rs` writes it, and `summary.rs` prints the class table.
+//! `plan.rs`, `hidden_seeds.rs` and `late_days.rs` hold the data shared by all shards of a class.
 
 pub(crate) mod discover;
 mod extract;

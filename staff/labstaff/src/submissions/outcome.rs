@@ -1,4 +1,4 @@
-//! The outcome of a submission: its grades, or the reason why it was not graded.
+//! The outcome of a submission: its grades, or the reason it was not graded.
 
 use std::path::PathBuf;
 
@@ -10,11 +10,11 @@ pub(crate) enum SubmissionOutcome {
     /// It was built and run.
     Graded {
         grades: Grades,
-        /// The hash of what was built.
+        /// The hash of the compiled source.
         source: String,
         /// The first lab that could not be built, if any. Earlier labs are still graded.
         not_built: Option<NotBuilt>,
-        /// A file of the kit that changed while it ran.
+        /// A kit file that changed during the run.
         changed: Option<PathBuf>,
     },
     /// It was not built.
@@ -25,15 +25,15 @@ pub(crate) enum SubmissionOutcome {
     KitTrouble(String),
 }
 
-/// A lab of a submission that could not be built.
+/// A lab in a submission that failed to build.
 pub(crate) struct NotBuilt {
-    /// Its id.
+    /// The lab ID.
     pub(crate) lab: String,
     /// The compiler's errors, or another explanation.
     pub(crate) errors: String,
 }
 
-/// The reason why a submission was not built.
+/// The reason a submission was not built.
 pub(crate) struct Refused {
     /// `DoesNotCompile` if the compiler rejected it or never finished; `NotAllowed` if it uses a forbidden feature.
     pub(crate) status: Status,

@@ -1,4 +1,4 @@
-//! A class's submissions, and the shards in which they are graded: the file `class.json` in the results folder.
+//! A class's submissions and their division into shards, stored as `class.json` in the results folder.
 //!
 //! Every run of `cargo lab grade` writes it. `cargo lab collect` uses it to find missing results.
 
@@ -16,7 +16,7 @@ use super::late_days::LateDays;
 /// The name of the file, without its extension.
 pub(crate) const PLAN: &str = "class";
 
-/// What all shards of a class have in common.
+/// The settings shared by all shards of a class.
 #[derive(Debug, Default, PartialEq, Deserialize, Serialize)]
 pub(crate) struct Plan {
     /// The number of seeds per test, if it overrides the catalogue.
@@ -36,7 +36,7 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    /// Reads the plan of the results in `out`; `None` if there is none.
+    /// Reads the plan from the results folder `out`; `None` if there is none.
     pub(crate) fn read(out: &Path) -> Result<Option<Plan>, Error> {
         let file = out.join(format!("{PLAN}.json"));
         let text = match fs::read_to_string(&file) {

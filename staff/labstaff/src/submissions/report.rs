@@ -21,12 +21,12 @@ pub(crate) struct Report {
     note: String,
     /// `None` if the kit failed, which is different from zero points.
     pub(crate) points: Option<u32>,
-    /// The percentage of points that was deducted, and why.
+    /// The percentage of points deducted, and the reason.
     #[serde(default)]
     percent_off: u32,
     #[serde(default)]
     taken_off: String,
-    /// The maximum points of the tests that apply to it.
+    /// The maximum points across all applicable tests.
     pub(crate) max_points: u32,
     /// The tests that do not apply, because the servers use their own message types.
     not_judged: NotJudged,
@@ -34,7 +34,7 @@ pub(crate) struct Report {
     source: Option<String>,
     #[serde(flatten)]
     pub(crate) protection: Protection,
-    /// A hash of everything that determines the result. While it is unchanged, there is no need to grade again.
+    /// A hash of everything that determines the result. Regrading is unnecessary as long as it is unchanged.
     pub(crate) graded_as: String,
     pub(crate) files: Vec<File>,
     pub(crate) ignored: Vec<Left>,
@@ -48,9 +48,9 @@ pub(crate) struct Report {
 pub(crate) struct Protection {
     /// False if its code had the same access to the machine as any other program.
     pub(crate) sandboxed: bool,
-    /// False if its code could read the memory of the harness, and so forge its verdict.
+    /// False if its code could read the harness's memory and thus forge its verdict.
     pub(crate) proven: bool,
-    /// True if only Landlock and seccomp confined it, without bubblewrap.
+    /// True if it was confined only by Landlock and seccomp, without bubblewrap.
     #[serde(default)]
     pub(crate) only_walls: bool,
 }
@@ -62,7 +62,7 @@ pub(crate) struct Left {
     pub(crate) why: String,
 }
 
-/// A line that an instructor should look at.
+/// A line flagged for instructor review.
 #[derive(Debug, Deserialize, Serialize)]
 pub(crate) struct Line {
     pub(crate) path: String,
@@ -70,7 +70,7 @@ pub(crate) struct Line {
     pub(crate) what: String,
 }
 
-/// The points of a stage or a test.
+/// The points for a stage or test.
 #[derive(Debug, Deserialize, Serialize)]
 pub(crate) struct Score {
     pub(crate) id: String,
@@ -81,7 +81,7 @@ pub(crate) struct Score {
 }
 
 impl Left {
-    /// Its name, and the reason unless that is obvious.
+    /// The file name, plus the reason if it is not obvious.
     fn describe(&self) -> String {
         if self.why == NOT_GRADED { self.path.clone() } else { format!("{} ({})", self.path, self.why) }
     }
@@ -180,7 +180,7 @@ impl Report {
         format!("{}: {points} points, {}{}", self.name, self.status.describe(), self.remarks())
     }
 
-    /// The note and the ignored files, to follow the status.
+    /// The note and the ignored files, for display after the status.
     pub(crate) fn remarks(&self) -> String {
         let notes: Vec<&str> =
             [&*self.note, &*self.taken_off].into_iter().filter(|note| !note.is_empty()).collect();
@@ -212,7 +212,7 @@ fn lines_to_look_at(submission: &Submission) -> Vec<Line> {
     lint::notes(&files).iter().map(line).collect()
 }
 
-/// Adds up the points of a stage; `None` if none of its tests was requested.
+/// Sums the points for a stage; `None` if none of its tests were requested.
 fn sum(stage: &str, tests: &[Score]) -> Option<Score> {
     let of_stage = || tests.iter().filter(|test| test.id.split_once("::").is_some_and(|(id, _)| id == stage));
     of_stage().next()?;
@@ -264,7 +264,7 @@ fn note(submission: &Submission, outcome: &SubmissionOutcome) -> String {
     }
 }
 
-/// The number of failed tests of each class.
+/// The number of failed tests in each failure class.
 fn failures(grades: &Grades) -> String {
     let judged = grades.0.iter().filter(|grade| grade.is_judged());
     let mut classes: Vec<Class> = judged.filter_map(Grade::class).collect();

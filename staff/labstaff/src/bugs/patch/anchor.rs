@@ -6,10 +6,10 @@ use std::ops::Range;
 
 const KEYWORDS: [&str; 4] = ["fn", "struct", "enum", "trait"];
 
-/// A source file as lines, with its items.
+/// A source file's lines and items.
 pub(super) struct Outline<'a> {
     pub(super) lines: Vec<&'a str>,
-    /// Anchors such as `fn start`, and their lines: from the doc comment to the blank line after the item.
+    /// Anchors such as `fn start`, each with its line range, from the doc comment to the blank line after the item.
     items: Vec<(String, Range<usize>)>,
 }
 
@@ -61,7 +61,7 @@ fn declared_by(line: &str) -> Option<String> {
     Some(format!("{keyword} {name}"))
 }
 
-/// The lines of the item that is declared on line `declaration`.
+/// The line range of the item declared on line `declaration`.
 fn extent(lines: &[&str], declaration: usize) -> Range<usize> {
     let line = lines[declaration];
     let is_attribute = |line: &&&str| ["///", "#["].iter().any(|start| line.trim_start().starts_with(start));

@@ -10,15 +10,15 @@ use super::anchor::{Outline, is_comment};
 /// The maximum context on either side of a hunk.
 const CONTEXT_MAX: usize = 20;
 
-/// Adjacent changes.
+/// A run of adjacent changes.
 struct Change {
     /// The lines of the old file that it covers.
     old: Range<usize>,
-    /// Its lines with their markers.
+    /// Its lines, including their diff markers.
     text: String,
 }
 
-/// The hunks that turn `old` into `new`. `None` if no context makes one of them unique.
+/// The hunks that turn `old` into `new`. `None` if some hunk cannot be made unique by adding context.
 pub(super) fn hunks(old: &str, new: &str) -> Option<String> {
     let outline = Outline::of(old);
     let changes = changes(&outline, old, new);
@@ -60,7 +60,7 @@ fn changes(outline: &Outline<'_>, old: &str, new: &str) -> Vec<Change> {
     changes
 }
 
-/// True if two changes read better as one hunk, with these lines between them.
+/// True if two changes separated by these lines are more readable as a single hunk.
 fn is_short(gap: &[&str]) -> bool {
     gap.len() <= 2
         && gap.iter().filter(|line| has_words(line)).count() <= 1

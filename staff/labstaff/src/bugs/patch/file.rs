@@ -15,13 +15,13 @@ use crate::folder::{entries, name_of};
 
 const DROP_ASSERT: &str = "drop-assert";
 
-/// Source files by their paths in the kit.
+/// Source files, keyed by path within the kit.
 pub(crate) type Sources = BTreeMap<PathBuf, String>;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Patch {
     pub(crate) path: PathBuf,
-    /// The lines `key: value` and the description.
+    /// The `key: value` lines and the description.
     head: String,
     body: String,
 }
@@ -113,8 +113,8 @@ impl Patch {
         Ok(())
     }
 
-    /// The text of a patch with this header that produces `edited`. With `drops_assertions`, deleted assertions become
-    /// header lines.
+    /// Generates a patch that keeps this header and produces `edited`. With `drops_assertions`, deleted assertions
+    /// become header lines.
     pub(crate) fn rewrite(
         &self,
         kit: &Kit,
@@ -157,12 +157,12 @@ fn read(path: &Path) -> Result<String, Error> {
     fs::read_to_string(path).map_err(|error| Error::file("read", path, &error))
 }
 
-/// The content of a file after the changes so far.
+/// A file's content with the changes so far applied.
 fn current(kit: &Kit, changed: &Sources, path: &Path) -> Result<String, Error> {
     changed.get(path).map_or_else(|| read(&kit.root().join(path)), |text| Ok(text.clone()))
 }
 
-/// Splits the changes to several files into one part per file.
+/// Splits a multi-file diff into one part per file.
 fn parts(body: &str) -> Vec<&str> {
     let is_title = |start: &usize| body[*start..].starts_with("--- ");
     let starts: Vec<usize> =
@@ -192,7 +192,7 @@ fn drop_assertion(sources: &Sources, message: &str) -> Result<(PathBuf, String),
     }
 }
 
-/// The Rust files under `root/folder`, by their paths relative to `root`.
+/// The Rust files under `root/folder`, keyed by path relative to `root`.
 pub(crate) fn read_sources(root: &Path, folder: &Path) -> Result<Sources, Error> {
     let folder = root.join(folder);
     let mut files = files_under(&folder).map_err(|error| Error::file("read", &folder, &error))?;
@@ -217,7 +217,7 @@ mod tests {
     const FILE: &str = "staff/solutions/one.rs";
     const SOURCE: &str = "fn vote() {\n    assert!(is_free, \"one vote\");\n    save();\n    reply();\n}\n";
 
-    /// A kit with one file in its reference, and with these patches.
+    /// Creates a kit with a single-file reference and the given patches.
     fn kit_with(patches: &[(&str, &str)]) -> (tempfile::TempDir, Kit) {
         let folder = tempfile::tempdir().unwrap();
         lab::os::disk::write(&folder.path().join(FILE), SOURCE).unwrap();
@@ -228,7 +228,7 @@ mod tests {
         (folder, kit)
     }
 
-    /// The result of the first patch, or its error.
+    /// The result of applying the first patch, or the error message.
     fn applied(patches: &[(&str, &str)]) -> String {
         let (_folder, kit) = kit_with(patches);
         let patch = Patch::read(&kit.root().join(format!("{}.patch", patches[0].0))).unwrap();

@@ -1,4 +1,4 @@
-//! Parses anchored hunks, and applies them to a file.
+//! Parses anchored hunks and applies them to a file.
 
 use std::ops::Range;
 
@@ -7,7 +7,7 @@ use super::anchor::Outline;
 /// Why a patch does not apply.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Rejection {
-    /// The offending line among the hunks, counted from 0.
+    /// The zero-based index of the offending line within the hunks.
     pub(super) line: usize,
     pub(super) why: String,
 }

@@ -1,4 +1,4 @@
-//! The file format of bugs, steps and variants: lines `key: value`, a description, and changes to the reference.
+//! The file format for bugs, steps and variants: `key: value` lines, a description, and changes to the reference.
 //!
 //! ```text
 //! drop-assert: a candidate votes for itself
@@ -13,13 +13,13 @@
 //!
 //! Hunks have no line numbers, so they survive edits elsewhere. `@@` is followed by an anchor: the `fn`, `struct`,
 //! `enum` or `trait` to search, or nothing for the whole file. The hunk's context and removed lines must occur
-//! exactly once there. If they do not occur at all, the wording of comments is ignored. All hunks are matched against
-//! the original file.
+//! exactly once there. If there is no match, the search is repeated ignoring comment text. All hunks are matched
+//! against the original file.
 //!
 //! - `base: NAME` first applies the patch `NAME.patch` from the same folder. Steps are chained this way.
 //! - `drop-assert: MESSAGE` then deletes the `assert!` line with this message from the reference.
 //!
-//! A file's changes may also be an ordinary unified diff (`--- a/PATH`, `+++ b/PATH`), as `git diff` prints it.
+//! A file's changes may also be an ordinary unified diff (`--- a/PATH`, `+++ b/PATH`), as printed by `git diff`.
 
 mod anchor;
 mod diff;

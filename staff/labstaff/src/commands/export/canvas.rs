@@ -1,7 +1,7 @@
-//! Fills in one column of a gradebook, such as one exported from Canvas. The result can be imported as it is.
+//! Fills in one column of a gradebook, such as one exported from Canvas. The result can be imported as is.
 //!
-//! One of the first rows contains the column titles. A title may end with the assignment's ID, as in `Lab 2 (4711)`.
-//! A later row may give the maximum points of each column.
+//! One of the first few rows contains the column titles. A title may end with the assignment ID, as in
+//! `Lab 2 (4711)`. A later row may give the maximum points for each column.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -39,11 +39,11 @@ pub(super) struct Filled {
     pub(super) notes: Vec<String>,
 }
 
-/// Fills the gradebook with the points of the class.
+/// Fills in the gradebook with each student's points.
 ///
 /// # Errors
 ///
-/// If it cannot be read, or if the column is missing or ambiguous.
+/// If the gradebook cannot be read, or if the column is missing or ambiguous.
 pub(super) fn filled(arguments: &GradebookArguments, class: &[Graded]) -> Result<Filled, Error> {
     let file = arguments.gradebook.as_deref().unwrap_or(Path::new(""));
     let table = Table::read(file)?;
@@ -220,7 +220,7 @@ fn people_in(
     Ok(people)
 }
 
-/// The number in a cell, with a decimal point or comma.
+/// Parses a cell as a number, accepting either a decimal point or a decimal comma.
 fn number(cell: &str) -> Option<f64> {
     cell.trim().replace(',', ".").parse().ok()
 }

@@ -1,5 +1,5 @@
-//! The `result.json` of Classroom 50, schema `classroom50/result/v1`, as described in its wiki page on advanced
-//! autograding. Its runner sets the environment variables that are read here, and adds the submission's owner.
+//! Classroom 50's `result.json` (schema `classroom50/result/v1`), as described in its wiki page on advanced
+//! autograding. Its runner sets the environment variables read here and adds the submission's owner.
 
 use lab::Error;
 use serde_json::{Map, Value, json};
@@ -16,7 +16,7 @@ const FROM_VARIABLES: [(&str, &str); 6] = [
     ("review", "REVIEW_URL"),
 ];
 
-/// The time of the commit. The runner fills in this field itself, unless the variable is set.
+/// The commit time. The runner fills in this field itself unless the variable is set.
 const DATE: (&str, &str) = ("datetime", "COMMIT_TIME");
 
 pub(super) fn result(graded: &Graded, variable: impl Fn(&str) -> Option<String>) -> Result<Value, Error> {

@@ -1,4 +1,4 @@
-//! A table of the class, for spreadsheets.
+//! Class results as a table for spreadsheets.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! The `results.json` of a Gradescope autograder, as described in its documentation on output.
+//! Gradescope's `results.json`, as described in its documentation on autograder output.
 
 use serde_json::{Value, json};
 

@@ -24,7 +24,7 @@ pub(super) struct Graded {
     pub(super) max_points: u32,
     pub(super) stages: Vec<StageResult>,
     pub(super) tests: Vec<TestResult>,
-    /// The compiler's errors, or why the submission was rejected.
+    /// The compiler errors, or the reason the submission was rejected.
     #[serde(default)]
     pub(super) errors: String,
 }
@@ -35,7 +35,7 @@ pub(super) struct StageResult {
     pub(super) points: Option<u32>,
 }
 
-/// A test. Only its points are known if the submission was not run.
+/// A test result. If the submission was not run, only the points are known.
 #[derive(Debug, Deserialize)]
 pub(super) struct TestResult {
     pub(super) id: String,
@@ -100,7 +100,7 @@ impl Graded {
         notes.into_iter().filter(|note| !note.is_empty()).collect::<Vec<_>>().join("; ")
     }
 
-    /// The note on the whole submission, with the compiler's errors.
+    /// The note on the submission as a whole, including any compiler errors.
     pub(super) fn output(&self) -> String {
         let status = self.status.replace('-', " ");
         let note = if self.remark().is_empty() { String::new() } else { format!(": {}", self.remark()) };
@@ -110,12 +110,12 @@ impl Graded {
 }
 
 impl TestResult {
-    /// Its id and title.
+    /// The test's ID and title.
     pub(super) fn name(&self) -> String {
         if self.title.is_empty() { self.id.clone() } else { format!("{}: {}", self.id, self.title) }
     }
 
-    /// The report of its failure; empty if there is none.
+    /// The failure report; empty if there is none.
     pub(super) fn report(&self) -> &str {
         self.report.as_deref().unwrap_or_default()
     }

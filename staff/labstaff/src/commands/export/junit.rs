@@ -1,4 +1,4 @@
-//! JUnit XML, as read by Jenkins, GitLab and others. The format has no points, so they are stored as suite
+//! JUnit XML, as read by Jenkins, GitLab and others. The format has no field for points, so they are stored as suite
 //! properties.
 
 use std::fmt::Write as _;
@@ -52,7 +52,7 @@ fn suite(xml: &mut String, graded: &Graded) {
     put(format_args!("  </testsuite>\n"));
 }
 
-/// Escapes a text, and removes all control characters except tabs and newlines.
+/// Escapes `text` and removes all control characters except tabs and newlines.
 fn escaped(text: &str) -> String {
     xml::escaped(text, |letter| match letter {
         '\t' => "\t",

@@ -1,4 +1,4 @@
-//! `cargo lab export`: results of `cargo lab grade` in the formats that schools use.
+//! `cargo lab export`: converts the results of `cargo lab grade` to the formats that schools use.
 //!
 //! `input.rs` reads the results. Each format has its own file, which cites the format's documentation.
 

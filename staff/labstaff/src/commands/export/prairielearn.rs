@@ -1,10 +1,10 @@
-//! The `results.json` of a PrairieLearn external grader, as described in its documentation on external grading.
+//! PrairieLearn's `results.json`, as described in its documentation on external grading.
 
 use serde_json::{Value, json};
 
 use super::input::{Graded, TestResult};
 
-/// The size limit for all reports together. PrairieLearn rejects files of more than 1 MB.
+/// The limit on the combined size of all reports. PrairieLearn rejects files larger than 1 MB.
 const REPORTS_MAX: usize = 800_000;
 
 pub(super) fn results(graded: &Graded) -> Value {
@@ -29,7 +29,7 @@ fn test(test: &TestResult, room: usize) -> Value {
     })
 }
 
-/// Truncates a text to fit into `room` bytes, even when each newline is escaped as two bytes.
+/// Truncates `text` to fit in `room` bytes, even when each newline is escaped as two bytes.
 fn clipped(text: &str, room: usize) -> String {
     let room = room / 2;
     if text.len() <= room {

@@ -1,6 +1,6 @@
-//! `cargo lab grade`: grades every submission in a folder like a student's own work.
+//! `cargo lab grade`: grades every submission in a folder, the same way a student's own work is graded.
 //!
-//! A problem with one submission becomes part of its result, and the others are still graded.
+//! A problem with one submission is recorded in its result, and the others are still graded.
 
 mod args;
 
@@ -89,7 +89,7 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
     Ok(())
 }
 
-/// State shared by the reports on all submissions of a class.
+/// State shared across all submissions in a class.
 struct Class<'a> {
     catalog: &'a Catalog,
     kit: &'a Kit,
@@ -135,7 +135,7 @@ impl Class<'_> {
         Ok(report)
     }
 
-    /// The reports on all submissions; `None` if any is missing.
+    /// The reports for all submissions; `None` if any is missing.
     fn earlier_reports(&self, plan: &Plan) -> Result<Option<Vec<Report>>, Error> {
         let reports: Option<Vec<Report>> =
             plan.submissions.iter().map(|name| results::read(self.out, name)).collect();
@@ -190,7 +190,7 @@ impl Eta {
         self.found + self.graded
     }
 
-    /// Counts a submission that need not be graded.
+    /// Counts a submission that does not need grading.
     fn find(&mut self) {
         self.found += 1;
     }
@@ -222,7 +222,7 @@ impl Eta {
         }
     }
 
-    /// Adds the progress so far to an interruption error.
+    /// Annotates an interruption error with the progress so far.
     fn ended(&self, error: Error, out: &Path) -> Error {
         match error {
             Error::Interrupted(_) => Error::Interrupted(format!(

@@ -19,10 +19,10 @@ const INTRODUCTION: &str = "\
 options that select the reference, a bug, a variant or a submission.
 ";
 
-/// `labnode` prints the help of these commands, and takes minutes to build.
+/// The help for these commands comes from `labnode`, which takes minutes to build.
 const OF_LABNODE: [&str; 2] = ["cluster", "torture"];
 
-/// Rewrites the page. With `is_quick`, the sections that need `labnode` stay as they are.
+/// Rewrites the page. With `is_quick`, sections that need `labnode` are left unchanged.
 pub(super) fn write(kit: &Kit, is_quick: bool) -> Result<(), Error> {
     let file = kit.root().join(PAGE);
     let old = fs::read_to_string(&file).unwrap_or_default();
@@ -41,14 +41,14 @@ pub(super) fn write(kit: &Kit, is_quick: bool) -> Result<(), Error> {
     if page == old { Ok(()) } else { disk::write(&file, &page) }
 }
 
-/// The names in the section "Commands" of the top-level help.
+/// The names listed in the "Commands" section of the top-level help.
 fn commands(overview: &str) -> impl Iterator<Item = &str> {
     let lines = overview.lines().skip_while(|line| *line != "Commands:").skip(1);
     let entries = lines.take_while(|line| !line.is_empty()).filter(|line| !line.starts_with("   "));
     entries.filter_map(|line| line.split_whitespace().next())
 }
 
-/// What `cargo lab ARGUMENTS --help` prints, without trailing spaces.
+/// The output of `cargo lab ARGUMENTS --help`, without trailing spaces.
 fn help(kit: &Kit, arguments: &[&str]) -> Result<String, Error> {
     let run =
         || Command::new(env::current_exe()?).args(arguments).arg("--help").current_dir(kit.root()).output();

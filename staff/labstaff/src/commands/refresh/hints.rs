@@ -9,7 +9,7 @@ use labgrading::{Catalog, Hints, Stage, Test};
 /// The file with the Chinese hints. The English ones are compiled into this program.
 pub(super) const CHINESE_HINTS: &str = "handouts/zh/hints.toml";
 
-/// The hints of all stages in one language, with their labels.
+/// The hints for all stages in one language, with their labels.
 pub(super) struct HintPages<'a> {
     catalog: &'a Catalog,
     hints: Hints,
@@ -20,9 +20,9 @@ struct Labels {
     task: &'static str,
     colon: &'static str,
     levels: [&'static str; 4],
-    /// The heading above the hints of a stage.
+    /// The heading above a stage's hints.
     heading: fn(&Stage) -> String,
-    /// The description that follows a checkpoint's id.
+    /// The description that follows a checkpoint's ID.
     about: fn(&Test) -> String,
 }
 

@@ -5,13 +5,13 @@ use super::regions;
 /// A block of a chapter, without generated text.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct Block {
-    /// Its first line, counted from 1.
+    /// The one-based number of its first line.
     pub(super) line: usize,
-    /// Its lines, without their indent.
+    /// Its lines, with indentation removed.
     pub(super) text: String,
 }
 
-/// Splits a chapter at its empty lines. Anchors on their own are skipped: only a translation needs them.
+/// Splits a chapter at blank lines. Standalone anchors are skipped, since only translations need them.
 pub(super) fn blocks(chapter: &str) -> Vec<Block> {
     let mut blocks: Vec<Block> = Vec::new();
     let (mut is_open, mut is_code, mut is_from_kit) = (false, false, false);
@@ -43,7 +43,7 @@ pub(super) fn blocks(chapter: &str) -> Vec<Block> {
 }
 
 impl Block {
-    /// The signature that the translated block must match: the kind of block, or the text for code.
+    /// The signature that the translated block must match: the block's kind or, for code, its text.
     pub(super) fn kind(&self) -> String {
         let text = &self.text;
         if text.starts_with("```") || text.starts_with("<!--") {
@@ -74,7 +74,7 @@ impl Block {
         !is_key && !self.text.starts_with("```") && !self.text.starts_with("<!--")
     }
 
-    /// Its code, links and comments, which are the same in every language, in alphabetical order.
+    /// Its code, links and comments, sorted alphabetically. These are the same in every language.
     pub(super) fn shared(&self) -> Vec<String> {
         if self.text.starts_with("```") {
             return Vec::new();
@@ -86,7 +86,7 @@ impl Block {
                 .skip(1)
                 .filter_map(move |rest| Some([open, rest.split_once(close)?.0, close].concat()))
         };
-        // A translation has a folder of its own, so its relative links to the same place differ.
+        // A translation lives in its own folder, so its relative links differ even when the target is the same.
         let links = between("](", ")").map(|link| link.replace("../", "").replace("(zh/", "("));
         let mut shared: Vec<String> =
             code.chain(links).chain(between("<!--", "-->")).chain(between("<code>", "</code>")).collect();
@@ -95,7 +95,7 @@ impl Block {
     }
 }
 
-/// The tags that a block begins with.
+/// The tags at the start of a block.
 fn tags(text: &str) -> String {
     text.split_inclusive('>').filter_map(|part| Some(&part[part.find('<')?..])).collect()
 }

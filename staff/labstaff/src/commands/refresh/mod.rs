@@ -1,9 +1,9 @@
 //! `cargo lab refresh`: regenerates the generated parts of the book.
 //!
 //! Chapters contain outputs, signatures, limits, hints and line counts. Each is a region between two markers
-//! (`regions.rs`), and the first marker names its source (`sources.rs`). Outputs come from the real command, run on a
-//! copy of the kit with a student's progress up to that point (`student.rs`). Recorded runs and their diagrams are
-//! listed in `handouts/runs.toml` (`recordings.rs`).
+//! (`regions.rs`), the first of which names its source (`sources.rs`). Outputs come from running the real command on
+//! a copy of the kit that simulates a student's progress at that point (`student.rs`). Recorded runs and their
+//! diagrams are listed in `handouts/runs.toml` (`recordings.rs`).
 //!
 //! The Chinese chapters get the same regions, and are compared with the English ones (`translation.rs`).
 
@@ -57,7 +57,7 @@ pub(crate) struct RefreshArguments {
     translated: bool,
 }
 
-/// Writes the chapters and runs that `arguments` name.
+/// Regenerates the chapters and runs named in `arguments`.
 pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &RefreshArguments) -> Result<(), Error> {
     let recordings = Recording::read_all(kit)?;
     let mut chapters = entries(&kit.root().join(CHAPTERS))?;

@@ -12,7 +12,7 @@ use super::student::{SKELETON, Student};
 
 const LIST: &str = "handouts/runs.toml";
 
-/// The folders of the runs and of the diagrams, in the kit.
+/// The paths of the run and diagram folders within the kit.
 const RUNS: &str = "handouts/runs";
 const PICTURES: &str = "handouts/src/pictures";
 
@@ -23,25 +23,25 @@ pub(super) enum Recording {
     Story(Story),
 }
 
-/// A run of a test.
+/// A test run.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct TestRun {
     name: String,
-    /// The code that ran: `complete`, or a bug.
+    /// The code under test: `complete`, or a bug.
     work: String,
     test: String,
     seed: u64,
-    /// The start and end time of the diagram, if there is one.
+    /// The diagram's start and end times, if the run has a diagram.
     picture: Option<[String; 2]>,
 }
 
-/// A run of the example with this name in `tests/stories`.
+/// A run of the named example in `tests/stories`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Story {
     name: String,
-    /// The start and end time of the diagram, if there is one.
+    /// The diagram's start and end times, if the run has a diagram.
     picture: Option<[String; 2]>,
 }
 

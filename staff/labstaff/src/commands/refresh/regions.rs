@@ -11,7 +11,7 @@ pub(super) const BEGIN: &str = "<!-- kit: ";
 const MARK_END: &str = " -->";
 pub(super) const END: &str = "<!-- kit: end -->";
 
-/// The folder of the chapters, in the kit.
+/// The path of the chapters folder within the kit.
 pub(super) const CHAPTERS: &str = "handouts/src";
 
 /// Replaces each region of the chapter `name` with the text that `make` returns for its marker; `None` leaves it
@@ -63,7 +63,7 @@ pub(super) fn rewritten(
     Ok(fresh + rest)
 }
 
-/// The text of each region, by its marker, without the indentation of any enclosing list.
+/// The text of each region, keyed by marker, without the indentation of any enclosing list.
 pub(super) fn texts(chapter: &str) -> BTreeMap<&str, String> {
     let mut texts = BTreeMap::new();
     for piece in chapter.split(END) {
@@ -76,7 +76,7 @@ pub(super) fn texts(chapter: &str) -> BTreeMap<&str, String> {
     texts
 }
 
-/// A paragraph with the markers of its regions, but without their text.
+/// A paragraph with the text of its regions removed and the markers kept.
 pub(super) fn without_texts(paragraph: &str) -> String {
     let (mut kept, mut rest) = (String::new(), paragraph);
     while let Some((before, (what, after))) =

@@ -12,7 +12,7 @@ use super::recordings;
 use super::student::Student;
 use crate::folder::{below, readable};
 
-/// The files with the constants that a chapter may name.
+/// The files that define the constants a chapter may refer to.
 const LIMITS: [&str; 5] = [
     "tests/harness/core/src/limits.rs",
     "labrpc/src/constants.rs",
@@ -21,7 +21,7 @@ const LIMITS: [&str; 5] = [
     "tests/kv_3b/main.rs",
 ];
 
-/// The folder of the reference, in the kit.
+/// The path of the reference solution within the kit.
 const REFERENCE: &str = "staff/solutions";
 
 /// The name of the source for command output.
@@ -50,13 +50,13 @@ impl<'a> Sources<'a> {
     /// |---|---|
     /// | `code FILE ITEM` | the item that begins with this text, such as `pub struct Entry`, with its comments |
     /// | `limit NAME` | the value of a constant in [`LIMITS`] |
-    /// | `lines PLACE PLACE` | the reference's lines of code in these files and folders, rounded to ten |
-    /// | `rules STAGE` | the number of its checkpoints |
+    /// | `lines PLACE PLACE` | the reference's lines of code in these files and folders, rounded to the nearest ten |
+    /// | `rules STAGE` | the number of checkpoints in the stage |
     /// | `green STAGE TASK` | the checkpoints that are green after a task |
     /// | `moment RUN NODE TEXT` | when a node first did this in a recorded run, in seconds |
-    /// | `hints STAGE` | the hints for its tasks |
+    /// | `hints STAGE` | the hints for the stage's tasks |
     /// | `hints rules` | the hints for all checkpoints |
-    /// | `output WORK: COMMAND; COMMAND` | what the last command prints, run by a student with this work |
+    /// | `output WORK: COMMAND; COMMAND` | the output of the last command, run by a student with this work |
     /// | `output WORK, at TEXT: COMMAND` | that output, from the line that starts with this text to the next empty line |
     pub(super) fn text(&mut self, what: &str) -> Result<String, Error> {
         let unknown = || Error::Kit(format!("nothing in the kit is called '{what}'"));
@@ -117,7 +117,7 @@ impl<'a> Sources<'a> {
         self.catalog.tests.iter().filter(|test| test.is_checkpoint && test.stage() == stage).collect()
     }
 
-    /// Runs the commands of `WORK: COMMAND; COMMAND`. `None` if `asked` has another form.
+    /// Runs the commands in `WORK: COMMAND; COMMAND`. `None` if `asked` is not in that form.
     fn output(&mut self, asked: &str) -> Result<Option<String>, Error> {
         let Some((work, commands)) = asked.split_once(": ") else { return Ok(None) };
         let (work, at) = work.split_once(", at ").unwrap_or((work, ""));
@@ -144,7 +144,7 @@ fn part_at(output: &str, start: &str) -> String {
     format!("{}{part}\n{}", gap(first > 0), gap(first + length < lines.len())).trim_end().into()
 }
 
-/// The item of a source file that begins with `start`, with the comments and attributes above it.
+/// The source item that begins with `start`, including the comments and attributes above it.
 fn item_in(text: &str, start: &str) -> Option<String> {
     let lines: Vec<&str> = text.lines().collect();
     let first = lines.iter().position(|line| line.trim_start().starts_with(start))?;
@@ -164,7 +164,7 @@ fn item_in(text: &str, start: &str) -> Option<String> {
     )
 }
 
-/// The value of a constant, formatted for people: `2.5 s`, `0.5 to 2 ms`, `2,000`.
+/// The value of a constant in human-readable form: `2.5 s`, `0.5 to 2 ms`, `2,000`.
 fn value_of(text: &str, name: &str) -> Option<String> {
     let start = format!("const {name}: ");
     let (_, value) = text.lines().find_map(|line| line.split_once(&start))?.1.split_once(" = ")?;

@@ -1,4 +1,4 @@
-//! A simulated student: a copy of the kit with partial work in the student's files, in which commands run as a
+//! A simulated student: a copy of the kit with partial work in the student's files. Commands run there exactly as a
 //! student would type them.
 
 use std::fs;
@@ -25,7 +25,7 @@ const LAB_2: &str = "lab-2";
 /// The work of a student who has finished everything.
 const COMPLETE: &str = "complete";
 
-/// The width of the screens in the book.
+/// The width of terminal output in the book.
 const COLUMNS: &str = "80";
 
 /// A simulated student, whose progress can be changed.
@@ -43,16 +43,16 @@ impl<'a> Student<'a> {
     }
 
     /// Runs `cargo ARGUMENTS` with `work` in the student's files: `skeleton`, `lab-2`, `complete`, a step such as
-    /// `2a-4-leader`, or a bug such as `E01`. Returns what it prints.
+    /// `2a-4-leader`, or a bug such as `E01`. Returns the command's output.
     ///
     /// # Errors
     ///
-    /// If there is no such work, or if the command does not end with a verdict.
+    /// If `work` is unknown, or if the command does not end with a verdict.
     pub(super) fn cargo(&mut self, work: &str, arguments: &[&str]) -> Result<String, Error> {
         self.get_to(work)?;
         let kit = self.tree()?.kit().clone();
         let mut command = match arguments {
-            // This program includes all commands of a student kit.
+            // This program supports every student kit command.
             ["lab", arguments @ ..] => {
                 let program = std::env::current_exe()
                     .map_err(|error| Error::Kit(format!("cannot find this program: {error}")))?;

@@ -1,8 +1,8 @@
 //! The Chinese book: updates its generated regions, and finds paragraphs that are out of date.
 //!
-//! English is the source. A Chinese chapter has the same paragraphs, lists, tables, code and links in the same
-//! order. [`RECORD`] has a line for each English paragraph as of its translation, so paragraphs that have changed
-//! since then can be listed.
+//! English is the source language. A Chinese chapter has the same paragraphs, lists, tables, code and links in the
+//! same order. [`RECORD`] has a line for each English paragraph as it was when translated, so paragraphs that have
+//! changed since then can be listed.
 //!
 //! The Chinese book is Markdown rather than a message catalogue, so it reads well on a code-hosting site, and
 //! translators are free to rephrase whole paragraphs.
@@ -27,19 +27,19 @@ const RECORD_BEGINS: &str = "\
 # `cargo lab refresh --translated` writes this file.
 ";
 
-/// The English hints, in the kit.
+/// The path of the English hints within the kit.
 const HINTS: &str = "handouts/hints.toml";
 
-/// The number of characters that identify a paragraph in a message.
+/// The number of characters quoted to identify a paragraph in a message.
 const BEGINNING: usize = 50;
 
-/// The Chinese book, and its state.
+/// The Chinese book and its translation status.
 pub(super) struct Translation<'a> {
     kit: &'a Kit,
     hints: HintPages<'a>,
     /// For each English file, its lines in the record, without the file name.
     record: BTreeMap<String, Vec<String>>,
-    /// Descriptions of the differences in structure.
+    /// Descriptions of structural differences.
     misfits: Vec<String>,
     /// Descriptions of the paragraphs that have changed since they were translated.
     behind: Vec<String>,
@@ -147,7 +147,7 @@ impl<'a> Translation<'a> {
     }
 }
 
-/// Translates generated text into Chinese. Only limits contain words.
+/// Translates generated text into Chinese. Only limits contain words that need translating.
 fn in_chinese(what: &str, text: &str) -> String {
     if what.starts_with("limit ") {
         text.replace("up to ", "最多 ").replace(" to ", " 到 ")
@@ -192,7 +192,7 @@ fn line_of_record(block: &Block) -> String {
     format!("{} {}", &bytes_hash(block.text.as_bytes())[..8], beginning(&block.text))
 }
 
-/// The first words of a paragraph, on one line.
+/// The first few words of a paragraph, on one line.
 fn beginning(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(BEGINNING).collect()
 }
