@@ -22,13 +22,13 @@ within the number of seeds in its header, with the failure class that the header
 and the reference itself, must pass the stages that use its files. A step (staff/steps) is the reference reduced \
 to what a student has written so far: exactly the checkpoints up to its task must pass.
 
-Each bug runs the test that staff/bugs/TABLE.md records for it, and its whole stage only if that test misses \
-it. With --table, every bug runs its whole stage, and TABLE.md and REPORTS.md are rewritten.
+Each bug is run against the test that staff/bugs/TABLE.md records for it, and against its whole stage only if that test misses \
+it. With --table, every bug is run against its whole stage, and TABLE.md and REPORTS.md are rewritten.
   cargo lab bugs bugs steps
   cargo lab bugs bugs --table --resume
   cargo lab bugs variants --seeds 1000 --shard 3/12 --resume
 
-A bug that you name runs its whole stage, shows its report, and updates its entries in these two files. If a \
+Naming a bug runs its whole stage, shows its report, and updates its entries in these two files. If a \
 test failed on fewer seeds with another class, that report comes first, because a student would see it first. \
 The replay command in a report names the bug:
   cargo lab replay 2a::split_vote --seed 3 --bug E01

@@ -69,7 +69,7 @@ pub enum Command {
     Draw(DrawArguments),
     /// Rerun the affected tests whenever you save a file.
     Watch {
-        /// Stages (2a) or tests (2a::initial_election). Default: the test you are working on, then all that your edit
+        /// Stages (2a) or tests (2a::initial_election). Default: the test you are working on, then every test that your edit
         /// may affect.
         #[arg(value_name = "STAGE or ID")]
         names: Vec<String>,

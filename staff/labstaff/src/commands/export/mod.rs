@@ -34,7 +34,7 @@ The whole class, or only NAME:
   canvas        a gradebook that was exported from Canvas, with one column filled in
 
 For Canvas, or any other CSV gradebook, specify the file and the column. A submission is matched to the student whose \
-name appears in one of the columns, in any spelling: `M\u{fc}ller, J\u{f6}rg`, a login, an ID, or a file name in a \
+name appears in one of the columns, in any of these forms: `M\u{fc}ller, J\u{f6}rg`, a login, an ID, or a file name in a \
 Moodle or Canvas export. If it matches two students, neither gets the points, and both are reported. All other cells are \
 left unchanged:
   cargo lab export canvas OUT --gradebook grades.csv --column 'Lab 2' >filled.csv

@@ -60,7 +60,7 @@ pub const LEADER_ELECTED_SOON: Rule = performance("a leader is elected quickly",
 pub const LEADERS_TERM_SHARED: Rule = liveness("servers that hear from a leader adopt its term", "Raft 5.1");
 pub const LEADER_FOLLOWED: Rule = liveness("servers that hear from a leader follow it", "Raft 5.1");
 pub const LEADERSHIP_ENDS: Rule =
-    performance("a leader stops its work for a term when that term ends", "Raft 5.1, 5.2");
+    performance("a server stops acting as leader when its term ends", "Raft 5.1, 5.2");
 
 // The election timer and heartbeats.
 pub const STANDS_WITHOUT_LEADER: Rule =

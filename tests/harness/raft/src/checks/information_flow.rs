@@ -209,8 +209,8 @@ impl InformationFlow {
             match told.len() {
                 0 => format!("{what} returned, but no server has replied to the request"),
                 some => format!(
-                    "{what} returned, but its client can know of only {some} of {} servers that received it: \
-                     {}",
+                    "{what} returned, but its client had evidence that it reached only {some} of {} \
+                     servers: {}",
                     self.nodes.servers,
                     names(&told)
                 ),
