@@ -61,7 +61,7 @@ pub trait RaftServer: Send + Sync + Sized + 'static {
     /// Returns immediately, before the entry is committed. The entry can still be lost if the leader fails; a
     /// caller that needs to know watches the apply channel.
     ///
-    /// Indexes count commands: the first command has index 1, and each leader continues after the last one in its
+    /// Indexes count only commands: the first has index 1, and each leader continues from the last command in its
     /// log. If your leaders append other entries, such as a no-op after an election, hide them: they must not use up
     /// an index here, on the apply channel or in [`RaftServer::snapshot`], and the service must never receive them.
     ///
