@@ -287,9 +287,9 @@ fn leads_again(test: Graded) {
         kv.explain(
             "
 This test isolates a leader. The leader accepts an operation, and its handler
-stalls. Meanwhile the server follows a new leader, which overwrites the entry
-at the index that `start` returned, and then it is elected again. The index
-has been applied and the server is leader, but neither proves that your entry
+stalls. Meanwhile a new leader overwrites the entry at the index that `start`
+returned, and the original leader is later re-elected. The index has been
+applied and the server is leader, but neither proves that your entry
 was applied. Compare the term, or the entry applied at that index.",
         );
         for _ in 0..4 {

@@ -170,7 +170,7 @@ fn retry_after_install(test: Graded) {
         kv.explain(
             "
 In this test, the service executes an append while one server is isolated, and
-the reply is lost. That server receives a snapshot from another one, becomes
+the reply is lost. The isolated server later receives a snapshot and becomes
 leader, and the client retries the append there. An installed snapshot replaces
 the whole state: the data, and the sessions that record executed operations.",
         );

@@ -79,7 +79,7 @@ impl CallLog {
             servers.dedup();
             if !servers.is_empty() {
                 let label = history.label(id, own.map(|one| one.number));
-                facts.push(format!("{label} was confirmed by {}.", servers.join(", then by ")));
+                facts.push(format!("{label} was acknowledged by {}.", servers.join(", then by ")));
             }
         }
         let begun = confirmations.first().map_or(end, |first| first.at);

@@ -110,7 +110,7 @@ impl Evidence<'_> {
         if indexes.is_empty()
             && let Some(index) = applied_by(self.trace, server, at)
         {
-            text += &format!(" with the log applied up to index {index}");
+            text += &format!(" after applying the log up to index {index}");
             // A server that reads too early misses a write that it applies while it handles the request.
             let before = last_ok(&one.asked).and_then(|asked| applied_by(self.trace, server, asked.at));
             let mut writes =
@@ -118,11 +118,11 @@ impl Evidence<'_> {
             if let Some(before) =
                 before.filter(|&before| writes.any(|write| before < write && write <= index))
             {
-                text += &format!(" (only up to {before} when the request was sent)");
+                text += &format!(" (it had applied only up to {before} when the request was sent)");
             }
         }
         if let Some(leader) = self.calls.leader_at(at).filter(|leader| leader.server != server) {
-            text += &format!(", after S{} had become leader of term {}", leader.server, leader.term);
+            text += &format!(", when S{} had already become leader of term {}", leader.server, leader.term);
         }
         let is_alone =
             last_ok(&one.asked).is_some_and(|asked| asked.is_answered_alone && asked.arrivals == 1);

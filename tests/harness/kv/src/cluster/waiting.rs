@@ -30,7 +30,7 @@ impl KvCluster {
                     ),
                     format_args!(
                         "{} was sent to S{server}, an isolated server that still considers itself leader; \
-                         it has not replied after {} s:\n  {call}",
+                         that server has not replied after {} s:\n  {call}",
                         pending.call,
                         waited.as_secs()
                     ),

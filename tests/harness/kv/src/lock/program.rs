@@ -96,7 +96,7 @@ impl Program {
         let sent = requests.iter().find(is_attempt)?.at;
         Some(format!(
             "When C{}'s `acquire` returned, its gets had been returning the same value for {:.3} s of simulated \
-             time; a lease is {} s on its own clock. The first of those gets took {:.3} s.",
+             time; a lease lasts {} s by its own clock. The first of those gets took {:.3} s.",
             self.number,
             (self.world.now() - at).as_secs_f64(),
             LEASE.as_secs(),

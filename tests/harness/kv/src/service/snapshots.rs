@@ -99,7 +99,7 @@ impl Snapshots {
                 ),
                 bytes == 0,
                 format_args!(
-                    "S{server} took a snapshot although `limit` is `None`; it is {bytes} bytes on disk"
+                    "S{server} took a snapshot although `limit` is `None`; the snapshot is {bytes} bytes on disk"
                 ),
             );
         }
