@@ -20,7 +20,7 @@ Check that the tests catch every bug in the collection, and pass every correct v
 A bug (staff/bugs/raft/E01-vote-twice.patch) is applied to the reference. The tests of its stage must catch it \
 within the number of seeds in its header, with the failure class that the header names. A variant (staff/variants), \
 and the reference itself, must pass the stages that use its files. A step (staff/steps) is the reference reduced \
-to what a student has written so far: exactly the checkpoints up to its task must pass.
+to what a student has written so far: it must pass the checkpoints up to its task, and no others.
 
 Each bug is run against the test that staff/bugs/TABLE.md records for it, and against its whole stage only if that test misses \
 it. With --table, every bug is run against its whole stage, and TABLE.md and REPORTS.md are rewritten.
@@ -28,12 +28,12 @@ it. With --table, every bug is run against its whole stage, and TABLE.md and REP
   cargo lab bugs bugs --table --resume
   cargo lab bugs variants --seeds 1000 --shard 3/12 --resume
 
-Naming a bug runs its whole stage, shows its report, and updates its entries in these two files. If a \
-test failed on fewer seeds with another class, that report comes first, because a student would see it first. \
-The replay command in a report names the bug:
+If you name a bug, the command runs the whole stage, shows the report, and updates the bug's entries in these two \
+files. If a test failed after fewer seeds with a different failure class, that report comes first, because a \
+student would see it first. The replay command in a report names the bug:
   cargo lab replay 2a::split_vote --seed 3 --bug E01
 
---stage shows which other stages or tests catch a bug, and limits variants to those. A bug may be caught on \
+--stage shows which other stages or tests catch a bug, and runs only those tests on variants. A bug may be caught on \
 seed 1 by luck: with --ranges, it counts as caught only if most seed ranges catch it.
   cargo lab bugs E01 --stage 2b,2c --seeds 100
   cargo lab bugs variants --stage 2a::split_vote --seeds 1000
@@ -85,7 +85,7 @@ pub(crate) struct BugsArguments {
     /// Run the recorded test first and write no report, even for bugs that you name.
     #[arg(long, group = "grading", conflicts_with_all = ["table", "stage", "ranges", "traces"])]
     quick: bool,
-    /// Rewrite only REPORTS.md, by running the one test that each of its bugs names.
+    /// Rewrite only REPORTS.md, by running the one test that it lists for each bug.
     #[arg(long, group = "grading", conflicts_with_all = ["seeds", "table", "quick", "stage", "ranges", "traces"])]
     reports: bool,
     /// Skip what has already passed with the same code and options.

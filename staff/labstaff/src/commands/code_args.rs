@@ -16,7 +16,7 @@ pub(crate) struct WhichRun {
     /// Run your lab 3 service on the reference Raft instead of your own.
     #[arg(long, value_name = "WHICH")]
     raft: Option<Whose>,
-    /// Run your lab 4 on the reference for labs 2 and 3 instead of your own.
+    /// Run your lab 4 code on the reference for labs 2 and 3 instead of your own.
     #[arg(long, value_name = "WHICH")]
     kv: Option<Whose>,
     /// Run the reference with this bug from the collection, such as E01.

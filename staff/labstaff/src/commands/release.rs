@@ -21,7 +21,7 @@ Write a student kit into a new folder, or into an archive if the name ends in .t
 
 The kit contains everything that students work with and nothing that belongs to the staff: no reference, no \
 bugs, variants or steps, no release command, and no history. It has its own README and its own file list. \
-If the students' files in this copy are not untouched skeletons, nothing is written unless you add --as-it-is.
+If the students' files in this copy differ from the skeletons, nothing is written unless you add --as-it-is.
 
 An archive contains the kit in a folder named `raftlab`. Archives are reproducible: the same kit gives the same bytes.
 
@@ -42,13 +42,13 @@ pub(crate) struct ReleaseArguments {
     /// Replace the Raft skeleton with the reference, for a course that starts at lab 3.
     #[arg(long)]
     with_reference_raft: bool,
-    /// Replace both the Raft and the service with the reference, for a course that starts at lab 4.
+    /// Replace both the Raft and service skeletons with the reference, for a course that starts at lab 4.
     #[arg(long)]
     with_reference_kv: bool,
-    /// Include the reference for the labs that this one builds on, for a course that starts there.
+    /// Include the reference for the labs that LAB builds on, for a course that starts at LAB.
     #[arg(long, value_name = "LAB", conflicts_with_all = ["with_reference_raft", "with_reference_kv"])]
     start_at: Option<String>,
-    /// Release the students' files as they are in this kit, even if they are not untouched skeletons.
+    /// Release the students' files as they are in this kit, even if they differ from the skeletons.
     #[arg(long)]
     as_it_is: bool,
 }

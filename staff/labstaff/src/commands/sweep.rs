@@ -27,13 +27,13 @@ use crate::work_tree::read_kit;
 
 /// The text of `cargo lab sweep --help`.
 pub(crate) const HELP: &str = "\
-Run many seeds against a Raft and its service, in shards that can be distributed across machines.
+Run many seeds against a Raft implementation and its service, in shards that can be distributed across machines.
 
   cargo lab sweep --solution --seeds 1000000 --shard 3/50 --out OUT
 runs the third of fifty shards, seeds 40001 to 60000 of every test, and writes OUT/sweep-3.json. Afterwards, \
 `cargo lab collect OUT` lists the seeds that failed, or the shards that are missing. A test stops at its first failure \
-in each shard. `staff/labstaff/engines/slurm.sh` shows how to launch the shards of a class; a sweep is launched the \
-same way.
+in each shard. `staff/labstaff/engines/slurm.sh` shows how to launch the shards that grade a class; a sweep is \
+launched the same way.
 
 Shards of 200 seeds or more use an optimized build, which compiles more slowly and runs faster. After an interruption, \
 --resume skips the tests that passed, unless the code has changed. Shards with --variant that share a target folder run \

@@ -21,7 +21,7 @@ pub struct RunArguments {
     /// The test, such as 2a::initial_election.
     #[arg(value_name = "ID")]
     pub id: String,
-    /// The seed. Default: that of the test's last failing run.
+    /// The seed. Default: the seed of the test's last failing run.
     #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
     pub seed: Option<u64>,
     /// Inject only these faults of a storm, numbered as in the report: 3,8,12.
@@ -35,7 +35,7 @@ pub struct RecordedRun {
     /// The test, such as 2a::initial_election, or a trace file.
     #[arg(value_name = "ID or FILE")]
     pub run: String,
-    /// The seed. Default: that of the test's last failing run.
+    /// The seed. Default: the seed of the test's last failing run.
     #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
     pub seed: Option<u64>,
     /// Inject only these faults of a storm, numbered as in the report: 3,8,12.

@@ -36,7 +36,7 @@ pub struct TraceArguments {
     /// Write the whole run to a trace file instead, for `cargo lab view` on any machine.
     #[arg(long, value_name = "FILE", conflicts_with = "shiviz")]
     pub save: Option<PathBuf>,
-    /// Write a ShiViz log instead. Its first line is the regular expression for parsing it.
+    /// Write a ShiViz log instead. Its first line is the regular expression that parses the log.
     #[arg(long, value_name = "FILE")]
     pub shiviz: Option<PathBuf>,
 }

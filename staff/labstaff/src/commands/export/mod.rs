@@ -22,15 +22,15 @@ use crate::stderr::say;
 
 /// The text of `cargo lab export --help`.
 pub(crate) const HELP: &str = "\
-Print results of `cargo lab grade` in the format of another program.
+Print the results of `cargo lab grade` in the format of another program.
 
-One submission, NAME, or the only one in OUT:
+For one submission (NAME, or the only one in OUT):
   gradescope    the file results.json of an autograder
   prairielearn  the file results.json of an external grader
-  classroom50   the file result.json; reads the variables that its runner sets
-The whole class, or only NAME:
-  junit         JUnit XML, a suite for each submission
-  csv           a table, a line for each submission
+  classroom50   the file result.json; uses the variables set by the Classroom 50 runner
+For the whole class, or only for NAME:
+  junit         JUnit XML, with one suite per submission
+  csv           a table with one row per submission
   canvas        a gradebook that was exported from Canvas, with one column filled in
 
 For Canvas, or any other CSV gradebook, specify the file and the column. A submission is matched to the student whose \

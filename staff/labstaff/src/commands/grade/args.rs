@@ -21,10 +21,10 @@ an archive, the archive is unpacked. The grader takes
   labkv/src/server.rs and labkv/src/server/**/*.rs
   labkv/src/client.rs and labkv/src/client/**/*.rs
   labkv/src/lock.rs and labkv/src/lock/**/*.rs
-  likewise shards, replica, remote, controller and shard_client in labshard/src
+  the same for shards, replica, remote, controller and shard_client in labshard/src
 if they are laid out as in the kit, or else raft.rs, raft/, server.rs, server/ and so on in a single \
-folder. If a submission has none of these but exactly one folder, the same rules apply inside that folder. \
-A file such as `raft (1).rs` or `code/raft.rs` is accepted if it is the only candidate. \
+folder. If a submission has none of these files but contains exactly one folder, the same rules apply inside that \
+folder. A file such as `raft (1).rs` or `code/raft.rs` is accepted if it is the only candidate. \
 A submission with any file of a module (raft, server and so on) replaces the whole module; missing modules \
 come from this kit. Everything else is ignored: other files, links, and files larger than 1 \
 MiB. The results list the ignored files, except unmodified parts of the kit.
@@ -36,7 +36,8 @@ another file. A submission gets no points if it does not compile, has nothing to
 its servers (for example in a static), or includes code from elsewhere; its results show where and why. If only \
 a later lab is at fault, the earlier labs are still graded. The compiler may use 300 s of CPU time per crate \
 (or LAB_COMPILER_SECONDS) and 4 GiB of memory. Tests with scripted peers use the kit's message types, so they \
-do not apply to a server that defines its own; such a submission is scored out of the other tests, and its note says so.
+do not apply to a server that defines its own; such a submission is scored on the other tests only, and its note \
+says so.
 
 A test that passes also runs on hidden seeds, which students cannot try beforehand. They are derived from a secret that \
 is generated when grading starts and stored in secret.txt. The results list all seeds, so students can replay them afterwards.
@@ -49,12 +50,13 @@ about the remaining risk.
 Once three tests of a stage have hung or exited, its remaining tests are skipped and score no points.
 
 Rerunning the same command resumes an earlier run, however it ended. Only changed submissions are regraded. Late days \
-are kept until you pass another table, and changing the late penalty does not trigger regrading.
+are kept until you supply another --metadata file, and changing the late penalty does not trigger regrading.
 
 With --raft reference, only lab 3 is graded, on the reference Raft, and a submission's own Raft is ignored. With \
 --kv reference, only lab 4 is graded, on the reference for labs 2 and 3.
 
-Exit codes: 0 all submissions graded, whatever their points; 2 usage error; 3 the kit itself failed; 4 interrupted.";
+Exit codes: 0 all submissions graded, regardless of their scores; 2 usage error; 3 the kit itself failed; 4 \
+interrupted.";
 
 #[derive(Args, Debug)]
 pub(crate) struct GradeArguments {
@@ -70,14 +72,15 @@ pub(crate) struct GradeArguments {
     /// Run each passing test on N hidden seeds, which students cannot try beforehand.
     #[arg(long, value_name = "N", default_value_t = 10)]
     pub(crate) hidden_seeds: u64,
-    /// A file with the secret from which the hidden seeds are derived. By default, one is generated for each OUT.
+    /// A file with the secret from which the hidden seeds are derived. By default, one is generated for each
+    /// results folder.
     #[arg(long, value_name = "FILE")]
     pub(crate) secret: Option<PathBuf>,
     /// A CSV file with the columns name, days_late and attempts. The catalogue defines the penalties. Later runs
-    /// reuse it until you pass another.
+    /// reuse the file until you supply another.
     #[arg(long, value_name = "FILE")]
     pub(crate) metadata: Option<PathBuf>,
-    /// Grade only one of N shards of the class, such as 3/16. `cargo lab collect` combines them.
+    /// Grade only one of N shards of the class, such as 3/16. `cargo lab collect` combines the results.
     #[arg(long, value_name = "K/N")]
     pub(crate) shard: Option<Shard>,
     /// Grade only this submission, and keep the results and the late days of the others.
@@ -92,7 +95,7 @@ pub(crate) struct GradeArguments {
     /// Grade lab 4 on the reference for labs 2 and 3 instead of each submission's own.
     #[arg(long, value_name = "WHICH")]
     kv: Option<Whose>,
-    /// Write a diagram of the run for up to N failures of each submission, one per cause.
+    /// Write a diagram for up to N failing runs per submission, one for each cause of failure.
     #[arg(long, value_name = "N", default_value_t = 3)]
     pub(crate) pages: usize,
     /// The folder for the results, instead of `lab/grades` in cargo's target folder.
