@@ -137,8 +137,8 @@ pub(super) fn silent_follower(script: &mut Script) {
     script.expect(
         rule::SILENT_FOLLOWER,
         format_args!(
-            "S0 sends the unresponsive S2 about as many requests per 5 s after a minute as after 20 s, when \
-             it sent {early}"
+            "S0 sends requests to the unresponsive S2 at a steady rate: about {early} in 5 s, as measured \
+             after 20 s"
         ),
         late <= 2 * early + 10,
         format_args!(
@@ -181,13 +181,13 @@ pub(super) fn acknowledged_once(script: &mut Script) {
     script.expect(
         rule::ACKNOWLEDGED_ONCE,
         format_args!(
-            "S0 sends S2 only heartbeats, because S2 acknowledged all {ENTRIES} entries before its replies \
-             were lost six times for 2 s"
+            "S0 sends S2 only heartbeats, because S2 acknowledged all {ENTRIES} entries before the six \
+             2 s periods in which its replies were lost"
         ),
         again <= 2 * ENTRIES,
         format_args!(
-            "S0 sent S2 {again} entries, each of the {ENTRIES} about {} times: does it reset next_index when \
-             a call gets no reply?",
+            "S0 sent {again} entries to S2 (the same {ENTRIES}, about {} times each): does it reset \
+             next_index when a call gets no reply?",
             again / ENTRIES
         ),
     );

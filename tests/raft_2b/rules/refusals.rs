@@ -145,8 +145,8 @@ fn check_hint(script: &Script, theirs: &[Term], previous: EntryId, hint: Conflic
     script.expect(
         rule::HINT_IN_RANGE,
         format_args!(
-            "S0, whose entries have terms {theirs:?}, rejects entries after entry {index} of term {term} \
-             with a conflict hint between 1 and {index}, or with no hint"
+            "S0, whose entries have terms {theirs:?}, rejects entries after entry {index} of term {term}; \
+             its reply has either a conflict hint between 1 and {index} or no hint"
         ),
         (1..=index).contains(&hint.index),
         format_args!("S0's conflict hint has index {}", hint.index),

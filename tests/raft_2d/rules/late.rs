@@ -66,7 +66,7 @@ pub(super) fn newer_snapshot_stays(script: &mut Script) {
             ),
         );
     };
-    check("its slow service calls `snapshot` late with index 4");
+    check("its slow service makes a late call to `snapshot` with index 4");
     script.install_snapshot(1, snapshot(NEXT, 1, entry_id(8, TERM)));
     script.sleep(SLOW * 2);
     check("a delayed InstallSnapshot up to entry 8");

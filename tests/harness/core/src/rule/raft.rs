@@ -139,7 +139,7 @@ pub const SENT_ABOUT_ONCE: Rule =
 pub const ACKNOWLEDGED_ONCE: Rule =
     performance("a leader does not resend entries that a follower has acknowledged", "Raft 5.3");
 pub const SILENT_FOLLOWER: Rule =
-    performance("a leader sends no more to an unresponsive follower than to any other", "Raft 5.3");
+    performance("a leader sends no more requests to an unresponsive follower than to any other", "Raft 5.3");
 
 // Acknowledgements and commits.
 pub const ANSWER_COUNTS_FOR_WHAT_WAS_SENT: Rule =

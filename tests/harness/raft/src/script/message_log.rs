@@ -123,8 +123,8 @@ impl MessageLog {
             return Reason {
                 rule: rule::LEADER_COMMITS,
                 seen: format!(
-                    "S0 has not committed entry {index}, although {} of {} servers have stored it: S0, the \
-                     leader of term {term}, and {}.\nIts messages show that {}",
+                    "S0 has not committed entry {index}, although {} of {} servers have stored it: S0 (the \
+                     leader of term {term}), {}.\nIts messages show that {}",
                     have(index).len() + 1,
                     self.servers,
                     names(&have(index)),
@@ -138,7 +138,7 @@ impl MessageLog {
         let answered: Vec<String> = (1..self.servers)
             .map(|peer| match stored.get(&peer) {
                 Some(last) if last.index > 0 => format!("S{peer} up to {}", last.index),
-                _ => format!("S{peer} nothing"),
+                _ => format!("S{peer} none"),
             })
             .collect();
         let has_sent = match sent {
@@ -149,7 +149,7 @@ impl MessageLog {
         Reason {
             rule: rule::SENT_UNTIL_STORED,
             seen: format!(
-                "S0, leader of term {term}, has sent {has_sent}, and the followers have stored: {}{}",
+                "S0, leader of term {term}, has sent {has_sent}. Entries stored by followers: {}{}",
                 answered.join(", "),
                 refused.unwrap_or_default()
             ),

@@ -124,8 +124,8 @@ fn too_many_loads(from: ServerId, to: ServerId, sent: u64, reasons: u64) -> Viol
 fn too_many(from: ServerId, to: ServerId, sent: u64, span: Duration, reasons: u64) -> Violation {
     let reasons = match reasons {
         0 => "no command, rejection or lost message required an extra one".into(),
-        1 => "only one command, rejection or lost message required an extra one".into(),
-        _ => format!("only {reasons} commands, rejections and lost messages required an extra one"),
+        1 => "commands, rejections and lost messages justify only one extra".into(),
+        _ => format!("commands, rejections and lost messages justify only {reasons} extra"),
     };
     Violation::new(
         rule::FEW_MESSAGES,
