@@ -21,10 +21,10 @@ pub struct WhichCode {
     /// Grade the reference solution instead of your files.
     #[arg(long, conflicts_with_all = ["raft", "kv"])]
     solution: bool,
-    /// Grade your lab 3 on the reference Raft instead of your own.
+    /// Grade your lab 3 service on the reference Raft instead of your own.
     #[arg(long, value_name = "WHICH")]
     raft: Option<Whose>,
-    /// Grade your lab 4 on the reference labs 2 and 3 instead of your own.
+    /// Grade your lab 4 code on the reference for labs 2 and 3 instead of your own.
     #[arg(long, value_name = "WHICH")]
     kv: Option<Whose>,
 }

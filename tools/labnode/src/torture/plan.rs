@@ -35,8 +35,8 @@ enum Fault {
     Cut,
 }
 
-/// The client counts and pauses to choose from. Some bugs need a busy cluster; others need one that has time to fall
-/// behind.
+/// The client counts and pauses to choose from. Some bugs appear only under heavy load, and others only when a
+/// server has time to fall behind.
 const CLIENTS: [u64; 4] = [5, 8, 12, 20];
 const RESTS: [Duration; 3] = [Duration::from_millis(2), Duration::from_millis(5), Duration::from_millis(10)];
 
