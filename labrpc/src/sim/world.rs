@@ -71,12 +71,12 @@ impl World {
         sim.kernel.wait_for_the_end();
     }
 
-    /// Adds a line to the record, attributed to the tester.
+    /// Adds a note to the trace, attributed to the tester.
     pub fn note(&self, text: &str) {
         self.note_of(NodeId::TESTER, text);
     }
 
-    /// Adds a line to the record, attributed to the node.
+    /// Adds a note to the trace, attributed to the node.
     pub fn note_of(&self, node: NodeId, text: &str) {
         self.sim().tell(&What::Note { node, text });
     }
