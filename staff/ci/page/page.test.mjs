@@ -146,7 +146,7 @@ test("a history from a file shows operations, an order with its values, and the 
   const { tab } = await open(browser, named("history"));
   const text = () => tab.evaluate(() => document.getElementById("details").textContent);
   assert.match(await tab.textContent("#verdict"), /NOT linearizable/);
-  assert.match(await text(), /prove the history illegal/);
+  assert.match(await text(), /prove the history is not linearizable/);
   await tab.evaluate(() => page.choose(page.run.file.operations[0].called));
   await settled(tab);
   assert.match(await text(), /Position 2 of 3 in the longest partial linearization. The value was "b;" before and "b;a;" after/);
@@ -181,7 +181,7 @@ test("a failure in a migration opens on its shard's history, with room for every
 test("a migration appears in the cards of both groups, even if they are scripted", async () => {
   const { tab } = await open(browser, named("released-groups"));
   const [from, to] = await tab.locator(".card.group dl").allTextContents();
-  assert.deepEqual([from, to], ["serves0123567has frozen4", "waits for4567downY0Y1Y2"]);
+  assert.deepEqual([from, to], ["serving0123567frozen4", "awaiting4567downY0Y1Y2"]);
   await tab.click("#shard5Y");
   assert.equal(await tab.evaluate(() => page.view.shard), 5);
   await tab.context().close();
