@@ -1,7 +1,7 @@
 //! Generates `docs/commands.md` from the `--help` of every command.
 
+use std::env;
 use std::process::Command;
-use std::{env, fs};
 
 use lab::Error;
 use lab::kit::Kit;
@@ -19,26 +19,13 @@ const INTRODUCTION: &str = "\
 options that select the reference, a bug, a variant or a submission.
 ";
 
-/// The help for these commands comes from `labnode`, which takes minutes to build.
-const OF_LABNODE: [&str; 2] = ["cluster", "torture"];
-
-/// Rewrites the page. With `is_quick`, sections that need `labnode` are left unchanged.
-pub(super) fn write(kit: &Kit, is_quick: bool) -> Result<(), Error> {
-    let file = kit.root().join(PAGE);
-    let old = fs::read_to_string(&file).unwrap_or_default();
+pub(super) fn write(kit: &Kit) -> Result<(), Error> {
     let overview = help(kit, &[])?;
     let mut page = format!("{INTRODUCTION}\n```text\n{overview}```\n");
     for command in commands(&overview) {
-        let start = format!("\n## {command}\n\n```text\n");
-        let kept = old.split_once(&start).and_then(|(_, rest)| rest.split_once("```\n"));
-        let text = match (OF_LABNODE.contains(&command), kept) {
-            (true, Some((kept, _))) if is_quick => kept.to_owned(),
-            (true, _) => help(kit, &[command, "--solution"])?,
-            (false, _) => help(kit, &[command])?,
-        };
-        page.push_str(&format!("{start}{text}```\n"));
+        page.push_str(&format!("\n## {command}\n\n```text\n{}```\n", help(kit, &[command])?));
     }
-    if page == old { Ok(()) } else { disk::write(&file, &page) }
+    disk::write(&kit.root().join(PAGE), &page)
 }
 
 /// The names listed in the "Commands" section of the top-level help.

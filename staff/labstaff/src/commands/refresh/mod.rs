@@ -77,7 +77,7 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &RefreshArguments) ->
     let is_meant =
         |name: &str| arguments.names.is_empty() || arguments.names.iter().any(|named| named == name);
     if is_meant(help::NAME) {
-        help::write(kit, arguments.quick)?;
+        help::write(kit)?;
         put(format_args!("page     {}\n", help::NAME));
     }
     let mut student = Student::new(catalog, kit);
