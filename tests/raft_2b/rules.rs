@@ -11,8 +11,8 @@ mod refusals;
 use std::time::Duration;
 
 use harness::{
-    FollowerLog, Graded, HeardOften, NO_ENTRY, RaftRequest, SILENCE_MAX, Script, append, command, entry_id,
-    last_log_entry, rule, vote_request, vote_request_with,
+    AGREED_WITHIN, FollowerLog, Graded, HeardOften, NO_ENTRY, POLL_INTERVAL, RaftRequest, SILENCE_MAX,
+    Script, append, command, entry_id, last_log_entry, rule, vote_request, vote_request_with,
 };
 use labraft::{AppendEntriesArgs, AppendEntriesReply, ApplyMsg, EntryId, RequestVoteReply, Term};
 
@@ -132,8 +132,8 @@ pub(super) fn old_append_after_newer(test: Graded) {
 /// The server deletes a conflicting entry and all that follow it.
 pub(super) fn conflict_cuts_tail(test: Graded) {
     test.with_script(3, |script| {
-        append_accepted(script, append(1, 1, NO_ENTRY, &[1, 1, 1, 1], 0), "entries 1 to 4");
-        let mut args = append(2, 2, entry_id(1, 1), &[2], 0);
+        append_accepted(script, append(3, 1, NO_ENTRY, &[1, 1, 1, 1], 0), "entries 1 to 4");
+        let mut args = append(4, 2, entry_id(1, 1), &[2], 0);
         if script.random().chance(0.5) {
             // A client that received no reply has resubmitted the same command to the new leader.
             args.entries[0].command = command("2@1");
@@ -271,7 +271,7 @@ pub(super) fn backs_up(test: Graded) {
 /// A leader does not backtrack past the beginning of the log, even if many delayed rejections arrive together.
 pub(super) fn late_refusals(test: Graded) {
     test.with_script(3, |script| {
-        script.append_entries(1, append(1, 1, NO_ENTRY, &[1], 0));
+        script.append_entries(1, append(3, 1, NO_ENTRY, &[1], 0));
         // S1's log is empty, so it rejects every heartbeat; the rejections reach S0 only later.
         let logs = script.answer_appends_truthfully(&[FollowerLog::default(), FollowerLog::new(&[1])]);
         script.hold_replies(1);
@@ -410,6 +410,43 @@ pub(super) fn acknowledged_once(test: Graded) {
 /// A leader's message rate to an unresponsive follower does not keep growing.
 pub(super) fn silent_follower(test: Graded) {
     test.with_script(3, acknowledgements::silent_follower);
+}
+
+/// A single server commits and applies its entries without receiving any reply.
+pub(super) fn single_server(test: Graded) {
+    test.with_script(1, |script| {
+        let is_leader = script.wait_until(SILENCE_MAX, POLL_INTERVAL, || script.get_state().1);
+        script.expect(
+            rule::SINGLE_SERVER_WINS,
+            format_args!("S0 becomes leader within {} s, by its own vote", SILENCE_MAX.as_secs()),
+            is_leader,
+            "S0, the only server, has not become leader; see 2a::single_server",
+        );
+        let mut expected = Vec::new();
+        for index in 1..=3 {
+            let command = command(&format!("c{index}"));
+            script.start_as_leader(&command);
+            expected.push(ApplyMsg::Command { index, command });
+            let is_applied =
+                script.wait_until(AGREED_WITHIN, POLL_INTERVAL, || script.applied().len() >= index);
+            script.expect(
+                rule::SINGLE_SERVER_COMMITS,
+                format_args!("S0 applies entry {index} within {} s", AGREED_WITHIN.as_secs()),
+                is_applied,
+                format_args!(
+                    "S0, the only server, accepted a command at index {index} but has not applied it"
+                ),
+            );
+            script.expect(
+                rule::APPLIED_IN_ORDER,
+                format_args!("S0 applies {expected:?}"),
+                script.applied() == expected,
+                format_args!("S0 applied {:?}", script.applied()),
+            );
+            // Long enough for a leader that waits for heartbeat replies to step down.
+            script.sleep(Duration::from_secs(2));
+        }
+    });
 }
 
 /// Sends `args` from S1 as leader, and checks that S0 accepts the request. `what` describes the request.

@@ -102,8 +102,8 @@ pub(super) fn entries_survive(test: Graded) {
 /// When a server replaces conflicting entries, it also replaces them on disk.
 pub(super) fn replaced_entries_survive(test: Graded) {
     test.with_script(3, |script| {
-        store(script, append(1, 1, NO_ENTRY, &[1, 1, 1], 0));
-        store(script, append(2, 2, entry_id(1, 1), &[2], 0));
+        store(script, append(3, 1, NO_ENTRY, &[1, 1, 1], 0));
+        store(script, append(4, 2, entry_id(1, 1), &[2], 0));
         script.restart();
         check_log(script, &[1, 2]);
         let longer = vote_request_with(9, 1, entry_id(3, 1));
@@ -304,7 +304,7 @@ pub(super) fn leader_comes_back(test: Graded) {
 /// Checks that S0 voted for S2, the first candidate in term 10.
 fn check_granted(script: &Script, granted: bool) {
     script.expect(
-        rule::VOTES_FOR_FIRST.with_class(Class::Safety),
+        rule::VOTES_FOR_FIRST.by_action(),
         "S0 votes for S2, the first candidate in term 10",
         granted,
         "S0 did not vote for S2, the first candidate in term 10",

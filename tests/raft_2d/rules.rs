@@ -24,7 +24,7 @@ pub(super) fn snapshot_cuts_log(test: Graded) {
         take_snapshot(script);
         let disk = script.disk();
         script.expect(
-            rule::LOG_IS_CUT,
+            rule::LOG_IS_CUT.with_class(Class::Safety),
             "S0's disk has a snapshot up to entry 3 of term 2, and entries 4 and 5 of term 2",
             disk.last_included == entry_id(3, 2) && terms_of(&script.disk()) == [2, 2],
             format_args!("S0's disk has {disk:?}"),

@@ -8,6 +8,7 @@ use harness::{
     AGREED_WITHIN, FollowerLog, Graded, NO_ENTRY, READ_CALLS, READ_TIME, RaftRequest, Read, Script, append,
     command, rule, vote_request,
 };
+use labraft::AppendEntriesReply;
 
 /// Longer than any lease.
 const LEASES_ARE_OVER: Duration = Duration::from_secs(1);
@@ -25,22 +26,23 @@ pub(super) fn tells_commit_index(test: Graded) {
             early.is_none(),
             format_args!("S0's `read_index` returned {}", early.unwrap_or(0)),
         );
-        lead(script);
+        let term = lead(script);
         for index in 2..=4 {
             script.start_as_leader(&command(&format!("c{index}")));
             script.wait_applied(index);
             check_index(script, index);
         }
+        check_uncommitted_entry(script, term, 4);
     });
 }
 
 /// A new leader has all committed entries, but does not yet know that they are committed.
 pub(super) fn own_term_first(test: Graded) {
     test.with_script(3, |script| {
-        // S1 was leader in term 1. It committed both entries, and crashed before sending its commit index.
-        script.append_entries(1, append(1, 1, NO_ENTRY, &[1, 1], 0));
+        // S1 was the previous leader. It replicated both entries, and crashed before sending its commit index.
+        script.append_entries(1, append(3, 1, NO_ENTRY, &[1, 1], 0));
         script.answer_appends_truthfully(&[FollowerLog::new(&[1, 1]), FollowerLog::new(&[1, 1])]);
-        script.elect_after(1);
+        script.elect_after(3);
         for _ in 0..3 {
             let index = script.read_index();
             script.expect(
@@ -146,6 +148,23 @@ fn lead(script: &mut Script) -> u64 {
     script.start_as_leader(&command("c1"));
     script.wait_applied(1);
     term
+}
+
+/// Reads while S0's entry after `committed` is not replicated: the peers reject every request that contains or follows
+/// it. S0 may return an error, because it might not count a rejection as a confirmation.
+fn check_uncommitted_entry(script: &mut Script, term: u64, committed: usize) {
+    script.answer_appends(move |_, args| {
+        let success = args.prev_log_index + args.entries.len() <= committed;
+        AppendEntriesReply { term, success, conflict: None }
+    });
+    script.start_as_leader(&command("uncommitted"));
+    let index = script.read_index().unwrap_or(committed);
+    script.expect(
+        rule::READ_INDEX_IS_COMMITTED,
+        format_args!("S0's `read_index` returns {committed}, or an error"),
+        index <= committed,
+        format_args!("S0's `read_index` returned {index}, but no other server has entry {index}"),
+    );
 }
 
 /// Checks that S0 returns an error once its peers stop replying. Otherwise S0 could appear fast by skipping the

@@ -6,7 +6,6 @@
 use std::time::Duration;
 
 use harness::{Arrived, DEPOSED_WITHIN, POLL_INTERVAL, SILENCE_MAX, Script, heartbeat, rule, vote_request};
-use labgrading::Class;
 use labraft::{RequestVoteReply, ServerId, Term};
 use labrpc::Leg;
 
@@ -39,7 +38,7 @@ pub(super) fn candidate_follows(script: &mut Script) {
         let sent = script.now();
         let reply = script.append_entries(2, heartbeat(term, 2));
         script.expect(
-            rule::CANDIDATE_FOLLOWS.with_class(Class::Safety),
+            rule::CANDIDATE_FOLLOWS.by_action(),
             format_args!("S0, a candidate in term {term}, accepts a heartbeat from S2, which won that term"),
             reply.term != term || reply.success,
             format_args!("S0 rejected a heartbeat in term {term}, in which it is a candidate"),

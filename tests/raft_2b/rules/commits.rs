@@ -28,10 +28,10 @@ pub(super) fn commits_by_majority(script: &mut Script) {
 
 pub(super) fn applies_in_order(script: &mut Script) {
     let expected = entries(1, &[1, 1, 1]);
-    script.append_entries(1, append(1, 1, NO_ENTRY, &[1], 0));
-    script.append_entries(1, append(1, 1, entry_id(1, 1), &[1, 1], 2));
+    script.append_entries(1, append(3, 1, NO_ENTRY, &[1], 0));
+    script.append_entries(1, append(3, 1, entry_id(1, 1), &[1, 1], 2));
     script.wait_applied(2);
-    script.append_entries(1, append(1, 1, entry_id(3, 1), &[], 3));
+    script.append_entries(1, append(3, 1, entry_id(3, 1), &[], 3));
     let applied = script.wait_applied(3);
     for (message, (index, entry)) in applied.into_iter().zip((1..).zip(expected)) {
         let expected = ApplyMsg::Command { index, command: entry.command };
@@ -45,15 +45,15 @@ pub(super) fn applies_in_order(script: &mut Script) {
 }
 
 pub(super) fn commits_with_leader(script: &mut Script) {
-    script.append_entries(1, append(1, 1, NO_ENTRY, &[1, 1, 1], 1));
+    script.append_entries(1, append(3, 1, NO_ENTRY, &[1, 1, 1], 1));
     script.wait_applied(1);
-    // The term 2 leader has different entries at indexes 3 and 4. Both are committed, but it does not send them yet.
-    script.append_entries(2, append(2, 2, entry_id(2, 1), &[], 4));
+    // The next leader has different entries at indexes 3 and 4. Both are committed, but it does not send them yet.
+    script.append_entries(2, append(4, 2, entry_id(2, 1), &[], 4));
     script.wait_applied(2);
     // The leader keeps sending heartbeats; otherwise S0 would start an election.
     for _ in 0..3 {
         script.sleep(Duration::from_millis(100));
-        script.append_entries(2, append(2, 2, entry_id(2, 1), &[], 4));
+        script.append_entries(2, append(4, 2, entry_id(2, 1), &[], 4));
     }
     check_applied_up_to(
         script,
@@ -61,7 +61,7 @@ pub(super) fn commits_with_leader(script: &mut Script) {
         rule::FOLLOWER_COMMITS_LEADERS_ENTRIES,
         "S0's entry 3 of term 1 may differ from the leader's",
     );
-    script.append_entries(2, append(2, 2, entry_id(2, 1), &[2, 2], 4));
+    script.append_entries(2, append(4, 2, entry_id(2, 1), &[2, 2], 4));
     let applied = script.wait_applied(4);
     let expected = entries(3, &[2, 2]);
     for (message, entry) in applied[2..].iter().zip(&expected) {
@@ -73,9 +73,9 @@ pub(super) fn commits_with_leader(script: &mut Script) {
         );
     }
     // An older message with a lower commit index arrives late.
-    script.append_entries(2, append(2, 2, entry_id(1, 1), &[], 1));
+    script.append_entries(2, append(4, 2, entry_id(1, 1), &[], 1));
     script.sleep(Duration::from_millis(20));
-    script.append_entries(2, append(2, 2, entry_id(4, 2), &[2], 5));
+    script.append_entries(2, append(4, 2, entry_id(4, 2), &[2], 5));
     script.wait_applied(5);
 }
 

@@ -69,6 +69,8 @@ pub enum Class {
     NotJudged,
     /// The kit itself has a bug.
     KitFault,
+    /// The code departs from the contract in a way that does no harm by itself.
+    Contract,
 }
 
 impl Display for Class {
@@ -77,6 +79,7 @@ impl Display for Class {
             Class::Safety => "safety",
             Class::Liveness => "liveness",
             Class::Performance => "performance",
+            Class::Contract => "contract",
             Class::Stuck => "stuck",
             Class::NotStarted => "not started",
             Class::NotJudged => "not checked",
@@ -115,6 +118,23 @@ pub struct FailureReport {
     /// The full report that the student reads.
     pub report: String,
 }
+
+/// A violation that costs no points in the test that observed it, because another test owns the rule.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Warning {
+    /// The violated rule.
+    pub rule: String,
+    /// The ID of the test that deducts points for the rule.
+    pub owner: String,
+    /// The first seed that showed the violation.
+    pub seed: u64,
+    /// The observed behaviour.
+    pub seen: String,
+}
+
+/// The seed determines the iteration order of std's hash tables only on Linux. Elsewhere, a correct server that
+/// serializes such a table diverges when a run is repeated, so divergence is not treated as a failure.
+pub const IS_HASH_ORDER_FIXED: bool = cfg!(target_os = "linux");
 
 /// The name of a metric that is present if the servers use custom messages. In that case, the test checked only the
 /// behaviour that is visible to the services running on them.
@@ -159,6 +179,8 @@ pub enum Record {
         /// The contents of the trace file.
         file: String,
     },
+    /// The first violation of a rule that another test owns.
+    Warning(Warning),
     /// All seeds have run, or one has failed. Always the last record.
     Finished {
         /// The outcome of the whole test.

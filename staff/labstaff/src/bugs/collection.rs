@@ -45,6 +45,7 @@ impl Bug {
             "safety" => Class::Safety,
             "liveness" => Class::Liveness,
             "performance" => Class::Performance,
+            "contract" => Class::Contract,
             other => return Err(format!("'{other}' is not a class of failure")),
         };
         let seeds = field("seeds")?.parse().map_err(|_| "'seeds' is not a number".to_owned())?;

@@ -307,7 +307,9 @@ impl<'a> Grader<'a> {
         loop {
             for grade in &round.0 {
                 let share = shares.entry(grade.test.id.clone()).or_default();
-                share.passed += grade.seeds_passed();
+                // Each seed of a test passes even if their median exceeds a limit.
+                let is_median = grade.class() == Some(Class::Performance) && grade.failed_seed().is_none();
+                share.passed += if is_median { 0 } else { grade.seeds_passed() };
                 share.broke_safety |= grade.class() == Some(Class::Safety);
             }
             let left: Vec<(&Test, SeedRange)> =

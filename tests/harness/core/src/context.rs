@@ -17,11 +17,13 @@ use crate::nodes::Nodes;
 use crate::recorder::{Decoder, OpenTrace, Recorder};
 use crate::rule::Rule;
 use crate::violation::Violation;
+use crate::warnings::Warnings;
 
 /// A run's outputs, which remain available after it ends.
 #[derive(Clone)]
 pub(crate) struct Outputs {
     pub(crate) violation: Arc<Mutex<Option<Violation>>>,
+    pub(crate) warnings: Warnings,
     pub(crate) metrics: Arc<Mutex<BTreeMap<String, f64>>>,
     pub(crate) faults: FaultSelection,
     pub(crate) trace: OpenTrace,
@@ -30,7 +32,13 @@ pub(crate) struct Outputs {
 impl Outputs {
     pub(crate) fn new(trace: Trace, faults: FaultSelection) -> Outputs {
         let trace = Arc::new(Mutex::new(Writer::new(trace)));
-        Outputs { violation: Arc::default(), metrics: Arc::default(), faults, trace }
+        Outputs {
+            violation: Arc::default(),
+            warnings: Warnings::default(),
+            metrics: Arc::default(),
+            faults,
+            trace,
+        }
     }
 }
 
@@ -99,7 +107,7 @@ impl Context {
     }
 
     /// Fails the run if `condition` is false. `expected` describes the correct behaviour, and `seen` the observed
-    /// behaviour.
+    /// behaviour. For a rule with an owner, the run continues: see [`Context::tolerate`].
     pub fn expect(&self, rule: Rule, expected: impl Display, condition: bool, seen: impl Display) {
         self.check(rule, expected, condition, seen).unwrap_or_else(|violation| self.end_run(violation));
     }
@@ -108,7 +116,7 @@ impl Context {
     ///
     /// # Errors
     ///
-    /// If `condition` is false.
+    /// If `condition` is false and the run must end.
     pub fn check(
         &self,
         rule: Rule,
@@ -117,10 +125,31 @@ impl Context {
         seen: impl Display,
     ) -> Result<(), Violation> {
         if !condition {
-            return Err(Violation::new(rule, expected, seen));
+            return self.tolerate(Violation::new(rule, expected, seen));
         }
         self.note_checked(expected);
         Ok(())
+    }
+
+    /// Records a violation of a rule that has an [owner](Rule::owned_by), and lets the run continue.
+    ///
+    /// # Errors
+    ///
+    /// Returns any other violation, which must end the run.
+    pub fn tolerate(&self, violation: Violation) -> Result<(), Violation> {
+        let warnings = &self.outputs.warnings;
+        if !warnings.tolerates(violation.rule) {
+            return Err(violation);
+        }
+        if !warnings.contains(violation.rule) {
+            warnings.add(self.located(violation));
+        }
+        Ok(())
+    }
+
+    /// Ends the run with a violation, unless it is [tolerated](Context::tolerate).
+    pub fn report(&self, violation: Violation) {
+        self.tolerate(violation).unwrap_or_else(|violation| self.end_run(violation));
     }
 
     /// Notes in the trace that the test has verified something.
@@ -144,11 +173,16 @@ impl Context {
 
     /// Ends the run with a violation. If there are several, the first one is reported.
     pub fn end_run(&self, violation: Violation) -> ! {
-        let violation = violation.on(self.nodes);
+        let violation = self.located(violation);
         let summary = violation.seen.clone();
-        let at = if violation.at.is_zero() { self.world.now() } else { violation.at };
-        self.outputs.violation.lock().get_or_insert(Violation { at, ..violation });
+        self.outputs.violation.lock().get_or_insert(violation);
         self.world.fail(summary)
+    }
+
+    /// Gives a violation its timestamp and the global names of its servers.
+    fn located(&self, violation: Violation) -> Violation {
+        let at = if violation.at.is_zero() { self.world.now() } else { violation.at };
+        Violation { at, ..violation.on(self.nodes) }
     }
 
     /// Records a metric that is checked across all of the test's seeds. Each run contributes its maximum value, and a

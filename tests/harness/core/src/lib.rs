@@ -13,6 +13,7 @@ mod nodes;
 pub mod rule;
 pub mod thread_dump;
 mod violation;
+mod warnings;
 
 // One run: what is recorded, and what a test body can do.
 mod context;

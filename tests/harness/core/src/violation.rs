@@ -3,7 +3,7 @@
 use std::fmt::Display;
 use std::time::Duration;
 
-use labgrading::{Class, Evidence};
+use labgrading::{Class, Evidence, Test, Warning};
 use labrpc::Stuck;
 
 use crate::nodes::{Nodes, ServerId};
@@ -95,11 +95,19 @@ impl Violation {
         self.details.summary.clone().unwrap_or_else(first_line)
     }
 
+    /// The violation as a warning from `test`, which does not own the rule.
+    pub(crate) fn to_warning(&self, test: &Test, seed: u64) -> Warning {
+        let owners = self.rule.owners();
+        let owner = owners.iter().find(|owner| owner.starts_with(test.lab())).or(owners.first());
+        let owner = owner.copied().unwrap_or_default().to_owned();
+        Warning { rule: self.rule.to_string(), owner, seed, seen: self.seen.clone() }
+    }
+
     /// The kind of evidence. Reports with weaker evidence are shown later.
     pub(crate) fn shows(&self) -> Evidence {
         match self.rule.class {
             _ if self.details.line.is_some() => Evidence::Line,
-            Class::Liveness | Class::Stuck => Evidence::Silence,
+            Class::Liveness | Class::Stuck if !self.rule.is_about_action() => Evidence::Silence,
             _ => Evidence::Act,
         }
     }

@@ -8,7 +8,9 @@ use harness_core::{Context, Incarnation, Nodes, Observers, Scope, Violation};
 use labraft::{ApplyMsg, Bytes, Command, EntryId, Index, PersistentState, ServerId, Term};
 use labrpc::{Body, Event, Leg, Message, NodeId, Observer, What, World};
 
-use crate::checks::{Checks, Costs, ElectionHistory, InformationFlow, RaftEvent, Stamp, place_of};
+use crate::checks::{
+    Checks, Costs, ElectionHistory, HintInRange, InformationFlow, RaftEvent, Stamp, place_of,
+};
 use crate::decoder::RaftFact;
 use crate::message::{RaftReply, RaftRequest};
 
@@ -38,6 +40,8 @@ struct Checkers {
     checks: Checks,
     /// Does not decode messages, so it also checks servers with custom messages.
     information_flow: InformationFlow,
+    /// `None` before the stage that introduces logs.
+    hints: Option<HintInRange>,
     elections: ElectionHistory,
 }
 
@@ -46,7 +50,9 @@ impl Checkers {
         self.elections.on_event(self.world.now(), seen);
         // `checks` run first, because their violations are more informative.
         self.checks.on_event(seen)?;
-        self.information_flow.on_event(seen)
+        self.information_flow.on_event(seen)?;
+        // Last, because the run continues after a bad hint, and the other checks must have seen the event.
+        self.hints.as_mut().map_or(Ok(()), |hints| hints.on_event(seen))
     }
 }
 
@@ -58,6 +64,7 @@ impl Monitor {
             world: world.clone(),
             checks: Checks::new(nodes.servers, scope),
             information_flow: InformationFlow::new(nodes, scope),
+            hints: (scope >= Scope::Logs).then(|| HintInRange::new(nodes.servers)),
             elections: ElectionHistory::default(),
         };
         let costs = RefCell::new(Costs::new(world.clone(), nodes, scope));
@@ -249,7 +256,7 @@ impl Monitor {
         }
         let verdict = check(&mut self.inner.borrow_mut());
         if let Err(violation) = verdict {
-            self.context.end_run(violation);
+            self.context.report(violation);
         }
     }
 
@@ -343,7 +350,7 @@ impl Observer for Monitor {
         }
         if self.is_on.get() {
             let verdict = self.costs.borrow_mut().on_event(event);
-            verdict.unwrap_or_else(|violation| self.context.end_run(violation));
+            verdict.unwrap_or_else(|violation| self.context.report(violation));
         }
         self.after.observe(event);
     }

@@ -390,6 +390,7 @@ impl CallLog {
                 continue;
             }
             let verdict = self.migrations.borrow_mut().add(by, line);
+            let verdict = verdict.or_else(|violation| self.context.tolerate(violation));
             let next = self.migrations().done + 1;
             let missing = self.migrations().missing(next);
             verdict.unwrap_or_else(|violation| self.fail(violation, missing.map(|request| request.shard)));

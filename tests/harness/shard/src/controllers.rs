@@ -49,6 +49,7 @@ impl ShardCluster {
         }));
         check_groups(&what, among, next)
             .and(check_even(last, next))
+            .or_else(|violation| self.call_log.context.tolerate(violation))
             .unwrap_or_else(|violation| self.call_log.fail(violation, None));
         next
     }

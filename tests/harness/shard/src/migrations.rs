@@ -122,9 +122,11 @@ impl Migrations {
                     let seen = format!("{by} appended `{config}`, but `{last}` is not done");
                     return Err(Violation::new(rule::ONE_CHANGE_AT_A_TIME, expected, seen));
                 }
-                check_even(self.newest(), config)?;
-                self.newest().map_or(Ok(()), |last| check_few_moves(last, config))?;
+                // The run continues after an unbalanced configuration, so it is recorded in any case.
+                let last = self.newest();
                 self.configs.push(config);
+                check_even(last, config)?;
+                last.map_or(Ok(()), |last| check_few_moves(last, config))?;
             }
             Line::Done(number) => {
                 let missing = self

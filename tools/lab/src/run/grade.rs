@@ -110,6 +110,8 @@ impl Grades {
                 grade.seeds.extend(other.seeds);
                 let earlier = std::mem::replace(&mut grade.run, other.run);
                 grade.run.seeds.splice(0..0, earlier.seeds);
+                // Later seeds may be hidden, so they add no warnings.
+                grade.run.warnings = earlier.warnings;
             }
         }
     }

@@ -13,7 +13,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use labgrading::{
-    Class, Evidence, FailureReport, Outcome, Record, RunRequest, SeedRange, Test, parse_record,
+    Class, Evidence, FailureReport, Outcome, Record, RunRequest, SeedRange, Test, Warning, parse_record,
 };
 use labtrace::TraceFile;
 
@@ -74,6 +74,8 @@ pub(crate) struct TestRun {
     pub(crate) seeds: Vec<SeedRun>,
     /// The output of the student's code.
     pub(crate) printed: Vec<String>,
+    /// The violations of rules that other tests own.
+    pub(crate) warnings: Vec<Warning>,
     /// The verdict.
     pub(crate) outcome: Outcome,
     /// True if the process exited without a verdict.
@@ -92,7 +94,7 @@ impl TestRun {
 
     fn new(test: &Test, outcome: Outcome) -> TestRun {
         let (seeds, printed) = (Vec::new(), Vec::new());
-        TestRun { id: test.id.clone(), seeds, printed, outcome, has_died: false }
+        TestRun { id: test.id.clone(), seeds, printed, warnings: Vec::new(), outcome, has_died: false }
     }
 
     /// True if the code under test hung or killed the process.
@@ -263,6 +265,7 @@ fn read_records(
                 is_running = !matches!(record, Record::Finished { .. });
                 match record {
                     Record::Started => {}
+                    Record::Warning(warning) => run.warnings.push(warning),
                     Record::Trace { file } => next_trace = Some(file),
                     Record::Seed { seed, outcome, trace_hash, virtual_ms, measures } => {
                         let trace = next_trace.take().map(|file| PackedTrace::of(&file));

@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 
 use labgrading::{Catalog, Class, FailureReport, SeedRange};
 
+use super::warnings;
 use crate::kit::{Code, Given};
 use crate::run::grade::{Grade, Grades, has_report, rank};
 use crate::run::saved_grades::Changes;
@@ -16,7 +17,7 @@ use crate::terminal::{BAD, DULL, GOOD, STRONG, fitted, painted, wrapped};
 const REPORTS_SHOWN: usize = 2;
 
 /// The column at which test names begin.
-const NAMES: usize = 20;
+pub(super) const NAMES: usize = 20;
 
 /// Formats the result line for one test.
 pub fn grade_line(grade: &Grade) -> String {
@@ -46,6 +47,7 @@ pub fn grade_line(grade: &Grade) -> String {
 pub(crate) fn results(catalog: &Catalog, grades: &Grades, code: Code, width: usize) -> String {
     let causes = causes(grades);
     let mut text: String = causes.iter().map(|cause| cause.line(width)).collect();
+    text.push_str(&warnings::of_tests(catalog, grades, width));
     let reported: Vec<&Cause<'_>> = causes.iter().filter(|cause| cause.has_report()).collect();
     for cause in reported.iter().take(REPORTS_SHOWN) {
         text.push_str(&format!("\n{}", fitted(&cause.failure().report, width)));

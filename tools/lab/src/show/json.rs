@@ -38,6 +38,7 @@ pub fn tests_json(grades: &Grades) -> Vec<Value> {
                 "cause": failure.map(|failure| &failure.cause),
                 "summary": failure.map(|failure| &failure.summary),
                 "report": failure.map(|failure| &failure.report),
+                "warnings": grade.run.warnings,
                 "failed_seed": grade.failed_seed(),
                 "seeds": grade.run.seeds.iter().map(seed_json).collect::<Vec<_>>(),
             })

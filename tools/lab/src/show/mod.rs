@@ -7,6 +7,7 @@ mod json;
 mod runs;
 mod stages;
 mod trace;
+mod warnings;
 mod watch;
 pub mod xml;
 

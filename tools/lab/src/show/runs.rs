@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::trace;
+use super::{trace, warnings};
 use crate::error::Error;
 use crate::run::process::{SeedRun, TestRun};
 use crate::terminal::{GOOD, fitted, painted};
@@ -35,6 +35,7 @@ pub(crate) fn replay(run: &TestRun, width: usize) -> Result<String, Error> {
             writeln!(text, "  {name} = {value:.3}").expect("writing to a String cannot fail");
         }
     }
+    text.push_str(&warnings::of_replay(run, width));
     match run.failure() {
         None => text.push_str(&format!("{}\n", painted(GOOD, "passed"))),
         Some(failure) => text.push_str(&fitted(&failure.report, width)),

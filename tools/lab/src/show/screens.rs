@@ -3,7 +3,7 @@
 use insta::assert_snapshot;
 use std::time::Duration;
 
-use labgrading::{Catalog, Class, Evidence, FailureReport, Outcome, SeedRange};
+use labgrading::{Catalog, Class, Evidence, FailureReport, Outcome, SeedRange, Warning};
 use labtrace::{Direction, EntryId, EventKind, Message, Payload, Saved, TraceFile, Writer};
 
 use super::*;
@@ -66,7 +66,14 @@ fn run(id: &str, outcome: Outcome) -> TestRun {
         measures: Default::default(),
         trace: None,
     };
-    TestRun { id: id.into(), seeds: vec![seed], printed: Vec::new(), outcome, has_died: false }
+    TestRun {
+        id: id.into(),
+        seeds: vec![seed],
+        printed: Vec::new(),
+        warnings: Vec::new(),
+        outcome,
+        has_died: false,
+    }
 }
 
 fn grades(catalog: &Catalog) -> Grades {
@@ -87,6 +94,33 @@ fn the_results_of_a_stage() {
     let (green, red) = (vec!["2b::append_table".into()], vec!["2b::resends".into()]);
     let changed = changes(&Changes { green, red }, usize::MAX, WIDTH);
     check("screen-test", &format!("{passed}{}\n{changed}", results(&catalog, &grades, Code::STUDENT, WIDTH)));
+}
+
+#[test]
+fn each_rule_gets_one_warning_and_costs_no_points() {
+    let catalog = Catalog::load().unwrap();
+    let warning = |rule: &str, owner: &str, seen: &str| Warning {
+        rule: rule.into(),
+        owner: owner.into(),
+        seed: 2,
+        seen: seen.into(),
+    };
+    let grade = |test: &labgrading::Test| {
+        let mut run = run(&test.id, Outcome::Passed);
+        if test.task.is_none() {
+            run.warnings.push(warning("hints", "2b::hints_are_in_range", "S0's conflict hint has index 0"));
+        }
+        if test.id == "2c::fault_storm" {
+            run.warnings.push(warning(
+                "saves",
+                "2c::left_out",
+                "S1 saved 17 times in a row.\nIs each entry saved separately?",
+            ));
+        }
+        Grade { test: test.clone(), seeds: vec![SeedRange { first: 1, last: 20 }], run, partial: None }
+    };
+    let grades = Grades(catalog.tests_of("2c").map(grade).collect());
+    check("screen-warnings", &results(&catalog, &grades, Code::STUDENT, WIDTH));
 }
 
 #[test]

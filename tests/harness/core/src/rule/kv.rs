@@ -19,16 +19,25 @@ pub const OPERATION_NEEDS_ANSWER: Rule =
 pub const OPERATION_RETURNS: Rule =
     liveness("an operation returns if its client can reach a connected majority", "Raft 8");
 pub const OPERATION_RETURNS_SOON: Rule =
-    performance("an operation does not wait for the next heartbeat", "median over all seeds");
+    performance("an operation does not wait for the next heartbeat", "median over all seeds")
+        .owned_by(&["3a::speed", "4a::speed"]);
+pub const FAST_WITH_SNAPSHOTS: Rule =
+    performance("operations stay fast while servers take snapshots", "median over all seeds")
+        .owned_by(&["3b::speed"]);
+pub const FAST_WITH_MANY_READERS: Rule =
+    performance("gets stay fast with many concurrent readers", "median over all seeds")
+        .owned_by(&["3c::read_speed"]);
 pub const CLIENTS_DELAY_NOBODY: Rule =
-    performance("clients do not delay each other's operations", "median over all seeds");
+    performance("clients do not delay each other's operations", "median over all seeds")
+        .owned_by(&["3a::concurrent", "4b::under_load"]);
 pub const CLIENT_KEEPS_ASKING: Rule =
     liveness("a client tries each server in turn until one executes the operation", "Raft 8");
 pub const REPEATED_WITH_ITS_NUMBER: Rule =
     safety("every retry of an operation has the same client ID and sequence number", "Raft 8");
 pub const OWN_NUMBER: Rule =
     safety("no two operations have the same client ID and sequence number", "Raft 8");
-pub const LEADER_REMEMBERED: Rule = performance("a client tries the last known leader first", "Raft 8");
+pub const LEADER_REMEMBERED: Rule = performance("a client tries the last known leader first", "Raft 8")
+    .owned_by(&["3a::client_remembers_leader"]);
 pub const OPERATION_IS_LOGGED: Rule =
     liveness("a leader appends each write to its log and replicates it", "Raft 5.3, 8");
 pub const LEADER_ANSWERS: Rule =
@@ -38,7 +47,8 @@ pub const ANSWERED_AFTER_COMMIT: Rule =
 pub const READS_WHAT_IS_WRITTEN: Rule =
     safety("a get returns the value produced by the preceding writes", "linearizability");
 pub const GETS_LEAVE_NO_ENTRY: Rule =
-    performance("a get appends no log entry unless Raft cannot provide a read index", "Raft 8; handout 3C");
+    performance("a get appends no log entry unless Raft cannot provide a read index", "Raft 8; handout 3C")
+        .owned_by(&["3c::gets_leave_no_entry"]);
 pub const SWAPS_THE_EXPECTED: Rule = safety(
     "a swap replaces the value only if it equals the expected value, and returns the previous value",
     "contract of `swap`",
@@ -57,13 +67,16 @@ pub const HANDLER_LETS_GO: Rule = liveness(
     "handout 3A, waiting",
 );
 pub const SNAPSHOT_AT_LIMIT: Rule =
-    safety("every server, leader or not, takes a snapshot when its log reaches the limit", "");
+    liveness("every server, leader or not, takes a snapshot when its log reaches the limit", "");
 pub const SNAPSHOT_NOT_BEFORE_LIMIT: Rule =
-    performance("a server does not take a snapshot before its log reaches the limit", "");
+    performance("a server does not take a snapshot before its log reaches the limit", "")
+        .owned_by(&["3b::snapshot_size", "4c::content_deleted"]);
 pub const NO_SNAPSHOT_WITHOUT_LIMIT: Rule =
-    performance("a server whose `limit` is `None` never takes a snapshot", "");
+    performance("a server whose `limit` is `None` never takes a snapshot", "")
+        .owned_by(&["3a::basic", "4a::unreliable"]);
 pub const SNAPSHOT_IS_SMALL: Rule =
-    safety("a snapshot contains only the current data and each client's last operation", "");
+    performance("a snapshot contains only the current data and each client's last operation", "")
+        .owned_by(&["3b::snapshot_size"]);
 
 // The lock.
 pub const GUARD_ADMITS_THE_LATEST: Rule = safety(
@@ -97,5 +110,7 @@ pub const UPDATES_STAY: Rule = safety("no update to the protected resource is lo
 pub const RENEWED_SPARINGLY: Rule = performance(
     "a holder renews its lease only a few times per lease period, even after many acquisitions",
     "",
-);
-pub const HERD_STAYS_CALM: Rule = performance("releasing a lock does not cause a thundering herd", "");
+)
+.owned_by(&["3e::renews"]);
+pub const HERD_STAYS_CALM: Rule =
+    performance("releasing a lock does not cause a thundering herd", "").owned_by(&["3e::herd"]);

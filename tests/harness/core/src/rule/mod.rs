@@ -2,7 +2,10 @@
 //!
 //! A check or a checkpoint refers to a violated rule by its constant here, so a rule is worded the same wherever it
 //! is checked, and failures can be grouped by the rule they violate. A lab outside the kit defines its own rules with
-//! [`safety`], [`liveness`] and [`performance`].
+//! [`safety`], [`liveness`], [`performance`] and [`contract`].
+//!
+//! The penalty fits the harm. A safety or liveness violation fails every test in which it occurs. A rule of the other
+//! two classes costs points only in the test that [owns](Rule::owned_by) it.
 
 // The text of each rule is its documentation.
 #![allow(missing_docs)]
@@ -13,7 +16,7 @@ mod shard;
 
 use std::fmt::{self, Display, Formatter};
 
-use labgrading::Class;
+use labgrading::{Class, Test};
 
 pub use self::kv::*;
 pub use self::raft::*;
@@ -27,17 +30,49 @@ pub struct Rule {
     words: &'static str,
     /// Its section in the Raft paper, or another source; empty for the kit's own rules.
     source: &'static str,
+    owners: &'static [&'static str],
+    by_action: bool,
 }
 
 impl Rule {
     const fn new(class: Class, words: &'static str, source: &'static str) -> Rule {
-        Rule { class, words, source }
+        Rule { class, words, source, owners: &[], by_action: false }
     }
 
-    /// Returns the rule with a different failure class. For example, needlessly denying a vote violates the voting
-    /// rule, but harms only liveness.
+    /// Returns the rule with a different failure class, for a violation that does more or less harm than usual.
     pub const fn with_class(self, class: Class) -> Rule {
         Rule { class, ..self }
+    }
+
+    /// Marks a liveness violation as a wrong action rather than a timeout, such as needlessly denying a vote. The
+    /// report then shows the events that caused the action.
+    pub const fn by_action(self) -> Rule {
+        Rule { by_action: true, ..self }
+    }
+
+    /// Names the tests that deduct points for this rule, at most one per lab. A violation no longer ends a run, and
+    /// other tests report it as a warning.
+    pub const fn owned_by(self, tests: &'static [&'static str]) -> Rule {
+        Rule { owners: tests, ..self }
+    }
+
+    /// The IDs of the tests that own the rule; empty if it applies to every test alike.
+    pub const fn owners(self) -> &'static [&'static str] {
+        self.owners
+    }
+
+    /// True if a violation is a single wrong action, rather than a timeout or an accumulated cost.
+    pub fn is_about_action(self) -> bool {
+        self.by_action || matches!(self.class, Class::Safety | Class::Contract)
+    }
+
+    /// True if a violation means that something did not happen in time.
+    pub fn is_about_timeout(self) -> bool {
+        self.class == Class::Liveness && !self.by_action
+    }
+
+    pub(crate) fn is_owned_by(self, test: &Test) -> bool {
+        self.owners.contains(&test.id.as_str())
     }
 }
 
@@ -59,7 +94,10 @@ pub const NO_OVERFLOW: Rule = safety("no thread panics or overflows its stack", 
 pub const CLUSTER_GOES_ON: Rule = liveness("the cluster makes progress", "");
 pub const THREADS_GO_ON: Rule =
     Rule::new(Class::Stuck, "every thread makes progress, blocks in labrpc, or exits", "");
-pub const THREADS_END: Rule = performance("threads eventually exit", "");
+pub const THREADS_END: Rule =
+    performance("threads eventually exit", "").owned_by(&["2b::backup", "3a::concurrent", "4b::under_load"]);
+// These two have no owner, because a run cannot continue once it has exhausted the simulator's threads or steps.
+pub const THREADS_ARE_BOUNDED: Rule = performance("the number of threads stays bounded", "");
 pub const NO_POLLING: Rule = performance("threads wait without polling", "");
 pub const CRASH_AT_ANY_MOMENT: Rule = safety("a server can crash at any moment", "");
 pub const REPEATABLE: Rule = safety("a run is a function of its seed", "");
@@ -82,4 +120,9 @@ pub const fn liveness(words: &'static str, source: &'static str) -> Rule {
 /// A performance rule: a cluster that violates it works, but at too high a cost.
 pub const fn performance(words: &'static str, source: &'static str) -> Rule {
     Rule::new(Class::Performance, words, source)
+}
+
+/// A rule of the contract whose violation does no harm by itself.
+pub const fn contract(words: &'static str, source: &'static str) -> Rule {
+    Rule::new(Class::Contract, words, source)
 }

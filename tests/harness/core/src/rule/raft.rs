@@ -1,13 +1,20 @@
 //! The rules of lab 2.
 
-use super::{Rule, liveness, performance, safety};
+use super::{Rule, contract, liveness, performance, safety};
 
 // Terms.
-pub const FIRST_TERM: Rule = safety("the first election starts term 1", "Raft 5.1");
+pub const FIRST_TERM: Rule =
+    contract("the first election starts term 1", "Raft 5.1").owned_by(&["2a::initial_election"]);
 pub const TERM_NEVER_FALLS: Rule = safety("a server's term never decreases", "Raft 5.1");
 pub const OLD_TERM_REJECTED: Rule = safety("a server rejects requests with a stale term", "Raft 5.1");
 pub const REPLY_CARRIES_TERM: Rule =
-    safety("a reply carries the server's current term", "Raft 5.1, Figure 2");
+    contract("a reply carries the server's current term", "Raft 5.1, Figure 2")
+        .owned_by(&["2a::old_leader_rejected"]);
+pub const VOTE_REPLY_CARRIES_TERM: Rule = contract(
+    "a reply to RequestVote carries the server's term after it has adopted the candidate's",
+    "Raft 5.1, Figure 2",
+)
+.owned_by(&["2a::vote_table"]);
 pub const LATER_TERM_ADOPTED: Rule = safety("a server that sees a higher term adopts it", "Raft 5.1");
 pub const LATER_TERM_FOLLOWED: Rule =
     safety("a server that sees a higher term adopts it and becomes a follower", "Raft 5.1");
@@ -45,22 +52,27 @@ pub const VOTES_COME_BY_MESSAGES: Rule =
 pub const MAJORITY_OF_VOTES: Rule =
     safety("a leader has won votes from a majority of all servers in its term", "Raft 5.2");
 pub const MAJORITY_WINS: Rule = liveness("a candidate with a majority of votes becomes leader", "Raft 5.2");
+pub const SINGLE_SERVER_WINS: Rule =
+    liveness("a single server is a majority, so it elects itself", "Raft 5.2");
 pub const WINNER_SPEAKS: Rule = liveness(
     "a candidate with a majority of votes becomes leader and notifies the other servers",
     "Raft 5.2",
 );
 pub const WINS_ONCE: Rule =
-    performance("a candidate becomes leader only once per term; surplus votes have no effect", "Raft 5.2");
+    performance("a candidate becomes leader only once per term; surplus votes have no effect", "Raft 5.2")
+        .owned_by(&["2a::wins_once"]);
 pub const CANDIDATE_FOLLOWS: Rule =
     liveness("a candidate that hears from the leader of its term becomes a follower", "Raft 5.2");
 pub const ONE_LEADER: Rule = safety("a term has at most one leader", "Raft 5.2, Election Safety");
 pub const NO_LEADER_IN_MINORITY: Rule = safety("no server becomes leader without a majority", "Raft 5.2");
 pub const LEADER_ELECTED: Rule = liveness("servers that can reach each other elect a leader", "Raft 5.2");
-pub const LEADER_ELECTED_SOON: Rule = performance("a leader is elected quickly", "median over all seeds");
+pub const LEADER_ELECTED_SOON: Rule =
+    performance("a leader is elected quickly", "median over all seeds").owned_by(&["2a::many_elections"]);
 pub const LEADERS_TERM_SHARED: Rule = liveness("servers that hear from a leader adopt its term", "Raft 5.1");
 pub const LEADER_FOLLOWED: Rule = liveness("servers that hear from a leader follow it", "Raft 5.1");
 pub const LEADERSHIP_ENDS: Rule =
-    performance("a server stops acting as leader when its term ends", "Raft 5.1, 5.2");
+    performance("a server stops acting as leader when its term ends", "Raft 5.1, 5.2")
+        .owned_by(&["2a::leadership_ends"]);
 
 // The election timer and heartbeats.
 pub const STANDS_WITHOUT_LEADER: Rule =
@@ -85,9 +97,11 @@ pub const REFUSAL_KEEPS_TIMER: Rule =
     liveness("denying a vote does not reset the election timer", "Raft 5.2, Figure 2");
 pub const HEARTBEATS_FOR_ALL: Rule = liveness("a leader sends heartbeats to every other server", "Raft 5.2");
 pub const FIRST_HEARTBEAT_AT_ONCE: Rule =
-    performance("a new leader sends heartbeats immediately", "Raft 5.2; median over all seeds");
+    performance("a new leader sends heartbeats immediately", "Raft 5.2; median over all seeds")
+        .owned_by(&["2a::first_heartbeat"]);
 pub const FEW_MESSAGES: Rule =
-    performance("a leader sends about ten heartbeats per second, and each new entry once", "Raft 5.2, 5.3");
+    performance("a leader sends about ten heartbeats per second, and each new entry once", "Raft 5.2, 5.3")
+        .owned_by(&["2b::count"]);
 
 // Submitting commands.
 pub const ONLY_LEADER_STARTS: Rule = safety("only a leader accepts commands", "Raft 5.3");
@@ -118,10 +132,12 @@ pub const ONLY_CONFLICTS_GO: Rule = safety(
     "Raft Figure 2, AppendEntries 3",
 );
 pub const HINT_IN_RANGE: Rule =
-    safety("the index in a conflict hint is between 1 and the index of the mismatch", "end of Raft 5.3");
+    contract("the index in a conflict hint is between 1 and the index of the mismatch", "end of Raft 5.3")
+        .owned_by(&["2b::hints_are_in_range"]);
 pub const LEADER_BACKS_UP: Rule = liveness("a leader backtracks until the two logs match", "Raft 5.3");
 pub const LEADER_BACKS_UP_SOON: Rule =
-    performance("a leader repairs a follower's log without delay", "end of Raft 5.3; median over all seeds");
+    performance("a leader repairs a follower's log without delay", "end of Raft 5.3; median over all seeds")
+        .owned_by(&["2b::backup_time"]);
 pub const TERMS_RISE_ALONG_LOG: Rule = safety("terms never decrease along a log", "Raft 5.3");
 pub const LOG_MATCHING: Rule = safety(
     "if two logs contain an entry with the same index and term, they are identical up to that entry",
@@ -135,11 +151,14 @@ pub const SENT_AT_ONCE: Rule = liveness("a leader sends each new entry immediate
 pub const SENT_UNTIL_STORED: Rule =
     liveness("a leader resends each entry until every follower has stored it", "Raft 5.3");
 pub const SENT_ABOUT_ONCE: Rule =
-    performance("a leader sends each command to each follower about once", "Raft 5.3");
+    performance("a leader sends each command to each follower about once", "Raft 5.3")
+        .owned_by(&["2b::rpc_bytes"]);
 pub const ACKNOWLEDGED_ONCE: Rule =
-    performance("a leader does not resend entries that a follower has acknowledged", "Raft 5.3");
+    performance("a leader does not resend entries that a follower has acknowledged", "Raft 5.3")
+        .owned_by(&["2b::acknowledged_once"]);
 pub const SILENT_FOLLOWER: Rule =
-    performance("a leader sends no more requests to an unresponsive follower than to any other", "Raft 5.3");
+    performance("a leader sends no more requests to an unresponsive follower than to any other", "Raft 5.3")
+        .owned_by(&["2b::silent_follower"]);
 
 // Acknowledgements and commits.
 pub const ANSWER_COUNTS_FOR_WHAT_WAS_SENT: Rule =
@@ -172,6 +191,8 @@ pub const LEADER_COMMITS: Rule = liveness(
     "a leader commits an entry from its own term once a majority, including itself, has stored it",
     "Raft 5.3",
 );
+pub const SINGLE_SERVER_COMMITS: Rule =
+    liveness("a single server is a majority, so it commits its entries without any reply", "Raft 5.3");
 pub const COMMIT_INDEX_TRAVELS: Rule =
     liveness("the leader's next message carries the commit index to its followers", "Raft 5.3");
 pub const FOLLOWER_COMMITS: Rule = liveness(
@@ -204,7 +225,8 @@ pub const COMMAND_APPLIED_EVERYWHERE: Rule = liveness(
 pub const COMMITTED_SOON: Rule = performance(
     "a leader sends a command immediately and commits it as soon as a majority has replied",
     "Raft 5.3; median over all seeds",
-);
+)
+.owned_by(&["2b::commit_time"]);
 
 // Applying entries.
 pub const APPLIED_IN_ORDER: Rule =
@@ -226,12 +248,13 @@ pub const STORED_IS_KEPT: Rule =
     safety("a server keeps the entries that it has acknowledged", "Raft 5.3, 5.4, Figure 2");
 pub const BEGINS_AS_FOLLOWER: Rule = safety("a server always starts as a follower", "Raft 5.2");
 pub const SAVES_FOR_CHANGES: Rule =
-    performance("a server saves only when its state has changed", "Raft Figure 2, persistent state");
+    performance("a server saves only when its state has changed", "Raft Figure 2, persistent state")
+        .owned_by(&["2c::reliable_churn"]);
 pub const APPLIED_AGAIN: Rule =
     safety("after a restart without a snapshot, the service receives every command again", "Raft 5.3");
 
 // Snapshots.
-pub const LOG_IS_CUT: Rule = safety("a server discards the log entries that its snapshot covers", "Raft 7");
+pub const LOG_IS_CUT: Rule = liveness("a server discards the log entries that its snapshot covers", "Raft 7");
 pub const INDEXES_AFTER_CUT: Rule = safety("entries keep their indexes when the log is compacted", "Raft 7");
 pub const OWN_INDEXES: Rule = safety("every entry is stored at its own index", "Raft 5.3, 7");
 pub const NO_HOLE: Rule =
@@ -267,7 +290,8 @@ pub const CONFLICTING_LOG_REPLACED: Rule = safety(
 pub const NEWER_SNAPSHOT_STAYS: Rule =
     safety("a server replaces its saved snapshot only with a newer one", "Raft 7");
 pub const SNAPSHOT_WRITTEN_ONCE: Rule =
-    performance("a server writes each snapshot to disk once, not with every save", "Raft 7");
+    performance("a server writes each snapshot to disk once, not with every save", "Raft 7")
+        .owned_by(&["2d::snapshot_basic"]);
 pub const SERVICE_NEVER_GOES_BACK: Rule =
     safety("a service is never rolled back to an older snapshot", "Raft 7");
 pub const SNAPSHOT_IN_ORDER: Rule =
@@ -285,7 +309,8 @@ pub const READ_COVERS_WRITES: Rule = safety(
     "Raft 8; contract of `read_index`",
 );
 pub const READ_INDEX_IS_COMMITTED: Rule =
-    safety("`read_index` returns the index of a committed entry", "Raft 8; contract of `read_index`");
+    contract("`read_index` returns the index of a committed entry", "Raft 8; contract of `read_index`")
+        .owned_by(&["2e::tells_commit_index"]);
 pub const READ_NEEDS_OWN_TERM: Rule = safety(
     "a new leader does not know which entries are committed until it commits one from its own term",
     "Raft 8",
@@ -303,6 +328,8 @@ pub const READ_LETS_GO: Rule = liveness(
 pub const READ_ASKS_AT_ONCE: Rule = performance(
     "`read_index` contacts the followers immediately instead of waiting for the next heartbeat",
     "median over all seeds",
-);
+)
+.owned_by(&["2e::asks_at_once"]);
 pub const READS_SHARE_MESSAGES: Rule =
-    performance("concurrent reads share the same messages", "median over all seeds");
+    performance("concurrent reads share the same messages", "median over all seeds")
+        .owned_by(&["2e::reads_share"]);

@@ -1,14 +1,16 @@
 //! The rules of lab 4.
 
-use super::{Rule, liveness, performance, safety};
+use super::{Rule, contract, liveness, performance, safety};
 
 // Configurations.
 pub const NEXT_NUMBER: Rule = safety("configurations are numbered 1, 2, 3 and so on", "contract of `divide`");
 pub const GROUPS_AS_ASKED: Rule =
     safety("the shards are assigned to exactly the requested groups", "contract of `divide` and `change`");
 pub const DIVIDED_EVENLY: Rule =
-    performance("the groups' shard counts differ by at most one", "contract of `divide`");
-pub const FEWEST_MOVES: Rule = performance("as few shards move as possible", "contract of `divide`");
+    performance("the groups' shard counts differ by at most one", "contract of `divide`")
+        .owned_by(&["4a::divides_evenly"]);
+pub const FEWEST_MOVES: Rule =
+    performance("as few shards move as possible", "contract of `divide`").owned_by(&["4a::moves_few"]);
 pub const SAME_DIVISION: Rule =
     safety("the assignment depends only on the arguments", "contract of `divide`");
 pub const LIST_GROWS: Rule =
@@ -16,7 +18,8 @@ pub const LIST_GROWS: Rule =
 pub const FIRST_LINE_COUNTS: Rule =
     safety("the first line with a given configuration number wins", "handout 4A");
 pub const NO_NEEDLESS_CONFIG: Rule =
-    performance("a no-op change adds no configuration", "contract of `change`");
+    performance("a no-op change adds no configuration", "contract of `change`")
+        .owned_by(&["4b::moves_only_what_changes"]);
 
 // Groups.
 pub const ONE_OWNER: Rule =
@@ -34,7 +37,11 @@ pub const CONTENT_IS_WHOLE: Rule =
 pub const SESSIONS_MOVE: Rule = safety("sessions move with their shard", "contract of `execute`");
 pub const OTHER_SHARDS_STAY: Rule = safety("a migration does not affect other shards", "handout 4B");
 pub const CONTENT_DROPPED: Rule =
-    performance("a group discards the data of a deleted shard", "contract of `delete`");
+    performance("a group discards the data of a deleted shard", "contract of `delete`")
+        .owned_by(&["4c::content_leaves_disk"]);
+pub const DELETED_IS_NOT_RETURNED: Rule =
+    contract("after Delete, a group no longer returns the shard's data", "contract of `delete`")
+        .owned_by(&["4b::deletes_one_shard"]);
 pub const SHARDS_IN_SNAPSHOT: Rule =
     safety("a snapshot contains each shard's data, configuration number and status", "handout 4C");
 
@@ -56,7 +63,11 @@ pub const CONTROLLER_RETURNS: Rule = liveness(
     "a controller returns if the groups that it still needs are available",
     "contract of `ShardController`",
 );
-pub const MOVED_SOON: Rule = performance("a migration blocks clients only briefly", "median over all seeds");
+pub const MOVED_SOON: Rule =
+    performance("a migration blocks clients only briefly", "median over all seeds").owned_by(&["4b::pause"]);
+pub const FAST_DURING_MIGRATION: Rule =
+    performance("a blocked migration does not slow down other shards", "median over all seeds")
+        .owned_by(&["4b::others_go_on"]);
 
 // Clients.
 pub const CLIENT_FINDS_GROUP: Rule = liveness(
@@ -66,4 +77,5 @@ pub const CLIENT_FINDS_GROUP: Rule = liveness(
 pub const LIST_READ_SELDOM: Rule = performance(
     "a client rereads the configuration log only if a group rejects a request or does not respond",
     "handout 4A",
-);
+)
+.owned_by(&["4a::list_read_seldom"]);

@@ -6,7 +6,7 @@
 use std::io::{self, Write};
 use std::panic;
 
-use labgrading::{Catalog, Outcome, Record, RunRequest, SeedRange, Test, format_record};
+use labgrading::{Catalog, Outcome, Record, RunRequest, SeedRange, Test, Warning, format_record};
 use labrpc::{Fatal, on_fatal};
 use labtrace::TraceFile;
 use parking_lot::Mutex;
@@ -60,7 +60,8 @@ impl Entry {
         }
         let seeds = seeds_from_environment().unwrap_or_else(|message| fail_quietly(&message));
         let grader = Grader { run, replay_suffix: self.replay_suffix, traces: Traces::None };
-        if let Outcome::Failed(failure) = grader.grade(seeds, &mut |_, _| {}).outcome {
+        let mut warn = |warning: Warning| eprintln!("warning: seed {}: {}", warning.seed, warning.seen);
+        if let Outcome::Failed(failure) = grader.grade(seeds, &mut |_, _| {}, &mut warn).outcome {
             fail_quietly(&failure.report);
         }
     }
@@ -113,6 +114,7 @@ fn end_with_report(fatal: &Fatal) {
     let ended = SeedRun {
         seed,
         outcome: Err(violation.clone()),
+        warnings: Vec::new(),
         trace_hash: 0,
         virtual_time: violation.at,
         steps: 0,
@@ -156,10 +158,11 @@ fn answer(run: RunSpec<'_>, request: &RunRequest, source: &str) {
     let replay_suffix = format!("{}{}", keep_option(request.keep.as_deref()), request.replay_suffix);
     let grader = Grader { run, replay_suffix: &replay_suffix, traces };
     let graded = kit_panics::caught(|| {
-        grader.grade(request.seeds, &mut |seed_run, judged| {
+        let mut after_seed = |seed_run: &SeedRun, judged: Judged| {
             send_trace(request, judged.trace);
             send(request, &seed_record(seed_run, judged.outcome));
-        })
+        };
+        grader.grade(request.seeds, &mut after_seed, &mut |warning| send(request, &Record::Warning(warning)))
     });
     let outcome = match graded {
         Ok(Judged { outcome, trace }) => {

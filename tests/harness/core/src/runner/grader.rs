@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::iter;
 
-use labgrading::{FailureReport, Outcome, SeedRange};
+use labgrading::{FailureReport, IS_HASH_ORDER_FIXED, Outcome, SeedRange, Warning};
 use labtrace::{CausalHistory, Run, TraceFile, Verdict};
 
 use super::kit_panics;
@@ -18,10 +18,6 @@ use crate::violation::Violation;
 /// To detect nondeterministic code, the first seed and every `REPEAT_EVERY`th seed after it are run twice if they
 /// pass.
 const REPEAT_EVERY: u64 = 100;
-
-/// The seed determines the iteration order of std's hash tables only on Linux. Elsewhere, a correct server that
-/// serializes such a table diverges when a run is repeated, so divergence is not treated as a failure.
-const IS_HASH_ORDER_FIXED: bool = cfg!(target_os = "linux");
 
 /// How many times a run is repeated in search of a divergence or a failure.
 const TRIES: usize = 5;
@@ -60,12 +56,27 @@ impl Judged {
 
 impl Grader<'_> {
     /// Runs seeds until one fails, and checks the metrics over all of them. Passes each run to `after_seed`. The
-    /// overall outcome includes a trace only if `after_seed` has not already received it.
-    pub(super) fn grade(self, seeds: SeedRange, after_seed: &mut dyn FnMut(&SeedRun, Judged)) -> Judged {
+    /// overall outcome includes a trace only if `after_seed` has not already received it. Passes the first violation
+    /// of each rule that another test owns to `warn`.
+    pub(super) fn grade(
+        self,
+        seeds: SeedRange,
+        after_seed: &mut dyn FnMut(&SeedRun, Judged),
+        warn: &mut dyn FnMut(Warning),
+    ) -> Judged {
+        let test = self.run.test;
+        let mut warned = Vec::new();
+        let mut warn = |violation: &Violation, seed| {
+            if !violation.rule.is_owned_by(test) && !warned.contains(&violation.rule) {
+                warned.push(violation.rule);
+                warn(violation.to_warning(test, seed));
+            }
+        };
         let mut metrics: BTreeMap<String, Vec<(f64, u64)>> = BTreeMap::new();
         for seed in seeds.first..=seeds.last {
             let is_recorded = self.traces == Traces::All;
             let seed_run = if is_recorded { record_seed(self.run, seed) } else { run_seed(self.run, seed) };
+            seed_run.warnings.iter().for_each(|violation| warn(violation, seed));
             let Judged { outcome, trace } = match &seed_run.outcome {
                 Ok(measured) => {
                     for (name, value) in measured {
@@ -87,10 +98,13 @@ impl Grader<'_> {
                 return Judged { outcome, trace: None };
             }
         }
-        match exceeded(self.run, &mut metrics) {
-            Some((violation, recorded)) => self.failed(&recorded, &violation, self.replay_suffix),
-            None => Judged::passed(),
-        }
+        let exceeded = exceeded(test, &mut metrics);
+        exceeded.iter().for_each(|median| warn(&median.violation, median.seed));
+        let Some(median) = exceeded.into_iter().find(|median| median.violation.rule.is_owned_by(test)) else {
+            return Judged::passed();
+        };
+        let recorded = record_seed(self.run, median.seed);
+        self.failed(&recorded, &median.located_in(&recorded), self.replay_suffix)
     }
 
     /// Reruns a failed seed, and reports the violation without the events that led to it.
@@ -235,6 +249,7 @@ impl Grader<'_> {
             trace: recorded.trace.as_ref(),
             is_scripted: self.run.scenario.style.is_script(),
             faults: &recorded.faults,
+            warnings: &recorded.warnings,
             history: history.as_ref(),
             passing_run: passing_run.as_ref(),
         };

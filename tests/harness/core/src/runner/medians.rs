@@ -1,11 +1,11 @@
 //! Limits on metrics, such as commit latency, that apply to the median over all seeds.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
+use labgrading::Test;
 use labtrace::{Event, EventKind};
 
-use super::run::{RunSpec, SeedRun, record_seed};
+use super::run::SeedRun;
 use crate::limits::{
     BACKUP_TIME, BACKUP_WITHIN, BURST_TIME, BURST_WITHIN, COMMIT_TIME, COMMIT_WITHIN, FIRST_HEARTBEAT,
     FIRST_HEARTBEAT_SHARE, LEADER_WAIT, LEADER_WITHIN, MOVE_PAUSE, MOVE_PAUSE_MAX, OPERATION_TIME,
@@ -19,7 +19,8 @@ use crate::violation::Violation;
 struct MedianLimit {
     measure: &'static str,
     at_most: f64,
-    rule: Rule,
+    /// The rule that a test owns applies; in any other test, the first one does.
+    rules: &'static [Rule],
     expected: &'static str,
     /// The observed behaviour; `{}` is replaced with the median.
     seen: &'static str,
@@ -29,14 +30,14 @@ const MEDIAN_LIMITS: [MedianLimit; 11] = [
     MedianLimit {
         measure: LEADER_WAIT,
         at_most: LEADER_WITHIN.as_secs_f64(),
-        rule: rule::LEADER_ELECTED_SOON,
+        rules: &[rule::LEADER_ELECTED_SOON],
         expected: "a leader within 5 s",
         seen: "half of the runs waited {} s or more for a leader",
     },
     MedianLimit {
         measure: FIRST_HEARTBEAT,
         at_most: FIRST_HEARTBEAT_SHARE,
-        rule: rule::FIRST_HEARTBEAT_AT_ONCE,
+        rules: &[rule::FIRST_HEARTBEAT_AT_ONCE],
         expected: "a new leader's first AppendEntries well before its second heartbeat is due",
         seen: "a new leader's first heartbeat is late: in half of the runs its first AppendEntries was sent \
                after {} heartbeat intervals or more",
@@ -44,14 +45,14 @@ const MEDIAN_LIMITS: [MedianLimit; 11] = [
     MedianLimit {
         measure: COMMIT_TIME,
         at_most: COMMIT_WITHIN.as_secs_f64(),
-        rule: rule::COMMITTED_SOON,
+        rules: &[rule::COMMITTED_SOON],
         expected: "a command committed within 25 ms",
         seen: "in half of the runs a command took {} s or more to commit",
     },
     MedianLimit {
         measure: BURST_TIME,
         at_most: BURST_WITHIN.as_secs_f64(),
-        rule: rule::COMMITTED_SOON,
+        rules: &[rule::COMMITTED_SOON],
         expected: "a burst of 150 commands applied within 300 ms",
         seen: "in half of the runs a burst of 150 commands took {} s or more to be applied.\n\
                Does the leader send the remaining entries immediately, or with the next heartbeat?",
@@ -59,21 +60,26 @@ const MEDIAN_LIMITS: [MedianLimit; 11] = [
     MedianLimit {
         measure: BACKUP_TIME,
         at_most: BACKUP_WITHIN.as_secs_f64(),
-        rule: rule::LEADER_BACKS_UP_SOON,
+        rules: &[rule::LEADER_BACKS_UP_SOON],
         expected: "a follower with forty conflicting entries catches up within 2.5 s",
         seen: "in half of the runs a follower with forty conflicting entries took {} s or more to catch up",
     },
     MedianLimit {
         measure: OPERATION_TIME,
         at_most: OPERATION_TIME_MAX.as_secs_f64(),
-        rule: rule::OPERATION_RETURNS_SOON,
+        rules: &[
+            rule::OPERATION_RETURNS_SOON,
+            rule::FAST_WITH_SNAPSHOTS,
+            rule::FAST_WITH_MANY_READERS,
+            rule::FAST_DURING_MIGRATION,
+        ],
         expected: "at most 33 ms per operation, on average",
         seen: "in half of the runs an operation took {} s or more, on average",
     },
     MedianLimit {
         measure: READ_TIME,
         at_most: READ_WITHIN.as_secs_f64(),
-        rule: rule::READ_ASKS_AT_ONCE,
+        rules: &[rule::READ_ASKS_AT_ONCE],
         expected: "`read_index` returns within 20 ms on a leader whose followers all respond",
         seen: "in half of the runs `read_index` took {} s or more.\n\
                Does it contact the other servers immediately, or wait for the next heartbeat?",
@@ -81,7 +87,7 @@ const MEDIAN_LIMITS: [MedianLimit; 11] = [
     MedianLimit {
         measure: READ_CALLS,
         at_most: READ_CALLS_MAX,
-        rule: rule::READS_SHARE_MESSAGES,
+        rules: &[rule::READS_SHARE_MESSAGES],
         expected: "at most 40 messages for 100 concurrent reads",
         seen: "in half of the runs a leader sent {} messages or more for 100 concurrent reads.\n\
                One message to each server can confirm them all.",
@@ -89,14 +95,14 @@ const MEDIAN_LIMITS: [MedianLimit; 11] = [
     MedianLimit {
         measure: WRITE_TIME,
         at_most: OPERATION_TIME_MAX.as_secs_f64(),
-        rule: rule::OPERATION_RETURNS_SOON,
+        rules: &[rule::OPERATION_RETURNS_SOON],
         expected: "at most 33 ms per write without faults, on average",
         seen: "in half of the runs a write took {} s or more on average, even without faults",
     },
     MedianLimit {
         measure: WRITE_SPREAD,
         at_most: WRITE_SPREAD_MAX,
-        rule: rule::CLIENTS_DELAY_NOBODY,
+        rules: &[rule::CLIENTS_DELAY_NOBODY],
         expected: "similar latency for all writes, however many clients there are",
         seen: "many writes are delayed even without faults.\n\
                In half of the runs the average write took at least {} times as long as the fastest ones.\n\
@@ -105,42 +111,49 @@ const MEDIAN_LIMITS: [MedianLimit; 11] = [
     MedianLimit {
         measure: MOVE_PAUSE,
         at_most: MOVE_PAUSE_MAX.as_secs_f64(),
-        rule: rule::MOVED_SOON,
+        rules: &[rule::MOVED_SOON],
         expected: "no operation takes more than 400 ms while four shards migrate",
         seen: "in half of the runs a migration blocked a client for {} s or more.\n\
                Does the controller pause between steps, or does the client back off for too long after `NotHere`?",
     },
 ];
 
-/// The first metric whose median over the seeds exceeds its limit, and the run that produced the median. `metrics`
-/// contains the value for each seed.
-pub(super) fn exceeded(
-    run: RunSpec<'_>,
-    metrics: &mut BTreeMap<String, Vec<(f64, u64)>>,
-) -> Option<(Violation, SeedRun)> {
-    MEDIAN_LIMITS.iter().find_map(|limit| {
+/// A metric whose median exceeds its limit.
+pub(super) struct Exceeded {
+    measure: &'static str,
+    /// The seed that produced the median.
+    pub(super) seed: u64,
+    pub(super) violation: Violation,
+}
+
+impl Exceeded {
+    /// The violation, dated to the metric's last measurement in a recorded run of the seed.
+    pub(super) fn located_in(self, recorded: &SeedRun) -> Violation {
+        let is_meant =
+            |event: &&Event| matches!(&event.deed, EventKind::Measured(name) if name == self.measure);
+        let last = recorded.trace.as_ref().and_then(|trace| trace.events.iter().rfind(is_meant));
+        Violation { at: last.map_or(recorded.virtual_time, |event| event.at), ..self.violation }
+    }
+}
+
+/// The metrics whose median over the seeds exceeds its limit. `metrics` contains the value for each seed.
+pub(super) fn exceeded(test: &Test, metrics: &mut BTreeMap<String, Vec<(f64, u64)>>) -> Vec<Exceeded> {
+    let check = |limit: &MedianLimit| {
         let values = metrics.get_mut(limit.measure)?;
         values.sort_by(|(a, _), (b, _)| a.total_cmp(b));
         let (median, seed) = values[values.len() / 2];
+        let rule = limit.rules.iter().find(|rule| rule.is_owned_by(test)).unwrap_or(&limit.rules[0]);
         (median > limit.at_most).then(|| {
-            let seen = limit.seen.replace("{}", &rounded(median));
-            let recorded = record_seed(run, seed);
-            let at = measured_at(&recorded, limit.measure);
-            (Violation { at, ..Violation::new(limit.rule, limit.expected, seen) }, recorded)
+            let violation = Violation::new(*rule, limit.expected, limit.seen.replace("{}", &rounded(median)));
+            Exceeded { measure: limit.measure, seed, violation }
         })
-    })
+    };
+    MEDIAN_LIMITS.iter().filter_map(check).collect()
 }
 
 /// Formats a median for a report; counts have no decimals.
 fn rounded(median: f64) -> String {
     if median.fract() == 0.0 { format!("{median}") } else { format!("{median:.2}") }
-}
-
-/// The time of the last measurement of `name` in a recorded run.
-fn measured_at(recorded: &SeedRun, name: &str) -> Duration {
-    let is_meant = |event: &&Event| matches!(&event.deed, EventKind::Measured(measured) if measured == name);
-    let last = recorded.trace.as_ref().and_then(|trace| trace.events.iter().rfind(is_meant));
-    last.map_or(recorded.virtual_time, |event| event.at)
 }
 
 #[cfg(test)]

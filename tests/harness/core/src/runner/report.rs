@@ -40,6 +40,8 @@ pub(super) struct RunDetails<'a> {
     pub(super) is_scripted: bool,
     /// The storm's faults, each with its number.
     pub(super) faults: &'a [(usize, String)],
+    /// The tolerated violations that preceded the failure.
+    pub(super) warnings: &'a [Violation],
     /// The events that led to the failure.
     pub(super) history: Option<&'a CausalHistory>,
     /// The closest passing run.
@@ -80,6 +82,10 @@ pub(super) fn report(
     if !setup.is_empty() {
         wrap(&format!("  setup     {}", setup.join("; ")), 12).iter().for_each(|line| put(line));
     }
+    for warning in details.warnings {
+        let line = format!("  warning   at {}s, {}", seconds(warning.at), warning.summary());
+        wrap(&line, 12).iter().for_each(|line| put(line));
+    }
     let sections = match details.trace.zip(details.history) {
         Some((trace, history)) => sections(violation, trace, history, details),
         None => vec![faults(details.faults)],
@@ -103,7 +109,7 @@ fn anomalies(violation: &Violation, trace: &Trace, is_scripted: bool) -> Vec<Str
         None if is_scripted => 1..2,
         None => 1..trace.servers + 1,
     };
-    trace.anomalies(nodes, violation.at, violation.rule.class != Class::Safety)
+    trace.anomalies(nodes, violation.at, !violation.rule.is_about_action())
 }
 
 /// The lines that open a report: the observed behaviour, with the anomalies before any indented list, such as a list
@@ -154,7 +160,7 @@ pub(super) fn causal_history(violation: &Violation, trace: &Trace, is_scripted: 
     let moment = FailurePoint {
         at: violation.at,
         node,
-        is_silence: violation.rule.class != Class::Safety || (has_waited && node.is_none()),
+        is_silence: !violation.rule.is_about_action() || (has_waited && node.is_none()),
         // The tester's node comes before the servers.
         is_about_clients: is_between_groups || (is_scripted && trace.names.len() > trace.servers + 1),
         rival: violation.details.rival.map(|(server, term)| (node_of(server).0 as usize, term)),
@@ -198,7 +204,7 @@ fn sections(
     let timeline = &violation.details.timeline;
     let (title, events) = if timeline.title.is_some() || !timeline.lines.is_empty() {
         (timeline.title.as_deref().unwrap_or("during these operations"), timeline.lines.clone())
-    } else if violation.rule.class != Class::Safety {
+    } else if !violation.rule.is_about_action() {
         ("before the failure", history.lines.clone())
     } else if history.has_marks() {
         ("leading to the failure; each marked event caused the next", history.lines.clone())

@@ -17,8 +17,9 @@ use super::simulator_failure::{not_started, violation_of};
 use crate::context::{Context, Outputs};
 use crate::fault_selection::FaultSelection;
 use crate::recorder::OpenTrace;
-use crate::rule;
+use crate::rule::{self, Rule};
 use crate::violation::Violation;
+use crate::warnings::Warnings;
 
 /// A test to run.
 #[derive(Clone, Copy)]
@@ -38,6 +39,8 @@ pub(super) struct SeedRun {
     pub(super) seed: u64,
     /// The run's metrics, or the violation that ended it.
     pub(super) outcome: Result<BTreeMap<String, f64>, Violation>,
+    /// The tolerated violations, at most one per rule.
+    pub(super) warnings: Vec<Violation>,
     /// The trace hash.
     pub(super) trace_hash: u64,
     /// The virtual time at the end of the run.
@@ -65,7 +68,18 @@ pub(super) fn record_diverging(run: RunSpec<'_>, seed: u64, turn: Turn) -> SeedR
     run_with(run, Config { record: Recording::Details, turn: Some(turn), ..Config::new(seed) })
 }
 
+/// Runs a seed to its end. If the only violations were tolerated, but the test owns one of their rules, the result is a
+/// second run that ends at that violation.
 fn run_with(run: RunSpec<'_>, config: Config) -> SeedRun {
+    let whole = simulate(run, config.clone(), None);
+    let owned = whole.warnings.iter().map(|warning| warning.rule).find(|rule| rule.is_owned_by(run.test));
+    match owned {
+        Some(rule) if whole.outcome.is_ok() => simulate(run, config, Some(rule)),
+        _ => whole,
+    }
+}
+
+fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>) -> SeedRun {
     let seed = config.seed;
     let Scenario { servers, style, scope, decoder, missing, body } = run.scenario.clone();
     let config = Config {
@@ -79,14 +93,15 @@ fn run_with(run: RunSpec<'_>, config: Config) -> SeedRun {
     };
     let servers = servers.on(run.test, seed);
     let selection = FaultSelection { numbers: run.keep.map(<[usize]>::to_vec), ..FaultSelection::default() };
-    let outputs =
-        Outputs::new(Trace::new(servers, scope >= Scope::Disk, style != Style::ServiceScript), selection);
+    let trace = Trace::new(servers, scope >= Scope::Disk, style != Style::ServiceScript);
+    let outputs = Outputs { warnings: Warnings::enforcing(enforced), ..Outputs::new(trace, selection) };
     *RECORDED.lock() = (config.record != Recording::Off).then(|| outputs.trace.clone());
     let shared = outputs.clone();
     let report = panic::catch_unwind(AssertUnwindSafe(|| {
         labrpc::run(&config, move |world| body(&Context::new(world, servers, scope, decoder, shared)))
     }));
     let found = outputs.violation.lock().take();
+    let warnings = outputs.warnings.take();
     let metrics = mem::take(&mut *outputs.metrics.lock());
     let faults = mem::take(&mut *outputs.faults.listed.lock());
     let trace = mem::take(&mut *outputs.trace.lock());
@@ -101,11 +116,12 @@ fn run_with(run: RunSpec<'_>, config: Config) -> SeedRun {
                 Some(missing) => Err(Violation { at: virtual_time, ..missing }),
                 None => outcome,
             };
-            SeedRun { seed, outcome, trace_hash, virtual_time, steps, trace, faults }
+            SeedRun { seed, outcome, warnings, trace_hash, virtual_time, steps, trace, faults }
         }
         Err(_) => SeedRun {
             seed,
             outcome: Err(kit_panics::violation()),
+            warnings,
             trace_hash: 0,
             virtual_time: Duration::ZERO,
             steps: 0,

@@ -1,6 +1,6 @@
 //! Turns a failure that the simulator reports, such as a panic or a deadlock, into a violation.
 
-use labgrading::{Catalog, Class};
+use labgrading::Catalog;
 use labrpc::{Cause, Failure};
 
 use super::kit_panics;
@@ -21,7 +21,7 @@ pub(super) fn not_started(violation: &Violation, unwritten: &[Failure]) -> Optio
         .iter()
         .find(|failure| matches!(thread_of(failure), Some(Thread::Handler(_))))
         .or(unwritten.first())?;
-    (violation.rule.class == Class::Liveness).then(|| violation_of(reason))
+    violation.rule.is_about_timeout().then(|| violation_of(reason))
 }
 
 /// The thread that panicked.
@@ -58,7 +58,7 @@ pub(super) fn violation_of(failure: &Failure) -> Violation {
         Cause::Stuck { .. } => (rule::THREADS_GO_ON, "the test finishes"),
         Cause::StackOverflow { .. } => (rule::NO_OVERFLOW, "the servers keep running"),
         Cause::StepLimit { .. } | Cause::Polling { .. } => (rule::NO_POLLING, "the test finishes"),
-        Cause::TooManyThreads { .. } => (rule::THREADS_END, "the test finishes"),
+        Cause::TooManyThreads { .. } => (rule::THREADS_ARE_BOUNDED, "the test finishes"),
         Cause::SwallowedCrash { .. } | Cause::LockNeededByDrop { .. } => {
             (rule::CRASH_AT_ANY_MOMENT, "its threads unwind")
         }

@@ -12,20 +12,20 @@ use super::raft_event::RaftEvent;
 use crate::message::{RaftReply, RaftRequest};
 
 /// Checks that the index in a conflict hint is between 1 and `prev_log_index`.
-pub(super) struct HintInRange {
+pub(crate) struct HintInRange {
     /// For each server, the highest index that its snapshot can cover, based on the entries its service received, the
     /// snapshots sent to it, and the snapshots it saved.
     covered: Vec<Index>,
 }
 
 impl HintInRange {
-    pub(super) fn new(servers: usize) -> HintInRange {
+    pub(crate) fn new(servers: usize) -> HintInRange {
         HintInRange { covered: vec![0; servers] }
     }
 
     /// Checks an event against the preceding state.
     #[inline(always)]
-    pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
+    pub(crate) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         match *seen {
             RaftEvent::Applied { by, message } => {
                 let (ApplyMsg::Command { index, .. } | ApplyMsg::Snapshot { index, .. }) = message;

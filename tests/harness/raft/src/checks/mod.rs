@@ -32,7 +32,7 @@ use labraft::{Index, Term};
 
 use self::apply_order::ApplyOrder;
 use self::cluster_state::ClusterState;
-use self::conflict_hints::HintInRange;
+pub(crate) use self::conflict_hints::HintInRange;
 pub(crate) use self::costs::Costs;
 pub(crate) use self::dense_maps::place_of;
 use self::durability::{Durability, TrueMatch};
@@ -70,7 +70,6 @@ struct LogChecks {
     restriction: ElectionRestriction,
     completeness: LeaderCompleteness,
     matches: TrueMatch,
-    hints: HintInRange,
     stale_appends: NoStaleAppends,
 }
 
@@ -87,7 +86,6 @@ impl Checks {
                 restriction: ElectionRestriction::default(),
                 completeness: LeaderCompleteness::default(),
                 matches: TrueMatch::default(),
-                hints: HintInRange::new(servers),
                 stale_appends: NoStaleAppends::default(),
             }),
             of_disks: (scope >= Scope::Disk).then(Durability::default),
@@ -148,13 +146,10 @@ impl Checks {
             one_vote.on_event(seen)?;
             justified_win.on_event(seen, cluster)?;
         }
-        if let Some(LogChecks { restriction, completeness, matches, hints, stale_appends }) =
-            &mut self.of_logs
-        {
+        if let Some(LogChecks { restriction, completeness, matches, stale_appends }) = &mut self.of_logs {
             restriction.on_event(seen, cluster)?;
             completeness.on_event(seen, cluster)?;
             matches.on_event(seen, cluster)?;
-            hints.on_event(seen)?;
             stale_appends.on_event(seen, cluster)?;
         }
         if let Some(durability) = &mut self.of_disks {

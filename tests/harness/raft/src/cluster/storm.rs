@@ -67,6 +67,11 @@ impl Cluster {
             self.begin_start(leader, &command);
             self.sleep(STREAM.1);
         }
+        self.time_burst(leader);
+    }
+
+    /// Submits a burst of commands to a leader, and measures the time until every server has applied them.
+    pub fn time_burst(&mut self, leader: ServerId) {
         let begun = self.now();
         if let Some(last) = self.start_many(leader, BURST) {
             self.wait_in_term(last.index, last.term, self.len());

@@ -5,7 +5,6 @@ use std::time::Duration;
 use harness_core::limits::SCRIPT_POLL;
 use harness_core::thread_dump::{blocked_event_loop, short_name};
 use harness_core::{Violation, node_of, rule};
-use labgrading::Class;
 use labraft::{RequestVoteArgs, RequestVoteReply};
 use labrpc::Stuck;
 
@@ -29,7 +28,7 @@ impl Script {
 
     /// Returns the violation to report, which is `violation` unless S0's design explains the failure.
     pub(super) fn explained(&self, violation: Violation) -> Violation {
-        let own = self.message_log.own_request().filter(|_| violation.rule.class == Class::Liveness);
+        let own = self.message_log.own_request().filter(|_| violation.rule.is_about_timeout());
         match own {
             // S0 may be waiting for a reply to that request.
             Some(kind) => self.not_judged(&format!("also sends {kind} requests")),
@@ -44,7 +43,7 @@ impl Script {
         let since = |stuck: &Stuck| self.now().saturating_sub(stuck.since);
         let busy = blocked_event_loop(&waiting).filter(|stuck| since(stuck) >= Duration::from_secs(1));
         if let Some(stuck) =
-            busy.filter(|_| violation.rule.class == Class::Liveness && !violation.seen.contains('\n'))
+            busy.filter(|_| violation.rule.is_about_timeout() && !violation.seen.contains('\n'))
         {
             let (thread, place) = (short_name(&stuck.place), &stuck.place.line);
             let (what, seconds) = (&stuck.waiting_for, since(stuck).as_secs_f64());

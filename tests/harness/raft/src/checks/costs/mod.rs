@@ -1,8 +1,8 @@
 //! Cost checks: every run compares the resources that servers use with the work that they do.
 //!
 //! A correct server may still use a thousand times the resources it needs; no rule in the paper forbids that.
-//! Each file here tracks one cost and the work that justifies it. Exceeding a limit fails the run; `limits.rs` in the
-//! core harness defines and explains the limits.
+//! Each file here tracks one cost and the work that justifies it. A run continues after it exceeds a limit, so the
+//! accounting must stay correct. `limits.rs` in the core harness defines and explains the limits.
 
 mod disk_writes;
 mod first_timeout;
@@ -118,9 +118,12 @@ impl Costs {
     /// Records an event and checks the costs that it affects.
     pub(crate) fn on_event(&mut self, event: &Event<'_>) -> Result<(), Violation> {
         let at = nanos(event.at);
-        if at >= self.next_poll {
-            self.poll(at)?;
-        }
+        let polled = if at >= self.next_poll { self.poll(at) } else { Ok(()) };
+        self.count(at, event).and(polled)
+    }
+
+    #[inline]
+    fn count(&mut self, at: Nanos, event: &Event<'_>) -> Result<(), Violation> {
         match event.what {
             What::Sent(message) => {
                 if let Some(by) = self.server(message.from.node) {
@@ -203,10 +206,10 @@ impl Costs {
             return self.election_started(at, from, args);
         } else {
             // A custom message may or may not be a heartbeat.
-            link.load(at, from, to)?;
+            let verdict = link.load(at, from, to);
             // Servers with custom messages may respond with a request.
             self.servers[to].links[from].add_reason();
-            return Ok(());
+            return verdict;
         }
         link.load(at, from, to)
     }

@@ -23,8 +23,9 @@ impl ThreadCount {
         let recent = calls - self.calls.1;
         self.calls = (calls, self.calls.0);
         let threads = world.started_threads(node);
-        self.most = self.most.max(threads.saturating_sub(recent as usize));
-        if self.most > THREADS_MAX { Err(too_many(server, node, threads, recent, world)) } else { Ok(()) }
+        let unexplained = threads.saturating_sub(recent as usize);
+        self.most = self.most.max(unexplained);
+        if unexplained > THREADS_MAX { Err(too_many(server, node, threads, recent, world)) } else { Ok(()) }
     }
 }
 

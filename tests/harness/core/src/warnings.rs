@@ -1,0 +1,44 @@
+//! Violations that do not end a run: excessive costs, and harmless departures from the contract.
+//!
+//! The run continues so that such a violation cannot hide a real bug. Only the test that owns the rule fails because
+//! of it; every other test reports a warning.
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
+use crate::rule::Rule;
+use crate::violation::Violation;
+
+/// The warnings of one run. Clones share them.
+#[derive(Clone, Default)]
+pub(crate) struct Warnings {
+    /// A rule that ends the run after all. The owning test repeats its run this way, so that the trace and the report
+    /// end at the violation.
+    enforced: Option<Rule>,
+    /// The first violation of each rule.
+    first: Arc<Mutex<Vec<Violation>>>,
+}
+
+impl Warnings {
+    pub(crate) fn enforcing(enforced: Option<Rule>) -> Warnings {
+        Warnings { enforced, ..Warnings::default() }
+    }
+
+    /// True if a run continues after violating `rule`.
+    pub(crate) fn tolerates(&self, rule: Rule) -> bool {
+        !rule.owners().is_empty() && self.enforced != Some(rule)
+    }
+
+    pub(crate) fn contains(&self, rule: Rule) -> bool {
+        self.first.lock().iter().any(|violation| violation.rule == rule)
+    }
+
+    pub(crate) fn add(&self, violation: Violation) {
+        self.first.lock().push(violation);
+    }
+
+    pub(crate) fn take(&self) -> Vec<Violation> {
+        std::mem::take(&mut self.first.lock())
+    }
+}

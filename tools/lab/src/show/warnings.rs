@@ -1,0 +1,48 @@
+//! Warnings: violations that a test observed without deducting points, because another test owns the rule.
+
+use labgrading::{Catalog, Warning};
+
+use super::grades::NAMES;
+use crate::run::grade::Grades;
+use crate::run::process::TestRun;
+use crate::terminal::{DULL, painted, wrapped};
+
+/// One table row for each violated rule, with the first test that observed it.
+pub(super) fn of_tests(catalog: &Catalog, grades: &Grades, width: usize) -> String {
+    let all: Vec<(&str, &Warning)> = (grades.0.iter())
+        .flat_map(|grade| grade.run.warnings.iter().map(|warning| (grade.test.id.as_str(), warning)))
+        .collect();
+    let mut text = String::new();
+    for (place, &(test, warning)) in all.iter().enumerate() {
+        let is_alike = |(_, other): &&(&str, &Warning)| other.rule == warning.rule;
+        if all[..place].iter().any(|earlier| is_alike(&earlier)) {
+            continue;
+        }
+        let more = match all.iter().filter(is_alike).count() - 1 {
+            0 => String::new(),
+            more => format!(" and {more} more"),
+        };
+        text.push_str(&format!("{}{test}{more}  seed {}\n", label(), warning.seed));
+        let cost = match catalog.test(&warning.owner) {
+            Some(owner) => format!("This can cost points only in {}.", owner.id),
+            None => "This costs no points.".into(),
+        };
+        text.push_str(&indented(&format!("{}\n{cost}", warning.seen), width));
+    }
+    text
+}
+
+/// The warnings of a replayed seed.
+pub(super) fn of_replay(run: &TestRun, width: usize) -> String {
+    let of = |warning: &Warning| label() + indented(&warning.seen, width).trim_start();
+    run.warnings.iter().map(of).collect()
+}
+
+fn label() -> String {
+    painted(DULL, format!("{:NAMES$}", "warning"))
+}
+
+fn indented(text: &str, width: usize) -> String {
+    let lines = text.lines().flat_map(|line| wrapped(line, width.saturating_sub(NAMES)));
+    lines.map(|line| format!("{:NAMES$}{line}\n", "")).collect()
+}
