@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use harness_core::{Context, rule};
-use labraft::ServerId;
+use labraft::{Index, PersistentState, ServerId};
 use labrpc::{Disk, Event, Observer, What, thread};
 
 /// The time within which every server applies all committed entries, given that heartbeats carry the commit index.
@@ -32,6 +32,8 @@ pub(super) struct Snapshots {
 struct Counted {
     /// The size of the log on disk, in bytes.
     log_bytes: usize,
+    /// The last index that the snapshot on disk covers.
+    covered: Index,
     /// The number of snapshots since the log last reached half the limit.
     in_a_row: usize,
     /// The maximum of `in_a_row` so far.
@@ -108,7 +110,7 @@ impl Snapshots {
 
 impl Observer for Snapshots {
     fn observe(&self, event: &Event<'_>) {
-        let What::Saved { node, blob, .. } = event.what else { return };
+        let What::Saved { node, body, blob, .. } = event.what else { return };
         let Some(server) = self.context.nodes().server_on(*node) else { return };
         if let Some(blob) = blob
             && self.context.world().is_recording()
@@ -118,9 +120,13 @@ impl Observer for Snapshots {
         let counted = &mut self.servers.borrow_mut()[server];
         let before = counted.log_bytes;
         counted.log_bytes = Disk::simulated(*node).bytes_without_blob();
+        // Saving the same snapshot again is a different cost, which the Raft checks measure.
+        let covered = body.as_any().downcast_ref::<PersistentState>().map(|state| state.last_included.index);
+        let is_new =
+            covered.is_none_or(|covered| std::mem::replace(&mut counted.covered, covered) != covered);
         if before.max(counted.log_bytes) >= self.limit.unwrap_or(0) / 2 {
             counted.in_a_row = 0;
-        } else if blob.is_some() {
+        } else if blob.is_some() && is_new {
             counted.in_a_row += 1;
             counted.most = counted.most.max(counted.in_a_row);
         }

@@ -37,8 +37,7 @@ pub(super) struct Saves {
     open: u64,
     /// The number of state changes and calls up to the last redundant save. Some servers save after every one.
     reasons: u64,
-    /// The number of distinct snapshots, and the total bytes written for the first time.
-    snapshots: u64,
+    /// The total bytes written for the first time.
     new_bytes: u64,
     /// The number and total size of snapshots that were rewritten even though they were already on disk.
     snapshots_again: u64,
@@ -92,7 +91,6 @@ impl Saves {
         if is_again {
             self.snapshots_again += 1;
         } else if let Some(snapshot) = snapshot {
-            self.snapshots += 1;
             self.snapshot = Some(snapshot.clone());
         }
         if changes {
@@ -131,14 +129,13 @@ impl Saves {
 
     #[cold]
     fn written_again(&self, server: ServerId) -> Violation {
-        let Saves { changing, idle, snapshots, snapshots_again, bytes_again, new_bytes, .. } = self;
+        let Saves { changing, idle, snapshots_again, bytes_again, new_bytes, .. } = self;
         Violation::new(
             rule::SNAPSHOT_WRITTEN_ONCE,
             "each snapshot is written to disk once, when it is new",
             format!(
                 "S{server} rewrote a snapshot that was already on disk {snapshots_again} times in {} \
-                 saves:\n{bytes_again} redundant bytes against {new_bytes} new bytes, for {snapshots} \
-                 distinct snapshots.\nIf only the term, vote or log has changed, `save` is enough: it keeps \
+                 saves.\nIt wrote {bytes_again} redundant bytes and {new_bytes} new ones.\nIf only the term, vote or log has changed, `save` is enough: it keeps \
                  the snapshot.",
                 changing + idle
             ),
