@@ -20,7 +20,11 @@ use crate::nodes::{InFlight, Moment};
 use crate::record::{Observer, What};
 use crate::streams::{Purpose, Stream};
 use crate::thread::{Completion, Progress};
-use crate::units::nanos;
+use crate::units::{Nanos, nanos};
+
+/// The shortest extension of a wait. Without it, a node that is paused just before its limit would be polled every
+/// few nanoseconds.
+const EXTENSION_MIN: Nanos = 1_000_000;
 
 /// The handle through which a test inspects and controls its simulation.
 ///
@@ -110,7 +114,8 @@ impl World {
     /// Starts a node, for the first time or after a crash.
     ///
     /// `main` runs on one of the node's threads and returns the node's request handlers. This call waits up to
-    /// `limit` for it to return. Threads that `main` spawns belong to the node.
+    /// `limit` of the node's [running time](World::running_time) for it to return. Threads that `main` spawns belong to
+    /// the node.
     ///
     /// # Errors
     ///
@@ -127,7 +132,7 @@ impl World {
         main: impl FnOnce() -> Handlers + 'static,
     ) -> Result<(), NoResult> {
         self.sim().nodes.start(node);
-        self.run_on(node, "main", limit, Location::caller(), move || {
+        self.run_on(node, "main", (limit, node), Location::caller(), move || {
             let handlers = Rc::new(main());
             here().expect("a node runs in its simulation").nodes.offer(node, handlers);
         })
@@ -221,6 +226,12 @@ impl World {
         self.sim().nodes.stalled_threads(node)
     }
 
+    /// Returns the virtual time so far, less the time that faults have taken from the node: while it was paused, or
+    /// while any of its threads was stalled, waking late, or waiting for a slow disk.
+    pub fn running_time(&self, node: NodeId) -> Duration {
+        Duration::from_nanos(self.sim().nodes.running_time(node))
+    }
+
     /// Makes the node's clock advance by `rate` nanoseconds per millisecond of global time. A rate of
     /// 1,000,000 is exact, and 1,010,000 is 1% fast.
     pub fn set_clock_rate(&self, node: NodeId, rate: u64) {
@@ -252,7 +263,7 @@ impl World {
         limit: Duration,
         f: impl FnOnce() -> T + 'static,
     ) -> Result<T, NoResult> {
-        self.run_on(node, "test", limit, Location::caller(), f)
+        self.run_on(node, "test", (limit, NodeId::TESTER), Location::caller(), f)
     }
 
     /// Like [`World::on`], but the thread is named `name` in reports and traces.
@@ -268,14 +279,33 @@ impl World {
         limit: Duration,
         f: impl FnOnce() -> T + 'static,
     ) -> Result<T, NoResult> {
-        self.run_on(node, name, limit, Location::caller(), f)
+        self.run_on(node, name, (limit, NodeId::TESTER), Location::caller(), f)
     }
 
-    fn run_on<T: 'static>(
+    /// Like [`World::on_named`], but `limit` is in the [running time](World::running_time) of `timed`, the node
+    /// whose work `f` waits for.
+    ///
+    /// # Errors
+    ///
+    /// See [`World::on`].
+    #[track_caller]
+    pub fn on_timing<T: 'static>(
         &self,
         node: NodeId,
         name: impl Into<Cow<'static, str>>,
         limit: Duration,
+        timed: NodeId,
+        f: impl FnOnce() -> T + 'static,
+    ) -> Result<T, NoResult> {
+        self.run_on(node, name, (limit, timed), Location::caller(), f)
+    }
+
+    /// The limit is in the running time of `timed`. Faults spare the tester, so its running time is virtual time.
+    fn run_on<T: 'static>(
+        &self,
+        node: NodeId,
+        name: impl Into<Cow<'static, str>>,
+        (limit, timed): (Duration, NodeId),
         at: CallSite,
         f: impl FnOnce() -> T + 'static,
     ) -> Result<T, NoResult> {
@@ -287,11 +317,17 @@ impl World {
         // The box lets all callers share one compiled copy of the thread's code.
         let (main, completion) = Completion::of(Box::new(f) as Box<dyn FnOnce() -> T>);
         kernel.spawn(node, ThreadName::Given(name.into()), main);
-        let deadline = kernel.now().saturating_add(nanos(limit));
-        match completion.wait(kernel, at, Some(deadline)) {
-            Progress::Returned(value) => Ok(value),
-            Progress::Running => Err(NoResult::TimedOut),
-            Progress::Destroyed => Err(NoResult::Down),
+        let end = sim.nodes.running_time(timed).saturating_add(nanos(limit));
+        let mut left = nanos(limit);
+        loop {
+            match completion.wait(kernel, at, Some(kernel.now().saturating_add(left))) {
+                Progress::Returned(value) => return Ok(value),
+                Progress::Destroyed => return Err(NoResult::Down),
+                Progress::Running => match end.saturating_sub(sim.nodes.running_time(timed)) {
+                    0 => return Err(NoResult::TimedOut),
+                    rest => left = rest.max(EXTENSION_MIN),
+                },
+            }
         }
     }
 }

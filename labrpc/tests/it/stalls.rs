@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use labrpc::sync::{Arc, Condvar, Mutex};
 use labrpc::{
-    Config, Disk, DiskWrite, Event, Handlers, NodeId, Observer, Recording, Request, Stalls, What, World,
-    channel, thread,
+    Config, Disk, DiskWrite, Event, Handlers, NoResult, NodeId, Observer, Recording, Request, Stalls, What,
+    World, channel, thread,
 };
 
 use crate::{Echo, echo, ms, run, start_plain};
@@ -266,4 +266,24 @@ fn a_stalled_thread_that_is_left_behind_keeps_nothing_of_its_run() {
     });
     assert_eq!(report.outcome.expect("it ends"), 1);
     assert_eq!(std::sync::Arc::strong_count(&alive), 1, "the run is still in memory");
+}
+
+#[test]
+fn a_limit_in_running_time_excludes_stalls_and_slow_saves() {
+    run(1, |world| {
+        let node = world.add_node("S0");
+        start_plain(&world, node, || ());
+        world.set_disk_delay(node, ms(500)..ms(501));
+        let work = |span| {
+            let world = world.clone();
+            move || {
+                world.stall_here(1, ms(2_000));
+                Disk::simulated(node).write(DiskWrite::default(), &());
+                thread::sleep(span);
+            }
+        };
+        assert_eq!(world.on_timing(node, "work", ms(100), node, work(ms(90))), Ok(()));
+        assert_eq!(world.on_timing(node, "work", ms(100), node, work(ms(110))), Err(NoResult::TimedOut));
+        assert_eq!(world.on(node, ms(100), work(ms(0))), Err(NoResult::TimedOut));
+    });
 }
