@@ -3,6 +3,7 @@
 //! Requests that carry entries or a snapshot have a separate, high limit, because some correct leaders resend a whole
 //! log in many messages before the first reply arrives.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use harness_core::limits::{BURST_MAX, BURST_SPAN, LOADS_MAX, LOADS_PER_REASON, RATE_MAX, RATE_SPAN};
@@ -15,6 +16,7 @@ use super::sliding_window::SlidingWindow;
 /// A server that sends nothing for longer than this may be paused.
 const SILENCE_MAX: Nanos = 200_000_000;
 
+const BURST: Nanos = BURST_SPAN.as_nanos() as Nanos;
 const RATE: Nanos = RATE_SPAN.as_nanos() as Nanos;
 
 /// The requests on one link.
@@ -31,6 +33,8 @@ pub(super) struct Link {
     clock: Nanos,
     /// When the last request was sent.
     last: Nanos,
+    /// The time and the call number of each request sent within the last [`BURST_SPAN`], oldest first.
+    recent: VecDeque<(Nanos, u64)>,
 }
 
 /// A time window that begins with a heartbeat.
@@ -58,11 +62,35 @@ impl Window {
 }
 
 impl Link {
-    /// Records a reason to send a heartbeat immediately: a command, a rejection, or a call that returned without a
-    /// reply.
+    /// Records a reason to send a heartbeat immediately: a command, a rejection, a late reply, or a call that
+    /// returned without a reply.
     #[inline]
     pub(super) fn add_reason(&mut self) {
         self.reasons.add(self.clock);
+    }
+
+    /// Records the call number of a request, so that a late reply to it can be recognised.
+    #[inline]
+    pub(super) fn called(&mut self, at: Nanos, call: u64) {
+        self.forget_calls(at);
+        self.recent.push_back((at, call));
+    }
+
+    /// Records the arrival of a reply. Late replies can arrive in a burst, as when a paused follower resumes, and a
+    /// correct leader may follow up on each. A prompt reply justifies nothing, or every heartbeat would justify the
+    /// next.
+    #[inline]
+    pub(super) fn answered(&mut self, at: Nanos, call: u64) {
+        self.forget_calls(at);
+        if self.recent.front().is_none_or(|&(_, oldest)| call < oldest) {
+            self.add_reason();
+        }
+    }
+
+    fn forget_calls(&mut self, at: Nanos) {
+        while self.recent.front().is_some_and(|&(sent, _)| sent + BURST <= at) {
+            self.recent.pop_front();
+        }
     }
 
     /// Records a request other than a heartbeat.
@@ -84,14 +112,13 @@ impl Link {
     /// Records a heartbeat.
     #[inline]
     pub(super) fn heartbeat(&mut self, at: Nanos, from: ServerId, to: ServerId) -> Result<(), Violation> {
-        const BURST: Nanos = BURST_SPAN.as_nanos() as Nanos;
         self.send(at);
         let reasons = self.reasons.count(self.clock);
         if self.burst.add(at, BURST, BURST_MAX, reasons) {
-            return Err(too_many(from, to, self.burst.sent, BURST_SPAN, reasons));
+            return Err(too_many(from, to, self.burst.sent, BURST_SPAN, BURST_MAX, reasons));
         }
         if self.rate.add(at, RATE, RATE_MAX, reasons) {
-            return Err(too_many(from, to, self.rate.sent, RATE_SPAN, reasons));
+            return Err(too_many(from, to, self.rate.sent, RATE_SPAN, RATE_MAX, reasons));
         }
         Ok(())
     }
@@ -113,26 +140,26 @@ fn too_many_loads(from: ServerId, to: ServerId, sent: u64, reasons: u64) -> Viol
         rule::FEW_MESSAGES,
         "one or two messages for each command, rejection or lost message",
         format!(
-            "S{from} sent S{to} {sent} messages with entries or snapshots within a second, although there \
-             were only {reasons} recent commands, rejections and lost messages.\nAre several threads sending \
-             the same entries?"
+            "S{from} sent {sent} messages with entries or snapshots to S{to} within a second, although there \
+             were only {reasons} recent commands, rejections, late replies and lost messages.\nAre several \
+             threads sending the same entries?"
         ),
     )
 }
 
 #[cold]
-fn too_many(from: ServerId, to: ServerId, sent: u64, span: Duration, reasons: u64) -> Violation {
-    let reasons = match reasons {
-        0 => "no command, rejection or lost message required an extra one".into(),
-        1 => "commands, rejections and lost messages justify only one extra".into(),
-        _ => format!("commands, rejections and lost messages justify only {reasons} extra"),
+fn too_many(from: ServerId, to: ServerId, sent: u64, span: Duration, limit: u64, reasons: u64) -> Violation {
+    let extra = match reasons {
+        0 => String::new(),
+        _ => format!(", plus {reasons} for recent commands, rejections, late replies and lost messages"),
     };
     Violation::new(
         rule::FEW_MESSAGES,
-        "a heartbeat about every 100 ms, plus one for each command, rejection or lost message",
+        "a heartbeat about every 100 ms, plus one for each command, rejection, late reply or lost message",
         format!(
-            "S{from} sent S{to} {sent} heartbeats within {} ms, although {reasons}.\nAre several threads \
-             sending them? Is a thread catching up on heartbeats that it missed while the server was paused?",
+            "S{from} sent {sent} heartbeats to S{to} within {} ms; the limit is {limit}{extra}.\nAre several \
+             threads sending them? Is a thread catching up on heartbeats that it missed while the server was \
+             paused?",
             span.as_millis()
         ),
     )
@@ -162,6 +189,17 @@ mod tests {
         let mut link = Link::default();
         beat_regularly(&mut link, 0);
         assert_eq!(beat_at_once(&mut link, 11_000), BURST_MAX);
+    }
+
+    #[test]
+    fn only_late_replies_justify_heartbeats() {
+        for (sent, justified) in [(5_000, 30), (5_950, 0)] {
+            let mut link = Link::default();
+            beat_regularly(&mut link, 0);
+            (1..=30).for_each(|call| link.called(sent * MILLISECOND, call));
+            (1..=30).for_each(|call| link.answered(6_000 * MILLISECOND, call));
+            assert_eq!(beat_at_once(&mut link, 6_000), BURST_MAX + justified);
+        }
     }
 
     #[test]

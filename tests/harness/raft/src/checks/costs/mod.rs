@@ -134,9 +134,11 @@ impl Costs {
             What::Delivered(message) => {
                 if let Some(to) = self.server(message.to) {
                     self.servers[to].saves.received(message.leg);
-                    if message.leg == Leg::Request && self.server(message.from.node).is_none() {
+                    match (message.leg, self.server(message.from.node)) {
                         // A client request, which may be delivered more than once.
-                        self.offered(to);
+                        (Leg::Request, None) => self.offered(to),
+                        (Leg::Reply, Some(from)) => self.servers[to].links[from].answered(at, message.call),
+                        _ => {}
                     }
                 }
                 Ok(())
@@ -195,6 +197,7 @@ impl Costs {
             return Ok(());
         }
         let link = &mut self.servers[from].links[to];
+        link.called(at, message.call);
         if let Some(args) = read::<AppendEntriesArgs>(body) {
             self.tenure.leads(from, args.term);
             if args.entries.is_empty() {
