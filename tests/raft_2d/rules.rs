@@ -353,20 +353,7 @@ pub(super) fn old_leaders_snapshot(test: Graded) {
             }
             script.sleep(Duration::from_millis(5));
         });
-        let term = script.elect_after(5);
-        script.install_snapshot(1, snapshot(5, 1, entry_id(1, 5)));
-        script.wait_for_stalls(|| ());
-        let state = script.get_state();
-        script.expect(
-            rule::OLD_TERMS_SNAPSHOT_REJECTED,
-            format_args!("S0 remains leader in term {term} after receiving a snapshot sent in term 5"),
-            state == (term, true),
-            format_args!(
-                "S0 is in term {} and {}",
-                state.0,
-                if state.1 { "is leader" } else { "is not leader" }
-            ),
-        );
+        late::check_leader_ignores(script, &snapshot(5, 1, entry_id(1, 5)));
     });
 }
 

@@ -93,10 +93,11 @@ pub(super) fn stalled_votes(script: &mut Script) {
     const STALL: Duration = Duration::from_millis(50);
     const DELIVERY: Duration = Duration::from_millis(5);
     let mut term = TERM;
-    script.append_entries(2, heartbeat(term, 2));
     for _ in 0..24 {
         script.hold_replies(1);
         script.hold_replies(2);
+        // S0 may have timed out during the last round's stalls, and won that election.
+        term = script.append_as_leader(2, heartbeat(term, 2)).term;
         let (_, granted) = stands_after(script, term);
         script.sleep(DELIVERY);
         script.stall_over(Leg::Reply, "RequestVote", STALL, || {

@@ -141,18 +141,17 @@ fn old_entries_are_replaced(script: &mut Script) {
     script.lose_requests();
     script.stall_over_start(command("own"), stall);
     script.sleep(Duration::from_millis(1));
-    script.append_entries(4, append(term, 4, entry_id(1, 1), &[3, term], 1));
-    let heartbeat = |commit| script.append_entries(4, append(term, 4, entry_id(3, term), &[], commit));
-    script.wait_for_stalls(|| {
-        heartbeat(1);
-    });
+    let last = entry_id(3, term);
+    let mut term = script.append_as_leader(4, append(term, 4, entry_id(1, 1), &[3, term], 1)).term;
+    let heartbeat = |term, commit| script.append_as_leader(4, append(term, 4, last, &[], commit)).term;
+    script.wait_for_stalls(|| term = heartbeat(term, 1));
     check_applied_up_to(
         script,
         1,
         rule::COMMITTED_BY_MAJORITY,
         &format!("S4, the leader of term {term}, reports that only entry 1 is committed"),
     );
-    heartbeat(3);
+    heartbeat(term, 3);
     script.wait_applied(3);
 }
 

@@ -50,9 +50,9 @@ pub(super) fn entries_overtake_votes(script: &Script) {
                 last.index + 1
             ),
         );
-        term += 10;
-        script.append_entries(1, append(term, 1, last, &[term], 0));
-        last = entry_id(last.index + 1, term);
+        let next = entry_id(last.index + 1, term + 10);
+        term = script.append_as_leader(1, append(next.term, 1, last, &[next.term], 0)).term;
+        last = next;
     }
 }
 
@@ -63,21 +63,19 @@ pub(super) fn later_leaders_overtake(script: &Script) {
     for _ in 0..TRIES {
         let (old, new) = (term, term + 5);
         send_and_stall(script, 1, append(old, 1, last, &[old, old], 0));
-        let is_stored = script.append_entries(2, append(new, 2, last, &[new], 0)).success;
+        let stored = script.append_as_leader(2, append(new, 2, last, &[new], 0));
         script.wait_for_stalls(|| ());
         let next = entry_id(last.index + 1, new);
-        let reply = script.append_entries(2, append(new, 2, next, &[], 0));
-        // S0 may have started an election in the meantime.
-        let is_there = reply.success || reply.term > new;
+        let reply = script.append_as_leader(2, append(stored.term, 2, next, &[], 0));
         script.expect(
             rule::ONLY_CONFLICTS_GO,
             format_args!("S0 keeps entry {next}, which it has accepted from S2"),
-            !is_stored || is_there,
+            !stored.success || reply.success,
             format_args!(
                 "S0 accepted entry {next} from S2 while handling a message from S1, the leader of term \
                  {old}. It then overwrote that entry with S1's entries"
             ),
         );
-        (term, last) = (term + 10, next);
+        (term, last) = (reply.term + 5, next);
     }
 }

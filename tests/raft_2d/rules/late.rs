@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use harness::{NO_ENTRY, Rule, Script, append, entry_id, index_of, rule, snapshot};
-use labraft::{ApplyMsg, Term};
+use labraft::{ApplyMsg, InstallSnapshotArgs, Term};
 
 /// The leader's term, far above any that S0 could have reached on its own.
 const TERM: Term = 100;
@@ -16,6 +16,9 @@ const NEXT: Term = 200;
 
 /// A slow service's delay: long enough for a message or two to arrive, but too short for an election.
 const SLOW: Duration = Duration::from_millis(60);
+
+/// A leader that sends nothing for this long is blocked by a stall: no heartbeat interval is nearly as long.
+const SILENCED: Duration = Duration::from_secs(1);
 
 pub(super) fn commit_index_stays(script: &mut Script) {
     script.append_entries(1, append(TERM, 1, NO_ENTRY, &[TERM; 6], 6));
@@ -85,6 +88,38 @@ pub(super) fn snapshot_overtakes_entries(script: &mut Script) {
         script,
         rule::SNAPSHOT_IN_ORDER,
         "S0's slow service receives the queued entries before the snapshot up to entry 12, or not at all",
+    );
+}
+
+/// Elects S0, and checks that neither `stale` nor the stalled handlers of earlier copies of it depose S0.
+pub(super) fn check_leader_ignores(script: &mut Script, stale: &InstallSnapshotArgs) {
+    let (term, stalled) = (script.elect_after(stale.term), script.stalled_time());
+    let mut active = vec![script.now()];
+    script.install_snapshot(1, stale.clone());
+    let mut deposed_at = None;
+    script.wait_for_stalls(|| {
+        if deposed_at.is_none() && script.get_state() != (term, true) {
+            deposed_at = Some(script.now());
+        }
+    });
+    let (now, is_leader) = script.get_state();
+    if let Some(deposed_at) = deposed_at.filter(|_| script.stalled_time() > stalled) {
+        // A leader that a stall has silenced may step down, because it has not heard from a majority.
+        let sent = script.arrived().into_iter().filter(|arrived| arrived.request.term() == term);
+        active.extend(sent.map(|arrived| arrived.at).filter(|&at| at < deposed_at).chain([deposed_at]));
+        if active.windows(2).any(|pair| pair[1].saturating_sub(pair[0]) >= SILENCED) {
+            let later = script.lead(2);
+            return check_leader_ignores(script, &InstallSnapshotArgs { term: later, ..stale.clone() });
+        }
+    }
+    script.expect(
+        rule::OLD_TERMS_SNAPSHOT_REJECTED,
+        format_args!(
+            "S0 remains leader in term {term} after receiving a snapshot sent in term {}",
+            stale.term
+        ),
+        (now, is_leader) == (term, true),
+        format_args!("S0 is in term {now} and {}", if is_leader { "is leader" } else { "is not leader" }),
     );
 }
 

@@ -7,10 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labgrading::Scope;
-use labrpc::{NodeId, Observer, World, thread};
+use labrpc::{NodeId, Observer, World};
 use labtrace::{Trace, Writer};
 use parking_lot::Mutex;
 
+use crate::deadline::Deadline;
 use crate::fact::Fact;
 use crate::fault_selection::FaultSelection;
 use crate::nodes::Nodes;
@@ -202,14 +203,7 @@ impl Context {
     }
 
     /// Evaluates `condition` every `poll` until it is true. Returns false if that takes longer than `limit`.
-    pub fn wait_until(&self, limit: Duration, poll: Duration, mut condition: impl FnMut() -> bool) -> bool {
-        let deadline = self.world.now() + limit;
-        while !condition() {
-            if self.world.now() > deadline {
-                return false;
-            }
-            thread::sleep(poll);
-        }
-        true
+    pub fn wait_until(&self, limit: Duration, poll: Duration, condition: impl FnMut() -> bool) -> bool {
+        Deadline::new(&self.world, [], limit).wait_until(poll, condition)
     }
 }

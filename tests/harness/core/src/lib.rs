@@ -17,6 +17,7 @@ mod warnings;
 
 // One run: what is recorded, and what a test body can do.
 mod context;
+mod deadline;
 mod fault_selection;
 mod observers;
 mod recorder;
@@ -39,6 +40,7 @@ pub use labgrading::Scope;
 
 pub use self::basic_cluster::BasicCluster;
 pub use self::context::Context;
+pub use self::deadline::Deadline;
 pub use self::fact::Fact;
 pub use self::fault_control::{FaultControl, Protocol, sent_opaque};
 pub use self::fault_free::{FaultFreePeriod, Strictness, has_visible_fault};

@@ -1,6 +1,7 @@
 //! The limits that tests enforce, and why a correct implementation stays within them.
 //!
-//! All times are virtual.
+//! All times are virtual. Time that a test takes from a server never counts against a limit: a limit either applies
+//! only in a [`FaultFreePeriod`](crate::FaultFreePeriod), or is a [`Deadline`](crate::Deadline).
 
 use std::time::Duration;
 
@@ -59,6 +60,7 @@ pub const DEPOSED_WITHIN: Duration = Duration::from_secs(5);
 pub const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 
 /// Like [`ANSWER_WITHIN`], for a server whose threads stall at random.
+#[deprecated = "use a `Deadline` of `ANSWER_WITHIN`, which excludes stalls"]
 pub const STALLED_ANSWER_WITHIN: Duration = Duration::from_secs(120);
 
 /// The interval at which the harness polls the servers while waiting.
@@ -132,8 +134,8 @@ pub const SCRIPT_POLL: Duration = Duration::from_millis(1);
 // for every message. `cargo lab test --json` lists the metrics of each run.
 
 /// The maximum number of heartbeats from one server to another within [`BURST_SPAN`], excluding those prompted by a
-/// command, a rejection or a lost message. Correct designs send up to 4, or 7 if they send each heartbeat twice,
-/// every 50 ms. A leader that makes up for missed heartbeats sends ten for each second that it was paused.
+/// command, a rejection, a late reply or a lost message. Correct designs send up to 4, or 7 if they send each heartbeat
+/// twice, every 50 ms. A leader that makes up for missed heartbeats sends ten for each second that it was paused.
 pub const BURST_MAX: u64 = 10;
 
 /// The usual heartbeat interval.

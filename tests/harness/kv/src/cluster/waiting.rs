@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use harness_core::limits::{LET_GO_WITHIN, POLL_INTERVAL};
-use harness_core::rule;
 use harness_core::thread_dump::Awaits;
+use harness_core::{Deadline, node_of, rule};
 use labraft::ServerId;
 
 use super::{KvCluster, Pending};
@@ -14,9 +14,10 @@ impl KvCluster {
     /// reach the other servers.
     pub fn check_let_go(&mut self, pending: &Pending, server: ServerId) {
         let begun = self.servers.now();
+        let deadline = Deadline::new(self.world(), [node_of(server)], LET_GO_WITHIN);
         while !pending.is_over() {
             let waited = self.servers.now() - begun;
-            if waited > LET_GO_WITHIN {
+            if deadline.has_passed() {
                 // If the client is now waiting on a later call, `server` did fail the request.
                 let name = format!("S{server}");
                 let threads = self.threads_of(&pending.call);

@@ -8,7 +8,7 @@ use std::fmt::Debug;
 use std::rc::Rc;
 use std::time::Duration;
 
-use harness_core::limits::{ANSWER_WITHIN, LET_GO_WITHIN, OPERATION_WITHIN, POLL_INTERVAL};
+use harness_core::limits::{ANSWER_WITHIN, LET_GO_WITHIN, OPERATION_WITHIN, POLL_INTERVAL, SCRIPT_POLL};
 use harness_core::{Context, Task, node_of, rule};
 use harness_raft::Script;
 use labkv::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
@@ -77,19 +77,17 @@ impl ServiceScript {
     where
         R: Request<Reply = Result<T, WrongLeader>> + Clone + Debug,
     {
-        let begun = self.raft.now();
+        let deadline = self.raft.deadline(OPERATION_WITHIN);
         let mut refusals = 0;
         loop {
             let sent = self.send(args);
-            let is_over = || sent.is_over();
-            let left = OPERATION_WITHIN.saturating_sub(self.raft.now() - begun);
-            self.raft.wait_until(left, Duration::from_millis(1), is_over);
+            deadline.wait_until(SCRIPT_POLL, || sent.is_over());
             match sent.answer() {
                 Some(Ok(value)) => return value,
                 Some(Err(WrongLeader)) => refusals += 1,
                 None => {}
             }
-            if self.raft.now() - begun >= OPERATION_WITHIN {
+            if deadline.has_passed() {
                 self.raft.fail(
                     rule::LEADER_ANSWERS,
                     format_args!("S0, which is leader and can reach its peers, executes {args:?}"),

@@ -159,7 +159,7 @@ impl Cluster {
 
     /// Like [`Cluster::one`], with a command of at least `bytes` bytes.
     pub fn one_of_size(&mut self, servers: usize, bytes: usize) -> Index {
-        let begun = self.now();
+        let deadline = self.deadline(AGREED_AT_LAST);
         loop {
             let command = self.sized_command(bytes);
             if let Some((leader, started)) = self.start_with_a_leader(&command) {
@@ -173,7 +173,7 @@ impl Cluster {
                 self.check_progress_of(&connected);
                 self.sleep(POLL_INTERVAL);
             }
-            if self.now() - begun > AGREED_AT_LAST {
+            if deadline.has_passed() {
                 self.fail(
                     rule::AGREEMENT,
                     format_args!("{servers} servers apply a fresh command"),

@@ -21,8 +21,8 @@ impl Cluster {
     /// Commits fresh commands until `follower` has applied one of them. Fails the run if only the follower lags;
     /// `explain` then builds the violation from the follower's and the other servers' last applied indexes.
     pub fn check_catches_up(&mut self, follower: ServerId, explain: impl Fn(Index, Index) -> Violation) {
-        let begun = self.now();
-        while self.now() - begun < AGREED_AT_LAST {
+        let deadline = self.deadline(AGREED_AT_LAST);
+        while !deadline.has_passed() {
             let connected = self.connected();
             let command = self.fresh_command();
             let leader = self.latest_leader_of(&connected);

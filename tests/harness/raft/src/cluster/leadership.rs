@@ -106,7 +106,7 @@ impl Cluster {
 
     /// Waits until one connected server is leader and all others are in its term, and returns the leader.
     pub fn check_settled(&mut self) -> ServerId {
-        let asked = self.now();
+        let deadline = self.deadline(LEADER_AT_LAST);
         loop {
             let leader = self.wait_for_leader();
             let states: Vec<_> =
@@ -117,7 +117,7 @@ impl Cluster {
                     .note_checked(format_args!("S{leader} is leader, and the others are in its term"));
                 return leader;
             }
-            if self.now() - asked > LEADER_AT_LAST {
+            if deadline.has_passed() {
                 self.fail(
                     rule::LEADER_FOLLOWED,
                     "all connected servers are in the leader's term",

@@ -32,16 +32,8 @@ impl Cluster {
     /// Waits for a read to complete, and returns its index; `None` if the read must go through the log or the server
     /// has crashed. Fails the run if `read_index` does not return.
     pub fn wait_read(&self, read: &Read) -> Option<Index> {
-        let asked = &self.members[read.call];
-        while !read.is_over() && self.is_up(read.call) {
-            if self.now() - read.begun > asked.server.time_limit(self.world())
-                && !self.control.is_paused(read.call)
-            {
-                self.end_run(asked.server.read_never_returned(self.world()));
-            }
-            self.sleep(Duration::from_millis(1));
-        }
-        read.index()
+        let index = self.members[read.call].server.wait_read(self.world(), read);
+        index.unwrap_or_else(|violation| self.end_run(violation))
     }
 
     /// Calls `read_index` on a running server, and returns the index; `None` if the read must go through the log.

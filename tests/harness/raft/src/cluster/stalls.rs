@@ -48,7 +48,7 @@ impl Cluster {
     /// Only a leader that has committed an entry in its own term is guaranteed to propagate its commit index. If
     /// there is no such leader, this method commits a fresh command instead.
     pub fn check_committed_is_applied(&mut self) {
-        let begun = self.now();
+        let deadline = self.deadline(AGREED_AT_LAST);
         loop {
             let leader = self.check_settled();
             let Some((term, true)) = self.get_state(leader) else { continue };
@@ -60,7 +60,7 @@ impl Cluster {
             if self.is_applied_in_term(index, leader, term) {
                 return;
             }
-            if self.now() - begun > AGREED_AT_LAST {
+            if deadline.has_passed() {
                 // The leader keeps changing. `one` decides whether that is a failure.
                 self.one(self.connected().len());
                 return;

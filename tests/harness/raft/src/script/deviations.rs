@@ -32,7 +32,11 @@ impl Script {
         match own {
             // S0 may be waiting for a reply to that request.
             Some(kind) => self.not_judged(&format!("also sends {kind} requests")),
-            None => self.ignores_candidates().unwrap_or_else(|| self.with_busy_thread(violation)),
+            None => {
+                // `ignores_candidates` changes S0's term.
+                let note = self.expected_term.note();
+                self.ignores_candidates().unwrap_or_else(|| with_note(self.with_busy_thread(violation), note))
+            }
         }
     }
 
@@ -94,4 +98,15 @@ impl Script {
             )
         })
     }
+}
+
+/// Appends `note` to what the report says has happened, on its own line.
+fn with_note(mut violation: Violation, note: Option<String>) -> Violation {
+    if let Some(note) = note {
+        if !violation.seen.ends_with(['.', '?']) {
+            violation.seen.push('.');
+        }
+        violation.seen.push_str(&format!("\n{note}"));
+    }
+    violation
 }

@@ -1,6 +1,5 @@
 //! Reads on S0, which must confirm its leadership with the scripted peers.
 
-use harness_core::limits::{ANSWER_WITHIN, SCRIPT_POLL};
 use harness_core::{Violation, rule};
 use labraft::Index;
 
@@ -16,12 +15,8 @@ impl Script {
     /// Waits for a read to complete and returns its index, or `None` if the read must go through the log. Fails the
     /// run if `read_index` does not return.
     pub fn wait_read(&self, read: &Read) -> Option<Index> {
-        let end = read.begun + ANSWER_WITHIN;
-        if !self.wait_until(end.saturating_sub(self.now()), SCRIPT_POLL, || read.is_over()) {
-            let stuck = self.server.read_never_returned(self.world());
-            self.end_run(Violation { rule: rule::READ_LETS_GO, ..stuck });
-        }
-        read.index()
+        let index = self.server.wait_read(self.world(), read);
+        index.unwrap_or_else(|stuck| self.end_run(Violation { rule: rule::READ_LETS_GO, ..stuck }))
     }
 
     /// Calls S0's `read_index` and returns the index, or `None` if the read must go through the log.

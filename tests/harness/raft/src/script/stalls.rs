@@ -1,10 +1,14 @@
 //! Stalls S0's threads, so that they act on stale state.
+//!
+//! A stall can make a correct follower start an election, and a correct leader step down because it has not heard
+//! from a majority. A script that stalls S0 therefore uses [`Script::append_as_leader`] and
+//! [`Script::start_unless_deposed`].
 
 use std::time::Duration;
 
 use harness_core::nemesis::StallTarget;
 use harness_core::node_of;
-use labraft::Command;
+use labraft::{Command, EntryId};
 use labrpc::Leg;
 
 use super::{S0, Script};
@@ -27,6 +31,21 @@ impl Script {
     pub fn stall_over_start(&self, command: Command, stall: Duration) {
         let targeted_stalls = self.targeted_stalls.clone();
         self.server.begin_start(self.world(), command, move || targeted_stalls.stall_here(stall), |_| ());
+    }
+
+    /// Like [`Script::start_as_leader`], but returns `None` if S0 is no longer leader and has been stalled since the
+    /// script elected it.
+    pub fn start_unless_deposed(&self, command: &Command) -> Option<EntryId> {
+        let started = self.start(command);
+        if started.is_none() && self.stalled_time() == self.stalled_when_elected {
+            self.fail_as_not_leader(command);
+        }
+        started
+    }
+
+    /// The total time during which at least one of S0's threads has been stalled.
+    pub fn stalled_time(&self) -> Duration {
+        self.now() - self.world().running_time(node_of(S0))
     }
 
     /// Waits until none of S0's threads is stalled, and then a little longer. Calls `meanwhile` every 100 ms.

@@ -1,0 +1,72 @@
+//! S0's elections: waiting for one, letting S0 win it, and outbidding one that a script did not plan.
+
+use std::time::Duration;
+
+use harness_core::rule;
+use labraft::{AppendEntriesArgs, AppendEntriesReply, RequestVoteArgs, ServerId, Term};
+
+use super::{Arrived, STANDS_WITHIN, Script};
+use crate::message::RaftRequest;
+
+/// How often a scripted leader moves to a higher term for one request. A correct server forces one such move per
+/// stall at most.
+const OUTBIDS_MAX: usize = 10;
+
+impl Script {
+    /// Sends AppendEntries from `peer`, which remains leader even if S0 has started an election: `peer` then wins a
+    /// higher term, and resends the request in that term. The reply carries the term in which S0 handled the request.
+    ///
+    /// Use this after a stall or a silence, either of which may make a correct server time out. S0's log must not be
+    /// more up to date than that of `peer`.
+    pub fn append_as_leader(&self, peer: ServerId, mut args: AppendEntriesArgs) -> AppendEntriesReply {
+        for _ in 0..OUTBIDS_MAX {
+            let reply = self.append_entries(peer, args.clone());
+            if reply.term <= args.term {
+                return AppendEntriesReply { term: args.term, ..reply };
+            }
+            args.term = reply.term.saturating_add(10);
+        }
+        self.append_entries(peer, args)
+    }
+
+    /// Waits until S0 starts an election in a term above `after`. Returns the first vote request to arrive, with its
+    /// arrival time. Requests from lower terms may arrive late if a thread was slow to send them. Fails the run if S0
+    /// does not start an election within ten seconds.
+    pub fn wait_for_candidate(&mut self, after: Term) -> (Duration, RequestVoteArgs) {
+        let limit = STANDS_WITHIN;
+        let stood = self.next_request(limit, |arrived| arrived.is_candidacy_after(after));
+        match stood {
+            Some(Arrived { at, request: RaftRequest::Vote(args), .. }) => (at, args),
+            _ => self.fail(
+                rule::STANDS_WITHOUT_LEADER,
+                format_args!("S0 requests votes within {:.1} s", limit.as_secs_f64()),
+                "S0 did not request votes, although it heard from no leader".to_string(),
+            ),
+        }
+    }
+
+    /// Elects S0 with the votes of all peers, and returns its term. Fails the run if S0 does not become leader.
+    pub fn elect(&mut self) -> Term {
+        self.elect_after(0)
+    }
+
+    /// Like [`Script::elect`], but in a term above `after`.
+    pub fn elect_after(&mut self, after: Term) -> Term {
+        self.grant_votes();
+        self.forget();
+        let (_, args) = self.wait_for_candidate(after);
+        let wanted = |arrived: &Arrived| arrived.request.is_leaders() && arrived.request.term() > after;
+        match self.next_request(STANDS_WITHIN, wanted) {
+            Some(arrived) => {
+                self.expected_term.elected(arrived.request.term());
+                self.stalled_when_elected = self.stalled_time();
+                arrived.request.term()
+            }
+            None => self.fail(
+                rule::WINNER_SPEAKS,
+                format_args!("S0 becomes leader in term {} and sends AppendEntries", args.term),
+                "S0 won every vote, but sent no AppendEntries".to_string(),
+            ),
+        }
+    }
+}
