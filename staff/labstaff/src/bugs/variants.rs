@@ -6,6 +6,9 @@
 //! - `lab: 3`: only that lab, because the other labs' contracts rule out the design.
 //! - `unimplemented: 2e 3c`: skip these stages.
 //!
+//! A variant that is correct but wasteful lists the tests that charge for it: `loses: 2b::commit_time 3a::speed`, in a
+//! patch's header or as a `//!` line in a folder's code. Those tests must fail, as "performance" or "contract".
+//!
 //! If a variant has its own message types, tests with scripted peers do not apply to it.
 
 use std::collections::BTreeSet;
@@ -21,7 +24,7 @@ use lablauncher::code::{is_optional_lab, uses_file};
 use super::builder::Builder;
 use super::design::Design;
 use super::outcome::Outcome;
-use super::patch::{Patch, Sources, patches_in};
+use super::patch::{Patch, Sources, patches_in, read_sources};
 use crate::folder::{entries, name_of};
 use crate::work_tree::Overlay;
 
@@ -110,6 +113,27 @@ impl Variant {
         Ok(extensions.filter(|_| is_from_scratch).map(|stage| stage.id.as_str()).collect())
     }
 
+    /// The tests that the variant declares it loses. Each must be among the `tests` that apply to it.
+    fn losses<'a>(&self, kit: &Kit, tests: &[&'a Test]) -> Result<Vec<&'a str>, Error> {
+        let declared = match &self.source {
+            Source::Reference => String::new(),
+            Source::Patch(patch) => patch.field("loses").unwrap_or_default().into(),
+            Source::Folder(folder) => {
+                let sources = read_sources(kit.root(), folder)?;
+                let lines = sources.values().flat_map(|code| code.lines());
+                Vec::from_iter(lines.filter_map(|line| line.strip_prefix("//! loses:"))).join(" ")
+            }
+        };
+        let find = |id: &str| match tests.iter().find(|test| test.id == id) {
+            Some(&test) => Ok(test.id.as_str()),
+            None => Err(Error::Kit(format!(
+                "variant {}: `loses` names {id},\nwhich is not one of its tests; correct or remove the name",
+                self.name
+            ))),
+        };
+        declared.split_whitespace().map(find).collect()
+    }
+
     /// Grades the variant with the `requested` tests that apply to it.
     pub(super) fn outcome(
         &self,
@@ -119,6 +143,7 @@ impl Variant {
         seeds: u64,
     ) -> Result<Outcome, Error> {
         let mut tests = self.tests(builder.catalog, builder.overlay)?;
+        let losses = self.losses(kit, &tests)?;
         tests.retain(|test| requested.iter().any(|requested| requested.id == test.id));
         if tests.is_empty() {
             return Ok(Outcome::new(true, "need not pass these stages".into()));
@@ -126,17 +151,29 @@ impl Variant {
         let grades =
             runner::all(&tests, &builder.build(&tests)?, |_| SeedRange { first: 1, last: seeds }, |_| {})?;
         let results: Vec<_> = grades.0.iter().map(|grade: &Grade| (&grade.test, grade.failure())).collect();
-        Ok(must_pass(&results, &self.optional_stages(builder.catalog, kit)?, seeds))
+        Ok(must_pass(&results, &self.optional_stages(builder.catalog, kit)?, &losses, seeds))
     }
 }
 
 /// Expects every test to pass, unless it does not apply to the design or belongs to an `optional` stage that has
-/// not been started.
-fn must_pass(results: &[(&Test, Option<&FailureReport>)], optional: &[&str], seeds: u64) -> Outcome {
+/// not been started. The tests in `losses` must instead fail, but only on a cost or a harmless contract violation.
+fn must_pass(
+    results: &[(&Test, Option<&FailureReport>)],
+    optional: &[&str],
+    losses: &[&str],
+    seeds: u64,
+) -> Outcome {
+    let (mut lost, mut not_lost) = (Vec::new(), Vec::new());
     let (mut passed, mut not_judged, mut not_started, mut failed) = (0, 0, BTreeSet::new(), Vec::new());
     for &(test, failure) in results {
+        let is_declared = losses.contains(&test.id.as_str());
         match failure {
+            None if is_declared => not_lost.push(test.id.as_str()),
             None => passed += 1,
+            Some(failure) if is_declared && matches!(failure.class, Class::Performance | Class::Contract) => {
+                lost.push(test.id.as_str())
+            }
+            Some(failure) if is_declared => failed.push((&test.id, failure)),
             Some(failure) if failure.class == Class::NotJudged => not_judged += 1,
             Some(failure) if failure.class == Class::NotStarted && optional.contains(&test.stage()) => {
                 not_started.insert(test.stage());
@@ -144,8 +181,11 @@ fn must_pass(results: &[(&Test, Option<&FailureReport>)], optional: &[&str], see
             Some(failure) => failed.push((&test.id, failure)),
         }
     }
-    if failed.is_empty() {
+    if failed.is_empty() && not_lost.is_empty() {
         let mut summary = format!("passes {passed} tests on {seeds} seeds");
+        if !lost.is_empty() {
+            summary.push_str(&format!("; loses {}, as declared", lost.join(", ")));
+        }
         if not_judged > 0 {
             summary.push_str(&format!("; {not_judged} do not use its messages"));
         }
@@ -154,8 +194,12 @@ fn must_pass(results: &[(&Test, Option<&FailureReport>)], optional: &[&str], see
         }
         return Outcome::new(true, summary);
     }
-    let mut outcome =
-        Outcome::new(false, format!("FAILS {} of {} tests", failed.len(), passed + failed.len()));
+    let summary = match failed.len() {
+        0 => "PASSES tests that it should lose".into(),
+        count => format!("FAILS {count} of {} tests", passed + lost.len() + not_lost.len() + count),
+    };
+    let mut outcome = Outcome::new(false, summary);
+    outcome.reports.extend(not_lost.iter().map(|id| format!("  {id}: passes, but is listed in `loses`\n")));
     outcome.reports.extend(failed.iter().map(|(id, failure)| format!("  {id}: {}\n", failure.summary)));
     let mut causes = BTreeSet::new();
     let one_per_cause = failed.iter().filter(|(_, failure)| causes.insert(&failure.cause));
@@ -207,7 +251,47 @@ mod tests {
         ] {
             let optional = Variant::named(&kit, name).unwrap().optional_stages(&catalog, &kit).unwrap();
             let results = [(catalog.tests_of(stage).next().unwrap(), Some(&failure))];
-            assert_eq!(must_pass(&results, &optional, 1).is_expected, is_allowed, "{name} in {stage}");
+            assert_eq!(must_pass(&results, &optional, &[], 1).is_expected, is_allowed, "{name} in {stage}");
         }
+    }
+
+    #[test]
+    fn exactly_the_declared_tests_must_fail_and_only_harmlessly() {
+        let catalog = Catalog::load().unwrap();
+        let test = catalog.tests_of("2b").next().unwrap();
+        for (is_declared, class, is_expected) in [
+            (true, Some(Class::Performance), true),
+            (true, Some(Class::Contract), true),
+            (true, None, false),
+            (true, Some(Class::Safety), false),
+            (true, Some(Class::Liveness), false),
+            (true, Some(Class::NotJudged), false),
+            (false, Some(Class::Performance), false),
+            (false, None, true),
+        ] {
+            let (cause, summary, report) = Default::default();
+            let failure =
+                class.map(|class| FailureReport { class, cause, evidence: Evidence::Line, summary, report });
+            let losses = [if is_declared { test.id.as_str() } else { "3a::speed" }];
+            let outcome = must_pass(&[(test, failure.as_ref())], &[], &losses, 1);
+            assert_eq!(outcome.is_expected, is_expected, "declared: {is_declared}, {class:?}");
+        }
+    }
+
+    #[test]
+    fn folders_and_patches_declare_losses_among_their_own_tests() {
+        let (catalog, kit) = (Catalog::load().unwrap(), Kit::find().unwrap());
+        let tests = Vec::from_iter(&catalog.tests);
+        let losses = |name| Variant::named(&kit, name).unwrap().losses(&kit, &tests).unwrap();
+        assert!(losses("heartbeats_only").contains(&"2b::commit_time"));
+        assert!(losses("sleeping_ticker").is_empty());
+
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("slow.patch");
+        std::fs::write(&file, "loses: 2b::commit_time 3a::speed\n\nIt is slow.\n").unwrap();
+        let slow = Variant { name: "slow".into(), source: Source::Patch(Patch::read(&file).unwrap()) };
+        assert_eq!(slow.losses(&kit, &tests).unwrap(), ["2b::commit_time", "3a::speed"]);
+        let error = slow.losses(&kit, &Vec::from_iter(catalog.tests_of("2b"))).unwrap_err();
+        assert!(error.to_string().contains("`loses` names 3a::speed"), "{error}");
     }
 }
