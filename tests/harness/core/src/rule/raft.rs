@@ -169,13 +169,13 @@ pub const MATCH_INDEX_BEGINS_AT_0: Rule = safety(
     "Raft Figure 2, \"reinitialized after election\"",
 );
 pub const COMMITTED_BY_MAJORITY: Rule =
-    safety("an entry is committed once a majority of all servers has stored it", "Raft 5.3");
-pub const COMMITTED_ONLY_BY_MAJORITY: Rule =
-    safety("an entry is committed only if a majority of all servers has stored it", "Raft 5.3");
-pub const COMMITTED_ONCE_MAJORITY_HAS_IT: Rule =
-    safety("an entry is committed once a majority has stored it", "Raft 5.3");
-pub const COMMITTED_ONCE_STORED: Rule =
-    safety("an entry is committed once a majority of all servers has stored it or a later entry", "Raft 5.3");
+    safety("an entry is committed only after a majority of all servers has stored it", "Raft 5.3");
+pub const COMMITTED_ONLY_BY_MAJORITY: Rule = COMMITTED_BY_MAJORITY;
+pub const COMMITTED_ONCE_MAJORITY_HAS_IT: Rule = COMMITTED_BY_MAJORITY;
+pub const COMMITTED_ONCE_STORED: Rule = safety(
+    "an entry is committed only after a majority has stored an entry from the leader's term at or after its index",
+    "Raft 5.3, 5.4.2",
+);
 pub const COMMITTED_IN_LEADERS_TERM: Rule = safety(
     "a leader counts replicas only for entries from its own term; earlier entries are committed indirectly",
     "Raft 5.3, 5.4.2, Figure 8",
