@@ -147,6 +147,8 @@ pub const ENTRIES_COME_FROM_LEADER: Rule = safety(
     "only the leader of a term creates entries in that term; other servers receive them from it",
     "Raft 5.3",
 );
+#[deprecated = "use `COMMITTED_SOON`, which limits the commit latency"]
+pub const SENT_AT_ONCE: Rule = liveness("a leader sends each new entry immediately", "Raft 5.3");
 pub const SENT_UNTIL_STORED: Rule =
     liveness("a leader resends each entry until every follower has stored it", "Raft 5.3");
 pub const SENT_ABOUT_ONCE: Rule =
