@@ -132,7 +132,7 @@ pub(super) fn lone_leader_lets_go(test: Graded) {
 }
 
 /// A duplicate append has no effect, even after a later operation from the same client or many operations from other
-/// clients.
+/// clients. A new client's first write is not a duplicate.
 pub(super) fn repeated_request_once(test: Graded) {
     const OTHER_CLIENTS: u64 = 300;
     test.with_service_script(3, None, |script| {
@@ -154,6 +154,13 @@ pub(super) fn repeated_request_once(test: Graded) {
         let story =
             format!("append(\"k\", \"b\") was retried after {OTHER_CLIENTS} other clients had written");
         check_value(script, 3, "ab", &story);
+        // A server need not accept sequence number 0 unless its own client sends it.
+        if script.first_number_of_client() == Some(0) {
+            script.ask(&append_of(0xc3, 0, "k", "c"));
+            let story = "your client's sequence numbers start at 0. S0 executed first writes with sequence number \
+                         1, and replied Ok to a new client's append(\"k\", \"c\") with sequence number 0";
+            check_value(script, 4, "abc", story);
+        }
     });
 }
 

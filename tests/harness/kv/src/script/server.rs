@@ -11,8 +11,9 @@ use std::time::Duration;
 use harness_core::limits::{ANSWER_WITHIN, LET_GO_WITHIN, OPERATION_WITHIN, POLL_INTERVAL, SCRIPT_POLL};
 use harness_core::{Context, Task, node_of, rule};
 use harness_raft::Script;
-use labkv::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
+use labkv::{ClientId, GetArgs, KvClient, PutAppendArgs, SwapArgs, Write, WrongLeader};
 use labraft::{Bytes, PersistentState, Persister};
+use labrpc::sync::{Arc, Mutex};
 use labrpc::{Disk, Handlers, NodeId, Peer, Request};
 
 use super::gate::Gate;
@@ -117,6 +118,27 @@ impl ServiceScript {
                 ),
             )
         })
+    }
+
+    /// The sequence number of the first write of the student's client; `None` if it sends none. The write goes to a
+    /// stub server, so S0 does not see it.
+    pub fn first_number_of_client(&self) -> Option<u64> {
+        let world = self.raft.world();
+        let (stub, first) = (world.add_node("stub"), Arc::new(Mutex::new(None)));
+        let seen = first.clone();
+        let started = world.start(stub, ANSWER_WITHIN, move || {
+            Handlers::new().with(|_: GetArgs| Ok(String::new())).with(move |args: PutAppendArgs| {
+                seen.lock().get_or_insert(args.number);
+                Ok(())
+            })
+        });
+        assert_eq!(started, Ok(()), "a scripted server starts immediately");
+        let servers = (0..3).map(|_| Peer::simulated(stub)).collect();
+        // The client's own checkpoints report an operation that does not return.
+        _ = world.on_named(self.clients, "client", ANSWER_WITHIN, || {
+            labkv::Client::make(servers).append("k", "a")
+        });
+        *first.lock()
     }
 
     /// Blocks S0's apply channel, starting with S0's next restart: Raft commits entries, but the service receives
