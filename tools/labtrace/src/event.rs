@@ -186,7 +186,7 @@ pub struct Call {
     pub operation: usize,
     /// The key that it accesses.
     pub key: String,
-    /// Byte strings that appear in its command regardless of the service's encoding. Empty if none are known yet.
+    /// The value that it writes, followed by the value that it expects if it is a swap. Empty for a get.
     pub marks: Vec<Vec<u8>>,
 }
 
@@ -203,12 +203,6 @@ pub struct Stall {
     pub until: Duration,
     /// The source location of the thread's next operation; `None` if there was none.
     pub then: Option<String>,
-}
-
-/// True if a command contains all of `marks`; see [`Call::marks`].
-pub fn has_marks(command: &[u8], marks: &[Vec<u8>]) -> bool {
-    let contains = |mark: &Vec<u8>| command.windows(mark.len()).any(|bytes| bytes == mark.as_slice());
-    !marks.is_empty() && marks.iter().all(contains)
 }
 
 impl Event {

@@ -15,6 +15,7 @@
 //! file/                            the trace file
 //! divergence                       where two runs diverge
 //! anomalies                        unusual behaviour that the events prove
+//! commands                         which operation a log command contains
 //! causal_history  stalls           what led to an event
 //! row  state_table  group_table    one event, and the servers' state at one moment, as text
 //! causes  server_state  describe   each event's cause, its effect on the servers, and its description
@@ -26,6 +27,7 @@
 mod anomalies;
 mod causal_history;
 mod causes;
+mod commands;
 mod compat;
 mod describe;
 mod divergence;
@@ -48,8 +50,7 @@ pub use self::causal_history::{CausalHistory, FailurePoint};
 pub use self::describe::{Line, cut, in_columns, seconds};
 pub use self::divergence::Divergence;
 pub use self::event::{
-    Bytes, Call, Direction, EntryId, Event, EventKind, Index, Message, Payload, Saved, Stall, Term,
-    has_marks, micros,
+    Bytes, Call, Direction, EntryId, Event, EventKind, Index, Message, Payload, Saved, Stall, Term, micros,
 };
 pub use self::file::{Operation, Run, ShardTimeline, StateSpan, TraceFile, Unreadable, Verdict};
 pub use self::groups::{Group, renamed};

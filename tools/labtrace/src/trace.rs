@@ -270,7 +270,7 @@ impl Writer {
         self.add(at, node, why, deed);
     }
 
-    /// Records the byte strings that identify the latest command from the client on `node`.
+    /// Sets the [marks](crate::Call::marks) of the latest operation of the client on `node`, unless it has some.
     pub fn mark_operation(&mut self, node: usize, marks: Vec<Vec<u8>>) {
         let last = self.calls.get(node as u64).map(|place| &mut self.trace.events[place].deed);
         if let Some(EventKind::Called(call)) = last

@@ -25,19 +25,12 @@ pub struct Decoder {
     pub saved: fn(&dyn Body, usize) -> Option<Saved>,
     /// Decodes a fact that the lab's harness has recorded.
     pub fact: fn(&dyn Body) -> Option<EventKind>,
-    /// Returns the byte strings by which a client's request can be recognized in a log entry.
-    pub fingerprint: fn(&dyn Body) -> Option<Vec<Vec<u8>>>,
 }
 
 impl Decoder {
     /// Decodes nothing.
-    pub const NONE: Decoder = Decoder {
-        request: |_| None,
-        reply: |_| None,
-        saved: |_, _| None,
-        fact: |_| None,
-        fingerprint: |_| None,
-    };
+    pub const NONE: Decoder =
+        Decoder { request: |_| None, reply: |_| None, saved: |_, _| None, fact: |_| None };
 }
 
 /// The parts of a server-to-server reply that a trace retains.
@@ -165,9 +158,6 @@ fn sent(trace: &mut Writer, decoder: &Decoder, event: &Event<'_>, message: &Mess
         let outline = message.body.and_then(decoder.request);
         let said = outline.map_or(Payload::Other, |outline| Payload::Request(Arc::new(outline)));
         trace.request(event.at, from, text, parcel(said));
-        if let Some(marks) = message.body.and_then(decoder.fingerprint) {
-            trace.mark_operation(from, marks);
-        }
         return;
     }
     let answer = message.body.and_then(decoder.reply).zip(trace.request_of(message.call));

@@ -163,6 +163,10 @@ impl History {
             value: operation.value().cloned(),
             text: operation.call(),
         });
+        if let Some(expected) = operation.expected.as_deref().filter(|_| self.world.is_recording()) {
+            let marks = self.written(id).into_iter().chain([expected]).map(Vec::from).collect();
+            self.trace.lock().mark_operation(node.0 as usize, marks);
+        }
         self.last.insert(client, id);
         id
     }
@@ -224,7 +228,7 @@ impl History {
             Verdict::Illegal(witness) => {
                 let end = self.seen_at(witness);
                 let (known, timeline) = explain(self, witness, end);
-                let report = report(&self.operations, &verdict, known.as_ref());
+                let report = report(&self.operations, witness, known.as_ref());
                 let (rule, what) = broken_by(witness.anomaly);
                 let violation = Violation::new(rule, expected, report);
                 let summary = Some(format!("{}: {what}", witness.anomaly));

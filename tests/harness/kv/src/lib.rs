@@ -4,7 +4,6 @@
 //! depends only on the ones listed before it.
 
 // Shared by every lab that runs a service on Raft.
-mod fingerprint;
 mod history;
 mod report;
 mod service;
@@ -17,8 +16,6 @@ mod script;
 // Clients that share a lock.
 mod lock;
 
-use harness_core::Decoder;
-
 pub use self::cluster::{Client, KvCluster, Pending, Use};
 pub use self::history::{ClientLoad, History, Invocation};
 pub use self::lock::{Doing, LEASE, Program, Programs, Refused, Turn};
@@ -27,6 +24,3 @@ pub use self::script::{
 };
 pub use self::service::{KV_SERVICE, MakeService, Service, ServiceChecks, SnapshotHistory};
 pub use self::values::{has_value, shows_values};
-
-/// The decoder for runs of the service.
-pub const DECODER: Decoder = Decoder { fingerprint: fingerprint::fingerprint_of, ..harness_raft::DECODER };

@@ -1,28 +1,22 @@
 //! Formats the report for a non-linearizable history.
 
-use labcheck::{Background, KvHistory, KvVerdict, report_kv_in};
+use labcheck::{Background, KvHistory, KvWitness, Sections, report_kv_sections};
 
 /// The text width, excluding the report's two-column indent.
 const WIDTH: usize = 78;
 
 /// Combines the checker's report with the harness's observations. `known.seen` has one fact per line, and
 /// `known.cause` is empty unless the run proves the cause.
-///
-/// The checker sees only the history, so the cause that it suggests is only a guess and is omitted.
-pub(crate) fn report(history: &KvHistory, verdict: &KvVerdict, known: Option<&Background>) -> String {
-    let text = report_kv_in(history, verdict, None, WIDTH);
-    let (head, body) = text.split_once("\n\n").unwrap_or((&text, ""));
-    let title = head.split("\nUsual cause:").next().unwrap_or(head);
-    let (operations, proof) = body.split_once("\n\n").unwrap_or((body, ""));
-    let mut lines = vec![title.to_owned()];
+pub(crate) fn report(history: &KvHistory, witness: &KvWitness, known: Option<&Background>) -> String {
+    let Sections { verdict: mut lines, operations, proof } = report_kv_sections(history, witness, WIDTH);
     let cause = known.map(|known| &known.cause).filter(|cause| !cause.is_empty());
     lines.extend(cause.map(|cause| wrap("Cause:", cause)));
-    lines.push(operations.to_owned());
+    lines.extend(operations);
     if let Some(known) = known.filter(|known| !known.seen.is_empty()) {
         lines.push("Observed in this run:".into());
         lines.extend(known.seen.lines().map(|fact| wrap(" ", fact)));
     }
-    format!("{}\n\n{}", lines.join("\n"), proof.trim_end())
+    format!("{}\n\n{}", lines.join("\n"), proof.join("\n"))
 }
 
 /// Appends the words of `text` to `start`, wrapping lines the same way as the checker.
@@ -49,7 +43,7 @@ mod tests {
         history.ok(put, None);
         let get = history.invoke(1, "k", KvInput::Get);
         history.ok(get, Some(String::new()));
-        report(&history, &check_kv(&history), known)
+        report(&history, check_kv(&history).witness().unwrap(), known)
     }
 
     #[test]

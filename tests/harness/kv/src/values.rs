@@ -19,7 +19,7 @@ pub fn shows_values(bytes: &[u8]) -> bool {
 }
 
 /// The generated values in `bytes`.
-pub(crate) fn values_in(bytes: &[u8]) -> impl Iterator<Item = &str> {
+fn values_in(bytes: &[u8]) -> impl Iterator<Item = &str> {
     fn after_number(bytes: &[u8]) -> Option<&[u8]> {
         let digits = bytes.iter().take_while(|byte| byte.is_ascii_digit()).count();
         bytes[digits..].strip_prefix(b" ").filter(|_| digits > 0)

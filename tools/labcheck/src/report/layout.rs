@@ -38,6 +38,17 @@ pub struct Background {
     pub cause: String,
 }
 
+/// The lines of a report that follow from the history alone. They suggest no cause.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Sections {
+    /// The key and the anomaly.
+    pub verdict: Vec<String>,
+    /// A one-sentence summary, and the operations in the proof.
+    pub operations: Vec<String>,
+    /// Why no valid order exists and, if there is room, the longest linearizable prefix and a timeline.
+    pub proof: Vec<String>,
+}
+
 /// Reports that a history is linearizable.
 pub(crate) fn linearizable(subject: &str, operations: usize, keys: usize) -> String {
     format!("{subject} is linearizable: {}, {}.\n", count(operations, "operation"), count(keys, "key"))
@@ -51,47 +62,53 @@ pub(crate) fn undecided(subject: &str, reason: &Undecided) -> String {
 impl Page<'_> {
     /// Assembles the report.
     pub(crate) fn text(&self, source: &impl Source) -> String {
-        let mut shown: Vec<Shown> = self.proof.mentioned().into_iter().map(|id| source.show(id)).collect();
-        // A search may return more operations than a reader can follow. The latest ones show what went wrong.
-        let hidden = shown.len().saturating_sub(MOST_OPERATIONS);
-        shown.drain(..hidden);
-        let mut lines = self.title();
-        if hidden > 0 {
-            lines.push(format!("  ... and {} before these", count(hidden, "operation")));
-        }
-        operation_lines(&mut lines, &shown, source, self.width);
-        lines.push(String::new());
-        lines.push("Why no valid order exists:".to_owned());
-        let sentences = explanation::sentences(self.proof, source);
-        lines.extend(sentences.iter().flat_map(|sentence| wrap(sentence, self.width, "  ")));
-        let prefix = self.lines(&self.prefix);
-        let seen = self.background.map(|background| format!("Also seen: {}", background.seen));
-        let also_seen = seen.map(|seen| self.lines(&[String::new(), seen])).unwrap_or_default();
-        // If there is not enough room, the drawing is dropped first, then the prefix. Narrow reports need more lines.
-        let most = LINES + shown.len().saturating_sub(4) + if self.width < 100 { 10 } else { 0 };
-        for part in [prefix, drawing::draw(&shown, self.width)] {
-            if lines.len() + part.len() + also_seen.len() <= most {
-                lines.extend(part);
-            }
-        }
-        lines.extend(also_seen);
-        lines.truncate(most);
-        lines.join("\n") + "\n"
-    }
-
-    /// Returns the verdict, the cause and a one-sentence summary.
-    fn title(&self) -> Vec<String> {
-        let (anomaly, operations) = (self.proof.anomaly(), count(self.operations, "operation"));
         let cause = match self.background {
             Some(background) => format!("Likely cause: {}", background.cause),
             None => format!("Usual cause: {}", explanation::usual_cause(self.proof)),
         };
-        self.lines(&[
-            format!("{} is NOT linearizable: {anomaly} ({operations})", self.subject),
-            cause,
-            String::new(),
-            explanation::in_one_sentence(self.proof).to_owned(),
-        ])
+        let cause = self.lines(&[cause, String::new()]);
+        let seen = self.background.map(|background| format!("Also seen: {}", background.seen));
+        let also_seen = seen.map(|seen| self.lines(&[String::new(), seen])).unwrap_or_default();
+        let Sections { verdict, operations, proof } = self.sections(source, cause.len() + also_seen.len());
+        let mut lines = [verdict, cause, operations, vec![String::new()], proof, also_seen].concat();
+        lines.truncate(self.lines_max());
+        lines.join("\n") + "\n"
+    }
+
+    /// Formats the sections, leaving room for `reserved` more lines if possible.
+    pub(crate) fn sections(&self, source: &impl Source, reserved: usize) -> Sections {
+        let (anomaly, checked) = (self.proof.anomaly(), count(self.operations, "operation"));
+        let verdict = self.lines(&[format!("{} is NOT linearizable: {anomaly} ({checked})", self.subject)]);
+
+        let mut shown: Vec<Shown> = self.proof.mentioned().into_iter().map(|id| source.show(id)).collect();
+        // A search may return more operations than a reader can follow. The latest ones show what went wrong.
+        let hidden = shown.len().saturating_sub(MOST_OPERATIONS);
+        shown.drain(..hidden);
+        let mut operations = self.lines(&[explanation::in_one_sentence(self.proof).to_owned()]);
+        if hidden > 0 {
+            operations.push(format!("  ... and {} before these", count(hidden, "operation")));
+        }
+        operation_lines(&mut operations, &shown, source, self.width);
+
+        let mut proof = vec!["Why no valid order exists:".to_owned()];
+        let sentences = explanation::sentences(self.proof, source);
+        proof.extend(sentences.iter().flat_map(|sentence| wrap(sentence, self.width, "  ")));
+        // A blank line precedes the proof.
+        let room = self.lines_max().saturating_sub(verdict.len() + operations.len() + 1);
+        // If there is not enough room, the drawing is dropped first, then the prefix.
+        for part in [self.lines(&self.prefix), drawing::draw(&shown, self.width)] {
+            if proof.len() + part.len() + reserved <= room {
+                proof.extend(part);
+            }
+        }
+        proof.truncate(room);
+        Sections { verdict, operations, proof }
+    }
+
+    /// The maximum number of lines. Long proofs and narrow reports need more.
+    fn lines_max(&self) -> usize {
+        let shown = self.proof.mentioned().len().min(MOST_OPERATIONS);
+        LINES + shown.saturating_sub(4) + if self.width < 100 { 10 } else { 0 }
     }
 
     fn lines(&self, texts: &[String]) -> Vec<String> {

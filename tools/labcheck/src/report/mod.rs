@@ -26,7 +26,7 @@ use crate::verdict::Verdict;
 use source::label;
 use text::quoted;
 
-pub use layout::Background;
+pub use layout::{Background, Sections};
 pub(crate) use layout::{Page, linearizable, undecided};
 pub(crate) use source::{Piece, Source};
 pub(crate) use values::Tokens;
@@ -56,8 +56,15 @@ pub fn report_kv_in(
     match verdict {
         Verdict::Linearizable => linearizable("KV history", history.len(), kv::split(history).len()),
         Verdict::Undecided(reason) => undecided("KV history", reason),
-        Verdict::Illegal(witness) => illegal(history, witness, background, width),
+        Verdict::Illegal(witness) => {
+            lay_out(history, witness, background, width, |page, source| page.text(source))
+        }
     }
+}
+
+/// Like [`report_kv_in`], but returns the sections separately and suggests no cause.
+pub fn report_kv_sections(history: &KvHistory, witness: &KvWitness, width: usize) -> Sections {
+    lay_out(history, witness, None, width, |page, source| page.sections(source, 0))
 }
 
 /// Describes the longest linearizable prefix of a register's history in a file, unless finding it takes too long.
@@ -70,12 +77,14 @@ pub(crate) fn longest_prefix<'a, O: Objects<'a>>(
     prefix.map(|(_, sentences)| sentences).unwrap_or_default()
 }
 
-fn illegal(
+/// Prepares the page for a witness, and passes it to `format`.
+fn lay_out<T>(
     history: &KvHistory,
     witness: &KvWitness,
     background: Option<&Background>,
     width: usize,
-) -> String {
+    format: impl FnOnce(&Page<'_>, &KvSource<'_>) -> T,
+) -> T {
     let keys = kv::split(history);
     let empty = KeyHistory::default();
     let key = keys.iter().find(|(key, _)| *key == witness.key).map_or(&empty, |(_, key)| key);
@@ -88,7 +97,7 @@ fn illegal(
         background,
         width,
     };
-    page.text(&KvSource { history, tokens: &tokens })
+    format(&page, &KvSource { history, tokens: &tokens })
 }
 
 pub(crate) struct KvSource<'a> {

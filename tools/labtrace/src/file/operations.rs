@@ -1,22 +1,22 @@
 //! Client operations, and the log entries that contain their commands.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::Operation;
-use crate::event::{Call, EventKind, has_marks};
+use crate::event::EventKind;
 use crate::trace::Trace;
 
 /// The operations in a trace, in invocation order.
 pub(super) fn of(trace: &Trace) -> Vec<Operation> {
     let mut operations: Vec<Operation> = Vec::new();
-    // The pending calls, each with its index in `operations`.
-    let mut open: BTreeMap<usize, (usize, &Call)> = BTreeMap::new();
-    let mut applied = BTreeSet::new();
+    // The index in `operations` of each pending operation.
+    let mut open: BTreeMap<usize, usize> = BTreeMap::new();
+    let by_command = trace.operations_by_command();
     for (place, event) in trace.events.iter().enumerate() {
         match &event.deed {
             EventKind::Called(call) => {
                 let (number, key, text) = (call.operation, call.key.clone(), event.text.to_string());
-                open.insert(number, (operations.len(), call));
+                open.insert(number, operations.len());
                 let is_proof = trace.proof.contains(&number);
                 let order = longest_with(trace, number);
                 let operation =
@@ -24,15 +24,13 @@ pub(super) fn of(trace: &Trace) -> Vec<Operation> {
                 operations.push(operation);
             }
             EventKind::Returned { operation } => {
-                if let Some((at, _)) = open.remove(operation) {
+                if let Some(at) = open.remove(operation) {
                     (operations[at].returned, operations[at].text) = (Some(place), event.text.to_string());
                 }
             }
             // A correct service executes a command before the operation returns.
-            EventKind::Applied { index, command }
-                if applied.insert((trace.first_peer(event.node), *index)) =>
-            {
-                if let Some((at, _)) = open.values().find(|(_, call)| has_marks(command, &call.marks)) {
+            EventKind::Applied { index, command } => {
+                if let Some(at) = by_command.get(command).and_then(|number| open.get(number)) {
                     operations[*at].entry.get_or_insert(*index);
                 }
             }

@@ -4,7 +4,7 @@
 //! snapshots. A client's mistakes are visible in its messages, so they are reported as the cause. A server's state is
 //! hidden, and many different bugs look alike from the outside, so for servers the report only lists facts.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use harness_core::node_of;
@@ -14,11 +14,9 @@ use labraft::ServerId;
 use labrpc::Request;
 use labtrace::{Bytes, Event, EventKind, Index, Trace};
 
-use super::commands::{commands_of, committed};
 use super::request_log::{Outcome, RequestLog, SentRequest, tally};
 use crate::history::History;
 use crate::service::{ServiceChecks, SnapshotHistory};
-use crate::values::has_value;
 
 /// The maximum number of operations to describe, and of duplicates to describe per operation.
 const SHOWN: usize = 4;
@@ -38,13 +36,24 @@ pub(crate) struct Requested<'a> {
 
 /// The data recorded during a run.
 pub(super) struct Evidence<'a> {
-    pub(super) history: &'a History,
-    pub(super) calls: &'a RequestLog,
-    pub(super) checks: &'a ServiceChecks,
+    history: &'a History,
+    calls: &'a RequestLog,
+    checks: &'a ServiceChecks,
     pub(super) trace: &'a Trace,
+    /// See [`Trace::operations_by_command`].
+    operations: BTreeMap<&'a Bytes, usize>,
 }
 
-impl Evidence<'_> {
+impl<'a> Evidence<'a> {
+    pub(super) fn new(
+        history: &'a History,
+        calls: &'a RequestLog,
+        checks: &'a ServiceChecks,
+        trace: &'a Trace,
+    ) -> Evidence<'a> {
+        Evidence { history, calls, checks, trace, operations: trace.operations_by_command() }
+    }
+
     /// Returns these operations, each with its requests.
     pub(super) fn requested(&self, ids: &[OpId]) -> Vec<Requested<'_>> {
         let Evidence { history, calls, trace, .. } = *self;
@@ -53,14 +62,9 @@ impl Evidence<'_> {
             let asked = calls.of_operation(history, id);
             let replied =
                 last_ok(&asked).and_then(|asked| Some((asked.server, reply_sent_at(trace, asked)?)));
-            Some(Requested {
-                id,
-                operation,
-                expected,
-                asked,
-                commands: commands_of(trace, history, id),
-                replied,
-            })
+            let commands = self.operations.iter().filter(|(_, number)| **number == id.number());
+            let commands = commands.map(|(&command, _)| command.clone()).collect();
+            Some(Requested { id, operation, expected, asked, commands, replied })
         };
         ids.iter().filter_map(one).collect()
     }
@@ -79,6 +83,7 @@ impl Evidence<'_> {
             snapshots.lacking(self.checks, value, node_of(server), at..until.min(end))
         });
         let mut facts = Vec::from_iter(lacking.iter().flat_map(|text| text.lines()).map(str::to_owned));
+        facts.extend(requested.iter().find_map(|one| self.emptied_key(one, requested)));
         let shown = &requested[requested.len().saturating_sub(SHOWN)..];
         for one in shown {
             facts.push(self.summary(one, requested, &log));
@@ -136,6 +141,32 @@ impl Evidence<'_> {
         text + "."
     }
 
+    /// Describes a swap that claimed to fill an emptied key, if a later operation found the key still empty.
+    fn emptied_key(&self, swap: &Requested<'_>, all: &[Requested<'_>]) -> Option<String> {
+        let (history, operations) = (self.history, self.history.operations());
+        let found_empty = |one: &Requested<'_>| one.operation.outcome == KvOutcome::Ok(Some(String::new()));
+        if swap.expected != Some("") || !found_empty(swap) || history.written(swap.id)?.is_empty() {
+            return None;
+        }
+        let later = all.iter().find(|later| swap.precedes(later) && found_empty(later))?.id;
+        let has_emptied = |&id: &OpId| {
+            // A put returns nothing, and a swap that succeeds returns the value that it expected.
+            let success = KvOutcome::Ok(operations.expected_by(id).map(str::to_owned));
+            operations.get(id).is_some_and(|write| {
+                write.key == swap.operation.key
+                    && write.input == KvInput::Put(String::new())
+                    && write.outcome == success
+                    && write.response.is_some_and(|response| response < swap.operation.invocation)
+            })
+        };
+        let emptier = history.ids().filter(has_emptied).last()?;
+        Some(format!(
+            "The key was not new: {emptier} had emptied it. Then {} expected \"\" and reported success, but {later} \
+             still found \"\".",
+            swap.id
+        ))
+    }
+
     /// Lists the client's other writes that directly precede a duplicate of `one` in the committed `log`. They show
     /// what the client's session had last seen.
     fn writes_between_duplicates(&self, one: &Requested<'_>, log: &[(Index, &Bytes)]) -> Option<String> {
@@ -143,12 +174,8 @@ impl Evidence<'_> {
         let is_own = |&id: &OpId| history.operations().get(id).is_some_and(|other| other.client == client);
         let own = Vec::from_iter(history.ids().filter(is_own));
         let write_in = |&(index, command): &(Index, &Bytes)| {
-            let is_in =
-                |id| history.written(id).is_some_and(|value| !value.is_empty() && has_value(command, value));
-            let id = own
-                .iter()
-                .copied()
-                .find(|&id| is_in(id) && commands_of(self.trace, history, id).contains(command))?;
+            let number = *self.operations.get(command)?;
+            let id = own.iter().copied().find(|id| id.number() == number)?;
             Some((index, self.calls.of_operation(history, id).first()?.number))
         };
         let number = one.asked.first()?.number;
@@ -203,6 +230,16 @@ impl Requested<'_> {
             None
         }
     }
+}
+
+/// The commands that any server had applied by `end`, in log order.
+fn committed(trace: &Trace, end: Duration) -> Vec<(Index, &Bytes)> {
+    let events = trace.events.iter().take_while(|event| event.at <= end);
+    let applied = events.filter_map(|event| match &event.deed {
+        EventKind::Applied { index, command } => Some((*index, command)),
+        _ => None,
+    });
+    BTreeSet::from_iter(applied).into_iter().collect()
 }
 
 /// The last request that got an `Ok` reply.

@@ -6,7 +6,6 @@
 
 mod causal_path;
 mod client;
-mod commands;
 mod diagnosis;
 mod request_log;
 mod swaps;
@@ -15,12 +14,11 @@ mod workload;
 
 use std::borrow::Cow;
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
 use harness_core::limits::{OPERATION_WITHIN, POLL_INTERVAL};
-use harness_core::thread_dump::{APPLY_CHANNEL, Awaits, Thread};
+use harness_core::thread_dump::{Awaits, Thread};
 use harness_core::{Context, Details, SystemUnderTest, Task, Violation, blocking_line, node_of, rule};
 use harness_raft::{Cluster, Monitor};
 use labcheck::{KvInput, OpId};
@@ -113,8 +111,7 @@ impl KvCluster {
         self.read_all(reader);
         let illegal = self.history.borrow().judge(|history, witness, end| {
             let writer = self.context().trace().lock();
-            let evidence =
-                Evidence { history, calls: &self.calls, checks: &self.checks, trace: writer.trace() };
+            let evidence = Evidence::new(history, &self.calls, &self.checks, writer.trace());
             let requested = evidence.requested(&witness.operations);
             (Some(evidence.diagnose(witness, &requested, end)), causal_path(evidence.trace, end, &requested))
         });
@@ -324,27 +321,27 @@ impl KvCluster {
         let mut shown = self.threads_of(operation);
         shown.extend(blockers.iter().cloned());
         let lines: String = shown.iter().map(|stuck| format!("\n  {stuck}")).collect();
+        let whose =
+            if blockers.is_empty() { "Its threads" } else { "Its threads, and blocked server threads" };
         let violation = Violation::new(
             rule::OPERATION_RETURNS,
             format!("{operation}, invoked at {:.3} s, returns", begun.as_secs_f64()),
             format!(
                 "{operation} has not returned after {} s without faults.\nThe client is still waiting; \
-                 {}.\nThe client's threads, the handlers of its requests, and the threads that block \
-                 them:{lines}",
+                 {}. {whose}:{lines}",
                 OPERATION_WITHIN.as_secs(),
                 tally(asked)
             ),
         );
         let line = blocking_line(if blockers.is_empty() { &shown } else { &blockers });
         let (history, writer) = (&*self.history.borrow(), self.context().trace().lock());
-        let evidence = Evidence { history, calls: &self.calls, checks: &self.checks, trace: writer.trace() };
+        let evidence = Evidence::new(history, &self.calls, &self.checks, writer.trace());
         let timeline = causal_path(evidence.trace, self.servers.now(), &evidence.requested(&[id]));
         violation.with(Details { line: line.map(str::to_owned), timeline, ..Details::default() })
     }
 
     /// The server threads that are blocking these requests: the requests' handlers, and threads that have been
-    /// blocked for a long time on a lock or a full channel. If there are none, returns all threads that have been
-    /// waiting a long time on the servers that received the requests.
+    /// blocked for a long time on a lock or a full channel. Any other waiting thread may simply be idle.
     fn blockers(&self, asked: &[SentRequest]) -> Vec<Stuck> {
         const SHOWN: usize = 6;
         /// Longer than any thread waits while its server is making progress.
@@ -370,11 +367,6 @@ impl KvCluster {
             if !shown.contains(&stuck) {
                 shown.push(stuck);
             }
-        }
-        if shown.is_empty() {
-            let servers: BTreeSet<ServerId> = asked.iter().map(|asked| asked.server).collect();
-            shown = servers.into_iter().flat_map(waiting).filter(is_long).collect();
-            shown.retain(|stuck| Thread::of(&stuck.place) != Thread::Named(APPLY_CHANNEL));
         }
         shown.truncate(SHOWN);
         shown
