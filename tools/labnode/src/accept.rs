@@ -6,8 +6,22 @@ use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+
 /// How long to wait when the operating system cannot provide another connection or thread.
 const NO_ROOM_TIME: Duration = Duration::from_millis(100);
+
+/// Raises the soft limit on open files. On macOS it defaults to 256, and each client takes two descriptors.
+pub(crate) fn raise_open_file_limit() {
+    /// `OPEN_MAX` on macOS, which may reject a higher soft limit even if the hard limit is unlimited.
+    const WANTED: u64 = 10_240;
+    let limit = getrlimit(Resource::Nofile);
+    let wanted = limit.maximum.map_or(WANTED, |maximum| maximum.min(WANTED));
+    if limit.current.is_some_and(|current| current < wanted) {
+        // A server still works with the old limit, and logs each connection that it cannot accept.
+        _ = setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), ..limit });
+    }
+}
 
 /// One of a listener's limited connection slots. Dropping the permit frees the slot.
 pub(crate) struct Permit {

@@ -34,6 +34,7 @@ use std::process::ExitCode;
 
 /// Runs the command given on the command line, and returns the exit code.
 pub fn run() -> ExitCode {
+    accept::raise_open_file_limit();
     match args::run() {
         Ok(code) => ExitCode::from(code),
         Err(error) => {
