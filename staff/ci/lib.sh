@@ -8,6 +8,7 @@ cd "$root"
 target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
 tools=$target/tools
 work=$(mktemp -d)
+lab=
 
 clean_up() {
     # shellcheck disable=SC2046
@@ -47,9 +48,11 @@ expect_not_started() {
 }
 
 # grade_reference ARGUMENT...: grades the reference, which must pass. Prints the grades of its tests as a JSON array.
+# Uses $lab if `build_lab` has built it, so that a later change of toolchain affects only the tests.
 grade_reference() {
-    local grades code=0
-    grades=$(cargo --quiet lab test --solution --json "$@") || code=$?
+    local grades code=0 command=(cargo --quiet lab)
+    [ -z "$lab" ] || command=("$lab")
+    grades=$("${command[@]}" test --solution --json "$@") || code=$?
     [ "$code" -eq 0 ] || fail "$(jq -r '.tests[].report // empty' <<<"$grades")" "failed: cargo lab test --solution $*"
     jq .tests <<<"$grades"
 }

@@ -19,9 +19,8 @@ use_rust() {
 
 # runs: grades 2A and 3A on two seeds, and prints each run with its trace hash and metrics.
 runs() {
-    "$lab" test 2a 3a --solution --seeds 2 --json >"$work/grades.json" ||
-        fail "$(jq -r '.tests[].report // empty' "$work/grades.json")" "the reference does not pass"
-    jq -c '.tests[] | .id as $id | .seeds[] | select(.trace_hash) | [$id, .seed, .trace_hash, .measures]' "$work/grades.json"
+    grade_reference 2a 3a --seeds 2 |
+        jq -c '.[] | .id as $id | .seeds[] | select(.trace_hash) | [$id, .seed, .trace_hash, .measures]'
 }
 
 # Records the runs on this machine, for `cross_compile_for`.

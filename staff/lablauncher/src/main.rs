@@ -10,7 +10,7 @@ use clap::{ArgMatches, Args, CommandFactory, FromArgMatches};
 use lab::build::on_demand;
 use lab::commands::{self, Arguments, TestArguments};
 use lab::kit::Kit;
-use lab::{Error, students};
+use lab::{Error, os, students};
 use lablauncher::WhichCode;
 
 fn main() -> ExitCode {
@@ -39,21 +39,5 @@ fn parsed<T: FromArgMatches>(matches: &ArgMatches) -> T {
 fn run_labstaff() -> Result<u8, Error> {
     let progress = "building the staff's commands";
     let program = on_demand::build(&Kit::find()?, "labstaff", None, "the staff's commands", progress)?;
-    exec(Command::new(&program).args(env::args_os().skip(1)))
-        .map_err(|error| Error::file("run", &program, &error))
-}
-
-/// Replaces this process, so that signals reach the program.
-#[cfg(unix)]
-fn exec(program: &mut Command) -> std::io::Result<u8> {
-    Err(std::os::unix::process::CommandExt::exec(program))
-}
-
-/// Runs the program to completion, and returns its exit code.
-#[cfg(not(unix))]
-fn exec(program: &mut Command) -> std::io::Result<u8> {
-    // Ctrl-C reaches the whole console. This process must outlive the program, which cleans up first.
-    commands::watch_for_interrupts().map_err(|error| std::io::Error::other(error.to_string()))?;
-    let code = program.status()?.code().and_then(|code| u8::try_from(code).ok());
-    Ok(code.unwrap_or(lab::exit::KIT_FAILED))
+    os::exec(Command::new(program).args(env::args_os().skip(1)))
 }

@@ -153,9 +153,10 @@ impl Batch<'_> {
                         let summary = format!("{} (resumed)", outcome.summary);
                         results.push(self.finish(subject, Ok(Outcome { summary, ..outcome }))?);
                     }
-                    None => {
-                        queues.entry(self.grader.profile(subject)).or_default().push(Job { subject, overlay })
-                    }
+                    None => queues
+                        .entry(self.grader.profile(subject, None))
+                        .or_default()
+                        .push(Job { subject, overlay }),
                 },
             }
         }

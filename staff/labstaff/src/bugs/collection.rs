@@ -143,6 +143,11 @@ pub(super) fn example_bug() -> Bug {
     Bug::parse(Patch::parse(Path::new("E99-a-bug.patch"), EXAMPLE)).expect("it is well-formed")
 }
 
+/// The option that selects a bug or a mutant in replay commands.
+pub(super) fn replay_suffix(id: &str) -> String {
+    format!(" --bug {id}")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

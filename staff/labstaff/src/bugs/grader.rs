@@ -13,7 +13,7 @@ use lablauncher::code::SOLUTION;
 
 use super::builder::Builder;
 use super::bundle::Bundle;
-use super::collection::Bug;
+use super::collection::{Bug, replay_suffix};
 use super::detection::{self, Detection};
 use super::outcome::{Outcome, TableEntry};
 use super::selection::{Selection, Subject};
@@ -46,11 +46,15 @@ pub(super) struct Grader<'a> {
 }
 
 impl Grader<'_> {
-    pub(super) fn profile(&self, subject: &Subject) -> Profile {
+    /// The profile for a subject's build. A bundle's build serves all of its variants.
+    pub(super) fn profile(&self, subject: &Subject, bundle: Option<&Bundle>) -> Profile {
+        let variants = bundle.map_or(1, |bundle| bundle.size);
         match subject {
             Subject::Bug(bug) if self.options.reports_only || self.is_quick(bug) => Profile::Unoptimized,
             Subject::Bug(_) | Subject::Malformed(_) => Profile::Dev,
-            Subject::Variant(_) => Profile::for_seeds(self.options.seeds.unwrap_or(VARIANT_SEEDS)),
+            Subject::Variant(_) => {
+                Profile::for_seeds(self.options.seeds.unwrap_or(VARIANT_SEEDS).saturating_mul(variants))
+            }
             Subject::Step(_) => Profile::Unoptimized,
         }
     }
@@ -80,18 +84,15 @@ impl Grader<'_> {
         bundle: Option<&Bundle>,
     ) -> Result<Outcome, Error> {
         let (catalog, seeds) = (self.catalog, self.options.seeds);
-        let profile = match bundle {
-            Some(bundle) => Profile::for_seeds(seeds.unwrap_or(VARIANT_SEEDS).saturating_mul(bundle.size)),
-            None => self.profile(subject),
-        };
+        let profile = self.profile(subject, bundle);
         let id = subject.id();
         let bundle = bundle.map(|bundle| (&bundle.overlay, id.as_str()));
         let builder = |replay_suffix| Builder { catalog, tree, profile, overlay, bundle, replay_suffix };
         match subject {
-            Subject::Bug(bug) if self.options.reports_only => {
-                self.report(bug, &builder(format!(" --bug {}", bug.id)))
+            Subject::Bug(bug) => {
+                let grade = if self.options.reports_only { Self::report } else { Self::grade_bug };
+                grade(self, bug, &builder(replay_suffix(&bug.id)))
             }
-            Subject::Bug(bug) => self.grade_bug(bug, &builder(format!(" --bug {}", bug.id))),
             Subject::Malformed(malformed) => Err(Error::Kit(malformed.why.clone())),
             Subject::Variant(variant) => {
                 let tests = match &self.options.stages {

@@ -11,7 +11,7 @@ use labgrading::{Catalog, Test};
 use lablauncher::code::{SOLUTION, uses_file};
 
 use super::builder::Builder;
-use super::collection::Collection;
+use super::collection::{Collection, replay_suffix};
 use super::patch::Patch;
 use super::steps::{self, STEPS};
 use super::variants::{Source, Variant};
@@ -33,12 +33,12 @@ impl Implementation<'_> {
     fn resolve(self, catalog: &Catalog, kit: &Kit) -> Result<(Overlay, String), Error> {
         match self {
             Implementation::Bug(id) if mutants::number_of(id).is_some() => {
-                Ok((mutants::overlay_of(kit, id)?, format!(" --bug {id}")))
+                Ok((mutants::overlay_of(kit, id)?, replay_suffix(id)))
             }
             Implementation::Bug(id) => {
                 let collection = Collection::read(catalog, kit)?;
                 let bug = collection.bug(id)?;
-                Ok((bug.overlay(kit)?, format!(" --bug {}", bug.id)))
+                Ok((bug.overlay(kit)?, replay_suffix(&bug.id)))
             }
             Implementation::Variant(name) => {
                 let variant = Variant::named(kit, name)?;

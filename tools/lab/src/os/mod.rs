@@ -3,10 +3,13 @@
 pub mod archive;
 pub(crate) mod browser;
 pub mod disk;
+mod exec;
 pub(crate) mod process_group;
 pub mod sandbox;
 
 use std::hash::{BuildHasher, RandomState};
+
+pub use self::exec::exec;
 
 /// Returns a random token that no other program can guess or print by accident.
 pub fn nonce() -> String {

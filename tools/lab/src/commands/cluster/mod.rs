@@ -7,6 +7,7 @@ mod ports;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use clap::Args;
 
@@ -14,6 +15,7 @@ use self::ports::ReservedPorts;
 use crate::build::on_demand;
 use crate::error::Error;
 use crate::kit::{Code, Kit, todos};
+use crate::os;
 
 /// The package that contains the binary.
 const PACKAGE: &str = "labnode";
@@ -100,19 +102,14 @@ pub fn build(kit: &Kit, code: Code) -> Result<PathBuf, Error> {
 }
 
 /// Replaces this process with `program`, so that signals reach it directly. Returns only on failure.
-#[cfg(unix)]
 pub fn become_program(kit: &Kit, program: &Path, command: &str, arguments: &ClusterArguments) -> Error {
-    use std::os::unix::process::CommandExt;
-
-    let mut words = std::process::Command::new(program);
+    let mut words = Command::new(program);
     words.arg(command).args(&arguments.words).env("LAB_FOLDER", kit.target().join("lab"));
-    Error::file("run", program, &words.exec())
-}
-
-/// Nothing is built on other systems, so there is nothing to run.
-#[cfg(not(unix))]
-pub fn become_program(_: &Kit, program: &Path, _: &str, _: &ClusterArguments) -> Error {
-    Error::file("run", program, &std::io::ErrorKind::Unsupported.into())
+    match os::exec(&mut words) {
+        // `build` requires Unix, where `exec` returns only on failure.
+        Ok(code) => std::process::exit(code.into()),
+        Err(error) => error,
+    }
 }
 
 /// Runs `code` as a real cluster, or sends a command to a running one. Returns only on failure.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use labtrace::{Kind, Row, ShardOwnership};
+use labtrace::{Kind, Row, ShardOwnership, Verdict};
 
 use super::canvas::{Picture, WIDTH, put};
 use super::layout::Lane;
@@ -97,21 +97,26 @@ impl Picture<'_> {
         }
     }
 
+    /// The verdict whose events are the timeline's steps; `None` unless the diagram follows a timeline.
+    fn timeline_verdict(&self) -> Option<&Verdict> {
+        self.timeline.and(self.trace.verdict.as_ref())
+    }
+
     /// True if a message is, or leads to, a timeline step. Such steps have their own labels.
     pub(super) fn has_step(&self, sent: &Row<'_>) -> bool {
-        let last = self.timeline.and(self.trace.verdict.as_ref()).and_then(|verdict| verdict.told.last());
+        let last = self.timeline_verdict().and_then(|verdict| verdict.told.last());
         last.is_some_and(|(event, _)| sent.at <= self.rows[*event].at)
     }
 
     /// True if an event is a timeline step. Such steps have their own labels.
     pub(super) fn is_step(&self, row: &Row<'_>) -> bool {
-        let verdict = self.timeline.and(self.trace.verdict.as_ref());
-        verdict.is_some_and(|verdict| verdict.told.iter().any(|(event, _)| self.rows[*event] == *row))
+        let mut steps = self.timeline_verdict().into_iter().flat_map(|verdict| &verdict.told);
+        steps.any(|(event, _)| self.rows[*event] == *row)
     }
 
     /// Marks the report's events with their numbers and a short label.
     pub(super) fn draw_steps(&self, svg: &mut String) {
-        let Some(verdict) = self.timeline.and(self.trace.verdict.as_ref()) else { return };
+        let Some(verdict) = self.timeline_verdict() else { return };
         let (ink, paper) = (&self.theme.ink.light, &self.theme.paper.light);
         let place_of = |event: usize| {
             let row = &self.rows[event];
