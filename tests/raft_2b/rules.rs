@@ -77,7 +77,7 @@ pub(super) fn sends_entries(test: Graded) {
 /// Table-driven AppendEntries requests, which the server accepts or rejects depending on whether its log matches.
 pub(super) fn append_table(test: Graded) {
     test.with_script(3, |script| {
-        let rows: [Row; 10] = [
+        let rows: [Row; 12] = [
             ("S0 accepts the first entries of the log, which have no predecessor", NO_ENTRY, &[1, 1], true),
             ("S0 accepts entries that follow its last one", entry_id(2, 1), &[1], true),
             ("S0 accepts entries that it already has", NO_ENTRY, &[1, 1, 1], true),
@@ -86,7 +86,10 @@ pub(super) fn append_table(test: Graded) {
             ("S0 rejects the entry, because it lacks entries 4 and 5", entry_id(5, 1), &[1], false),
             ("S0 rejects the heartbeat, because it lacks entries 4 and 5", entry_id(5, 1), &[], false),
             ("S0 rejects the entry, because its entry 3 has term 1", entry_id(3, 2), &[3], false),
+            // S0 may truncate its log at a mismatch, so the entry is resent after each one.
+            ("S0 accepts entry 3 again", entry_id(2, 1), &[1], true),
             ("S0 rejects the heartbeat, because its entry 3 has term 1", entry_id(3, 2), &[], false),
+            ("S0 accepts entry 3 again", entry_id(2, 1), &[1], true),
             ("S0 accepts the entry, because its entry 3 has term 1", entry_id(3, 1), &[3], true),
         ];
         for (why, previous, terms, accepted) in rows {

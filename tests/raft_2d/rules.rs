@@ -38,13 +38,14 @@ pub(super) fn indexes_after_cut(test: Graded) {
         take_snapshot(script);
         let rows: [Row; 5] = [
             ("S0 accepts the request, because its last entry is 5 of term 2", entry_id(5, 2), &[3], true),
+            // S0 may truncate its log at this mismatch, so the next request resends entry 6.
+            ("S0 rejects the request, because its entry 6 has term 3", entry_id(6, 2), &[], false),
             (
                 "S0 accepts the request, because its snapshot ends with entry 3 of term 2",
                 entry_id(3, 2),
                 &[2, 2, 3],
                 true,
             ),
-            ("S0 rejects the request, because its entry 4 has term 2", entry_id(4, 1), &[], false),
             ("S0 rejects the request, because it has no entry 9", entry_id(9, 3), &[], false),
             ("S0 accepts the request, because its last entry is now 6 of term 3", entry_id(6, 3), &[3], true),
         ];
