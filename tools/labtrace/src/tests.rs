@@ -1,6 +1,7 @@
 //! Tests of traces, using scripted runs with known output.
 
 mod anomalies;
+mod commands;
 mod groups;
 
 use std::sync::Arc;
