@@ -149,8 +149,16 @@ fn exists(id: u32) -> bool {
 fn signal(id: u32, stop: Stop) {
     if matches!(stop, Stop::Terminate) {
         // The process may already have exited.
-        let _ = Command::new("taskkill").args(["/T", "/F", "/PID", &id.to_string()]).output();
+        let _ = taskkill(id).output();
     }
+}
+
+/// The Windows command that terminates a process and its descendants. Console programs need `/F`.
+#[cfg(any(test, not(unix)))]
+fn taskkill(id: u32) -> Command {
+    let mut command = Command::new("taskkill");
+    command.args(["/T", "/F", "/PID", &id.to_string()]);
+    command
 }
 
 #[cfg(not(unix))]
@@ -174,3 +182,11 @@ fn limit(id: u32) {
 
 #[cfg(not(target_os = "linux"))]
 fn limit(_id: u32) {}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn taskkill_terminates_one_process_tree_by_force() {
+        assert_eq!(Vec::from_iter(super::taskkill(42).get_args()), ["/T", "/F", "/PID", "42"]);
+    }
+}
