@@ -4,6 +4,7 @@ use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Subcommand};
 use lab::commands::{
     Arguments, ClusterArguments, DrawArguments, RunArguments, TestArguments, TraceArguments, ViewArguments,
+    with_wrapped_help,
 };
 use lablauncher::WhichCode;
 
@@ -80,14 +81,15 @@ fn real_cluster(command: &'static str, matches: &ArgMatches) -> Result<Invocatio
 
 /// The student kit's command line, extended with staff-only commands and options.
 fn command() -> clap::Command {
-    StaffCommand::augment_subcommands(Arguments::command())
+    let command = StaffCommand::augment_subcommands(Arguments::command())
         .mut_subcommand("test", WhichCode::augment_args)
         .mut_subcommand("replay", WhichRun::augment_args)
         .mut_subcommand("trace", WhichRun::augment_args)
         .mut_subcommand("view", WhichRun::augment_args)
         .mut_subcommand("draw", WhichRun::augment_args)
         .mut_subcommand("cluster", WhichRun::augment_args)
-        .mut_subcommand("torture", WhichRun::augment_args)
+        .mut_subcommand("torture", WhichRun::augment_args);
+    with_wrapped_help(command)
 }
 
 #[derive(Debug, Subcommand)]
@@ -122,6 +124,21 @@ pub(crate) enum StaffCommand {
 mod tests {
     use super::*;
     use crate::submissions::grader::Layer;
+
+    #[test]
+    fn every_help_screen_fits_80_columns() {
+        let names = Vec::from_iter(command().get_subcommands().map(|command| command.get_name().to_owned()));
+        for name in names.iter().map(Some).chain([None]) {
+            for flag in ["-h", "--help"] {
+                let words = ["lab"].into_iter().chain(name.map(String::as_str)).chain([flag]);
+                let help = command().try_get_matches_from(words).unwrap_err();
+                assert_eq!(help.kind(), ErrorKind::DisplayHelp);
+                for line in help.to_string().lines() {
+                    assert!(line.chars().count() <= 80, "{name:?} {flag}: {line}");
+                }
+            }
+        }
+    }
 
     #[test]
     fn layers_of_protection_keep_their_former_names() {

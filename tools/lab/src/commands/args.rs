@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use super::cluster::{self, ClusterArguments};
 use super::draw::DrawArguments;
+use super::help::with_wrapped_help;
 use super::select_run::RunArguments;
 use super::test::TestArguments;
 use super::trace::TraceArguments;
@@ -38,7 +39,9 @@ impl Arguments {
     ///
     /// If they name a command that is available only in the staff kit.
     pub fn read() -> Result<Arguments, Error> {
-        Arguments::try_parse().map_err(|error| staff_only(&error).unwrap_or_else(|| error.exit()))
+        let matches = with_wrapped_help(Arguments::command()).try_get_matches();
+        let arguments = matches.and_then(|matches| Arguments::from_arg_matches(&matches));
+        arguments.map_err(|error| staff_only(&error).unwrap_or_else(|| error.exit()))
     }
 }
 

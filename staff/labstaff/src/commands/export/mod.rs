@@ -37,7 +37,7 @@ For Canvas, or any other CSV gradebook, specify the file and the column. A submi
 name appears in one of the columns, in any of these forms: `M\u{fc}ller, J\u{f6}rg`, a login, an ID, or a file name in a \
 Moodle or Canvas export. If it matches two students, neither gets the points, and both are reported. All other cells are \
 left unchanged:
-  cargo lab export canvas OUT --gradebook grades.csv --column 'Lab 2' >filled.csv
+  cargo lab export canvas OUT --gradebook in.csv --column 'Lab 2' >out.csv
 
 Exit codes: 0 printed; 2 usage error; 3 the submission has no points, because the kit or the machine failed.";
 
