@@ -4,10 +4,14 @@
 #[path = "../../../tools/lab/tests/support/mod.rs"]
 mod support;
 
+use std::fs;
+use std::path::Path;
+
 use insta::assert_snapshot;
 use labgrading::Catalog;
+use serde_json::Value;
 
-use support::{code, copy_folder, lab, read, workspace};
+use support::{code, copy_folder, hand_in, lab, path, read, workspace};
 
 /// Runs a command that must succeed, and returns its output.
 fn said(arguments: &[&str]) -> String {
@@ -34,11 +38,73 @@ fn a_trace_file_with_groups_shows_the_steps_of_its_moves() {
 
 #[test]
 fn grading_results_can_be_put_together_and_exported() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be created");
-    let grades = folder.path().to_str().expect("it is text");
-    copy_folder(&workspace().join("staff/released/grades"), folder.path());
+    let folder = released_grades();
+    let grades = path(folder.path());
     assert_snapshot!(said(&["collect", grades]).replace(grades, "GRADES"));
     assert_snapshot!(said(&["export", "csv", grades]));
+}
+
+/// A copy of the released results.
+fn released_grades() -> tempfile::TempDir {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    copy_folder(&workspace().join("staff/released/grades"), folder.path());
+    folder
+}
+
+fn json(file: &Path) -> Value {
+    serde_json::from_str(&read(file)).expect("it is JSON")
+}
+
+#[test]
+fn a_results_folder_keeps_its_hidden_seeds_until_it_is_graded_afresh() {
+    let (out, class) = (released_grades(), tempfile::tempdir().expect("a folder can be created"));
+    // Without code to grade, nothing is built.
+    hand_in(class.path(), "cal", &[("essay.md", "")]);
+    let secret = read(&out.path().join("secret.txt"));
+    let grade = |more: &[&str]| {
+        said(&[&["grade", path(class.path()), "2a::vote_table", "--out", path(out.path())], more].concat());
+        let derivation = json(&out.path().join("class.json"))["seed_derivation"].clone();
+        (derivation, read(&out.path().join("secret.txt")) == secret)
+    };
+    for more in [&[][..], &["--shard", "1/2"], &["--only", "cal"]] {
+        assert_eq!(grade(more), ("fnv-1a".into(), true));
+    }
+    for more in [&["--fresh"][..], &[]] {
+        assert_eq!(grade(more), ("hmac-sha256".into(), false));
+    }
+}
+
+#[test]
+fn collecting_applies_late_days_and_keeps_them() {
+    let out = released_grades();
+    let table = out.path().join("late.csv");
+    let collect = |days: Option<&str>| {
+        let mut arguments = vec!["collect", path(out.path())];
+        if let Some(days) = days {
+            fs::write(&table, format!("name,days_late\nann,{days}\n")).expect("it can be written");
+            arguments.extend(["--metadata", path(&table)]);
+        }
+        let exit = code(&lab(&arguments));
+        (exit, json(&out.path().join("ann.json"))["points"].clone())
+    };
+    assert_eq!(collect(Some("10")), (0, 0.into()));
+    assert_eq!(collect(None), (0, 0.into()));
+    assert_eq!(collect(Some("soon")), (2, 0.into()));
+    let plan = json(&out.path().join("class.json"));
+    assert_eq!((&plan["late"][1][1], &plan["seed_derivation"]), (&"10".into(), &"fnv-1a".into()));
+    assert_eq!(collect(Some("0")), (0, 1.into()));
+}
+
+#[test]
+fn collecting_warns_of_shards_with_different_hidden_seeds() {
+    let out = released_grades();
+    let warns = |seed_prefix: &str| {
+        let bob = read(&out.path().join("ann.json")).replace("65020688", seed_prefix);
+        fs::write(out.path().join("bob.json"), bob).expect("it can be written");
+        let output = lab(&["collect", path(out.path())]);
+        String::from_utf8_lossy(&output.stderr).contains("ann and bob ran on different hidden seeds")
+    };
+    assert_eq!(["65020688", "75020688"].map(warns), [false, true]);
 }
 
 #[test]

@@ -1,15 +1,17 @@
 //! `cargo lab collect`: combines the results of all shards.
 
-use std::path::PathBuf;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use lab::Error;
 use labgrading::Catalog;
 
 use super::sweep;
-use crate::stderr::shortened;
+use crate::stderr::{say, shortened};
 use crate::submissions::plan::Plan;
-use crate::submissions::results;
+use crate::submissions::report::Report;
+use crate::submissions::{late_days, results};
 
 /// The text of `cargo lab collect --help`.
 pub(crate) const HELP: &str = "\
@@ -19,9 +21,12 @@ Combine the results of a class that was graded in shards.
 writes grades.json into OUT and prints the table, just as a single run would. If results are missing, it lists them \
 with their shards, and writes nothing. Rerun those shards: submissions that already have results are skipped.
 
+With --metadata, it applies the penalties for late days and attempts, without regrading.
+
 For a sweep (`cargo lab sweep`), it prints the seeds that failed.
 
-If each machine has its own OUT, give all of them the same --secret, and copy the files into one folder first.
+If each machine has its own OUT, give all of them the same --secret, and copy the files into one folder first. It \
+warns if the submissions ran on different hidden seeds.
 
 Exit codes: 0 complete; 1 some seeds of a sweep failed; 2 usage error; 3 results are missing, or the kit itself failed.";
 
@@ -30,6 +35,9 @@ pub(crate) struct CollectArguments {
     /// The folder with the results.
     #[arg(value_name = "OUT")]
     out: PathBuf,
+    /// The table of late days and attempts, as for `cargo lab grade`. It replaces any table that the shards used.
+    #[arg(long, value_name = "FILE")]
+    metadata: Option<PathBuf>,
     /// Print one JSON object, the content of grades.json, instead of the table.
     #[arg(long)]
     json: bool,
@@ -38,7 +46,7 @@ pub(crate) struct CollectArguments {
 /// Writes a summary of a results folder, provided it is complete. Returns false for a sweep with failing seeds.
 pub(crate) fn run(catalog: &Catalog, arguments: &CollectArguments) -> Result<bool, Error> {
     let out = &arguments.out;
-    let Some(plan) = Plan::read(out)? else {
+    let Some(mut plan) = Plan::read(out)? else {
         if let Some(has_passed) = sweep::collect(out)? {
             return Ok(has_passed);
         }
@@ -56,6 +64,10 @@ pub(crate) fn run(catalog: &Catalog, arguments: &CollectArguments) -> Result<boo
         }
     }
     if missing.is_empty() {
+        if let Some(file) = &arguments.metadata {
+            apply_late_days(catalog, out, file, &mut plan, &mut reports)?;
+        }
+        warn_of_different_seeds(out, &plan);
         return results::finish(catalog, out, &reports, &plan, arguments.json).map(|()| true);
     }
     let names: Vec<&String> = missing.iter().map(|(_, name)| *name).collect();
@@ -74,4 +86,37 @@ pub(crate) fn run(catalog: &Catalog, arguments: &CollectArguments) -> Result<boo
         shards[0],
         plan.shards
     )))
+}
+
+/// Applies the table in `file` to the results, and stores it for later runs.
+fn apply_late_days(
+    catalog: &Catalog,
+    out: &Path,
+    file: &Path,
+    plan: &mut Plan,
+    reports: &mut [Report],
+) -> Result<(), Error> {
+    let (late, handed_in) = late_days::late_days(Some(file), Some(&plan.late), &plan.submissions)?;
+    plan.late = late;
+    plan.write(out)?;
+    plan.submissions.iter().zip(reports).try_for_each(|(name, report)| {
+        results::deduct(out, report, &catalog.policy, handed_in.get(name).copied().unwrap_or_default())
+    })
+}
+
+/// Warns if the shards used different secrets or derivations.
+fn warn_of_different_seeds(out: &Path, plan: &Plan) {
+    let mut seen = BTreeMap::new();
+    for name in &plan.submissions {
+        for (test, seed) in results::first_hidden_seeds(out, name) {
+            let (other, other_seed) = *seen.entry(test).or_insert((name, seed));
+            // A test whose process died may not list all of its seeds.
+            if seed.abs_diff(other_seed) >= plan.hidden_seeds.max(1) {
+                return say(&format!(
+                    "warning: {other} and {name} ran on different hidden seeds.\n\
+                     For equal seeds, rerun all shards in this folder, with one --secret."
+                ));
+            }
+        }
+    }
 }

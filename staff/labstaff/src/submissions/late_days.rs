@@ -90,7 +90,10 @@ pub(crate) fn late_days(
         let (handed_in, _) = earlier.of(submissions)?;
         return Ok((earlier, handed_in));
     };
-    let (late, note) = LateDays::read(file)?;
+    let (late, note) = match file.extension().is_some_and(|extension| extension == "json") {
+        true => (LateDays(super::gradescope::table(file, submissions)?), None),
+        false => LateDays::read(file)?,
+    };
     note.iter().for_each(|note| say(note));
     let (handed_in, others) = late.of(submissions)?;
     if !others.is_empty() {

@@ -9,6 +9,7 @@ mod extract;
 mod feedback;
 mod files;
 pub(crate) mod grader;
+mod gradescope;
 pub(crate) mod hidden_seeds;
 pub(crate) mod late_days;
 pub(crate) mod outcome;

@@ -11,6 +11,7 @@ use lab::Error;
 use lab::os::disk;
 use serde::{Deserialize, Serialize};
 
+use super::hidden_seeds::{Derivation, KEPT};
 use super::late_days::LateDays;
 
 /// The name of the file, without its extension.
@@ -23,6 +24,9 @@ pub(crate) struct Plan {
     pub(crate) seeds: Option<u64>,
     /// The number of hidden seeds per test.
     pub(crate) hidden_seeds: u64,
+    /// How the hidden seeds are derived from the secret.
+    #[serde(default = "Derivation::unrecorded")]
+    pub(crate) seed_derivation: Derivation,
     /// The number of shards.
     pub(crate) shards: usize,
     /// The names of all submissions, in order.
@@ -46,6 +50,27 @@ impl Plan {
         let foreign =
             |error| Error::Usage(format!("{} is not from `cargo lab grade`: {error}", file.display()));
         serde_json::from_str(&text).map(Some).map_err(foreign)
+    }
+
+    /// The derivation for a run that writes to `out`, with the options `--secret` and `--fresh`.
+    ///
+    /// A folder keeps its derivation until it gets a new secret. A new folder that borrows the secret of another
+    /// folder also takes its derivation, so that both have the same seeds.
+    pub(crate) fn derivation_for(
+        out: &Path,
+        secret: Option<&Path>,
+        fresh: bool,
+    ) -> Result<Derivation, Error> {
+        if fresh && secret.is_none() {
+            return Ok(Derivation::default());
+        }
+        let lender = secret.filter(|file| file.ends_with(KEPT)).and_then(Path::parent);
+        for folder in [out].into_iter().chain(lender) {
+            if let Some(plan) = Plan::read(folder)? {
+                return Ok(plan.seed_derivation);
+            }
+        }
+        Ok(Derivation::default())
     }
 
     pub(crate) fn write(&self, out: &Path) -> Result<(), Error> {
@@ -93,8 +118,7 @@ mod tests {
     #[test]
     fn each_submission_belongs_to_one_shard() {
         let submissions = ["ann", "bob", "cal"].map(Into::into).into();
-        let (asked, late) = ("2a".into(), LateDays::default());
-        let plan = Plan { seeds: None, hidden_seeds: 10, shards: 2, submissions, asked, late };
+        let plan = Plan { hidden_seeds: 10, shards: 2, submissions, asked: "2a".into(), ..Plan::default() };
         assert_eq!([0, 1, 2].map(|place| plan.shard_of(place).number), [1, 2, 1]);
         let out = tempfile::tempdir().unwrap();
         assert_eq!(Plan::read(out.path()).unwrap(), None);
@@ -102,6 +126,21 @@ mod tests {
         assert_eq!(Plan::read(out.path()).unwrap(), Some(plan));
         fs::write(out.path().join("class.json"), "{}").unwrap();
         assert!(Plan::read(out.path()).unwrap_err().to_string().contains("is not from `cargo lab grade`"));
+    }
+
+    #[test]
+    fn a_folder_keeps_its_derivation_as_long_as_its_secret() {
+        use Derivation::{Fnv1a, HmacSha256};
+        let old = Path::new(env!("CARGO_MANIFEST_DIR")).join("../released/grades");
+        let folder = tempfile::tempdir().unwrap();
+        let (new, given, borrowed) = (folder.path(), Path::new("given"), old.join(KEPT));
+        let of = |out: &Path, secret: Option<&Path>, fresh| Plan::derivation_for(out, secret, fresh).unwrap();
+        assert_eq!([None, Some(given)].map(|secret| of(&old, secret, false)), [Fnv1a, Fnv1a]);
+        assert_eq!([None, Some(given)].map(|secret| of(&old, secret, true)), [HmacSha256, Fnv1a]);
+        assert_eq!([None, Some(given)].map(|secret| of(new, secret, false)), [HmacSha256, HmacSha256]);
+        assert_eq!(of(new, Some(&borrowed), false), Fnv1a);
+        Plan::default().write(new).unwrap();
+        assert_eq!(of(new, Some(&borrowed), false), HmacSha256);
     }
 
     #[test]

@@ -3,6 +3,7 @@
 //! Each file is written under another name and then renamed, so that it is never incomplete. The summary is written
 //! last: once it exists, every file that it refers to is complete.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;
 use std::io::ErrorKind;
@@ -14,6 +15,8 @@ use lab::picture::{page, page_name};
 use lab::terminal::put;
 use lab::{Error, show};
 use labgrading::{Catalog, Policy};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::feedback::{self, FEEDBACK};
@@ -27,11 +30,11 @@ use super::{hidden_seeds, summary};
 pub(crate) const SUMMARY: &str = "grades";
 
 /// Creates the results folder. Removes an earlier run's summary immediately, so that it cannot be mistaken for this
-/// run's after an interruption. With `fresh`, all earlier results are ignored.
-pub(crate) fn prepare(out: &Path, fresh: bool) -> Result<(), Error> {
+/// run's after an interruption. With `new_secret`, also removes the secret.
+pub(crate) fn prepare(out: &Path, new_secret: bool) -> Result<(), Error> {
     fs::create_dir_all(out).map_err(|error| Error::file("create", out, &error))?;
     let mut old = vec![format!("{SUMMARY}.json")];
-    if fresh {
+    if new_secret {
         old.push(hidden_seeds::KEPT.into());
     }
     for file in old.iter().map(|name| out.join(name)) {
@@ -47,6 +50,33 @@ pub(crate) fn prepare(out: &Path, fresh: bool) -> Result<(), Error> {
 
 /// The report that an earlier run wrote for a submission; `None` if it is missing or unreadable.
 pub(crate) fn read(out: &Path, name: &str) -> Option<Report> {
+    read_as(out, name)
+}
+
+/// The hidden seed that each test of a graded submission ran first, by test ID.
+pub(crate) fn first_hidden_seeds(out: &Path, name: &str) -> BTreeMap<String, u64> {
+    #[derive(Default, Deserialize)]
+    struct File {
+        tests: Vec<Test>,
+    }
+    #[derive(Deserialize)]
+    struct Test {
+        id: String,
+        #[serde(default)]
+        seeds: Vec<Run>,
+    }
+    #[derive(Deserialize)]
+    struct Run {
+        seed: u64,
+    }
+    let first = |test: Test| {
+        let hidden = test.seeds.iter().map(|run| run.seed).filter(|seed| *seed >= hidden_seeds::FIRST);
+        Some((test.id, hidden.min()?))
+    };
+    read_as::<File>(out, name).unwrap_or_default().tests.into_iter().filter_map(first).collect()
+}
+
+fn read_as<T: DeserializeOwned>(out: &Path, name: &str) -> Option<T> {
     serde_json::from_slice(&fs::read(out.join(format!("{name}.json"))).ok()?).ok()
 }
 

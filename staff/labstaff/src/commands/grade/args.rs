@@ -52,8 +52,8 @@ Once three tests of a stage have hung or exited, its remaining tests are skipped
 Rerunning the same command resumes an earlier run, however it ended. Only changed submissions are regraded. Late days \
 are kept until you supply another --metadata file, and changing the late penalty does not trigger regrading.
 
-With --raft reference, only lab 3 is graded, on the reference Raft, and a submission's own Raft is ignored. With \
---kv reference, only lab 4 is graded, on the reference for labs 2 and 3.
+With --raft reference, lab 2 is not graded, and a submission's own Raft is ignored: lab 3, and lab 4 if it is required, \
+run on the reference Raft. With --kv reference, only lab 4 is graded, on the reference for labs 2 and 3.
 
 Exit codes: 0 all submissions graded, regardless of their scores; 2 usage error; 3 the kit itself failed; 4 \
 interrupted.";
@@ -76,8 +76,9 @@ pub(crate) struct GradeArguments {
     /// results folder.
     #[arg(long, value_name = "FILE")]
     pub(crate) secret: Option<PathBuf>,
-    /// A CSV file with the columns name, days_late and attempts. The catalogue defines the penalties. Later runs
-    /// reuse the file until you supply another.
+    /// A CSV file with the columns name, days_late and attempts, or Gradescope's submission_metadata.json for a
+    /// single submission. The catalogue defines the penalties. Later runs reuse the file until you supply
+    /// another.
     #[arg(long, value_name = "FILE")]
     pub(crate) metadata: Option<PathBuf>,
     /// Grade only one of N shards of the class, such as 3/16. `cargo lab collect` combines the results.
@@ -86,10 +87,10 @@ pub(crate) struct GradeArguments {
     /// Grade only this submission, and keep the results and the late days of the others.
     #[arg(long, value_name = "NAME", conflicts_with_all = ["shard", "fresh", "metadata"])]
     pub(crate) only: Option<String>,
-    /// Regrade everything, on new hidden seeds.
+    /// Regrade everything. Without --secret, this also draws new hidden seeds.
     #[arg(long)]
     pub(crate) fresh: bool,
-    /// Grade lab 3 on the reference Raft instead of each submission's own.
+    /// Grade labs 3 and 4 on the reference Raft instead of each submission's own.
     #[arg(long, value_name = "WHICH")]
     raft: Option<Whose>,
     /// Grade lab 4 on the reference for labs 2 and 3 instead of each submission's own.

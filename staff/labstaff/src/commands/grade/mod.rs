@@ -5,7 +5,7 @@
 mod args;
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use lab::Error;
@@ -51,13 +51,18 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
             say(&format!("the results in this folder were for `{before}`; this run is for `{asked}`"));
         }
     }
-    results::prepare(&out, arguments.fresh)?;
+    let secret_file = arguments.secret.as_deref();
+    let seed_derivation = Plan::derivation_for(&out, secret_file, arguments.fresh)?;
+    results::prepare(&out, arguments.fresh && secret_file.is_none())?;
     let shard = arguments.shard.unwrap_or(Shard::WHOLE);
     let (seeds, hidden_seeds) = (arguments.seeds, arguments.hidden_seeds);
-    let plan = Plan { seeds, hidden_seeds, shards: shard.of, submissions: names, asked, late };
+    let plan =
+        Plan { seeds, hidden_seeds, seed_derivation, shards: shard.of, submissions: names, asked, late };
     plan.write(&out)?;
-    let secret = Secret::of(&out, arguments.secret.as_deref())?;
-    let tree = WorkTree::of(kit, &discover::left_out(kit, code, &folder, &out))?;
+    let secret = Secret::of(&out, secret_file, seed_derivation)?;
+    let mut left_out = discover::left_out(kit, code, &folder, &out);
+    left_out.extend(private_files(kit, arguments));
+    let tree = WorkTree::of(kit, &left_out)?;
     let mut grader = Grader::new(catalog, tree, tests, code, &plan, secret, &arguments.without);
     let is_mine = |place: usize, name: &String| match &only {
         Some(only) => name == only,
@@ -66,7 +71,8 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
     let mine: Vec<_> =
         submissions.into_iter().enumerate().filter(|(place, (name, _))| is_mine(*place, name)).collect();
     let pace = Eta::new(mine.len());
-    let mut class = Class { catalog, kit, out: &out, handed_in, pages: arguments.pages, pace };
+    let mut class =
+        Class { catalog, kit, out: &out, handed_in, pages: arguments.pages, fresh: arguments.fresh, pace };
     let reports = mine.into_iter().map(|(_, (name, place))| class.report_on(&mut grader, &name, &place));
     let mut reports = reports.collect::<Result<Vec<Report>, Error>>()?;
     class.pace.end();
@@ -89,6 +95,14 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
     Ok(())
 }
 
+/// The paths in the kit of the secret and the late days, if they are stored there. Submissions must not read them.
+fn private_files(kit: &Kit, arguments: &GradeArguments) -> Vec<PathBuf> {
+    let in_kit = |file: &PathBuf| {
+        Some(file.canonicalize().ok()?.strip_prefix(kit.root().canonicalize().ok()?).ok()?.to_owned())
+    };
+    arguments.secret.iter().chain(&arguments.metadata).filter_map(in_kit).collect()
+}
+
 /// State shared across all submissions in a class.
 struct Class<'a> {
     catalog: &'a Catalog,
@@ -98,6 +112,8 @@ struct Class<'a> {
     handed_in: BTreeMap<String, HandedIn>,
     /// The maximum number of diagrams per submission.
     pages: usize,
+    /// True if earlier results must not be reused.
+    fresh: bool,
     pace: Eta,
 }
 
@@ -107,7 +123,7 @@ impl Class<'_> {
         let read = Submission::read(self.kit, place);
         let hash = read.as_ref().map(|submission| grader.hash(submission)).unwrap_or_default();
         let before = results::read(self.out, name);
-        let is_graded = |report: &Report| report.graded_as == hash && report.is_final();
+        let is_graded = |report: &Report| !self.fresh && report.graded_as == hash && report.is_final();
         let before = match before {
             Some(mut report) if is_graded(&report) => {
                 self.pace.find();
