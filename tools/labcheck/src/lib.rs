@@ -9,7 +9,7 @@
 //! | to check | use |
 //! |---|---|
 //! | a key-value store with get, put, append and swap | [`KvHistory`], then [`check_kv`] and [`report_kv`] |
-//! | a file with one event per line | [`check_file_text`] |
+//! | a file of EDN events, or a Jepsen log | [`check_file_text`] |
 //! | any other object | [`Model`], then [`check_model`] |
 //!
 //! The result is a [`Verdict`]. For an illegal history it contains a *witness*: a small set of operations that

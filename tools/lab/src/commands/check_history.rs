@@ -25,7 +25,7 @@ use crate::terminal::put;
 pub(crate) const HELP: &str = "\
 Check whether a recorded history is linearizable.
 
-The file has one event per line, in chronological order:
+The file has one EDN map per event, in chronological order:
   {:process 9, :type :invoke, :f :append, :key \"0\", :value \"x 9 0 y\"}
   {:process 9, :type :ok, :f :append, :key \"0\", :value \"x 9 0 y\"}
   {:process 3, :type :invoke, :f :get, :key \"0\", :value nil}
@@ -34,8 +34,8 @@ The types are invoke, ok, fail (definitely did not take effect) and info
 (outcome unknown). The functions are get, put and append on a store of strings,
 or read, write and cas on a single register. Register values are nil, numbers or
 words; cas takes the expected and the new value as a pair, as in [1 2]. An
-operation that never returns has an unknown outcome. Empty lines, lines that
-start with a semicolon, and any other keywords are ignored.
+operation that never returns has an unknown outcome. Line breaks, comments
+(from a semicolon to the end of the line) and any other keywords are ignored.
 
 The events may also be wrapped in a vector, as in Jepsen's history.edn. Jepsen
 logs are accepted as well:

@@ -1,11 +1,9 @@
-//! Parses one line of a history file as an EDN map.
-//!
-//! Only the subset of EDN found in such files is supported. Other syntax, such as character literals, is rejected.
+//! Parses EDN, in which a line break is whitespace like any other. Lines are counted only for error messages.
 //!
 //! An EDN library would be this crate's only dependency, and would slow down every first build of lab 3.
 
-use std::iter::Peekable;
-use std::str::Chars;
+/// An error: its line number, and what was expected and found.
+pub(super) type Mistake = (usize, String);
 
 /// An EDN value.
 #[derive(Clone, Debug, PartialEq)]
@@ -25,17 +23,6 @@ pub(super) enum Value {
 /// The maximum nesting depth, so that no input can overflow the stack.
 const DEEPEST: usize = 32;
 
-/// Parses a line that consists of a single value.
-pub(super) fn parse(line: &str) -> Result<Value, String> {
-    let mut parser = Parser { rest: line.chars().peekable() };
-    let value = parser.value(0)?;
-    parser.skip_blanks(0)?;
-    match parser.rest.next() {
-        None => Ok(value),
-        Some(other) => Err(format!("expected the end of the line after the event, found {other:?}")),
-    }
-}
-
 impl Value {
     /// Formats the value for an error message.
     pub(super) fn shown(&self) -> String {
@@ -51,82 +38,139 @@ impl Value {
     }
 }
 
-struct Parser<'a> {
-    rest: Peekable<Chars<'a>>,
+/// Reads the values in a text, one at a time.
+pub(super) struct Parser<'a> {
+    rest: &'a str,
+    /// The line number of the next character.
+    line: usize,
 }
 
-impl Parser<'_> {
-    fn value(&mut self, depth: usize) -> Result<Value, String> {
+impl<'a> Parser<'a> {
+    /// A parser for text that starts on the given line.
+    pub(super) fn new(text: &'a str, line: usize) -> Parser<'a> {
+        Parser { rest: text, line }
+    }
+
+    /// Skips to the next value. Returns its line number and the text from there on; `None` at the end.
+    pub(super) fn upcoming(&mut self) -> Result<Option<(usize, &'a str)>, Mistake> {
+        self.skip_blanks(0)?;
+        Ok((!self.rest.is_empty()).then_some((self.line, self.rest)))
+    }
+
+    /// Parses the next value.
+    pub(super) fn next_value(&mut self) -> Result<Value, Mistake> {
+        self.value(0)
+    }
+
+    /// Consumes one character.
+    pub(super) fn advance(&mut self) -> Option<char> {
+        let next = self.peek()?;
+        self.rest = &self.rest[next.len_utf8()..];
+        self.line += usize::from(next == '\n');
+        Some(next)
+    }
+
+    fn peek(&self) -> Option<char> {
+        self.rest.chars().next()
+    }
+
+    fn take_while(&mut self, is_taken: impl Fn(char) -> bool) -> &'a str {
+        let (taken, rest) =
+            self.rest.split_at(self.rest.find(|next| !is_taken(next)).unwrap_or(self.rest.len()));
+        self.rest = rest;
+        self.line += taken.matches('\n').count();
+        taken
+    }
+
+    fn value(&mut self, depth: usize) -> Result<Value, Mistake> {
         if depth > DEEPEST {
-            return Err(format!("expected at most {DEEPEST} nested brackets, found more"));
+            return Err((self.line, format!("expected at most {DEEPEST} nested brackets, found more")));
         }
         self.skip_blanks(depth)?;
-        match self.rest.peek() {
-            None => Err("expected a value, found the end of the line".to_owned()),
+        match self.peek() {
+            None => Err((self.line, "expected a value, found none".to_owned())),
             Some('{') => self.map(depth),
-            Some('[') => self.list(']', depth),
-            Some('(') => self.list(')', depth),
+            Some('[') => self.items(']', depth).map(Value::List),
+            Some('(') => self.items(')', depth).map(Value::List),
             Some('"') => self.text(),
-            Some('#') => {
-                self.rest.next();
-                if self.rest.peek() == Some(&'{') {
+            Some('\\') => {
+                // A character literal, which may be a bracket or a quote.
+                self.advance();
+                let first = self.advance().map(String::from).unwrap_or_default();
+                Ok(Value::Other(format!("\\{first}{}", self.word())))
+            }
+            // `##Inf` and `##NaN` are numbers.
+            Some('#') if !self.rest.starts_with("##") => {
+                self.advance();
+                if self.peek() == Some('{') {
                     // A set.
-                    return self.list('}', depth);
+                    return self.items('}', depth).map(Value::List);
                 }
                 // A tag specifies how to interpret the next value. The plain value is enough here.
                 self.word();
                 self.value(depth + 1)
             }
-            Some(_) => self.atom(),
+            Some(first) => self.atom(first),
         }
     }
 
-    fn map(&mut self, depth: usize) -> Result<Value, String> {
-        let Value::List(items) = self.list('}', depth)? else { return Ok(Value::Nil) };
-        if items.len() % 2 == 1 {
-            let last = items.last().map(Value::shown).unwrap_or_default();
-            return Err(format!("expected a value for every key of a map, found none for {last}"));
-        }
-        let mut items = items.into_iter();
+    fn map(&mut self, depth: usize) -> Result<Value, Mistake> {
+        let line = self.line;
+        let mut items = self.items('}', depth)?.into_iter();
         let mut entries = Vec::new();
-        while let (Some(key), Some(value)) = (items.next(), items.next()) {
+        while let Some(key) = items.next() {
+            let Some(value) = items.next() else {
+                return Err((
+                    line,
+                    format!("expected a value for every key of a map, found none for {}", key.shown()),
+                ));
+            };
             entries.push((key, value));
         }
         Ok(Value::Map(entries))
     }
 
-    fn list(&mut self, end: char, depth: usize) -> Result<Value, String> {
-        self.rest.next();
+    /// Parses the values between an opening bracket and `end`.
+    fn items(&mut self, end: char, depth: usize) -> Result<Vec<Value>, Mistake> {
+        let line = self.line;
+        self.advance();
         let mut items = Vec::new();
         loop {
             self.skip_blanks(depth)?;
-            match self.rest.peek() {
-                None => return Err(format!("expected `{end}`, found the end of the line")),
-                Some(&next) if next == end => {
-                    self.rest.next();
-                    return Ok(Value::List(items));
+            match self.peek() {
+                None => return Err((line, format!("expected a closing `{end}`, found none"))),
+                Some(next) if next == end => {
+                    self.advance();
+                    return Ok(items);
+                }
+                Some(other @ (']' | ')' | '}')) => {
+                    let place =
+                        if self.line == line { String::new() } else { format!(" on line {}", self.line) };
+                    return Err((line, format!("expected a closing `{end}`, found `{other}`{place}")));
                 }
                 Some(_) => items.push(self.value(depth + 1)?),
             }
         }
     }
 
-    fn text(&mut self) -> Result<Value, String> {
-        self.rest.next();
+    fn text(&mut self) -> Result<Value, Mistake> {
+        let line = self.line;
+        self.advance();
         let mut text = String::new();
-        while let Some(next) = self.rest.next() {
-            match next {
-                '"' => return Ok(Value::Text(text)),
-                '\\' => text.push(self.escape()?),
-                _ => text.push(next),
+        loop {
+            text.push_str(self.take_while(|next| next != '"' && next != '\\'));
+            let escape_line = self.line;
+            match self.advance() {
+                None => return Err((line, "expected a closing quote, found none".to_owned())),
+                Some('"') => return Ok(Value::Text(text)),
+                Some(_) => text.push(self.escape().map_err(|message| (escape_line, message))?),
             }
         }
-        Err("expected a closing quote, found the end of the line".to_owned())
     }
 
     fn escape(&mut self) -> Result<char, String> {
         let expected = r#"expected one of \" \\ \b \f \n \r \t \uXXXX"#;
-        match self.rest.next() {
+        match self.advance() {
             Some('b') => Ok('\u{8}'),
             Some('f') => Ok('\u{c}'),
             Some('n') => Ok('\n'),
@@ -134,50 +178,46 @@ impl Parser<'_> {
             Some('t') => Ok('\t'),
             Some(same @ ('"' | '\\')) => Ok(same),
             Some('u') => {
-                let digits: String = self.rest.by_ref().take(4).collect();
+                let digits: String = (0..4).filter_map(|_| self.advance()).collect();
                 let code = u32::from_str_radix(&digits, 16).ok().filter(|_| digits.len() == 4);
                 code.and_then(char::from_u32).ok_or_else(|| format!("{expected}, found \\u{digits}"))
             }
+            Some('\n') | None => Err(format!("{expected}, found the end of the line")),
             Some(other) => Err(format!("{expected}, found \\{other}")),
-            None => Err(format!("{expected}, found the end of the line")),
         }
     }
 
-    fn atom(&mut self) -> Result<Value, String> {
-        let word = self.word();
-        if word.is_empty() {
-            return Err(match self.rest.next() {
-                Some(other) => format!("expected a value, found {other:?}"),
-                None => "expected a value, found the end of the line".to_owned(),
-            });
+    fn atom(&mut self, first: char) -> Result<Value, Mistake> {
+        match self.word() {
+            "" => Err((self.line, format!("expected a value, found {first:?}"))),
+            ":" => Err((self.line, "expected a name after the colon, found none".to_owned())),
+            "nil" => Ok(Value::Nil),
+            word => Ok(match word.strip_prefix(':') {
+                Some(name) => Value::Keyword(name.to_owned()),
+                None => word.parse().map_or_else(|_| Value::Other(word.to_owned()), Value::Int),
+            }),
         }
-        Ok(match word.strip_prefix(':') {
-            Some("") => return Err("expected a name after the colon, found none".to_owned()),
-            Some(name) => Value::Keyword(name.to_owned()),
-            None if word == "nil" => Value::Nil,
-            None => word.parse().map_or(Value::Other(word), Value::Int),
+    }
+
+    /// Consumes input up to the next space, bracket, quote or comment.
+    fn word(&mut self) -> &'a str {
+        self.take_while(|next| {
+            !is_blank(next) && !matches!(next, '[' | ']' | '(' | ')' | '{' | '}' | '"' | ';')
         })
     }
 
-    /// Consumes input up to the next space, bracket or quote.
-    fn word(&mut self) -> String {
-        let mut word = String::new();
-        while let Some(next) = self.rest.next_if(|next| !is_blank(*next) && !"[](){}\"".contains(*next)) {
-            word.push(next);
-        }
-        word
-    }
-
-    /// Skips whitespace and values discarded with `#_`.
-    fn skip_blanks(&mut self, depth: usize) -> Result<(), String> {
+    /// Skips whitespace, comments, and values discarded with `#_`.
+    fn skip_blanks(&mut self, depth: usize) -> Result<(), Mistake> {
         loop {
-            while self.rest.next_if(|next| is_blank(*next)).is_some() {}
-            let mut ahead = self.rest.clone();
-            if (ahead.next(), ahead.next()) != (Some('#'), Some('_')) {
+            self.take_while(is_blank);
+            if self.rest.starts_with(';') {
+                self.take_while(|next| next != '\n');
+            } else if let Some(discarded) = self.rest.strip_prefix("#_") {
+                self.rest = discarded;
+                self.value(depth + 1)?;
+            } else {
                 return Ok(());
             }
-            self.rest = ahead;
-            self.value(depth + 1)?;
         }
     }
 }

@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use super::edn::{self, Value};
-use super::format;
+use super::edn::Value;
+use super::format::{self, Entries, Place};
 use crate::history::{KvHistory, KvInput, OpId};
 
 /// An error on one line of a file.
@@ -24,7 +24,7 @@ pub struct LineError {
 pub(super) struct FileHistory {
     /// Each event is labelled with its line.
     pub(super) history: KvHistory,
-    /// The line number of each event, starting at 1.
+    /// The line number of each event, starting at 1. An event is moved down if that line is taken by an earlier one.
     pub(super) lines: Vec<usize>,
     pub(super) object: Object,
     /// The value that each compare-and-set expects. The history records these operations as puts.
@@ -56,15 +56,21 @@ pub(super) enum Object {
 const FUNCTIONS: &str = ":get, :put, :append, :read, :write or :cas";
 const PAIR: &str = "two values such as [1 2] as :value";
 
+const ABOUT_PAIRS: &str = "\
+A pair in :value is read as [key value], as in Jepsen's `independent`, so a read
+is invoked with [key nil]. If the pair itself is the register's value, write it
+as a string, such as \"1 10\".";
+
+const ABOUT_TRANSACTIONS: &str = "To check transactions, use Elle: https://github.com/jepsen-io/elle";
+
 /// The process that writes the initial value of each register.
 const FIRST_WRITER: u64 = u32::MAX as u64;
 
 /// Parses a file. `first` is the initial value of registers, in place of `nil`.
 pub(super) fn read(text: &str, first: Option<&str>) -> Result<FileHistory, LineError> {
     let mut reader = Reader { first: first.map(str::to_owned), ..Reader::default() };
-    for (number, event) in format::events(text).map_err(|(line, message)| LineError { line, message })? {
-        reader.line(number, &event).map_err(|message| LineError { line: number, message })?;
-    }
+    format::events(text, |place, entries| reader.event(place, &Fields(entries)))
+        .map_err(|(line, message)| LineError { line, message })?;
     let Reader { history, lines, expected, words, object: Some((object, _)), .. } = reader else {
         let message = "expected at least one event such as {:process 0, :type :invoke, :f :get, :key \"x\", \
                        :value nil}, found none in the whole file";
@@ -84,37 +90,25 @@ struct Reader {
     started: BTreeSet<String>,
     /// The pending operation of each process.
     open: BTreeMap<u64, Open>,
-    /// The kind of object, and the line that determined it.
-    object: Option<(Object, usize)>,
+    /// The kind of object, and the event that determined it.
+    object: Option<(Object, Place)>,
 }
 
 /// A pending operation, as written in the file.
 struct Open {
     id: OpId,
-    line: usize,
+    place: Place,
     function: String,
     key: String,
     /// The `:value` of a write.
     written: Option<Value>,
 }
 
-/// An example event for error messages.
-const EXAMPLE: &str = "{:process 0, :type :invoke, :f :get, :key \"k\", :value nil}";
-
 /// The fields of one event.
-struct Fields(Vec<(Value, Value)>);
+struct Fields(Entries);
 
 impl Reader {
-    fn line(&mut self, number: usize, line: &str) -> Result<(), String> {
-        // An event may be preceded by a tag.
-        if !line.trim_start().starts_with(['{', '#']) {
-            let found: String = line.split_whitespace().next().unwrap_or_default().chars().take(20).collect();
-            return Err(format!("expected an event, such as {EXAMPLE}, found {found}"));
-        }
-        let fields = match edn::parse(line)? {
-            Value::Map(entries) => Fields(entries),
-            other => return Err(format!("expected an event, such as {EXAMPLE}, found {}", other.shown())),
-        };
+    fn event(&mut self, place: Place, fields: &Fields) -> Result<(), String> {
         let process = match fields.get("process") {
             Some(Value::Int(process)) if *process >= 0 => *process as u64,
             // Other keywords denote injected faults and similar events.
@@ -124,29 +118,29 @@ impl Reader {
         let function = fields.keyword("f", FUNCTIONS)?;
         let object = object_of(function)?;
         match self.object {
-            Some((known, line)) if known != object => {
+            Some((known, first)) if known != object => {
                 let functions = match known {
                     Object::KeyValue => ":get, :put or :append",
                     Object::Register => ":read, :write or :cas",
                 };
-                return Err(format!("expected {functions} as on line {line}, found :{function}"));
+                return Err(format!("expected {functions} as on {first}, found :{function}"));
             }
             Some(_) => {}
-            None => self.object = Some((object, number)),
+            None => self.object = Some((object, place)),
         }
         match fields.keyword("type", ":invoke, :ok, :fail or :info")? {
-            "invoke" => self.invoke(number, process, function, &fields),
-            end @ ("ok" | "fail" | "info") => self.end(number, process, (function, end), &fields),
+            "invoke" => self.invoke(place, process, function, fields),
+            end @ ("ok" | "fail" | "info") => self.end(place, process, (function, end), fields),
             other => Err(format!("expected :type to be :invoke, :ok, :fail or :info, found :{other}")),
         }
     }
 
-    fn invoke(&mut self, line: usize, process: u64, function: &str, fields: &Fields) -> Result<(), String> {
+    fn invoke(&mut self, place: Place, process: u64, function: &str, fields: &Fields) -> Result<(), String> {
         if let Some(open) = self.open.get(&process) {
             return Err(format!(
-                "expected the completion of the operation that process {process} invoked on line {}, \
+                "expected the completion of the operation that process {process} invoked on {}, \
                  found another :invoke",
-                open.line
+                open.place
             ));
         }
         let (pair_key, value) = key_and_value(function, fields.get("value").unwrap_or(&Value::Nil));
@@ -178,10 +172,10 @@ impl Reader {
         };
         let written = (input != KvInput::Get).then(|| value.clone());
         self.start(&key);
-        self.begin_event(line);
+        self.begin_event(Some(place));
         let id = self.history.invoke(process, &key, input);
         self.expected.extend(old.map(|old| (id, old)));
-        self.open.insert(process, Open { id, line, function: function.to_owned(), key, written });
+        self.open.insert(process, Open { id, place, function: function.to_owned(), key, written });
         Ok(())
     }
 
@@ -193,9 +187,9 @@ impl Reader {
             return;
         };
         let first = self.known(first);
-        self.begin_event(0);
+        self.begin_event(None);
         let id = self.history.invoke(FIRST_WRITER, key, KvInput::Put(first));
-        self.begin_event(0);
+        self.begin_event(None);
         self.history.ok(id, Some(String::new()));
     }
 
@@ -210,7 +204,7 @@ impl Reader {
 
     fn end(
         &mut self,
-        line: usize,
+        place: Place,
         process: u64,
         (function, end): (&str, &str),
         fields: &Fields,
@@ -219,7 +213,7 @@ impl Reader {
             return Err(format!("expected an :invoke of process {process} before this, found :{end}"));
         };
         let as_invoked =
-            |what: &str, found: &str| Err(format!("expected {what} as on line {}, found {found}", open.line));
+            |what: &str, found: &str| Err(format!("expected {what} as on {}, found {found}", open.place));
         if open.function != function {
             return as_invoked(&format!(":f :{}", open.function), &format!(":{function}"));
         }
@@ -227,7 +221,11 @@ impl Reader {
         if let Some(key) = fields.get("key").or(pair_key).map(key_text).transpose()?
             && key != open.key
         {
-            return as_invoked(&format!(":key {:?}", open.key), &format!("{key:?}"));
+            return match fields.get("key") {
+                Some(_) => as_invoked(&format!(":key {:?}", open.key), &format!("{key:?}")),
+                None if open.key.is_empty() => as_invoked("no key", &format!("{key:?}\n{ABOUT_PAIRS}")),
+                None => as_invoked(&format!("the key {:?}", open.key), &format!("{key:?}\n{ABOUT_PAIRS}")),
+            };
         }
         // On failure, `:value` may describe the error. On success, it must match the written value if present.
         if let ("ok", Some(written)) = (end, &open.written)
@@ -235,7 +233,7 @@ impl Reader {
         {
             return as_invoked(&format!(":value {}", written.shown()), &value.shown());
         }
-        self.begin_event(line);
+        self.begin_event(Some(place));
         match end {
             "ok" => {
                 let returned = returned(function, value)?;
@@ -248,9 +246,11 @@ impl Reader {
         Ok(())
     }
 
-    fn begin_event(&mut self, line: usize) {
-        self.history.stamp(if line == 0 { "the start".into() } else { format!("line {line}") });
-        self.lines.push(line);
+    /// Labels the next event. The write of a register's initial value has no place.
+    fn begin_event(&mut self, place: Option<Place>) {
+        self.history.stamp(place.map_or_else(|| "the start".to_owned(), |place| place.to_string()));
+        let free = self.lines.last().map_or(0, |last| last + 1);
+        self.lines.push(place.map_or(0, |place| place.line.max(free)));
     }
 }
 
@@ -272,6 +272,7 @@ fn object_of(function: &str) -> Result<Object, String> {
     match function {
         "get" | "put" | "append" => Ok(Object::KeyValue),
         "read" | "write" | "cas" => Ok(Object::Register),
+        "txn" => Err(format!("expected single operations, found :txn\n{ABOUT_TRANSACTIONS}")),
         other => Err(format!("expected :f to be {FUNCTIONS}, found :{other}")),
     }
 }

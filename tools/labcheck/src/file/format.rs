@@ -2,9 +2,13 @@
 //!
 //! Read `edn.rs` first, then `events.rs`, which reads the events.
 
+use std::fmt::{self, Display};
+
+use super::edn::{Mistake, Parser, Value};
+
 /// The supported formats, for error messages.
 const FORMATS: &str = "expected a history in one of these formats:
-  {:process 0, :type :invoke, :f :read, :value nil}   one event per line
+  {:process 0, :type :invoke, :f :read, :value nil}   EDN maps
   [{:process 0, ...} {:process 0, ...}]               a vector of events
   INFO jepsen.util - 0 :invoke :read nil              Jepsen log or history.txt
 ";
@@ -12,36 +16,103 @@ const FORMATS: &str = "expected a history in one of these formats:
 /// Characters that separate the logger name from the event.
 const AFTER_LOGGER: [char; 4] = [' ', '\t', ':', '-'];
 
-/// Returns each event as an EDN map, along with its line number.
-///
-/// If several events in a vector share a line, each event's position is returned instead of its line number.
+/// An example event for error messages.
+const EXAMPLE: &str = "{:process 0, :type :invoke, :f :get, :key \"k\", :value nil}";
+
+/// The entries of an event's map.
+pub(super) type Entries = Vec<(Value, Value)>;
+
+/// Where an event starts.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Place {
+    /// The line number, starting at 1.
+    pub(super) line: usize,
+    /// The number of earlier events that start on the same line.
+    earlier: usize,
+}
+
+impl Place {
+    /// The place of the next event, which starts on `line`.
+    fn next(self, line: usize) -> Place {
+        Place { line, earlier: if line == self.line { self.earlier + 1 } else { 0 } }
+    }
+
+    fn mistake(self, message: String) -> Mistake {
+        match self.earlier {
+            0 => (self.line, message),
+            earlier => (self.line, format!("event {}: {message}", earlier + 1)),
+        }
+    }
+}
+
+impl Display for Place {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.earlier {
+            0 => write!(formatter, "line {}", self.line),
+            earlier => write!(formatter, "line {}, event {}", self.line, earlier + 1),
+        }
+    }
+}
+
+/// Passes each event to `take`, in order.
 ///
 /// # Errors
 ///
-/// If the format is not supported, the error lists the supported formats and the first line that does not match.
-pub(super) fn events(text: &str) -> Result<Vec<(usize, String)>, (usize, String)> {
-    let lines = (1..).zip(text.lines().map(str::trim));
-    // `#_` discards the event after it.
-    let is_event = |line: &str| !line.is_empty() && !line.starts_with(';') && !line.starts_with("#_");
-    let lines: Vec<(usize, &str)> = lines.filter(|(_, line)| is_event(line)).collect();
-    let Some(&(number, first)) = lines.first() else { return Ok(Vec::new()) };
-    if is_json(text) {
-        return Err((number, format!("{FORMATS}found JSON, which is not supported")));
+/// The first syntax error, or the first error from `take`. If the format is not supported, the error lists the
+/// supported formats.
+pub(super) fn events(
+    text: &str,
+    mut take: impl FnMut(Place, Entries) -> Result<(), String>,
+) -> Result<(), Mistake> {
+    let Some((line, start)) = Parser::new(text, 1).upcoming()? else { return Ok(()) };
+    if is_json(start) {
+        return Err((line, format!("{FORMATS}found JSON, which is not supported")));
     }
-    if first.starts_with(['[', '(']) {
-        let mut events = in_vector(text);
-        events.retain(|(_, event)| !event.starts_with("#_"));
-        return Ok(events);
+    if start.starts_with(['[', '(', '{', '#']) {
+        return in_edn(Parser::new(start, line), &mut take);
     }
-    if first.starts_with(['{', '#']) {
-        return Ok(lines.into_iter().map(|(number, line)| (number, line.to_owned())).collect());
+    let lines = (line..).zip(start.lines().map(str::trim));
+    let lines = lines.filter(|(_, line)| !line.starts_with(';') && !line.starts_with("#_"));
+    let mut logged = lines.filter_map(|(number, line)| Some((number, in_log(line)?))).peekable();
+    if logged.peek().is_none() {
+        return Err((line, format!("{FORMATS}found {}", first_word(start))));
     }
-    let logged: Vec<_> = lines.iter().filter_map(|&(number, line)| Some((number, in_log(line)?))).collect();
-    if logged.is_empty() {
-        let found: String = first.split_whitespace().next().unwrap_or_default().chars().take(20).collect();
-        return Err((number, format!("{FORMATS}found {found}")));
+    logged.try_for_each(|(number, event)| in_edn(Parser::new(&event, number), &mut take))
+}
+
+/// Reads EDN maps, which may be wrapped in vectors or lists. A run that was killed leaves its vector open, so the last
+/// bracket may be missing.
+fn in_edn(
+    mut parser: Parser<'_>,
+    take: &mut impl FnMut(Place, Entries) -> Result<(), String>,
+) -> Result<(), Mistake> {
+    let (mut place, mut closing) = (Place::default(), None);
+    while let Some((line, rest)) = parser.upcoming()? {
+        let brackets = [('[', ']'), ('(', ')')].into_iter().find(|(opening, _)| rest.starts_with(*opening));
+        if closing.map_or(brackets.is_some(), |end: char| rest.starts_with(end)) {
+            closing = brackets.map(|(_, end)| end);
+            parser.advance();
+            continue;
+        }
+        place = place.next(line);
+        let no_event = |found| place.mistake(format!("expected an event, such as {EXAMPLE}, found {found}"));
+        // An event may be preceded by a tag.
+        if !rest.starts_with(['{', '#']) {
+            return Err(no_event(first_word(rest)));
+        }
+        // After a missing quote or bracket, the parser notices the error only on a later line.
+        let value = parser.next_value().map_err(|(found_on, message)| match found_on == line {
+            true => place.mistake(message),
+            false => (found_on, format!("{message}\nin the event that starts on {place}")),
+        })?;
+        let Value::Map(entries) = value else { return Err(no_event(value.shown())) };
+        take(place, entries).map_err(|message| place.mistake(message))?;
     }
-    Ok(logged)
+    Ok(())
+}
+
+fn first_word(text: &str) -> String {
+    text.split_whitespace().next().unwrap_or_default().chars().take(20).collect()
 }
 
 /// True if the text starts with a JSON object, recognised by a string key followed by a colon.
@@ -76,49 +147,4 @@ fn in_log(line: &str) -> Option<String> {
     };
     let value = if value.is_empty() { "nil" } else { &value };
     Some(format!("{{:process {process}, :type {kind}, :f {function}, :value {value}}}"))
-}
-
-/// Returns the items of a vector. Stray text between items is attached to the next item, which then fails to parse.
-fn in_vector(text: &str) -> Vec<(usize, String)> {
-    let (mut events, mut event) = (Vec::new(), String::new());
-    let (mut line, mut depth, mut is_quoted, mut is_escaped, mut is_comment) =
-        (1, 0_usize, false, false, false);
-    for letter in text.chars() {
-        line += usize::from(letter == '\n');
-        is_comment &= letter != '\n';
-        if is_comment {
-            continue;
-        }
-        if is_quoted {
-            is_quoted = letter != '"' || is_escaped;
-            is_escaped = letter == '\\' && !is_escaped;
-        } else {
-            match letter {
-                ';' => {
-                    is_comment = true;
-                    continue;
-                }
-                '"' => is_quoted = true,
-                '{' | '[' | '(' => depth += 1,
-                '}' | ']' | ')' => depth = depth.saturating_sub(1),
-                _ => {}
-            }
-            // The brackets of the vector itself, and the whitespace between its items.
-            let is_outside = depth == 0 || depth == 1 && event.is_empty();
-            if is_outside && (letter.is_whitespace() || "[](),".contains(letter)) {
-                continue;
-            }
-        }
-        event.push(letter);
-        if depth == 1 && letter == '}' && !is_quoted {
-            events.push((line, std::mem::take(&mut event)));
-        }
-    }
-    if !event.trim().is_empty() {
-        events.push((line, event));
-    }
-    if events.windows(2).any(|pair| pair[0].0 == pair[1].0) {
-        (1..).zip(&mut events).for_each(|(number, event)| event.0 = number);
-    }
-    events
 }

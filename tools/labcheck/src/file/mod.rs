@@ -30,7 +30,7 @@ pub struct FileReport {
     pub text: String,
 }
 
-/// Checks a history in one of the text formats used by Jepsen and Porcupine, such as one EDN map per line.
+/// Checks a history in one of the text formats used by Jepsen and Porcupine, such as a sequence of EDN maps.
 ///
 /// ```text
 /// {:process 9, :type :invoke, :f :append, :key "0", :value "x 9 0 y"}
@@ -39,7 +39,7 @@ pub struct FileReport {
 /// {:process 3, :type :ok, :f :get, :key "0", :value "x 9 0 y"}
 /// ```
 ///
-/// - `:process` is a non-negative integer. A process has at most one pending operation. Lines with a keyword
+/// - `:process` is a non-negative integer. A process has at most one pending operation. Events with a keyword
 ///   here, such as `:nemesis`, are skipped.
 /// - `:type` is `:invoke`, then `:ok`, `:fail` (it did not take effect) or `:info` (the outcome is unknown). Operations
 ///   that are still pending at the end count as `:info`.
@@ -59,12 +59,12 @@ pub struct FileReport {
 /// INFO  jepsen.util - 7 :ok :write 3
 /// ```
 ///
-/// Lines are in chronological order. Fields may come in any order, unknown ones are ignored, and commas count as
-/// spaces. Empty lines and lines that begin with `;` are skipped.
+/// Events are in chronological order. A map may span lines, or share a line with others. Fields may come in any order,
+/// unknown ones are ignored, commas count as spaces, and `;` starts a comment.
 ///
 /// # Errors
 ///
-/// Returns an error for the first line that is not a valid event or contradicts an earlier one, stating what was
+/// Returns an error for the first event that is invalid or contradicts an earlier one, stating what was
 /// expected. If the file contains no events, the error refers to line 1.
 ///
 /// ```

@@ -26,7 +26,7 @@ pub struct Drawn {
     pub key: String,
     /// The call and its result.
     pub text: String,
-    /// The line number of its invocation.
+    /// The line number of its invocation. If events share a line, later ones are moved down to keep their order.
     pub called: usize,
     /// The line number of its response; `None` if its outcome is unknown.
     pub returned: Option<usize>,

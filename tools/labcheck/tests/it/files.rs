@@ -162,14 +162,8 @@ fn escapes_in_texts() {
 
 #[test]
 fn lines_that_are_no_events() {
-    assert_eq!(
-        error_on_line_2("{:process 1, :value \"a"),
-        "line 2: expected a closing quote, found the end of the line"
-    );
-    assert_eq!(
-        error_on_line_2("{:process 1, :type :invoke"),
-        "line 2: expected `}`, found the end of the line"
-    );
+    assert_eq!(error_on_line_2("{:process 1, :value \"a"), "line 2: expected a closing quote, found none");
+    assert_eq!(error_on_line_2("{:process 1, :type :invoke"), "line 2: expected a closing `}`, found none");
     assert_eq!(
         error_on_line_2("{:process 1, :type}"),
         "line 2: expected a value for every key of a map, found none for :type"
@@ -183,9 +177,14 @@ fn lines_that_are_no_events() {
         r#"line 2: expected one of \" \\ \b \f \n \r \t \uXXXX, found \u12"}"#
     );
     assert_eq!(error_on_line_2("{: 1}"), "line 2: expected a name after the colon, found none");
-    assert_eq!(error_on_line_2("{}  }"), "line 2: expected the end of the line after the event, found '}'");
-    assert_eq!(error_on_line_2("{} {}"), "line 2: expected the end of the line after the event, found '{'");
-    for (line, found) in [("[1 2]", "[1"), ("} 1", "}"), ("No history.", "No"), ("#op [1]", "a vector")] {
+    assert_eq!(error_on_line_2("{:value [1\n2}"), "line 2: expected a closing `]`, found `}` on line 3");
+    assert_eq!(
+        error_on_line_2("{:process 1,\n : 1}"),
+        "line 3: expected a name after the colon, found none\nin the event that starts on line 2"
+    );
+    for (line, found) in
+        [("[1 2]", "1"), ("[[]]", "[]]"), ("} 1", "}"), ("No history.", "No"), ("#op [1]", "a vector")]
+    {
         let event = r#"{:process 0, :type :invoke, :f :get, :key "k", :value nil}"#;
         assert_eq!(
             error_on_line_2(line),
@@ -218,8 +217,8 @@ fn events_that_say_too_little() {
         "line 2: expected :f with one of :get, :put, :append, :read, :write or :cas, found none"
     );
     assert_eq!(
-        error_on_line_2("{:process 1, :type :invoke, :f :txn}"),
-        "line 2: expected :f to be :get, :put, :append, :read, :write or :cas, found :txn"
+        error_on_line_2("{:process 1, :type :invoke, :f :pop}"),
+        "line 2: expected :f to be :get, :put, :append, :read, :write or :cas, found :pop"
     );
     let put = |value| format!("{{:process 0, :type :ok, :f :put, :key \"x\", :value {value}}}");
     for value in ["nil", "\"\"", "\"a\""] {
@@ -442,4 +441,27 @@ fn a_register_may_hold_words_and_start_with_a_value() {
 fn json_is_named() {
     let json = "[{\"process\": 0, \"type\": \"invoke\"}]";
     assert!(error(json).ends_with("found JSON, which is not supported"), "{}", error(json));
+}
+
+#[test]
+fn transactions_and_pairs_are_explained() {
+    let transaction = error("{:process 0, :type :invoke, :f :txn, :value [[:r 3 nil]]}");
+    assert!(transaction.contains("found :txn\nTo check transactions, use Elle"), "{transaction}");
+    let pair =
+        error("{:process 0, :type :invoke, :f :read}\n{:process 0, :type :ok, :f :read, :value [4 2]}");
+    let start = "line 2: expected no key as on line 1, found \"4\"\nA pair in :value is read as [key value]";
+    assert!(pair.starts_with(start), "{pair}");
+}
+
+#[test]
+fn events_that_share_a_line_are_numbered() {
+    let invoke = "{:process 0, :type :invoke, :f :read}";
+    let text = format!("\n[{invoke} {{:process 0, :type :ok, :f :read, :value 5}}");
+    let report = check(&text).text;
+    assert!(report.contains("line 2, event 2"), "{report}");
+    assert_eq!(
+        error(&format!("{text} {invoke} {invoke}]")),
+        "line 2: event 4: expected the completion of the operation that process 0 invoked on line 2, event 3, \
+         found another :invoke"
+    );
 }

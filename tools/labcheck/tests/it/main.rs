@@ -5,5 +5,6 @@ mod anomalies;
 mod common;
 mod differential;
 mod files;
+mod layouts;
 mod proofs;
 mod swaps;
