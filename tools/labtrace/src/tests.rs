@@ -225,6 +225,7 @@ fn a_trace_file_is_read_as_it_was_written_and_nothing_else_is_read() {
     assert_eq!(read(&text[..text.len() / 2]), Unreadable::Damaged);
     assert_eq!(read(&text.replace("\"version\":1", "\"version\":99")), Unreadable::Version(99));
     assert_eq!(read(&text.replace("\"told\":[[2", "\"told\":[[999")), Unreadable::Damaged);
+    assert_eq!(read(&text.replace(" 1*2\"", " 1*3000000000\"")), Unreadable::Damaged);
 }
 
 #[test]

@@ -3,13 +3,12 @@
 //! Only files whose paths stay inside the archive are unpacked, into an empty folder. Links, and paths that escape
 //! the folder, are rejected and reported.
 
-use std::fs::{self, File};
-use std::io::Read;
-use std::path::{Component, Path};
+use std::fs;
+use std::io::{self, Cursor, ErrorKind};
+use std::path::Path;
 
-use flate2::read::GzDecoder;
 use lab::Error;
-use lab::os::archive::{Entry, untar};
+use lab::os::archive::{Entry, SIZE_MAX, gunzip, read_file, read_within, stays_inside, untar};
 use tempfile::TempDir;
 use zip::ZipArchive;
 
@@ -20,12 +19,8 @@ const ENDINGS: [&str; 3] = [".tar.gz", ".tgz", ZIP];
 
 const ZIP: &str = ".zip";
 
-/// The maximum unpacked size of an archive, in bytes.
-const SIZE_MAX: u64 = 64 << 20;
-
-const TOO_LARGE: &str = "larger than 64 MiB";
-
-const DAMAGED: &str = "a damaged archive";
+/// The maximum number of entries in an archive. Empty files take no space in it, but each takes time to create.
+const ENTRIES_MAX: usize = 50_000;
 
 /// The extensions of unsupported archive formats.
 const UNOPENED: [&str; 9] = [".tar", ".gz", ".bz2", ".xz", ".txz", ".zst", ".7z", ".rar", ".cpio"];
@@ -51,12 +46,16 @@ fn without<'a>(file: &'a str, endings: &[&str]) -> Option<&'a str> {
 /// Unpacks an archive into a temporary folder. Returns the folder and the rejected entries.
 pub(crate) fn unpack(archive: &Path) -> Result<(TempDir, Vec<Ignored>), Error> {
     let folder = tempfile::tempdir().map_err(|error| Error::file("create a folder for", archive, &error))?;
-    let file = File::open(archive).map_err(|error| Error::file("read", archive, &error))?;
     let name = archive.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let entries = if name.to_lowercase().ends_with(ZIP) { unzip(file) } else { unpack_tar(file) };
+    let entries = match read_file(archive, SIZE_MAX) {
+        Ok(packed) if name.to_lowercase().ends_with(ZIP) => unzip(&packed),
+        Ok(packed) => unpack_tar(&packed),
+        Err(error) if error.kind() == ErrorKind::FileTooLarge => Err(error),
+        Err(error) => return Err(Error::file("read", archive, &error)),
+    };
     let entries = match entries {
         Ok(entries) => entries,
-        Err(why) => return Ok((folder, vec![Ignored { path: name, why }])),
+        Err(error) => return Ok((folder, vec![Ignored { path: name, why: reason(&error) }])),
     };
     let mut refused = Vec::new();
     for entry in entries.into_iter().filter(|entry| !entry.path.split('/').any(is_junk)) {
@@ -77,48 +76,49 @@ pub(crate) fn unpack(archive: &Path) -> Result<(TempDir, Vec<Ignored>), Error> {
     Ok((folder, refused))
 }
 
-/// The entries of a `.tar.gz`, or the reason why it cannot be unpacked.
-fn unpack_tar(file: File) -> Result<Vec<Entry>, &'static str> {
-    let bytes = within(GzDecoder::new(file), SIZE_MAX)?;
-    untar(&bytes).map_err(|_| DAMAGED)
+/// The entries of a `.tar.gz`.
+fn unpack_tar(packed: &[u8]) -> io::Result<Vec<Entry>> {
+    let entries = untar(&gunzip(packed, SIZE_MAX)?)?;
+    check_count(entries.len())?;
+    Ok(entries)
 }
 
-/// The entries of a `.zip`, or the reason why it cannot be unpacked.
-fn unzip(file: File) -> Result<Vec<Entry>, &'static str> {
-    let mut archive = ZipArchive::new(file).map_err(|_| DAMAGED)?;
+/// The entries of a `.zip`.
+fn unzip(packed: &[u8]) -> io::Result<Vec<Entry>> {
+    let mut archive = ZipArchive::new(Cursor::new(packed))?;
+    check_count(archive.len())?;
     let (mut entries, mut room) = (Vec::new(), SIZE_MAX);
     for place in 0..archive.len() {
-        let entry = archive.by_index(place).map_err(|_| DAMAGED)?;
+        let entry = archive.by_index(place)?;
         if entry.is_dir() {
             continue;
         }
         // Some Windows programs use backslashes as path separators.
         let path = String::from_utf8_lossy(entry.name_raw()).replace('\\', "/");
         let is_link = entry.is_symlink();
-        let content = within(entry, room)?;
+        let content = read_within(entry, room)?;
         room -= content.len() as u64;
         entries.push(Entry { path, content: (!is_link).then_some(content) });
     }
     Ok(entries)
 }
 
-/// Reads `packed`, and fails if it exceeds `room` bytes, regardless of its declared size.
-fn within(packed: impl Read, room: u64) -> Result<Vec<u8>, &'static str> {
-    let mut bytes = Vec::new();
-    packed.take(room + 1).read_to_end(&mut bytes).map_err(|_| DAMAGED)?;
-    if bytes.len() as u64 > room { Err(TOO_LARGE) } else { Ok(bytes) }
+fn check_count(entries: usize) -> io::Result<()> {
+    if entries > ENTRIES_MAX { Err(ErrorKind::QuotaExceeded.into()) } else { Ok(()) }
 }
 
-/// True for a path that stays inside its folder, on every platform.
-fn stays_inside(path: &str) -> bool {
-    let mut parts = Path::new(path).components().peekable();
-    parts.peek().is_some()
-        && parts.all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
-        && !path.contains(['\\', ':', '\0'])
+/// The reason that is reported for an archive that cannot be unpacked.
+fn reason(error: &io::Error) -> &'static str {
+    match error.kind() {
+        ErrorKind::FileTooLarge => "larger than 64 MiB",
+        ErrorKind::QuotaExceeded => "more than 50,000 files",
+        _ => "a damaged archive",
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs::File;
     use std::io::Write;
 
     use flate2::Compression;
@@ -189,8 +189,26 @@ mod tests {
 
     #[test]
     fn an_archive_that_grows_too_large_is_refused_whatever_it_says() {
-        assert_eq!(within(std::io::repeat(0), 1000), Err(TOO_LARGE));
-        assert_eq!(within(&[7; 10][..], 10), Ok(vec![7; 10]));
+        let place = tempfile::tempdir().unwrap();
+        let archive = place.path().join("eve.zip");
+        // Each file is within the limit, but together they are not.
+        let mut zip = zip::ZipWriter::new(File::create_new(&archive).unwrap());
+        zip.start_file("0", zip::write::SimpleFileOptions::default()).unwrap();
+        zip.write_all(&vec![b' '; 1 << 20]).unwrap();
+        (1..=64).for_each(|number| zip.deep_copy_file("0", &number.to_string()).unwrap());
+        zip.finish().unwrap();
+        let (folder, refused) = unpack(&archive).unwrap();
+        assert_eq!(refused, [Ignored { path: "eve.zip".into(), why: "larger than 64 MiB" }]);
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+    }
+
+    #[test]
+    fn an_archive_with_too_many_files_is_refused() {
+        let place = tempfile::tempdir().unwrap();
+        let archive = place.path().join("eve.tgz");
+        let one = lab::os::archive::tar(&[("a".to_owned(), Vec::new())].into());
+        fs::write(&archive, lab::os::archive::gzip(&one[..512].repeat(ENTRIES_MAX + 1))).unwrap();
+        assert_eq!(unpack(&archive).unwrap().1[0].why, "more than 50,000 files");
     }
 
     #[test]

@@ -10,11 +10,15 @@ use labtrace::{TraceFile, Unreadable};
 
 use crate::error::Error;
 use crate::kit::Kit;
-use crate::os::archive::gzip;
+use crate::os::archive::{gunzip, gzip, read_file};
 use crate::os::disk;
 
-/// The gzip magic number.
-const GZIP: [u8; 2] = [0x1f, 0x8b];
+/// The maximum size of a trace in bytes, both packed and unpacked. That is 512 bytes for each event of the longest
+/// trace; a typical event takes 50.
+const SIZE_MAX: u64 = 128 << 20;
+
+/// The number of bytes that tell a damaged trace from another gzip file.
+const START: u64 = 64;
 
 /// A compressed trace file, as stored on disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,35 +34,39 @@ impl PackedTrace {
     ///
     /// # Errors
     ///
-    /// If the file is missing, corrupt or not a trace file.
+    /// If the file is missing, corrupt, too large or not a trace file.
     pub fn read(file: &Path) -> Result<(PackedTrace, TraceFile), Error> {
-        let bytes = fs::read(file).map_err(|error| Error::file("read", file, &error))?;
+        let refused = |why: String| Error::Usage(format!("{} cannot be shown: {why}", file.display()));
+        let bytes = read_file(file, SIZE_MAX).map_err(|error| match error.kind() {
+            ErrorKind::FileTooLarge => refused(error.to_string()),
+            _ => Error::file("read", file, &error),
+        })?;
         // The file may have been decompressed by hand.
         let packed = if bytes.starts_with(b"{") { PackedTrace(gzip(&bytes)) } else { PackedTrace(bytes) };
-        match packed.open() {
-            Ok(trace) => Ok((packed, trace)),
-            Err(why) => Err(Error::Usage(format!("{} cannot be shown: {why}", file.display()))),
-        }
+        let trace = packed.open().map_err(refused)?;
+        Ok((packed, trace))
     }
 
     /// Decompresses and parses the trace.
     ///
     /// # Errors
     ///
-    /// If it is corrupt or not a trace file.
-    pub(crate) fn open(&self) -> Result<TraceFile, Unreadable> {
-        if !self.0.starts_with(&GZIP) {
-            return Err(Unreadable::Foreign);
-        }
-        let mut text = String::new();
-        match GzDecoder::new(self.0.as_slice()).read_to_string(&mut text) {
-            Ok(_) => TraceFile::read(&text),
-            // A valid gzip file is not necessarily a trace.
-            Err(_) if text.is_empty() || TraceFile::read(&text) == Err(Unreadable::Foreign) => {
-                Err(Unreadable::Foreign)
-            }
-            Err(_) => Err(Unreadable::Damaged),
-        }
+    /// The reason, if it is corrupt, too large or not a trace file.
+    pub(crate) fn open(&self) -> Result<TraceFile, String> {
+        let trace = match gunzip(&self.0, SIZE_MAX) {
+            Ok(bytes) => TraceFile::read(&String::from_utf8_lossy(&bytes)),
+            Err(error) if error.kind() == ErrorKind::FileTooLarge => return Err(error.to_string()),
+            Err(_) if self.starts_like_a_trace() => Err(Unreadable::Damaged),
+            Err(_) => Err(Unreadable::Foreign),
+        };
+        trace.map_err(|why| why.to_string())
+    }
+
+    fn starts_like_a_trace(&self) -> bool {
+        let mut start = Vec::new();
+        // The bytes before an error are enough.
+        let _ = GzDecoder::new(self.0.as_slice()).take(START).read_to_end(&mut start);
+        TraceFile::read(&String::from_utf8_lossy(&start)) != Err(Unreadable::Foreign)
     }
 
     /// The compressed bytes.
@@ -180,8 +188,14 @@ mod tests {
         let packed = PackedTrace::of(&file.write());
         assert_eq!(packed.open(), Ok(file));
         let cut = PackedTrace(packed.0[..packed.0.len() / 2].to_vec());
-        assert_eq!(cut.open(), Err(Unreadable::Damaged));
-        assert_eq!(PackedTrace(b"2a::re_election".to_vec()).open(), Err(Unreadable::Foreign));
-        assert_eq!(PackedTrace::of("a letter").open(), Err(Unreadable::Foreign));
+        assert_eq!(cut.open(), Err(Unreadable::Damaged.to_string()));
+        assert_eq!(PackedTrace(b"2a::re_election".to_vec()).open(), Err(Unreadable::Foreign.to_string()));
+        assert_eq!(PackedTrace::of("a letter").open(), Err(Unreadable::Foreign.to_string()));
+    }
+
+    #[test]
+    fn a_trace_that_unpacks_to_gigabytes_is_refused_at_the_limit() {
+        let bomb = PackedTrace(crate::os::archive::bomb("{\"format\":\"raftlab trace\"", 3 << 10));
+        assert_eq!(bomb.open(), Err("it holds more than the limit of 128 MiB".to_owned()));
     }
 }

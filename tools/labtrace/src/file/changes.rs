@@ -6,6 +6,10 @@ use crate::event::{Event, EventKind, Index, Payload, Term};
 use crate::server_state::{Known, Role, ServerState};
 use crate::trace::Trace;
 
+/// The maximum number of entries in one change to a log. The page expands each `term*count`, so a few bytes could
+/// otherwise exhaust a browser's memory.
+const ENTRIES_MAX: u64 = 1 << 22;
+
 /// See the table in `mod.rs`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Changes {
@@ -207,7 +211,14 @@ impl Changes {
             && self.what.iter().all(|&what| what <= Part::Log as u8)
             && self.rule.iter().all(|&rule| rule <= Rule::ReportedEvent as u8)
             && logs == self.logs.len()
+            && self.logs.iter().all(|change| entries_in(change).is_some_and(|count| count <= ENTRIES_MAX))
     }
+}
+
+/// The number of entries in a change to a log, such as `5 3*2 4`; `None` if a count is malformed.
+fn entries_in(change: &str) -> Option<u64> {
+    let count = |run: &str| run.split_once('*').map_or(Some(1_u32), |(_, count)| count.parse().ok());
+    change.split(' ').skip(1).map(|run| count(run).map(u64::from)).sum()
 }
 
 /// A server's known state apart from its entries, and the last index covered by its snapshot.
