@@ -23,6 +23,10 @@ fn write(root: &Path, out: &Path) -> Result<(), String> {
     for part in student_kit::parts(root)?.iter().map(String::as_str).chain(["staff/labrelease"]) {
         println!("cargo::rerun-if-changed={}", root.join(part).display());
     }
+    if let Some(reflog) = student_kit::version::reflog(root) {
+        println!("cargo::rerun-if-changed={}", reflog.display());
+    }
+    println!("cargo::rustc-env=KIT_VERSION={}", student_kit::version::version(root).unwrap_or_default());
     let io_error = |error| format!("cannot write the kit into {}: {error}", out.display());
     let mut table = String::from("&[\n");
     for (number, (path, content)) in student_kit::files(root)?.into_iter().enumerate() {

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use lab::kit::Kit;
+use lab::kit::identity::{Course, Identity};
 use lab::kit::pristine::{self, ORIGINAL};
 use lab::terminal::{STRONG, painted, put};
 use lab::{Error, commands};
@@ -11,12 +12,13 @@ use labrelease::Files;
 /// The files of the student kit, with their paths.
 const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/kit.rs"));
 
-/// Writes the kit into `folder`, or updates the kit already in it.
-pub(crate) fn run(folder: &Path) -> Result<(), Error> {
+/// Writes the kit into `folder`, or updates the kit already in it. `force` also replaces a course's kit, or a newer one.
+pub(crate) fn run(folder: &Path, force: bool) -> Result<(), Error> {
     commands::watch_for_interrupts()?;
     let place = std::path::absolute(folder).map_err(|error| Error::file("find", folder, &error))?;
     let files = FILES.iter().map(|&(path, content)| (path.to_owned(), content.to_owned())).collect();
-    let mut files = pristine::complete(files);
+    let version = Some(env!("KIT_VERSION").to_owned()).filter(|version| !version.is_empty());
+    let mut files = pristine::complete(Identity { course: Course::Standard, version }.stamp(files));
     if let Some(kit) = kit_around(&place) {
         if kit != place && kit.file_name() != place.file_name() {
             return Err(Error::Usage(format!(
@@ -27,7 +29,7 @@ pub(crate) fn run(folder: &Path) -> Result<(), Error> {
         }
         let copy = files.remove(ORIGINAL).unwrap_or_default();
         let target = kit.join("target");
-        return pristine::replace(&Kit::at(kit, target), &files, &copy);
+        return pristine::update(&Kit::at(kit, target), &files, &copy, force);
     }
     write(folder, &place, &files)
 }

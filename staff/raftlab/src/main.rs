@@ -27,12 +27,15 @@ enum Command {
         /// The folder of the kit.
         #[arg(value_name = "DIR", default_value = ".")]
         folder: PathBuf,
+        /// Replace the kit there even if it is newer or belongs to a course.
+        #[arg(long)]
+        force: bool,
     },
 }
 
 fn main() -> ExitCode {
-    let Command::Init { folder } = Arguments::parse().command;
-    match init::run(&folder) {
+    let Command::Init { folder, force } = Arguments::parse().command;
+    match init::run(&folder, force) {
         Ok(()) => ExitCode::SUCCESS,
         Err(trouble) => {
             anstream::eprintln!("{} {trouble}", painted(BAD, "raftlab:"));

@@ -4,6 +4,9 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use lab::kit::identity::{Course, Identity};
+use lab::kit::pristine;
+
 /// Runs `raftlab init` in a folder. Returns whether it succeeded, and its output.
 fn init(here: &Path, folder: &str) -> (bool, String) {
     let mut raftlab = Command::new(env!("CARGO_BIN_EXE_raftlab"));
@@ -35,5 +38,39 @@ fn a_kit_is_written_once_and_then_updated() {
     {
         let (is_done, said) = init(here, name);
         assert!(!is_done && said.contains(why), "{said}");
+    }
+}
+
+/// Writes a student kit with the files of `standard`, but with this catalogue and this course.
+fn write_kit(place: &Path, standard: &Path, catalog: &[u8], course: Option<Course>) {
+    let mut files = pristine::read(standard).expect("it is a kit");
+    files.retain(|path, _| !path.starts_with("kit-"));
+    files.insert("tests/catalog.toml".into(), catalog.into());
+    if let Some(course) = course {
+        files = Identity { course, version: None }.stamp(files);
+    }
+    labrelease::write(place, &pristine::complete(files)).expect("it can be written");
+}
+
+#[test]
+fn a_courses_kit_is_not_replaced_but_an_early_standard_kit_is() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    assert!(init(folder.path(), "standard").0);
+    let first = include_str!("../../released/catalog.toml");
+    let weighted = first.replace("points = 2", "points = 5");
+    for (name, catalog, course, refusal) in [
+        ("early", first, None, None),
+        ("early-course", weighted.as_str(), None, Some("catalogue may be a course's own")),
+        ("course", first, Some(Course::Unnamed), Some("does not belong to the same course")),
+    ] {
+        let kit = folder.path().join(name);
+        write_kit(&kit, &folder.path().join("standard"), catalog.as_bytes(), course);
+        let (is_done, said) = init(&kit, ".");
+        assert!(
+            is_done == refusal.is_none() && said.contains(refusal.unwrap_or("updated")),
+            "{name}: {said}"
+        );
+        let present = fs::read_to_string(kit.join("tests/catalog.toml")).expect("it is there");
+        assert_eq!(present == catalog, refusal.is_some(), "{name}");
     }
 }

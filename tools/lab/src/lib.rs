@@ -11,7 +11,7 @@
 //! show/            formats results for the terminal
 //! build/           builds the tests with the code to be graded
 //! run/             runs the tests, and stores their grades and traces
-//! kit/             the kit's folder, its checksums and its pristine copy
+//! kit/             the kit's folder, its checksums, its pristine copy, and updates
 //! os/              files, archives, process groups and the sandbox
 //! terminal/        output, the progress line, and Ctrl-C
 //! error  exit      errors and exit codes

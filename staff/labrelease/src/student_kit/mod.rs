@@ -6,6 +6,7 @@
 mod leaks;
 mod lockfile;
 mod marks;
+pub mod version;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -51,7 +52,7 @@ const OF_STUDENT_KITS: [(&str, &str); 4] = [
 ];
 
 /// The path of the catalogue in a kit.
-const CATALOG: &str = "tests/catalog.toml";
+pub const CATALOG: &str = "tests/catalog.toml";
 
 /// The folder in the staff kit that contains text used only in student kits.
 const TEXTS: &str = "staff/labrelease/src/student_kit/texts";

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use lab::Error;
 use lab::commands::submit::MANIFEST;
 use lab::kit::Kit;
+use lab::kit::identity::IDENTITY;
 use lab::kit::pristine::{MOVED, ORIGINAL};
 use lab::students::{is_further_module, is_of_module, labs, modules};
 use labgrading::text::Encoding;
@@ -33,7 +34,7 @@ const DEPTH_MAX: usize = 16;
 const SKIPPED: [&str; 3] = ["target", ".git", "__MACOSX"];
 
 /// Files that differ in every copy of the kit.
-const UNREMARKABLE: [&str; 5] = ["Cargo.lock", "README.md", "kit-files.txt", ORIGINAL, MANIFEST];
+const UNREMARKABLE: [&str; 6] = ["Cargo.lock", "README.md", "kit-files.txt", IDENTITY, ORIGINAL, MANIFEST];
 
 /// Reads the submission in a folder. Returns the files to grade and the ignored ones, each sorted by path.
 pub(crate) fn read(kit: &Kit, folder: &Path) -> Result<(Vec<GradedFile>, Vec<Ignored>), Error> {

@@ -95,7 +95,7 @@ pub enum Command {
     /// Check whether a recorded history is linearizable.
     #[command(long_about = check_history::HELP)]
     CheckHistory {
-        /// The history file, with one event per line.
+        /// The history file: EDN events, or a Jepsen log.
         #[arg(value_name = "FILE")]
         file: PathBuf,
         /// Open a diagram of the history in your browser.
@@ -122,9 +122,12 @@ pub enum Command {
     },
     /// Update to a newer kit, keeping your work.
     Update {
-        /// The folder of the newer kit.
+        /// The newer kit: its folder, or its .tar.gz or .zip archive.
         #[arg(value_name = "FROM")]
         from: PathBuf,
+        /// Accept a kit that is older, belongs to another course, or lacks tests or provided code.
+        #[arg(long)]
+        force: bool,
     },
     /// Check the compiler, the disk space and the kit's own files.
     Doctor {

@@ -7,7 +7,8 @@ use std::process::Command;
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::kit::checksums::{self, Change};
-use crate::kit::pristine::ORIGINAL;
+use crate::kit::identity::{IDENTITY, Identity};
+use crate::kit::pristine::{self, ORIGINAL};
 use crate::terminal::{BAD, GOOD, painted, put};
 
 /// The oldest compiler version that can build the kit, as (major, minor).
@@ -24,7 +25,9 @@ const STAFF: &str = "staff/labstaff";
 pub(crate) fn examine(kit: &Kit) -> Result<bool, Error> {
     let mut all_ok = true;
     let files = if is_staff_kit(kit) { None } else { Some(files(kit)?) };
-    for finding in [rust()?, space(kit)].into_iter().chain(files) {
+    let identity = pristine::released(kit, IDENTITY).and_then(|text| Identity::parse(text.as_bytes()));
+    let identity = identity.map(|identity| Diagnosis { is_ok: true, text: identity.to_string() });
+    for finding in [rust()?, space(kit)].into_iter().chain(identity).chain(files) {
         let word = if finding.is_ok { painted(GOOD, "ok  ") } else { painted(BAD, "FAIL") };
         put(format_args!("{word}  {}\n", finding.text));
         all_ok &= finding.is_ok;

@@ -101,7 +101,7 @@ pub fn run(catalog: &Catalog, arguments: &Arguments) -> Result<u8, Error> {
         Some(Command::Cluster(arguments)) => cluster::run(&Kit::find()?, Code::STUDENT, "cluster", arguments),
         Some(Command::Torture(arguments)) => torture::run(&Kit::find()?, arguments),
         Some(Command::Submit { archive }) => submit::run(catalog, &Kit::find()?, archive).map(|()| PASSED),
-        Some(Command::Update { from }) => update::run(&Kit::find()?, from).map(|()| PASSED),
+        Some(Command::Update { from, force }) => update::run(&Kit::find()?, from, *force).map(|()| PASSED),
         Some(Command::Doctor { write_list: true, .. }) => doctor::write_list(&Kit::find()?).map(|()| PASSED),
         Some(Command::Doctor { restore: true, .. }) => pristine::restore(&Kit::find()?).map(|()| PASSED),
         Some(Command::Doctor { .. }) => Ok(if doctor::examine(&Kit::find()?)? { PASSED } else { KIT_FAILED }),

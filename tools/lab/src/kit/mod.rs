@@ -2,7 +2,10 @@
 
 pub(crate) mod advice;
 pub(crate) mod checksums;
+pub mod identity;
+mod plan;
 pub mod pristine;
+mod succession;
 pub(crate) mod todos;
 
 use std::collections::BTreeSet;

@@ -3,7 +3,7 @@
 //! It is used to restore damaged files, and to distinguish the student's changes from the kit's own files during an
 //! update.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::{Display, Write as _};
 use std::fs;
 use std::io::Read;
 use std::path::Path;
@@ -11,17 +11,20 @@ use std::path::Path;
 use labgrading::files_under;
 
 use crate::error::Error;
+use crate::kit::identity::Identity;
+use crate::kit::plan::Plan;
+use crate::kit::succession::{CATALOG, objections, removed_tests};
 use crate::kit::{Kit, checksums};
-use crate::os::archive::{tar, untar};
-use crate::os::disk;
-use crate::students::is_students;
+pub use crate::os::archive::Files;
+use crate::os::archive::{SIZE_MAX, read_file, stays_inside, tar, untar};
+use crate::os::{disk, transaction};
 use crate::terminal::{self, fitted, put};
 
 /// The name of the archive that contains the pristine copy, in the kit's folder.
 pub const ORIGINAL: &str = "kit-files.tar";
 
-/// The files of a kit as released, by path.
-pub type Files = BTreeMap<String, Vec<u8>>;
+/// The maximum number of items that a message lists.
+const LISTED_MAX: usize = 20;
 
 /// Top-level folders of older kits that have since moved to `tools`. An older kit is updated by its own binary, which
 /// leaves these folders behind.
@@ -38,21 +41,35 @@ pub fn complete(mut files: Files) -> Files {
 
 /// Reads the pristine copy of the kit at `root`.
 pub(crate) fn read_copy(root: &Path) -> Result<Vec<u8>, Error> {
-    fs::read(root.join(ORIGINAL)).map_err(|_| {
-        Error::Usage(format!("{} has no {ORIGINAL}, the archive of a student kit's files", root.display()))
-    })
+    let file = root.join(ORIGINAL);
+    if !file.is_file() {
+        return Err(no_kit(root));
+    }
+    read_file(&file, SIZE_MAX).map_err(|error| Error::file("read", &file, &error))
 }
 
-pub(crate) fn unpacked(copy: &[u8], root: &Path) -> Result<Files, Error> {
-    let corrupt = |why| Error::Kit(format!("{}: {why}", root.join(ORIGINAL).display()));
-    Ok(untar(copy)
-        .map_err(corrupt)?
-        .into_iter()
-        .filter_map(|entry| Some((entry.path, entry.content?)))
-        .collect())
+/// The error for a folder or an archive without a pristine copy.
+pub(crate) fn no_kit(place: &Path) -> Error {
+    Error::Usage(format!("{} is not a student kit: it has no {ORIGINAL}", place.display()))
 }
 
-fn read(root: &Path) -> Result<Files, Error> {
+/// The files in `copy`, the pristine copy of the kit at `place`.
+pub(crate) fn unpacked(copy: &[u8], place: &Path) -> Result<Files, Error> {
+    let corrupt =
+        |why: &dyn Display| Error::Kit(format!("{ORIGINAL} in {} is damaged: {why}", place.display()));
+    let entries = untar(copy).map_err(|why| corrupt(&why))?;
+    if let Some(entry) = entries.iter().find(|entry| !stays_inside(&entry.path)) {
+        return Err(corrupt(&format_args!("{} points outside the kit", entry.path)));
+    }
+    Ok(entries.into_iter().filter_map(|entry| Some((entry.path, entry.content?))).collect())
+}
+
+/// The files of the student kit at `root`, as released.
+///
+/// # Errors
+///
+/// If it is not a student kit, or if its pristine copy is damaged.
+pub fn read(root: &Path) -> Result<Files, Error> {
     unpacked(&read_copy(root)?, root)
 }
 
@@ -88,55 +105,81 @@ pub(crate) fn restore(kit: &Kit) -> Result<(), Error> {
     Ok(())
 }
 
+/// [`update`], without `force`.
+///
+/// # Errors
+///
+/// See `update`.
+pub fn replace(kit: &Kit, new: &Files, copy: &[u8]) -> Result<(), Error> {
+    update(kit, new, copy, false)
+}
+
 /// Replaces the kit's files with those of a newer kit, whose pristine copy is `copy`. Keeps the student's work, as
 /// well as any other modified file that does not affect grading.
 ///
 /// # Errors
 ///
-/// If this is not a student kit, or if a file cannot be read, written or removed.
-pub fn replace(kit: &Kit, new: &Files, copy: &[u8]) -> Result<(), Error> {
+/// If this is not a student kit, or if a file cannot be written or removed. Unless `force` is set, also if the new kit
+/// is older, belongs to another course, or lacks tests or provided code. After an error, the kit is unchanged.
+pub fn update(kit: &Kit, new: &Files, copy: &[u8], force: bool) -> Result<(), Error> {
     let old = read(kit.root())?;
-    let (mut changed, mut kept) = (0, Vec::new());
-    let paths: BTreeSet<&String> = old.keys().chain(new.keys()).filter(|path| *path != ORIGINAL).collect();
-    for path in paths {
-        let present = fs::read(kit.root().join(path)).ok();
-        if present.as_ref() == new.get(path) {
-            continue;
-        }
-        let is_theirs =
-            present.as_ref() != old.get(path) && (is_students(path) || !checksums::is_listed(path));
-        match new.get(path) {
-            _ if is_theirs => kept.push(path.clone()),
-            Some(content) => {
-                disk::write(&kit.root().join(path), content)?;
-                changed += 1;
-            }
-            None => {
-                remove(kit.root(), path)?;
-                changed += 1;
-            }
-        }
+    let mut plan = Plan::new(kit.root(), &old, new);
+    // `new` may contain its own copy, which is written separately.
+    [&mut plan.written, &mut plan.kept].into_iter().for_each(|paths| paths.retain(|path| *path != ORIGINAL));
+    if !force {
+        check(&old, new, &plan)?;
     }
-    // The copy is replaced last, so that an interrupted update can simply be repeated.
-    disk::write(&kit.root().join(ORIGINAL), copy)?;
-    match changed {
+    let removals = plan.removed.iter().map(|path| (*path, None));
+    let writes = plan.written.iter().map(|path| (*path, Some(new[*path].as_slice())));
+    // The copy is replaced last, so that an update that was killed can simply be repeated.
+    let changes: Vec<_> = removals.chain(writes).chain([(ORIGINAL, Some(copy))]).collect();
+    transaction::apply(kit.root(), &changes)?;
+    match plan.written.len() + plan.removed.len() {
         0 => put("the kit is up to date\n"),
-        _ => put(format_args!("{changed} files of the kit were updated\n")),
+        1 => put("1 file of the kit was updated\n"),
+        changed => put(format_args!("{changed} files of the kit were updated\n")),
     }
-    for path in kept {
+    if plan.written.contains(&CATALOG) {
+        put(format_args!("the tests or their points may have changed: see {CATALOG}\n"));
+    }
+    put(list("removed tests:", &removed_tests(&old, new)));
+    put(list("removed files:", &plan.removed));
+    put(list("discarded your changes to these files, which affect grading:", &plan.discarded));
+    for path in plan.kept {
         put(format_args!("kept your version: {path}\n"));
     }
     remove_old_folders(kit)
 }
 
-/// Removes a file, and any parent folders that become empty.
-fn remove(root: &Path, path: &str) -> Result<(), Error> {
-    let file = root.join(path);
-    fs::remove_file(&file).map_err(|error| Error::file("remove", &file, &error))?;
-    let folders = Path::new(path).ancestors().skip(1).filter(|folder| !folder.as_os_str().is_empty());
-    // Removal stops at the first folder that is not empty.
-    let _ = folders.map(|folder| fs::remove_dir(root.join(folder))).find(Result::is_err);
-    Ok(())
+/// Checks that `new` may replace `old`. The error gives the reasons, and lists what the update would remove.
+fn check(old: &Files, new: &Files, plan: &Plan<'_>) -> Result<(), Error> {
+    let objections = objections(old, new);
+    if objections.is_empty() {
+        return Ok(());
+    }
+    let name =
+        |kit: &Files| Identity::of(kit).map_or_else(|| "no course or version".into(), |own| own.to_string());
+    let mut text = format!("the kit was not updated\n  this kit: {}\n  new kit:  {}\n", name(old), name(new));
+    for (sentence, lost) in objections {
+        text += &if lost.is_empty() { format!("{sentence}\n") } else { list(sentence, &lost) };
+    }
+    if plan.written.contains(&CATALOG) {
+        text += &list("The update would replace the tests and points in:", &[CATALOG]);
+    }
+    text += &list("The update would remove:", &plan.removed);
+    Err(Error::Usage(text + "Use your course's latest kit, or add --force to accept this one anyway."))
+}
+
+/// A title with one item per line below it; nothing if there are no items.
+fn list(title: &str, items: &[impl Display]) -> String {
+    let mut text = if items.is_empty() { String::new() } else { format!("{title}\n") };
+    for item in items.iter().take(LISTED_MAX) {
+        writeln!(text, "  {item}").expect("writing to a String cannot fail");
+    }
+    if items.len() > LISTED_MAX {
+        writeln!(text, "  and {} more", items.len() - LISTED_MAX).expect("writing to a String cannot fail");
+    }
+    text
 }
 
 /// Removes the empty folders of an older kit, and reports what has moved. Any files left in them belong to the
@@ -213,8 +256,8 @@ mod tests {
     #[test]
     fn a_newer_kit_replaces_its_own_files_and_leaves_the_students() {
         let old = [
-            ("labraft/src/raft.rs", "todo"),
-            ("labkv/src/server.rs", "todo"),
+            ("labraft/src/raft.rs", "todo!()"),
+            ("labkv/src/server.rs", "todo!()"),
             ("tests/src/run.rs", "old"),
             ("tests/src/gone.rs", "old"),
             ("README.md", "old"),
@@ -222,7 +265,7 @@ mod tests {
         ];
         let mine = [
             ("labraft/src/raft.rs", "my work"),
-            ("labkv/src/server.rs", "todo"),
+            ("labkv/src/server.rs", "todo!()"),
             ("tests/src/run.rs", "changed by accident"),
             ("tests/src/gone.rs", "old"),
             ("README.md", "old"),
@@ -238,6 +281,40 @@ mod tests {
             [Some("my work"), Some("new"), Some("new"), None, Some("new"), Some("my own"), Some("my notes")];
         assert_eq!(texts.each_ref().map(Option::as_deref), expected);
         assert_eq!(read(here.path()).unwrap(), read(newer.path()).unwrap());
+    }
+
+    /// Rust rejects a module that has both `raft.rs` and `raft/mod.rs`.
+    #[test]
+    fn provided_code_replaces_a_skeleton_but_is_not_mixed_with_the_students_work() {
+        let (own, provided) = ("labraft/src/raft.rs", "labraft/src/raft/mod.rs");
+        for (text, expected) in [("todo!()", [false, true]), ("my work", [true, false])] {
+            let here = kit(&[(own, text)], &[(own, "todo!()")]);
+            update(here.path(), kit(&[], &[(provided, "finished")]).path());
+            assert_eq!([own, provided].map(|path| here.path().join(path).exists()), expected);
+        }
+    }
+
+    #[test]
+    fn a_refused_update_lists_what_it_would_remove_and_changes_nothing() {
+        let old = [("README.md", "old"), ("labraft/src/raft/mod.rs", "finished")];
+        let (here, newer) =
+            (kit(&old, &old), kit(&[], &[("README.md", "new"), ("labraft/src/raft.rs", "todo!()")]));
+        let (kit, new) =
+            (Kit::at(here.path().into(), here.path().join("target")), read(newer.path()).unwrap());
+        let texts = || old.map(|(path, _)| fs::read_to_string(here.path().join(path)).unwrap_or_default());
+        let refusal = replace(&kit, &new, &tar(&new)).unwrap_err().to_string();
+        assert!(refusal.contains("would remove:\n  labraft/src/raft/mod.rs\n"), "{refusal}");
+        assert_eq!(texts(), ["old", "finished"]);
+        super::update(&kit, &new, &tar(&new), true).unwrap();
+        assert_eq!(texts(), ["new", ""]);
+    }
+
+    #[test]
+    fn a_path_outside_the_kit_is_refused() {
+        let copy = tar(&Files::from([("c:\\file".into(), Vec::new())]));
+        assert!(
+            unpacked(&copy, Path::new("new")).unwrap_err().to_string().ends_with("points outside the kit")
+        );
     }
 
     /// An older kit's binary replaces and removes only individual files.

@@ -6,6 +6,8 @@ pub mod disk;
 mod exec;
 pub(crate) mod process_group;
 pub mod sandbox;
+pub(crate) mod transaction;
+pub(crate) mod zip;
 
 use std::hash::{BuildHasher, RandomState};
 

@@ -1,17 +1,22 @@
 //! `cargo lab release`: writes student kits, using `labrelease`.
 
+mod prerequisites;
+mod test_functions;
+
 use std::collections::BTreeMap;
 use std::io::{Cursor, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use lab::kit::identity::{Course, Identity};
 use lab::kit::{Kit, pristine};
 use lab::os::{archive, disk};
 use lab::students::up_to_lab;
 use lab::{Error, terminal};
 use labgrading::{Catalog, Lab};
 use lablauncher::code::SOLUTION;
-use labrelease::{Files, student_kit};
+use labrelease::Files;
+use labrelease::student_kit::{self, CATALOG, version};
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
@@ -32,7 +37,14 @@ With --with-reference-kv, the reference for lab 3 is also included, for courses 
 stages of lab 4 are required. Grade its submissions with --kv reference.
 
 --start-at LAB does the same for any lab in the catalogue: the kit includes the reference for the labs that LAB builds \
-on. If all stages of LAB are optional, they become required in this kit.";
+on. If all stages of LAB are optional, they become required in this kit.
+
+A kit records its course (--course) and its version, which is the time of your last commit. `cargo lab update` refuses \
+a kit that is older or belongs to another course. To publish an update into the folder that students clone, repeat the \
+command with --update.
+
+Nothing is written if the catalogue lists a test that has no function. A warning names each stage that is left out \
+although a required stage builds on it.";
 
 #[derive(Args, Debug)]
 pub(crate) struct ReleaseArguments {
@@ -51,6 +63,15 @@ pub(crate) struct ReleaseArguments {
     /// Release the students' files as they are in this kit, even if they differ from the skeletons.
     #[arg(long)]
     as_it_is: bool,
+    /// The name of the course, such as "CS 451, spring 2027". With --update, the default is the name in DIR.
+    #[arg(long, value_name = "NAME", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    course: Option<String>,
+    /// Update the student kit in the folder DIR, and keep its other files, such as .git.
+    #[arg(long)]
+    update: bool,
+    /// With --update: proceed even if the kit in DIR is newer, belongs to another course, or would lose tests or code.
+    #[arg(long, requires = "update")]
+    force: bool,
 }
 
 /// The top-level folder in an archive.
@@ -61,11 +82,22 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
     let named = &arguments.place;
     let place = std::path::absolute(named).map_err(|error| Error::file("find", named, &error))?;
     let pack = packer(&place);
-    if pack.is_none() {
+    let published = arguments.update.then(|| pristine::read(&place)).transpose()?;
+    if pack.is_none() && published.is_none() {
         check_place(kit, &place)?;
     }
     let start = first_lab(catalog, arguments)?;
     let files = files(catalog, kit, start, arguments.as_it_is)?;
+    check_course(&files, start)?;
+    let course = match &arguments.course {
+        Some(name) => Course::Named(name.clone()),
+        None => published.as_ref().and_then(Identity::of).map_or(Course::Unnamed, |identity| identity.course),
+    };
+    let identity = Identity { course, version: version_of(kit) };
+    let files = pristine::complete(identity.stamp(files));
+    if published.is_some() {
+        return publish(&place, &files, &identity, arguments.force);
+    }
     match pack {
         Some(pack) => disk::write(&place, pack(&files))?,
         None => labrelease::write(&place, &files)?,
@@ -83,11 +115,48 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
         None => "Run `cargo lab` in that folder".into(),
     };
     terminal::put(format_args!(
-        "The student kit is in {}: {} files{given}.\n{next} to see it as a student would.\n",
+        "The student kit is in {}: {} files{given}.\nIt belongs to {identity}.\n{next} to see it as a student would.\n",
         named.display(),
         files.len(),
     ));
     Ok(())
+}
+
+/// Updates the student kit at `place`.
+fn publish(place: &Path, files: &Files, identity: &Identity, force: bool) -> Result<(), Error> {
+    let published = Kit::at(place.to_owned(), place.join("target"));
+    pristine::update(&published, files, &files[pristine::ORIGINAL], force).map_err(|error| match error {
+        Error::Usage(why) => Error::Usage(format!("{why}\nDid you omit an option of the first release?")),
+        other => other,
+    })?;
+    terminal::put(format_args!(
+        "It now belongs to {identity}.\nCommit and push that folder, so that students can pull the update.\n"
+    ));
+    Ok(())
+}
+
+/// Checks that the kit has every test in its catalogue, and warns about stages that are needed but left out.
+fn check_course(files: &Files, start: Option<&Lab>) -> Result<(), Error> {
+    let text = labgrading::text::decode(&files[CATALOG]).map(|(text, _)| text);
+    let catalog = Catalog::read(&text.unwrap_or_default())?;
+    test_functions::check(&catalog, files)
+        .map_err(|why| Error::Usage(format!("{why}\nnothing was written")))?;
+    let given: Vec<&str> = start.into_iter().flat_map(dependencies).map(|lab| lab.id.as_str()).collect();
+    for warning in prerequisites::warnings(&catalog, &given) {
+        eprintln!("warning: {warning}");
+    }
+    Ok(())
+}
+
+/// The version of the student kit. Warns if it cannot order this release after an earlier one.
+fn version_of(kit: &Kit) -> Option<String> {
+    let version = version::version(kit.root());
+    if version.is_none() {
+        eprintln!("warning: this kit is not in a Git repository, so the student kit has no version");
+    } else if version::has_uncommitted_changes(kit.root()) {
+        eprintln!("warning: uncommitted changes are released under the last commit's version");
+    }
+    version
 }
 
 /// The course's first lab, if specified in the arguments.
@@ -116,7 +185,7 @@ fn files(catalog: &Catalog, kit: &Kit, start: Option<&Lab>, as_it_is: bool) -> R
     if !as_it_is {
         labrelease::check(&files)?;
     }
-    let Some(start) = start else { return Ok(pristine::complete(files)) };
+    let Some(start) = start else { return Ok(files) };
     for lab in dependencies(start) {
         let from = SOLUTION.given_for(lab).expect("the reference has every lab");
         // The reference is either the lab's only module, or a folder with one file per module.
@@ -131,11 +200,15 @@ fn files(catalog: &Catalog, kit: &Kit, start: Option<&Lab>, as_it_is: bool) -> R
         true => stages().map(|stage| stage.id.as_str()).collect(),
         false => Vec::new(),
     };
-    student_kit::starting_at(files, root, &start.id, &required).map(pristine::complete).map_err(failed)
+    student_kit::starting_at(files, root, &start.id, &required).map_err(failed)
 }
 
 /// Checks that `place` is usable, and is not inside this kit.
 fn check_place(kit: &Kit, place: &Path) -> Result<(), Error> {
+    if place.join(pristine::ORIGINAL).is_file() {
+        let why = format!("{} already holds a student kit\nadd --update to update it", place.display());
+        return Err(Error::Usage(format!("{why}; nothing was written")));
+    }
     labrelease::check_place(place)?;
     let parent = place.parent().and_then(|parent| parent.canonicalize().ok());
     let lies_in = |folder: &Path| {
