@@ -2,6 +2,8 @@
 
 use std::io::Write;
 
+use lab::terminal::wrapped;
+
 /// The number of names to list when space is limited.
 const NAMES_SHOWN: usize = 3;
 
@@ -9,6 +11,12 @@ const NAMES_SHOWN: usize = 3;
 pub(crate) fn say(text: &str) {
     // Ignore the error if standard error is closed.
     let _ = writeln!(anstream::stderr(), "{text}");
+}
+
+/// Wraps a message to 80 columns, leaving room for the prefix of an error. Continuation lines are indented.
+pub(crate) fn folded(text: &str) -> String {
+    const WIDTH: usize = 80 - "cargo lab: ".len();
+    text.lines().map(|line| wrapped(line, WIDTH).join("\n  ")).collect::<Vec<_>>().join("\n")
 }
 
 /// The first few names, and a count of the rest.

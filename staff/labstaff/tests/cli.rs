@@ -235,3 +235,17 @@ fn the_same_kit_gives_the_same_archive() {
         assert!(first.expect("it was written") == second.expect("it was written"), "{name} has changed");
     }
 }
+
+#[test]
+fn a_submission_that_cannot_be_compared_is_named() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    let (class, out) = (folder.path().join("class"), folder.path().join("out"));
+    hand_in(&class, "ann", &[("raft.rs", "// Raft\n")]);
+    hand_in(&class, "bob", &[("code.7z", "packed")]);
+    let output = lab(&["similar", path(&class), "--out", path(&out)]);
+    assert!(String::from_utf8_lossy(&output.stdout).starts_with("1 submissions"), "{output:?}");
+    assert!(
+        String::from_utf8_lossy(&output.stderr).contains("left out bob: code.7z cannot be"),
+        "{output:?}"
+    );
+}

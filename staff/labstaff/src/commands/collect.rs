@@ -8,6 +8,7 @@ use lab::Error;
 use labgrading::Catalog;
 
 use super::sweep;
+use crate::roster::authors::authors;
 use crate::stderr::{say, shortened};
 use crate::submissions::plan::Plan;
 use crate::submissions::report::Report;
@@ -96,7 +97,8 @@ fn apply_late_days(
     plan: &mut Plan,
     reports: &mut [Report],
 ) -> Result<(), Error> {
-    let (late, handed_in) = late_days::late_days(Some(file), Some(&plan.late), &plan.submissions)?;
+    let authors = authors(&plan.submissions, &plan.submitters);
+    let (late, handed_in) = late_days::late_days(Some(file), Some(&plan.late), &authors)?;
     plan.late = late;
     plan.write(out)?;
     plan.submissions.iter().zip(reports).try_for_each(|(name, report)| {

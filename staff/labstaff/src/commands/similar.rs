@@ -9,6 +9,7 @@ use lab::os::disk;
 use lab::terminal::put;
 use lab::{Error, students};
 
+use crate::stderr::{folded, say};
 use crate::submissions::submission::Submission;
 use crate::submissions::{discover, summary};
 
@@ -52,7 +53,15 @@ pub(crate) fn run(kit: &Kit, arguments: &SimilarArguments) -> Result<(), Error> 
         for file in &submission.files {
             disk::write(&out.join("submissions").join(&name).join(flat(&file.path)), &file.content)?;
         }
-        count += usize::from(!submission.files.is_empty());
+        if submission.files.is_empty() {
+            let why = submission.what_to_do().map(|advice| advice.replace("grade again", "try again"));
+            say(&folded(&format!(
+                "left out {name}: {}",
+                why.as_deref().unwrap_or("it has no files to compare")
+            )));
+        } else {
+            count += 1;
+        }
     }
     for file in kit.files_of(&students::modules().collect())? {
         disk::write(&out.join("skeleton").join(flat(&file.path)), &file.text)?;

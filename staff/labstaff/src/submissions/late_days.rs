@@ -1,17 +1,22 @@
 //! Reads each student's late days and attempt count from a table exported by the course platform.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use lab::Error;
 use serde::{Deserialize, Serialize};
 
+use crate::roster::authors::Author;
 use crate::roster::csv::{Table, heading};
-use crate::roster::names::{MatchError, Roster, plain};
-use crate::stderr::{say, shortened};
+use crate::roster::matcher::Roster;
+use crate::roster::names::plain;
+use crate::stderr::{folded, say, shortened};
 
-/// The numeric columns. Any other column may identify the student.
+/// The numeric columns. The first is required.
 const COLUMNS: [&str; 2] = ["days_late", "attempts"];
+
+/// How to make a row unambiguous.
+const ADVICE: &str = "In the table of late days, write the submission's full name in place of the student's.";
 
 /// The rows of the table. They are stored with the results, because more submissions may arrive later.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
@@ -32,11 +37,10 @@ impl LateDays {
     pub(crate) fn read(file: &Path) -> Result<(LateDays, Option<String>), Error> {
         let table = Table::read(file)?;
         people_in(&table.rows).map_err(|why| {
-            Error::Usage(format!(
-                "{}: {why}. The table needs a column with names, and {} with whole numbers",
-                file.display(),
-                COLUMNS.join(" or ")
-            ))
+            Error::Usage(folded(&format!(
+                "{}: {why}. The table needs the columns name and days_late, and may have attempts",
+                file.display()
+            )))
         })?;
         let guess = table.guess().map(|guess| format!("{}: {guess}", file.display()));
         Ok((LateDays(table.rows), guess))
@@ -46,32 +50,50 @@ impl LateDays {
         self.0.is_empty()
     }
 
-    /// Looks up these submissions in the table. Also returns the people who have no submission.
+    /// Looks up the submissions of these authors in the table. Also returns the people who have no submission.
     ///
     /// # Errors
     ///
-    /// If a submission matches several people.
-    pub(crate) fn of(
-        &self,
-        submissions: &[String],
-    ) -> Result<(BTreeMap<String, HandedIn>, Vec<String>), Error> {
+    /// If it is uncertain whether a row with late days or attempts applies to a submission.
+    pub(crate) fn of(&self, authors: &[Author]) -> Result<(BTreeMap<String, HandedIn>, Vec<String>), Error> {
         if self.is_empty() {
             return Ok(Default::default());
         }
-        let (people, handed_in) = people_in(&self.0).map_err(Error::Usage)?;
-        let mut found = BTreeMap::new();
-        for name in submissions {
-            match people.row_of(name) {
-                Ok(row) => drop(found.insert(name.clone(), handed_in[&row])),
-                // Students who are not in the table are assumed to have submitted on time.
-                Err(MatchError::Missing) => {}
-                Err(unclear) => {
-                    let why = unclear.describe(name, "the table of late days");
-                    return Err(Error::Usage(format!("{why}, in the table of late days")));
+        let (people, handed_in) = people_in(&self.0).map_err(|why| {
+            Error::Usage(folded(&format!(
+                "the earlier table of late days: {why}; pass --metadata to replace it"
+            )))
+        })?;
+        let mut unused: BTreeSet<usize> = people.rows().collect();
+        let (mut found, mut doubts) = (BTreeMap::new(), Vec::new());
+        for (Author { submission, .. }, row) in authors.iter().zip(people.find(authors)) {
+            match row {
+                Ok(row) => {
+                    unused.remove(&row);
+                    if found
+                        .insert(submission.clone(), handed_in[&row])
+                        .is_some_and(|other| other != handed_in[&row])
+                    {
+                        doubts.push(format!("the authors of {submission} have different numbers"));
+                    }
+                }
+                // A student who is not in the table was on time.
+                Err(mismatch) => {
+                    let rows = mismatch.candidates();
+                    unused.retain(|row| !rows.contains(row));
+                    if rows.iter().any(|row| handed_in[row] != HandedIn::default()) {
+                        doubts.push(people.explain(submission, &mismatch));
+                    }
                 }
             }
         }
-        Ok((found, people.unused(submissions.iter().map(String::as_str))))
+        if !doubts.is_empty() {
+            return Err(Error::Usage(folded(&format!(
+                "it is unclear who was late:\n{}\n{ADVICE}",
+                doubts.join("\n")
+            ))));
+        }
+        Ok((found, unused.into_iter().map(|row| people.show(row)).collect()))
     }
 }
 
@@ -80,27 +102,34 @@ impl LateDays {
 pub(crate) fn late_days(
     named: Option<&Path>,
     earlier: Option<&LateDays>,
-    submissions: &[String],
+    authors: &[Author],
 ) -> Result<(LateDays, BTreeMap<String, HandedIn>), Error> {
     let earlier = earlier.cloned().unwrap_or_default();
     let Some(file) = named else {
         if !earlier.is_empty() {
             say("using the late days and attempts from the earlier run; pass --metadata to change them");
         }
-        let (handed_in, _) = earlier.of(submissions)?;
+        let (handed_in, _) = earlier.of(authors)?;
         return Ok((earlier, handed_in));
     };
     let (late, note) = match file.extension().is_some_and(|extension| extension == "json") {
-        true => (LateDays(super::gradescope::table(file, submissions)?), None),
+        true => {
+            let submissions: BTreeSet<String> =
+                authors.iter().map(|author| author.submission.clone()).collect();
+            (LateDays(super::gradescope::table(file, &Vec::from_iter(submissions))?), None)
+        }
         false => LateDays::read(file)?,
     };
     note.iter().for_each(|note| say(note));
-    let (handed_in, others) = late.of(submissions)?;
+    let (handed_in, others) = late.of(authors)?;
     if !others.is_empty() {
-        say(&format!("the table of late days has names without a submission: {}", shortened(&others)));
+        say(&folded(&format!(
+            "these rows of late days match no submission, and are not applied: {}. {ADVICE}",
+            others.join("; ")
+        )));
     }
     // The earlier run would already have rejected an ambiguous name.
-    let (before, _) = earlier.of(submissions).unwrap_or_default();
+    let (before, _) = earlier.of(authors).unwrap_or_default();
     let lost: Vec<&String> = before.keys().filter(|name| !handed_in.contains_key(*name)).collect();
     if !lost.is_empty() {
         say(&format!(
@@ -120,10 +149,16 @@ fn people_in(rows: &[Vec<String>]) -> Result<(Roster, BTreeMap<usize, HandedIn>)
     let heading = heading(rows, is_heading).unwrap_or(0);
     let titles = rows.get(heading).ok_or("it is empty")?;
     let [days_late, attempts] = COLUMNS.map(|column| place(titles, column));
-    if days_late.is_none() && attempts.is_none() {
+    if days_late.is_none() {
         return Err(format!("there is no column '{}'", COLUMNS[0]));
     }
-    let mut people = Roster::default();
+    let others: Vec<usize> =
+        (0..titles.len()).filter(|&at| ![days_late, attempts].contains(&Some(at))).collect();
+    // If there is only one other column, it has the names, whatever its title.
+    let only = others.first().copied().filter(|_| others.len() == 1);
+    let people = Roster::read(titles, rows.iter().enumerate().skip(heading + 1), only)
+        .ok_or("there is no column 'name'")?;
+    let named: BTreeSet<usize> = people.rows().collect();
     let mut handed_in = BTreeMap::new();
     for (row, cells) in rows.iter().enumerate().skip(heading + 1) {
         let cell =
@@ -134,14 +169,9 @@ fn people_in(rows: &[Vec<String>]) -> Result<(Roster, BTreeMap<usize, HandedIn>)
         };
         let counts = HandedIn { days_late: count(days_late)?, attempts: count(attempts)? };
         handed_in.insert(row, counts);
-        let others = titles.iter().zip(cells).enumerate();
-        let others = others.filter(|(place, _)| ![days_late, attempts].contains(&Some(*place)));
-        let others: Vec<(&str, &str)> =
-            others.map(|(_, (title, cell))| (title.as_str(), cell.as_str())).collect();
-        if counts != HandedIn::default() && others.iter().all(|(_, cell)| cell.trim().is_empty()) {
+        if counts != HandedIn::default() && !named.contains(&row) {
             return Err(format!("line {} does not identify a student", row + 1));
         }
-        people.add(row, others.into_iter());
     }
     Ok((people, handed_in))
 }
@@ -155,34 +185,63 @@ fn whole(text: &str) -> Option<u32> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::roster::authors::authors;
 
-    fn read(text: &str, submissions: &[&str]) -> Result<(BTreeMap<String, HandedIn>, Vec<String>), String> {
+    /// The late days of each submission, and the unused rows.
+    fn read(text: &str, submissions: &[&str]) -> Result<(Vec<u32>, Vec<String>), String> {
         let submissions: Vec<String> = submissions.iter().map(|name| (*name).into()).collect();
         let rows = Table::parse(text.as_bytes())?.rows;
         people_in(&rows)?;
-        LateDays(rows).of(&submissions).map_err(|error| error.to_string())
+        let found = LateDays(rows).of(&authors(&submissions, &BTreeMap::new()));
+        let (found, unused) = found.map_err(|error| error.to_string().replace("\n  ", " "))?;
+        Ok((
+            submissions.iter().map(|name| found.get(name).map_or(0, |late| late.days_late)).collect(),
+            unused,
+        ))
+    }
+
+    fn days(text: &str, submissions: &[&str]) -> Vec<u32> {
+        read(text, submissions).unwrap().0
     }
 
     #[test]
     fn a_table_is_read_by_its_headings() {
-        let table = "Lab 2\nattempts,Name,remark,days_late\n3,ann,,2\n,bob,late,0\n,,,\n,,,\n";
-        let (found, others) = read(table, &["Ann", "cal"]).unwrap();
-        assert_eq!(found, BTreeMap::from([("Ann".into(), HandedIn { days_late: 2, attempts: 3 })]));
-        assert_eq!(others, ["bob"]);
+        let table = "Lab 2\nattempts,Name,remark,Days late\n3,ann,,2.0\n,bob,late,0\n,,,\n,,,\n";
+        assert_eq!(read(table, &["Ann", "cal"]).unwrap(), (vec![2, 0], vec!["bob in line 4".into()]));
+        let (_, rows) = people_in(&Table::parse(table.as_bytes()).unwrap().rows).unwrap();
+        assert_eq!(rows[&2], HandedIn { days_late: 2, attempts: 3 });
+        assert_eq!(days("who,days_late\nann,1\n", &["ann"]), [1]);
         let refused = |text: &str| read(text, &["ann"]).unwrap_err();
-        assert_eq!(refused("name,late\n"), "there is no column 'days_late'");
+        assert_eq!(refused("name,delay,attempts\nann,1,1\n"), "there is no column 'days_late'");
+        assert_eq!(refused("who,tutor,days_late\nann,bob,1\n"), "there is no column 'name'");
         assert_eq!(refused("name,days_late,attempts\nann,two,1\n"), "line 2: 'two' is not a whole number");
-        assert_eq!(refused("days_late,attempts\n1,1\n"), "line 2 does not identify a student");
-        assert_eq!(
-            refused("name,days_late,attempts\nann,1,\nAnn,,\n"),
-            "ann could be ann in line 2 or Ann in line 3, in the table of late days"
+        assert_eq!(refused("name,days_late\n,1\n"), "line 2 does not identify a student");
+        assert!(
+            refused("name,days_late\nann,1\nAnn,\n").contains("ann could be ann in line 2 or Ann in line 3")
         );
+    }
+
+    #[test]
+    fn only_the_exact_name_in_the_column_of_names_is_late() {
+        assert_eq!(days("name,days_late\nKim Lee,2\n", &["Kim Lee", "Lee Kim", "kimlee"]), [2, 0, 0]);
+        assert_eq!(days("name,days_late\nKim Lee,2\n", &["leekim_1_5", "kimlee_2_6"]), [2, 0]);
+        assert_eq!(days("name,days_late,tutor\nann,2,bob\n", &["ann", "bob"]), [2, 0]);
+    }
+
+    #[test]
+    fn a_row_never_applies_to_two_people() {
+        let namesakes = ["Eva Nagy_7_assignsubmission_file", "Eva Nagy_8_assignsubmission_file"];
+        assert_eq!(days("Identifier,Full name,days_late\nParticipant 8,Eva Nagy,2\n", &namesakes), [0, 2]);
+        assert_eq!(days(&format!("name,days_late\n{},2\n", namesakes[0]), &namesakes), [2, 0]);
+        assert_eq!(days("name,days_late\nEva Nagy,0\n", &namesakes), [0, 0]);
+        let refusal = read("name,days_late\nEva Nagy,2\n", &namesakes).unwrap_err();
+        assert!(namesakes.iter().all(|name| refusal.contains(name)) && refusal.contains(ADVICE), "{refusal}");
+        assert_eq!(days("name,ID,days_late\nEva Nagy,32,2\n", &["nagyeva_31_900"]), [0]);
     }
 
     #[test]
     fn both_parts_of_what_a_student_has_handed_in_are_late() {
         let parts = ["Ann_7_assignsubmission_file", "Ann_7_assignsubmission_onlinetext"];
-        let (found, _) = read("Name,Days late\nann,2.0\n", &parts).unwrap();
-        assert_eq!(parts.map(|part| found[part].days_late), [2, 2]);
+        assert_eq!(days("Name,Days late\nann,2\n", &parts), [2, 2]);
     }
 }

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::hidden_seeds::{Derivation, KEPT};
 use super::late_days::LateDays;
+use crate::roster::identity::Submitters;
 
 /// The name of the file, without its extension.
 pub(crate) const PLAN: &str = "class";
@@ -37,6 +38,9 @@ pub(crate) struct Plan {
     /// The table of late days. A later run without a table reuses it.
     #[serde(default)]
     pub(crate) late: LateDays,
+    /// The authors that the course system's metadata files name. An export needs them.
+    #[serde(default, skip_serializing_if = "Submitters::is_empty")]
+    pub(crate) submitters: Submitters,
 }
 
 impl Plan {

@@ -12,7 +12,7 @@ use super::extract::{self, is_renamed, short};
 use super::files::{GradedFile, Ignored, NOT_GRADED};
 use super::unpack;
 use crate::folder::entries;
-use crate::roster::names::CanvasFile;
+use crate::roster::systems;
 
 /// Where a submission is stored.
 #[derive(Clone, Debug)]
@@ -46,10 +46,9 @@ impl Location {
         }
     }
 
-    /// Finds the files by the same author in a Canvas export, which puts all students' files in one folder.
+    /// Finds the files by the same author in a download that has all students' files in one folder.
     fn beside(path: &Path, name: &str) -> Vec<PathBuf> {
-        let author =
-            |name: &str| CanvasFile::of(name).map(|file| (file.author.to_owned(), file.id.to_owned()));
+        let author = |name: &str| systems::parse_file(name).map(|download| download.shared);
         let Some(own) = author(name) else { return vec![path.to_owned()] };
         let others = path.parent().and_then(|folder| entries(folder).ok()).unwrap_or_default();
         let is_own = |other: &PathBuf| {
@@ -72,7 +71,9 @@ impl Submission {
                     let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
                     let copied = fs::copy(
                         file,
-                        folder.path().join(CanvasFile::of(&name).map_or(&*name, |file| file.name)),
+                        folder
+                            .path()
+                            .join(systems::parse_file(&name).map_or(&*name, |download| download.file)),
                     );
                     copied.map_err(|error| Error::file("read", file, &error))?;
                 }

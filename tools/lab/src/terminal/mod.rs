@@ -99,7 +99,7 @@ pub(crate) fn can_rewrite() -> bool {
 }
 
 /// Wraps text to at most `width` characters per line, breaking at spaces where possible.
-pub(crate) fn wrapped(text: &str, width: usize) -> Vec<&str> {
+pub fn wrapped(text: &str, width: usize) -> Vec<&str> {
     let mut lines = Vec::new();
     for mut rest in text.lines() {
         while let Some((limit, _)) = rest.char_indices().nth(width.max(1)) {

@@ -28,8 +28,9 @@ pub(super) fn result(graded: &Graded, variable: impl Fn(&str) -> Option<String>)
         result.insert(field.into(), value.into());
     }
     result.extend(variable(DATE.1).map(|date| (DATE.0.into(), date.into())));
-    result.insert("score".into(), graded.points.into());
-    result.insert("max-score".into(), graded.max_points.into());
+    // The schema allows only whole numbers.
+    result.insert("score".into(), (graded.score().round() as u32).into());
+    result.insert("max-score".into(), graded.full_points().into());
     result.insert("tests".into(), graded.judged().map(test).collect());
     Ok(result.into())
 }

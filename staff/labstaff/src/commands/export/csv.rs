@@ -19,8 +19,8 @@ pub(super) fn csv(class: &[Graded]) -> String {
         let first = [
             escape_formula(&graded.name),
             graded.status.clone(),
-            points(graded.points),
-            graded.max_points.to_string(),
+            graded.score().to_string(),
+            graded.full_points().to_string(),
         ];
         text += &line(
             first.into_iter().chain(stages.iter().map(of_stage)).chain([escape_formula(&graded.remark())]),

@@ -13,8 +13,10 @@ pub(super) fn results(graded: &Graded) -> Value {
         "stdout_visibility": "hidden",
         "tests": graded.judged().map(test).collect::<Vec<_>>(),
     });
-    // Without an explicit total, Gradescope would sum the tests and ignore late penalties.
-    if graded.points != graded.tests.iter().map(|test| test.points).sum() {
+    // Without an explicit total, Gradescope would sum the tests and ignore late penalties and scaling.
+    if graded.is_scaled() {
+        results["score"] = graded.score().into();
+    } else if graded.points != graded.tests.iter().map(|test| test.points).sum() {
         results["score"] = graded.points.into();
     }
     results

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use lab::Error;
+use lab::run::grade::NotJudged;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -21,7 +22,10 @@ pub(super) struct Graded {
     percent_off: u32,
     /// `None` if the kit or the machine failed.
     pub(super) points: Option<u32>,
+    /// The points of the tests that apply to the submission.
     pub(super) max_points: u32,
+    #[serde(default)]
+    not_judged: NotJudged,
     pub(super) stages: Vec<StageResult>,
     pub(super) tests: Vec<TestResult>,
     /// The compiler errors, or the reason the submission was rejected.
@@ -94,9 +98,33 @@ impl Graded {
         points.map(|points| f64::from(points * (100 - self.percent_off.min(100))) / 100.0)
     }
 
-    /// The note, and the reason for any deduction.
+    /// The points of all tests, including those that do not apply to the submission.
+    pub(super) fn full_points(&self) -> u32 {
+        self.max_points + self.not_judged.points
+    }
+
+    /// True if the submission was scored out of fewer points than the rest of the class.
+    pub(super) fn is_scaled(&self) -> bool {
+        self.not_judged.points > 0
+    }
+
+    /// Converts some of the submission's points to a scale that ends at `maximum`, rounded to two decimals.
+    pub(super) fn scaled(&self, points: f64, maximum: f64) -> f64 {
+        (points * maximum / f64::from(self.max_points.max(1)) * 100.0).round() / 100.0
+    }
+
+    /// The points out of [`Graded::full_points`].
+    pub(super) fn score(&self) -> f64 {
+        self.scaled(self.points.unwrap_or(0).into(), self.full_points().into())
+    }
+
+    /// The note, and the reasons for any deduction or scaling.
     pub(super) fn remark(&self) -> String {
-        let notes = [&*self.note, &*self.taken_off];
+        let scaling = self.not_judged.describe().filter(|_| self.is_scaled()).map(|why| {
+            let (points, score) = (self.points.unwrap_or(0), self.score());
+            format!("{points}/{} is scaled to {score}/{}: {why}", self.max_points, self.full_points())
+        });
+        let notes = [&*self.note, &*self.taken_off, scaling.as_deref().unwrap_or_default()];
         notes.into_iter().filter(|note| !note.is_empty()).collect::<Vec<_>>().join("; ")
     }
 
@@ -119,4 +147,15 @@ impl TestResult {
     pub(super) fn report(&self) -> &str {
         self.report.as_deref().unwrap_or_default()
     }
+}
+
+/// The results of a submission with one test that applies to it, and one worth `not_judged` points that does not.
+#[cfg(test)]
+pub(super) fn graded(name: &str, points: u32, max_points: u32, not_judged: u32) -> Graded {
+    let results = serde_json::json!({
+        "name": name, "status": "graded", "note": "", "points": points, "max_points": max_points,
+        "not_judged": { "tests": 1, "points": not_judged },
+        "stages": [], "tests": [{ "id": "2a::test", "points": points, "max_points": max_points }],
+    });
+    serde_json::from_value(results).expect("they are results")
 }

@@ -29,10 +29,9 @@ fn suite(xml: &mut String, graded: &Graded) {
     put(format_args!(
         "  <testsuite name=\"{name}\" tests=\"{tests}\" failures=\"{failures}\" errors=\"0\" skipped=\"0\">\n    <properties>\n"
     ));
-    let points = |test: &TestResult| (test.id.clone(), test.points, test.max_points);
-    let total = ("points".to_owned(), graded.points, graded.max_points);
+    let points = |test: &TestResult| (test.id.clone(), f64::from(test.points.unwrap_or(0)), test.max_points);
+    let total = ("points".to_owned(), graded.score(), graded.full_points());
     for (of, points, max_points) in std::iter::once(total).chain(graded.judged().map(points)) {
-        let points = points.unwrap_or(0);
         put(format_args!("      <property name=\"{of}\" value=\"{points}/{max_points}\"/>\n"));
     }
     put(format_args!("    </properties>\n"));

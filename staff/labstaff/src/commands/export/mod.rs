@@ -2,13 +2,16 @@
 //!
 //! `input.rs` reads the results. Each format has its own file, which cites the format's documentation.
 
-mod canvas;
 mod classroom50;
+mod column;
 mod csv;
+mod gradebook;
 mod gradescope;
 mod input;
 mod junit;
 mod prairielearn;
+#[cfg(test)]
+mod random_classes;
 
 use std::path::PathBuf;
 
@@ -17,8 +20,8 @@ use lab::Error;
 use lab::terminal::{put, put_bytes};
 use serde_json::Value;
 
-use self::canvas::GradebookArguments;
-use crate::stderr::say;
+use self::gradebook::GradebookArguments;
+use crate::stderr::{folded, say};
 
 /// The text of `cargo lab export --help`.
 pub(crate) const HELP: &str = "\
@@ -31,12 +34,13 @@ For one submission (NAME, or the only one in OUT):
 For the whole class, or only for NAME:
   junit         JUnit XML, with one suite per submission
   csv           a table with one row per submission
-  canvas        a gradebook that was exported from Canvas, with one column filled in
+  canvas        a gradebook of any course system, with one column filled in
 
-For Canvas, or any other CSV gradebook, specify the file and the column. A submission is matched to the student whose \
-name appears in one of the columns, in any of these forms: `M\u{fc}ller, J\u{f6}rg`, a login, an ID, or a file name in a \
-Moodle or Canvas export. If it matches two students, neither gets the points, and both are reported. All other cells are \
-left unchanged:
+A submission with its own messages is scored out of fewer points; every format scales it to the full points.
+
+For a gradebook, specify the file and the column. The points are scaled to the column's maximum. A submission is \
+matched by the ID in its file name, or else by a name that is exact and unique. If there is any doubt, its cell is left \
+unchanged. A summary lists every grade that was replaced, and every submission that was skipped or not matched:
   cargo lab export canvas OUT --gradebook in.csv --column 'Lab 2' >out.csv
 
 Exit codes: 0 printed; 2 usage error; 3 the submission has no points, because the kit or the machine failed.";
@@ -67,7 +71,7 @@ enum Format {
 
 /// Prints the requested output.
 pub(crate) fn run(arguments: &ExportArguments) -> Result<(), Error> {
-    let mut graded = input::read_all(&arguments.out, arguments.name.as_deref())?;
+    let graded = input::read_all(&arguments.out, arguments.name.as_deref())?;
     let is_for_one =
         matches!(arguments.format, Format::Gradescope | Format::Prairielearn | Format::Classroom50);
     if is_for_one && graded.len() > 1 {
@@ -85,21 +89,21 @@ pub(crate) fn run(arguments: &ExportArguments) -> Result<(), Error> {
         )));
     }
     let text = match arguments.format {
-        Format::Gradescope => pretty(&gradescope::results(&graded.remove(0))),
-        Format::Prairielearn => pretty(&prairielearn::results(&graded.remove(0))),
-        Format::Classroom50 => {
-            pretty(&classroom50::result(&graded.remove(0), |name| std::env::var(name).ok())?)
-        }
+        Format::Gradescope => pretty(&gradescope::results(&graded[0])),
+        Format::Prairielearn => pretty(&prairielearn::results(&graded[0])),
+        Format::Classroom50 => pretty(&classroom50::result(&graded[0], |name| std::env::var(name).ok())?),
         Format::Junit => junit::report(&graded),
         Format::Csv => csv::csv(&graded),
         Format::Canvas => {
-            let filled = canvas::filled(&arguments.gradebook, &graded)?;
-            filled.notes.iter().for_each(|note| say(note));
+            let filled = gradebook::filled(&arguments.gradebook, &arguments.out, &graded)?;
             put_bytes(&filled.bytes);
+            say(&folded(&filled.summary.to_string()));
             return Ok(());
         }
     };
     put(format_args!("{text}"));
+    let scaled = graded.iter().filter(|graded| graded.is_scaled()).count();
+    say(&format!("{} exported, {scaled} scaled", graded.len()));
     Ok(())
 }
 
@@ -113,4 +117,24 @@ fn pretty(value: &Value) -> String {
 fn examples() -> Vec<input::Graded> {
     let text = include_str!("examples.json");
     serde_json::from_str(text).expect("they are results")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_score_out_of_fewer_points_is_scaled_in_every_format() {
+        let class = [input::graded("ann", 3, 4, 6)];
+        let gradescope = gradescope::results(&class[0]);
+        assert_eq!(gradescope["score"], 7.5);
+        assert!(gradescope["output"].as_str().unwrap().contains("3/4 is scaled to 7.5/10"), "{gradescope}");
+        assert_eq!(prairielearn::results(&class[0])["score"], 0.75);
+        let classroom = classroom50::result(&class[0], |_| Some(String::new())).unwrap();
+        assert_eq!([&classroom["score"], &classroom["max-score"]], [&json!(8), &json!(10)]);
+        assert!(csv::csv(&class).contains("\nann,graded,7.5,10,"));
+        assert!(junit::report(&class).contains(r#"name="points" value="7.5/10""#));
+    }
 }

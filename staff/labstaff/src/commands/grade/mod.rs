@@ -13,7 +13,9 @@ use lab::kit::Kit;
 use labgrading::Catalog;
 use lablauncher::code;
 
-use crate::roster::names::Roster;
+use crate::roster::authors::{Author, authors};
+use crate::roster::matcher::Roster;
+use crate::roster::systems;
 use crate::stderr::{say, shortened};
 use crate::submissions::grader::Grader;
 use crate::submissions::hidden_seeds::Secret;
@@ -34,10 +36,15 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
     let (folder, out) = discover::places(kit, &arguments.submissions, arguments.out.as_deref())?;
     let submissions = discover::submissions_in(&folder)?;
     let names: Vec<String> = submissions.iter().map(|(name, _)| name.clone()).collect();
-    let only = arguments.only.as_deref().map(|only| find_submission(only, &names)).transpose()?;
+    let submitters = systems::submitters(&folder, &names);
+    let authors = authors(&names, &submitters);
+    let only = arguments.only.as_deref().map(|only| find_submission(only, &authors)).transpose()?;
     let earlier = Plan::read(&out)?;
-    let (late, handed_in) =
-        late_days::late_days(arguments.metadata.as_deref(), earlier.as_ref().map(|plan| &plan.late), &names)?;
+    let (late, handed_in) = late_days::late_days(
+        arguments.metadata.as_deref(),
+        earlier.as_ref().map(|plan| &plan.late),
+        &authors,
+    )?;
     let asked = arguments.describe();
     if let Some(before) =
         earlier.map(|plan| plan.asked).filter(|before| !before.is_empty() && *before != asked)
@@ -56,8 +63,9 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
     results::prepare(&out, arguments.fresh && secret_file.is_none())?;
     let shard = arguments.shard.unwrap_or(Shard::WHOLE);
     let (seeds, hidden_seeds) = (arguments.seeds, arguments.hidden_seeds);
+    let shards = shard.of;
     let plan =
-        Plan { seeds, hidden_seeds, seed_derivation, shards: shard.of, submissions: names, asked, late };
+        Plan { seeds, hidden_seeds, seed_derivation, shards, submissions: names, asked, late, submitters };
     plan.write(&out)?;
     let secret = Secret::of(&out, secret_file, seed_derivation)?;
     let mut left_out = discover::left_out(kit, code, &folder, &out);
@@ -172,13 +180,15 @@ impl Class<'_> {
 }
 
 /// The name of the submission that `only` refers to. `only` may be the author's name.
-fn find_submission(only: &str, names: &[String]) -> Result<String, Error> {
-    let mut person = Roster::default();
-    person.add(0, [("", only)].into_iter());
-    let is_exact = |name: &&String| *name == only;
-    let exact: Vec<&String> = names.iter().filter(is_exact).collect();
-    let fitting: Vec<&String> = names.iter().filter(|name| person.row_of(name).is_ok()).collect();
-    match if exact.is_empty() { fitting } else { exact }[..] {
+fn find_submission(only: &str, authors: &[Author]) -> Result<String, Error> {
+    if authors.iter().any(|author| author.submission == only) {
+        return Ok(only.to_owned());
+    }
+    let row = vec![only.to_owned()];
+    let person = Roster::read(&["name".into()], [(0, &row)].into_iter(), None).unwrap_or_default();
+    let fits = |author: &&Author| person.find(std::slice::from_ref(author))[0].is_ok();
+    let fitting: Vec<&String> = authors.iter().filter(fits).map(|author| &author.submission).collect();
+    match fitting[..] {
         [] => Err(Error::Usage(format!("there is no submission called '{only}'"))),
         [name] => Ok(name.clone()),
         ref several => Err(Error::Usage(format!("'{only}' could be {}", shortened(several)))),

@@ -1,0 +1,91 @@
+//! The authors of a class's submissions, according to the course system or to the instructor's table of names.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::csv::heading;
+use super::identity::{Identity, Submitters};
+use super::names::{letters, plain};
+use super::systems::{self, classroom};
+
+/// An author of a submission. A group's submission may have several.
+#[derive(Clone, Debug)]
+pub(crate) struct Author {
+    pub(crate) submission: String,
+    /// What the course system reveals; empty if the submission was named by hand.
+    pub(crate) identity: Identity,
+    /// The student to whom the instructor has assigned the submission. It overrides everything else.
+    pub(crate) assigned: Option<String>,
+}
+
+impl Author {
+    /// True if both are certainly the same person, as for two attempts.
+    pub(crate) fn is_same(&self, other: &Author) -> bool {
+        let has_id = !self.identity.ids.is_empty() && self.assigned.is_none() && other.assigned.is_none();
+        self.submission == other.submission || (has_id && self.identity == other.identity)
+    }
+}
+
+/// The authors of these submissions.
+pub(crate) fn authors(submissions: &[String], submitters: &Submitters) -> Vec<Author> {
+    let of_submission = |name: &String| {
+        let identities = match submitters.get(name) {
+            Some(submitters) => submitters.iter().map(Identity::from).collect(),
+            None => vec![systems::parse(name).map(|download| download.author).unwrap_or_default()],
+        };
+        let author = |identity| Author { submission: name.clone(), identity, assigned: None };
+        identities.into_iter().map(author).collect::<Vec<_>>()
+    };
+    submissions.iter().flat_map(of_submission).collect()
+}
+
+/// Replaces the authors of the submissions in a table of names. A submission may be listed once for each member of a
+/// group, or without a student to leave it out. Returns the listed submissions that do not exist.
+///
+/// # Errors
+///
+/// If it is unclear which column is which.
+pub(crate) fn assign(authors: &mut Vec<Author>, rows: &[Vec<String>]) -> Result<Vec<String>, String> {
+    let submissions: BTreeSet<String> = authors.iter().map(|author| author.submission.clone()).collect();
+    let (known, unknown): (Vec<_>, Vec<_>) =
+        pairs(rows, &submissions)?.into_iter().partition(|(submission, _)| submissions.contains(submission));
+    authors.retain(|author| known.iter().all(|(submission, _)| *submission != author.submission));
+    for (submission, student) in known.into_iter().filter(|(_, student)| !student.is_empty()) {
+        authors.push(Author { submission, identity: Identity::default(), assigned: Some(student) });
+    }
+    Ok(unknown.into_iter().map(|(submission, _)| submission).filter(|name| !name.is_empty()).collect())
+}
+
+/// The pairs of submission and student in a table of names.
+fn pairs(rows: &[Vec<String>], submissions: &BTreeSet<String>) -> Result<BTreeSet<(String, String)>, String> {
+    let cell = |row: &[String], place: usize| row.get(place).map_or("", |cell| cell.trim()).to_owned();
+    let pairs_in = |rows: &[Vec<String>], [left, right]: [usize; 2]| -> BTreeSet<(String, String)> {
+        rows.iter().map(|row| (cell(row, left), cell(row, right))).collect()
+    };
+    let titled = |titles: [&str; 2]| {
+        let places = |row: &[String]| {
+            let [left, right] = titles.map(|title| row.iter().position(|cell| letters(cell) == title));
+            Some([left?, right?])
+        };
+        let heading = heading(rows, |row| places(row).is_some())?;
+        Some(pairs_in(&rows[heading + 1..], places(&rows[heading])?))
+    };
+    if let Some(pairs) = titled(["submission", "student"]) {
+        return Ok(pairs);
+    }
+    if let Some(roster) = titled(["githubusername", "identifier"]) {
+        let linked = roster.into_iter().filter(|(user, student)| !user.is_empty() && !student.is_empty());
+        let students: BTreeMap<String, String> =
+            linked.map(|(user, student)| (plain(&user), student)).collect();
+        let repositories: Vec<&str> = submissions.iter().map(String::as_str).collect();
+        let found = classroom::usernames(&repositories, &students.keys().cloned().collect());
+        return Ok(found
+            .into_iter()
+            .map(|(name, user)| (name.to_owned(), students[&user].clone()))
+            .collect());
+    }
+    // Without titles, the first column must be the only one that names submissions.
+    let pairs = pairs_in(rows, [0, 1]);
+    let is_clear = pairs.iter().any(|(left, _)| submissions.contains(left))
+        && pairs.iter().all(|(left, right)| submissions.contains(left) || !submissions.contains(right));
+    is_clear.then_some(pairs).ok_or_else(|| "it needs the columns 'submission' and 'student'".into())
+}

@@ -1,0 +1,303 @@
+//! Finds each author's row in a gradebook or a table of late days.
+//!
+//! 1. If an author and a row have the same kind of ID, that ID decides, whatever the names are.
+//! 2. Otherwise, the name must be equal to that of exactly one row.
+//! 3. A row that fits two people equally well belongs to neither.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::authors::Author;
+use super::identity::{Identity, Kind};
+use super::names::{full_name, is_number, letters, sortable_names};
+use super::systems::classroom;
+
+/// What a column says about a student.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Role {
+    Id(Kind),
+    /// `ID`: Canvas's user ID in a table from Canvas, but possibly a student number in any other.
+    SomeId,
+    /// Moodle's `Participant 101`, or any other identifier.
+    Identifier,
+    Name,
+    Given,
+    Family,
+    /// Anything else that a submission may be named after.
+    Other,
+}
+
+/// The titles of the columns that identify students, in lower case and without punctuation. No other column does.
+const TITLES: [(Role, &[&str]); 10] = [
+    (Role::SomeId, &["id"]),
+    (Role::Identifier, &["identifier"]),
+    (Role::Id(Kind::Number), &["sisuserid", "sid", "studentid", "studentnumber", "idnumber", "orgdefinedid"]),
+    (Role::Id(Kind::Login), &["sisloginid", "login", "username"]),
+    (Role::Id(Kind::GitHub), &["githubusername"]),
+    (Role::Id(Kind::Email), &["email", "emailaddress"]),
+    (Role::Name, &["name", "fullname", "student", "studentname"]),
+    (Role::Given, &["firstname", "givenname", "forename", "vorname"]),
+    (Role::Family, &["lastname", "surname", "familyname", "nachname"]),
+    (Role::Other, &["submission", "integrationid"]),
+];
+
+/// A normalized value under which a row can be found.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Key {
+    Id(Kind, String),
+    Name(String),
+    /// A name in Canvas's notation.
+    Sortable(String),
+    /// Any identifying cell, for a submission that was named by hand.
+    Label(String),
+}
+
+/// Why a row fits an author, from the weakest reason to the strongest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Evidence {
+    /// The IDs are equal, but need a name to confirm them.
+    Unconfirmed,
+    Name,
+    Id,
+    Assigned,
+}
+
+/// The students in a table.
+#[derive(Debug, Default)]
+pub(crate) struct Roster {
+    people: BTreeMap<usize, Person>,
+    rows: BTreeMap<Key, BTreeSet<usize>>,
+}
+
+/// The student in a row.
+#[derive(Debug)]
+struct Person {
+    identity: Identity,
+    /// The name or ID shown in messages.
+    shown: String,
+    /// What Moodle calls the student in anonymous grading: `Participant`, in the course's language.
+    anonymous: Option<String>,
+}
+
+/// Why an author has no row.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Mismatch {
+    Missing,
+    /// The student in this row has the same name, but another ID.
+    Namesake(usize),
+    /// This row has the same ID, but the ID is in doubt and the name does not confirm it.
+    Unconfirmed(usize),
+    /// These rows fit equally well.
+    Several(Vec<usize>),
+    /// This row also fits the author of another submission.
+    Contested(usize, String),
+}
+
+impl Roster {
+    /// Reads the students in `rows`, which are paired with their indexes. `only` is the one column that submissions
+    /// are named after, if it is known.
+    ///
+    /// Returns `None` if no column identifies students.
+    pub(crate) fn read<'a>(
+        titles: &[String],
+        rows: impl Iterator<Item = (usize, &'a Vec<String>)>,
+        only: Option<usize>,
+    ) -> Option<Roster> {
+        let titles: Vec<String> = titles.iter().map(|title| letters(title)).collect();
+        let role = |title: &String| TITLES.iter().find(|(_, known)| known.contains(&title.as_str()));
+        let mut roles: Vec<Option<Role>> = titles.iter().map(|title| Some(role(title)?.0)).collect();
+        if ["student", "section"].iter().all(|canvas| titles.iter().any(|title| title == canvas)) {
+            roles.iter_mut().flatten().filter(|role| **role == Role::SomeId).for_each(|role| {
+                *role = Role::Id(Kind::Canvas);
+            });
+        }
+        if let Some(only) = only {
+            let has_names = roles.contains(&Some(Role::Name)) || roles.contains(&Some(Role::Family));
+            roles[only].get_or_insert(if has_names { Role::Other } else { Role::Name });
+        }
+        roles.iter().flatten().next()?;
+        let mut roster = Roster::default();
+        for (row, cells) in rows {
+            let cell = |place: usize| {
+                // Brightspace puts `#` before IDs.
+                let cell = cells.get(place)?.trim().trim_start_matches('#');
+                roles[place].zip(Some(cell).filter(|cell| !cell.is_empty()))
+            };
+            let cells: Vec<(Role, &str)> = (0..roles.len()).filter_map(cell).collect();
+            let Some(person) = Person::of(&cells) else { continue };
+            let labels: Vec<&str> = match only {
+                Some(only) => cell(only).map(|(_, cell)| cell).into_iter().collect(),
+                None => {
+                    let whole = cells.iter().filter(|(role, _)| !matches!(role, Role::Given | Role::Family));
+                    whole.map(|(_, cell)| *cell).chain([person.identity.name.as_str()]).collect()
+                }
+            };
+            for key in person.keys(&labels) {
+                roster.rows.entry(key).or_default().insert(row);
+            }
+            roster.people.insert(row, person);
+        }
+        Some(roster)
+    }
+
+    /// The indexes of the rows that identify a student.
+    pub(crate) fn rows(&self) -> impl Iterator<Item = usize> {
+        self.people.keys().copied()
+    }
+
+    /// Names the student in a row, for a message.
+    pub(crate) fn show(&self, row: usize) -> String {
+        format!("{} in line {}", self.people[&row].shown, row + 1)
+    }
+
+    /// Finds the row of each author, in order. Two authors get the same row only if they are the same person.
+    pub(crate) fn find(&self, authors: &[Author]) -> Vec<Result<usize, Mismatch>> {
+        let repositories: Vec<&str> = authors.iter().map(|author| author.submission.as_str()).collect();
+        let users = self.people.values().filter_map(|person| person.identity.ids.get(&Kind::GitHub).cloned());
+        let users = classroom::usernames(&repositories, &users.collect());
+        let fits = |author: &Author| {
+            let mut author = author.clone();
+            author
+                .identity
+                .ids
+                .extend(users.get(&*author.submission).map(|user| (Kind::GitHub, user.clone())));
+            self.fits(&author)
+        };
+        let fits: Vec<BTreeMap<usize, Option<Evidence>>> = authors.iter().map(fits).collect();
+        let row_of = |(author, own): (&Author, &BTreeMap<usize, Option<Evidence>>)| {
+            let (&first, _) = own.first_key_value().ok_or(Mismatch::Missing)?;
+            let best = own.values().flatten().max().copied().ok_or(Mismatch::Namesake(first))?;
+            let rows: Vec<usize> = own.keys().copied().filter(|row| own[row] == Some(best)).collect();
+            let [row] = rows[..] else { return Err(Mismatch::Several(rows)) };
+            if best == Evidence::Unconfirmed {
+                return Err(Mismatch::Unconfirmed(row));
+            }
+            let mut rivals =
+                authors.iter().zip(&fits).filter(|(_, fits)| fits.get(&row) >= Some(&Some(best)));
+            match rivals.find(|(other, _)| !other.is_same(author)) {
+                Some((other, _)) => Err(Mismatch::Contested(row, other.submission.clone())),
+                None => Ok(row),
+            }
+        };
+        authors.iter().zip(&fits).map(row_of).collect()
+    }
+
+    /// The rows that have something in common with an author; `None` for those that an ID rules out.
+    fn fits(&self, author: &Author) -> BTreeMap<usize, Option<Evidence>> {
+        let rows = |key: Key| self.rows.get(&key).into_iter().flatten().copied();
+        if let Some(student) = &author.assigned {
+            return rows(Key::Label(full_name(student))).map(|row| (row, Some(Evidence::Assigned))).collect();
+        }
+        let Identity { ids, name, needs_name } = &author.identity;
+        let mut keys: Vec<Key> = ids.iter().map(|(kind, id)| Key::Id(*kind, id.clone())).collect();
+        keys.push(if ids.contains_key(&Kind::Canvas) {
+            Key::Sortable(letters(name))
+        } else {
+            Key::Name(full_name(name))
+        });
+        // A table written by hand may have logins in its column of names.
+        keys.extend(
+            [Kind::Login, Kind::Email].iter().filter_map(|kind| Some(Key::Name(ids.get(kind)?.clone()))),
+        );
+        let evidence = |person: &Person| {
+            let Some((kind, id)) = ids.iter().find(|(kind, _)| person.identity.ids.contains_key(kind)) else {
+                return Some(Evidence::Name);
+            };
+            let is_in_doubt = *needs_name || (person.identity.needs_name && !name.is_empty());
+            let evidence =
+                if is_in_doubt && !person.is_called(name) { Evidence::Unconfirmed } else { Evidence::Id };
+            (person.identity.ids[kind] == *id).then_some(evidence)
+        };
+        let mut fits: BTreeMap<usize, Option<Evidence>> =
+            keys.into_iter().flat_map(rows).map(|row| (row, evidence(&self.people[&row]))).collect();
+        // A name that a course system has generated contains an ID.
+        let evidence = if author.identity == Identity::default() { Evidence::Name } else { Evidence::Id };
+        fits.extend(rows(Key::Label(full_name(&author.submission))).map(|row| (row, Some(evidence))));
+        fits
+    }
+
+    /// Explains why a submission has no row.
+    pub(crate) fn explain(&self, submission: &str, mismatch: &Mismatch) -> String {
+        match mismatch {
+            Mismatch::Missing => format!("{submission} matches no student"),
+            Mismatch::Namesake(row) => {
+                format!("{submission} matches no student: {} has another ID", self.show(*row))
+            }
+            Mismatch::Unconfirmed(row) => {
+                format!("{submission} contains the ID of {}, but not the name", self.show(*row))
+            }
+            Mismatch::Several(rows) => {
+                let people: Vec<String> = rows.iter().map(|row| self.show(*row)).collect();
+                format!("{submission} could be {}", people.join(" or "))
+            }
+            Mismatch::Contested(row, other) => {
+                format!("{submission} and {other} both match {}", self.show(*row))
+            }
+        }
+    }
+}
+
+impl Person {
+    /// The student that these cells describe; `None` if there are no cells.
+    fn of(cells: &[(Role, &str)]) -> Option<Person> {
+        let cell = |wanted: Role| cells.iter().find(|(role, _)| *role == wanted).map(|(_, cell)| *cell);
+        let name = match cell(Role::Family).zip(cell(Role::Given)) {
+            Some((family, given)) => format!("{family}, {given}"),
+            None => cell(Role::Name).unwrap_or_default().to_owned(),
+        };
+        // Of two IDs of one kind, the later one counts.
+        let mut ids: Vec<(Kind, &str)> =
+            cell(Role::SomeId).into_iter().flat_map(|id| [(Kind::Canvas, id), (Kind::Number, id)]).collect();
+        ids.extend(
+            cell(Role::Id(Kind::Login)).filter(|login| login.contains('@')).map(|login| (Kind::Email, login)),
+        );
+        let mut anonymous = None;
+        for &(role, cell) in cells {
+            // Moodle translates `Participant`, and in some languages the title. A student number's prefix is shorter.
+            let (word, number) =
+                cell.split_at(cell.trim_end_matches(|letter: char| letter.is_ascii_digit()).len());
+            match role {
+                Role::Id(kind) => ids.push((kind, cell)),
+                Role::Identifier | Role::SomeId if word.chars().count() >= 3 && is_number(number) => {
+                    ids.push((Kind::Participant, number));
+                    anonymous = Some(letters(word));
+                }
+                _ => {}
+            }
+        }
+        let needs_name = cell(Role::SomeId).is_some() && !name.is_empty();
+        let identity = Identity { needs_name, ..Identity::new(&name, &ids) };
+        let shown = if name.is_empty() { cells.first()?.1.to_owned() } else { name };
+        Some(Person { identity, shown, anonymous })
+    }
+
+    /// The values under which the student can be found. `labels` are what a submission may be named after.
+    fn keys(&self, labels: &[&str]) -> Vec<Key> {
+        let Identity { ids, name, .. } = &self.identity;
+        let logins = labels.iter().filter_map(|label| Some(label.split_once('@')?.0));
+        let labels = labels.iter().copied().chain(logins).filter(|label| !label.is_empty());
+        (ids.iter().map(|(kind, id)| Key::Id(*kind, id.clone())))
+            .chain(labels.map(|label| Key::Label(full_name(label))))
+            .chain((!name.is_empty()).then(|| Key::Name(full_name(name))))
+            .chain(sortable_names(name).into_iter().map(Key::Sortable))
+            .collect()
+    }
+
+    /// True if `name`, from a file name, is this student's. Moodle may put a group's name before it.
+    fn is_called(&self, name: &str) -> bool {
+        let own = &self.identity.name;
+        (!own.is_empty() && letters(&full_name(name)).ends_with(&letters(&full_name(own))))
+            || sortable_names(own).contains(&letters(name))
+            || self.anonymous == Some(letters(name))
+    }
+}
+
+impl Mismatch {
+    /// The rows that might be the author's.
+    pub(crate) fn candidates(&self) -> &[usize] {
+        match self {
+            Mismatch::Missing | Mismatch::Namesake(_) => &[],
+            Mismatch::Unconfirmed(row) | Mismatch::Contested(row, _) => std::slice::from_ref(row),
+            Mismatch::Several(rows) => rows,
+        }
+    }
+}

@@ -1,0 +1,20 @@
+//! Moodle: the folder `NAME_NUMBER_assignsubmission_PLUGIN`, or that prefix and `_FILE` in a download without folders.
+//!
+//! Source: `get_student_prefix` and `load_submissionplugin_filelist` in `mod/assign/classes/downloader.php` of
+//! moodle/moodle. NUMBER is the one in the grading worksheet's `Participant 101`. For a group's submission, it is the
+//! group's ID instead, which may equal some participant's number.
+
+use crate::roster::identity::{Download, Identity, Kind};
+use crate::roster::names::is_number;
+
+pub(super) fn parse(text: &str) -> Option<Download<'_>> {
+    // Moodle replaces the underscores in a name.
+    let parts: Vec<&str> = text.splitn(5, '_').collect();
+    let [name, number, "assignsubmission", _, ..] = parts[..] else { return None };
+    is_number(number).then(|| Download {
+        author: Identity { needs_name: true, ..Identity::new(name, &[(Kind::Participant, number)]) },
+        shared: parts[..3].join("_"),
+        prefix: &text[..parts[..4].join("_").len()],
+        file: parts.get(4).copied().unwrap_or_default(),
+    })
+}
