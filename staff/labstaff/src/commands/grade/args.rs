@@ -15,7 +15,7 @@ pub(crate) const HELP: &str = "\
 Grade every submission in a folder.
 
 Each folder in DIR is a submission, named after the folder. So is each archive, NAME.tar.gz (as created by \
-`cargo lab submit`) or NAME.zip, and each set of files that Canvas exports for one student. If a folder contains only \
+`cargo lab submit`) or NAME.zip, and each set of files that a course system exports for one student. If a folder contains only \
 an archive, the archive is unpacked. The grader takes
   labraft/src/raft.rs and labraft/src/raft/**/*.rs
   labkv/src/server.rs and labkv/src/server/**/*.rs
