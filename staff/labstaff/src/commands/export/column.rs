@@ -86,7 +86,7 @@ fn stated_maximum(rows: &[Vec<String>], place: usize) -> Option<String> {
 
 /// True for Canvas's row of maximums.
 pub(super) fn is_points_possible(row: &[String]) -> bool {
-    row.iter().any(|cell| cell.trim().eq_ignore_ascii_case("Points Possible"))
+    row.iter().any(|cell| plain(cell) == "points possible")
 }
 
 /// True if a cell holds a number, even one whose value is ambiguous.
