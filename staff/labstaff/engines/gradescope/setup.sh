@@ -1,13 +1,29 @@
 #!/usr/bin/env bash
-# Builds Gradescope's grading image. The archive contains this file, run_autograder, and the kit in the folder `kit`:
-#   cp -r staff/labstaff/engines/gradescope autograder && git archive --prefix=autograder/kit/ HEAD | tar x
-#   (cd autograder && zip -qr ../autograder.zip .)
+# Builds Gradescope's grading image from the archive that `package` writes. A mistake in the settings fails this build,
+# before any student submits.
 set -euo pipefail
-apt-get update
-apt-get install -y --no-install-recommends bubblewrap build-essential ca-certificates curl
-curl -sSf https://sh.rustup.rs | sh -s -- -y --profile minimal
+root=${AUTOGRADER:-/autograder}
+PATH=$PATH:$HOME/.cargo/bin
+fail() {
+    echo "$1" >&2
+    exit 2
+}
+[ -s "$root/source/secret" ] || fail "no secret; write the archive with staff/labstaff/engines/gradescope/package"
+# shellcheck source=settings
+source "$root/source/settings"
+[[ $penalties =~ ^(yes|no)$ ]] || fail "settings: penalties must be yes or no"
+[[ $visibility =~ ^(after_published|after_due_date|visible)$ ]] ||
+    fail "settings: visibility must be after_published, after_due_date or visible"
+
+if ! hash bwrap cc curl jq 2>/dev/null; then
+    apt-get update
+    apt-get install -y --no-install-recommends bubblewrap build-essential ca-certificates curl jq
+fi
+hash cargo 2>/dev/null || curl -sSf https://sh.rustup.rs | sh -s -- -y --profile minimal
+
 # Grade a sample submission, so that the kit is built before the first student submits.
-mkdir -p /autograder/sample/skeleton
-cp /autograder/source/kit/labraft/src/raft.rs /autograder/sample/skeleton/
-cd /autograder/source/kit
-"$HOME/.cargo/bin/cargo" lab grade /autograder/sample --out /autograder/sample-results
+mkdir -p "$root/sample/skeleton"
+cd "$root/source/kit"
+cp labraft/src/raft.rs "$root/sample/skeleton/"
+cargo lab grade "$root/sample" "${arguments[@]}" --out "$root/sample-results"
+rm -r "$root"/{sample,sample-results}
