@@ -1,32 +1,59 @@
 # Grades a class on GitHub Actions. Copy this to .github/workflows/grade-class.yml in a private repository that contains the
-# kit, and the submissions in the folder `submissions`. The secret RAFTLAB_SECRET (any text) determines the hidden seeds.
+# kit, and the submissions in the folder `submissions`. The secret RAFTLAB_SECRET (a long random text) determines the
+# hidden seeds. Edit the settings under `env`.
 name: Grade the class
 on: workflow_dispatch
+env:
+  # Stages and options for `cargo lab grade`, such as "3a 3b --raft reference".
+  GRADE_ARGUMENTS: ""
+  # The path of the table of late days in the repository, such as "late.csv".
+  LATE_DAYS: ""
+permissions:
+  contents: read
 defaults:
   run:
     # Enables pipefail: otherwise a command that is followed by a pipe fails unnoticed.
     shell: bash
 jobs:
   grade:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     strategy:
       fail-fast: false
       matrix:
         shard: [1, 2, 3, 4, 5, 6, 7, 8]
     steps:
       - uses: actions/checkout@v4
-      - run: sudo apt-get install -y --no-install-recommends bubblewrap
-      - run: printf '%s' "$RAFTLAB_SECRET" >../secret
+        with:
+          persist-credentials: false
+      - name: Set up the sandbox
+        # On Ubuntu 24.04, AppArmor denies bubblewrap its user namespaces by default. The last line checks the result.
+        run: |
+          sudo apt-get update
+          sudo apt-get install -y --no-install-recommends bubblewrap
+          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+          bwrap --unshare-all --ro-bind / / true
+      - name: Store the secret
+        # A separate step keeps it out of the environment that submissions inherit.
+        run: printf '%s' "$RAFTLAB_SECRET" >"$RUNNER_TEMP/secret"
         env:
           RAFTLAB_SECRET: ${{ secrets.RAFTLAB_SECRET }}
-      - run: cargo lab grade submissions --shard "${{ matrix.shard }}/8" --secret ../secret --out "$RUNNER_TEMP/results"
+      - name: Grade
+        run: |
+          read -ra arguments <<<"$GRADE_ARGUMENTS"
+          cargo lab grade submissions "${arguments[@]}" ${LATE_DAYS:+--metadata "$LATE_DAYS"} \
+            --shard "${{ matrix.shard }}/${{ strategy.job-total }}" \
+            --secret "$RUNNER_TEMP/secret" --out "$RUNNER_TEMP/results"
       - uses: actions/upload-artifact@v4
+        if: ${{ !cancelled() }}
         with:
           name: results-${{ matrix.shard }}
           path: ${{ runner.temp }}/results
+          overwrite: true
   collect:
     needs: grade
-    runs-on: ubuntu-latest
+    # If a shard has failed, `collect` lists the submissions without a result.
+    if: ${{ !cancelled() }}
+    runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v4
       - uses: actions/download-artifact@v4
@@ -34,8 +61,11 @@ jobs:
           pattern: results-*
           merge-multiple: true
           path: ${{ runner.temp }}/results
-      - run: cargo lab collect "$RUNNER_TEMP/results" | tee "$GITHUB_STEP_SUMMARY"
+      - name: Collect
+        # The indentation makes the table a Markdown code block.
+        run: cargo lab collect "$RUNNER_TEMP/results" | sed 's/^/    /' | tee "$GITHUB_STEP_SUMMARY"
       - uses: actions/upload-artifact@v4
         with:
           name: results
           path: ${{ runner.temp }}/results
+          overwrite: true

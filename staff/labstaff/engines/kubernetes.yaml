@@ -1,6 +1,7 @@
 # Grades a class as an indexed Job. Change the image, the number of shards (three places) and the volume:
 #   kubectl apply -f kubernetes.yaml && kubectl wait --for=condition=complete --timeout=4h job/raftlab
-# Then run `cargo lab collect` on the results. The image must contain Rust, bubblewrap, and the kit in /kit.
+# Then run `cargo lab collect RESULTS`, with `--metadata late.csv` for late days. The image must contain Rust, bubblewrap,
+# and the kit in /kit.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -20,10 +21,15 @@ spec:
           env:
             - name: SHARDS
               value: "16"
+            # Stages and options for `cargo lab grade`, such as "3a 3b --raft reference".
+            - name: GRADE_ARGUMENTS
+              value: ""
           # Job indexes start at 0, and shards at 1.
           command: ["/bin/sh", "-c"]
           args:
-            - cargo lab grade /class/submissions --shard "$((JOB_COMPLETION_INDEX + 1))/$SHARDS" --out /class/results
+            - >-
+              cargo lab grade /class/submissions $GRADE_ARGUMENTS
+              --shard "$((JOB_COMPLETION_INDEX + 1))/$SHARDS" --out /class/results
           resources:
             requests: { cpu: "2", memory: 12Gi }
           volumeMounts:
