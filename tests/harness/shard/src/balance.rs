@@ -24,6 +24,16 @@ pub(super) fn check_even(last: Option<Config>, next: Config) -> Result<(), Viola
     Ok(())
 }
 
+/// Checks a configuration that a controller has appended. An unbalanced one violates a rule of the controller, which may
+/// have passed the wrong arguments to a correct `divide`.
+pub(super) fn check_change(last: Option<Config>, next: Config) -> Result<(), Violation> {
+    let checked = check_even(last, next).and(last.map_or(Ok(()), |last| check_few_moves(last, next)));
+    checked.map_err(|violation| match violation.rule == rule::NEXT_NUMBER {
+        true => violation,
+        false => Violation { rule: rule::CHANGE_IS_BALANCED, ..violation },
+    })
+}
+
 /// Checks that no balanced assignment to the same groups moves fewer shards.
 pub(super) fn check_few_moves(last: Config, next: Config) -> Result<(), Violation> {
     let moved = (0..SHARDS).filter(|&shard| last.owners[shard] != next.owners[shard]).count();

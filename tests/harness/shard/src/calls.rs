@@ -5,7 +5,7 @@ use std::rc::Rc;
 use harness_core::limits::{HINDERED_CALL_WITHIN, POLL_INTERVAL, SHARD_CALL_WITHIN};
 use harness_core::rule::{self, Rule};
 use harness_core::thread_dump::{Awaits, Thread};
-use harness_core::{Task, Violation, blocking_line, has_visible_fault};
+use harness_core::{Deadline, Task, Violation, blocking_line, has_visible_fault};
 use labrpc::{Handlers, NodeId, Peer};
 use labshard::Directory;
 
@@ -85,8 +85,8 @@ impl ShardCluster {
         } else {
             SHARD_CALL_WITHIN
         };
-        let (begun, calls) = (self.world.now(), self.world.calls_made());
-        while self.world.now() - begun < limit {
+        let (deadline, calls) = (Deadline::new(&self.world, self.servers(), limit), self.world.calls_made());
+        while !deadline.has_passed() {
             if wait_a_little() {
                 return;
             }

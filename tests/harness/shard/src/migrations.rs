@@ -10,7 +10,7 @@ use std::fmt::{self, Display, Formatter};
 use harness_core::{Violation, rule};
 use labshard::{Config, Content, GroupId, Line, ShardId};
 
-use crate::balance::{check_even, check_few_moves};
+use crate::balance::check_change;
 
 /// A migration step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -125,8 +125,7 @@ impl Migrations {
                 // The run continues after an unbalanced configuration, so it is recorded in any case.
                 let last = self.newest();
                 self.configs.push(config);
-                check_even(last, config)?;
-                last.map_or(Ok(()), |last| check_few_moves(last, config))?;
+                check_change(last, config)?;
             }
             Line::Done(number) => {
                 let missing = self

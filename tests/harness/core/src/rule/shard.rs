@@ -48,6 +48,11 @@ pub const SHARDS_IN_SNAPSHOT: Rule =
 // Controllers.
 pub const LIST_DECIDES: Rule =
     safety("a controller moves shards only as the configuration log specifies", "handouts 4B, 4C");
+pub const CHANGE_IS_BALANCED: Rule = performance(
+    "a controller's new configuration is balanced, and moves as few shards as possible from the newest one",
+    "contract of `change`",
+)
+.owned_by(&["4c::acts_on_the_list_only"]);
 pub const CONTENT_ARRIVES: Rule = safety("Install carries the shard data that Freeze returned", "handout 4B");
 pub const INSTALL_BEFORE_DELETE: Rule =
     safety("a shard is deleted only after its new group has installed it", "handout 4B");
