@@ -426,25 +426,27 @@ pub(super) fn single_server(test: Graded) {
             "S0, the only server, has not become leader; see 2a::single_server",
         );
         let mut expected = Vec::new();
-        for index in 1..=3 {
-            let command = command(&format!("c{index}"));
-            script.start_as_leader(&command);
-            expected.push(ApplyMsg::Command { index, command });
+        for burst in [1, 1, 50] {
+            for index in expected.len() + 1..=expected.len() + burst {
+                let command = command(&format!("c{index}"));
+                script.start_as_leader(&command);
+                expected.push(ApplyMsg::Command { index, command });
+            }
+            let last = expected.len();
             let is_applied =
-                script.wait_until(AGREED_WITHIN, POLL_INTERVAL, || script.applied().len() >= index);
+                script.wait_until(AGREED_WITHIN, POLL_INTERVAL, || script.applied().len() >= last);
+            let applied = script.applied();
+            if let Some((wanted, got)) = expected.iter().zip(&applied).find(|(wanted, got)| wanted != got) {
+                let (expected, seen) = (format!("S0 applies {wanted:?}"), format!("S0 applied {got:?}"));
+                script.fail_on_applied(got, rule::APPLIED_IN_ORDER, expected, seen);
+            }
             script.expect(
                 rule::SINGLE_SERVER_COMMITS,
-                format_args!("S0 applies entry {index} within {} s", AGREED_WITHIN.as_secs()),
+                format_args!("S0 applies entry {last} within {} s", AGREED_WITHIN.as_secs()),
                 is_applied,
                 format_args!(
-                    "S0, the only server, accepted a command at index {index} but has not applied it"
+                    "S0, the only server, accepted a command at index {last} but has not applied it"
                 ),
-            );
-            script.expect(
-                rule::APPLIED_IN_ORDER,
-                format_args!("S0 applies {expected:?}"),
-                script.applied() == expected,
-                format_args!("S0 applied {:?}", script.applied()),
             );
             // Long enough for a leader that waits for heartbeat replies to step down.
             script.sleep(Duration::from_secs(2));

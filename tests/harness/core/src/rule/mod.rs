@@ -95,7 +95,7 @@ pub const CLUSTER_GOES_ON: Rule = liveness("the cluster makes progress", "");
 pub const THREADS_GO_ON: Rule =
     Rule::new(Class::Stuck, "every thread makes progress, blocks in labrpc, or exits", "");
 pub const THREADS_END: Rule =
-    performance("threads eventually exit", "").owned_by(&["2b::backup", "3a::concurrent", "4b::under_load"]);
+    performance("threads eventually exit", "").owned_by(&["2b::count", "3a::concurrent", "4b::under_load"]);
 // These two have no owner, because a run cannot continue once it has exhausted the simulator's threads or steps.
 pub const THREADS_ARE_BOUNDED: Rule = performance("the number of threads stays bounded", "");
 pub const NO_POLLING: Rule = performance("threads wait without polling", "");
