@@ -38,9 +38,3 @@ impl Trace {
         self.state_table_in(group, at)
     }
 }
-
-/// True if a command contains all of `marks`. This does not identify its operation: see
-/// [`Trace::operations_by_command`](crate::Trace::operations_by_command).
-pub fn has_marks(command: &[u8], marks: &[Vec<u8>]) -> bool {
-    !marks.is_empty() && marks.iter().all(|mark| crate::commands::contains(command, mark))
-}

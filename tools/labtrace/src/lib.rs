@@ -60,4 +60,5 @@ pub use self::shards::{ShardChange, ShardEvent, ShardOwnership};
 pub use self::trace::{Linearization, Trace, Writer};
 
 #[doc(hidden)]
+pub use self::commands::has_marks;
 pub use self::compat::*;

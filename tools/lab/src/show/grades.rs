@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 
 use labgrading::{Catalog, Class, FailureReport, SeedRange};
 
-use super::warnings;
+use super::warnings::{self, NAMES};
 use crate::kit::{Code, Given};
 use crate::run::grade::{Grade, Grades, has_report, rank};
 use crate::run::saved_grades::Changes;
@@ -15,9 +15,6 @@ use crate::terminal::{BAD, DULL, GOOD, STRONG, fitted, painted, wrapped};
 
 /// The number of causes that are reported in full.
 const REPORTS_SHOWN: usize = 2;
-
-/// The column at which test names begin.
-pub(super) const NAMES: usize = 20;
 
 /// Formats the result line for one test.
 pub fn grade_line(grade: &Grade) -> String {

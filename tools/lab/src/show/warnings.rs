@@ -2,10 +2,12 @@
 
 use labgrading::{Catalog, Warning};
 
-use super::grades::NAMES;
 use crate::run::grade::Grades;
 use crate::run::process::TestRun;
 use crate::terminal::{DULL, painted, wrapped};
+
+/// The column of the results table at which test names begin.
+pub(super) const NAMES: usize = 20;
 
 /// One table row for each violated rule, with the first test that observed it.
 pub(super) fn of_tests(catalog: &Catalog, grades: &Grades, width: usize) -> String {
