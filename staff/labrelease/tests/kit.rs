@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use labrelease::{Files, student_kit};
+use serde_json::Value;
 
 fn kit() -> Files {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("the package is in the kit");
@@ -33,4 +34,27 @@ fn cargo_accepts_the_lock_file() {
     assert!(status.expect("cargo can be run").success());
     let lock = fs::read_to_string(place.join("Cargo.lock")).expect("it can be read");
     assert_eq!(lock, String::from_utf8_lossy(&files["Cargo.lock"]), "see `lock.rs`");
+}
+
+/// Any other test program would run before or after the grader, whatever the catalogue says.
+#[test]
+fn plain_cargo_test_runs_only_the_grader() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    let place = folder.path().join("kit");
+    labrelease::write(&place, &kit()).expect("it can be written");
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.current_dir(&place).args(["metadata", "--no-deps", "--offline", "--format-version", "1"]);
+    let output = cargo.output().expect("cargo can be run");
+    let metadata: Value = serde_json::from_slice(&output.stdout).expect("cargo accepts the manifest");
+    let list = |value: &Value| value.as_array().expect("it is a list").clone();
+    let defaults = list(&metadata["workspace_default_members"]);
+    let packages =
+        list(&metadata["packages"]).into_iter().filter(|package| defaults.contains(&package["id"]));
+    let targets: Vec<Value> = packages.flat_map(|package| list(&package["targets"])).collect();
+    let tested = targets.iter().filter(|target| target["test"] == true || target["doctest"] == true);
+    assert_eq!(tested.map(|target| &target["name"]).collect::<Vec<_>>(), ["grade"]);
+    assert!(
+        targets.iter().any(|target| target["name"] == "raft_2a"),
+        "`--test raft_2a` needs no `--package`"
+    );
 }

@@ -10,8 +10,24 @@ use labgrading::{Catalog, CatalogError, Lab};
 ///
 /// Returns the first error in the catalogue. Call this first: the functions below panic if the catalogue is invalid.
 pub fn catalog() -> Result<&'static Catalog, CatalogError> {
-    static CATALOG: LazyLock<Result<Catalog, CatalogError>> = LazyLock::new(Catalog::load);
+    static CATALOG: LazyLock<Result<Catalog, CatalogError>> = LazyLock::new(load);
     CATALOG.as_ref().map_err(CatalogError::clone)
+}
+
+#[cfg(not(test))]
+fn load() -> Result<Catalog, CatalogError> {
+    Catalog::load()
+}
+
+#[cfg(test)]
+fn load() -> Result<Catalog, CatalogError> {
+    Catalog::read(include_str!("../tests/sample-catalog.toml"))
+}
+
+/// The catalogue of the unit tests, which must not depend on the course's.
+#[cfg(test)]
+pub(crate) fn sample_catalog() -> Catalog {
+    valid().clone()
 }
 
 fn valid() -> &'static Catalog {

@@ -212,7 +212,18 @@ mod tests {
 
     #[test]
     fn near_misses_are_offered_and_nonsense_is_not() {
-        let catalog = Catalog::load().unwrap();
+        let text = r#"
+            checkpoint_defaults = { points = 1, seeds = 1, time_limit_s = 1, step_limit = 1 }
+
+            [[stage]]
+            id = "2a"
+            title = ""
+            chapter = ""
+            binary = "raft_2a"
+            defaults = { points = 1, seeds = 1, time_limit_s = 1, step_limit = 1 }
+            tests = [{ name = "re_election", title = "" }, { name = "initial_election", title = "" }]
+        "#;
+        let catalog = Catalog::read(text).unwrap();
         assert_eq!(catalog.unknown("2A").nearest.first().map(String::as_str), Some("2a"));
         let near = catalog.unknown("2a::inital_election").nearest;
         assert_eq!(near.first().map(String::as_str), Some("2a::initial_election"));

@@ -49,6 +49,7 @@ impl Hints {
     }
 }
 
+// release: omit begin
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -90,3 +91,4 @@ mod tests {
         }
     }
 }
+// release: omit end

@@ -19,6 +19,29 @@ pub struct SeedRange {
 }
 
 impl SeedRange {
+    /// The seeds that the environment variable `LAB_SEED` or `LAB_SEEDS` selects, if one is set.
+    ///
+    /// # Errors
+    ///
+    /// If both are set, or if the value is invalid.
+    pub fn from_environment() -> Result<Option<SeedRange>, String> {
+        let number = |name: &str| match std::env::var(name) {
+            Err(_) => Ok(None),
+            Ok(text) => match text.parse::<u64>() {
+                Ok(number) => Ok(Some(number)),
+                Err(_) => Err(format!("{name} must be a non-negative integer, not '{text}'")),
+            },
+        };
+        match (number("LAB_SEED")?, number("LAB_SEEDS")?) {
+            (Some(_), Some(_)) => {
+                Err("set LAB_SEED for one seed or LAB_SEEDS for seeds 1 to N, not both".into())
+            }
+            (Some(seed), None) => Ok(Some(SeedRange { first: seed, last: seed })),
+            (None, Some(0)) => Err("LAB_SEEDS must be at least 1".into()),
+            (None, count) => Ok(count.map(|last| SeedRange { first: 1, last })),
+        }
+    }
+
     /// Returns the number of seeds.
     pub fn count(&self) -> u64 {
         if self.last < self.first { 0 } else { (self.last - self.first).saturating_add(1) }

@@ -6,6 +6,7 @@
 mod leaks;
 mod lockfile;
 mod marks;
+mod stage_tests;
 pub mod version;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,14 +30,18 @@ const PARTS: [&str; 10] = [
     "tests",
 ];
 
-/// Excluded from those parts: the book's staff-only content, the built book, and tests of the reference.
-const LEFT_OUT: [&str; 7] = [
+/// Excluded from those parts: the book's staff-only content, the built book, and the tests that need the reference,
+/// the untouched skeleton or the standard catalogue. A trailing `*` matches any suffix.
+const LEFT_OUT: [&str; 10] = [
     "handouts/book",
     "handouts/runs.toml",
     "handouts/src/instructors.md",
     "handouts/src/zh/instructors.md",
     "handouts/zh/hints.toml",
     "handouts/zh/translated.txt",
+    "tools/lab/tests/cli.rs",
+    "tools/lab/tests/snapshots/cli__*",
+    "tools/lab/tests/support",
     "tools/labnode/tests",
 ];
 
@@ -74,6 +79,7 @@ pub fn files(root: &Path) -> Result<Files, String> {
         check_leaks(path, content)?;
     }
     name_members(root, &mut files)?;
+    stage_tests::exclude(&mut files);
     prune_lockfile(&mut files);
     files.extend(OF_STUDENT_KITS.map(|(path, text)| (path.into(), text.into())));
     begin_with(include_str!("texts/start.md"), &mut files);
@@ -205,7 +211,8 @@ pub fn for_students(content: &[u8]) -> Result<Vec<u8>, String> {
 
 /// Reads the file at `path` under `root` (or every file in it, if it is a folder) and converts it for students.
 fn read(root: &Path, path: &str, files: &mut Files) -> Result<(), String> {
-    if LEFT_OUT.contains(&path) {
+    let matches = |name: &&str| name.strip_suffix('*').map_or(*name == path, |start| path.starts_with(start));
+    if LEFT_OUT.iter().any(matches) {
         return Ok(());
     }
     let place = root.join(path);

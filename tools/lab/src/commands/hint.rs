@@ -93,10 +93,11 @@ fn describe(subject: &str, hints: &[String], count: usize, width: usize) -> Stri
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::students::sample_catalog;
 
     #[test]
     fn hints_are_about_the_task_until_it_is_written() {
-        let (catalog, hints) = (Catalog::load().unwrap(), Hints::load().unwrap());
+        let (catalog, hints) = (sample_catalog(), Hints::load().unwrap());
         let test = catalog.test("2b::start_appends").unwrap();
         let mut last = SavedGrades::default();
         assert_eq!(hints_for(&hints, &last, test).unwrap().0, "task 1 of 2B");

@@ -2,6 +2,7 @@
 
 mod args;
 mod book;
+mod cargo_test;
 mod check_history;
 pub mod cluster;
 mod doctor;
@@ -33,6 +34,7 @@ use crate::run::process;
 use crate::terminal::{self, interrupt};
 
 pub use self::args::{Arguments, Command};
+pub use self::cargo_test::cargo_test;
 pub use self::cluster::ClusterArguments;
 pub use self::draw::{DrawArguments, draw};
 pub use self::help::with_wrapped_help;

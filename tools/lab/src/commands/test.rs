@@ -52,27 +52,39 @@ pub fn test(
         (Some(seed), _) => SeedRange { first: seed, last: seed },
         (None, count) => SeedRange { first: 1, last: count.unwrap_or(test.seeds) },
     };
+    grade_and_save(catalog, kit, tests, seeds, code, arguments.json)
+}
+
+/// The part of [`test()`] that `cargo test` shares.
+pub(super) fn grade_and_save(
+    catalog: &Catalog,
+    kit: &Kit,
+    tests: &[&Test],
+    seeds: impl Fn(&Test) -> SeedRange + Sync,
+    code: Code,
+    json: bool,
+) -> Result<u8, Error> {
     let binaries = build::stages(catalog, kit, tests, code, None)?;
     // Failures are shown at the end, grouped by cause. On a terminal, the first one is also shown early.
     let tell = |grade: &Grade| {
-        if !arguments.json && grade.class().is_none() {
+        if !json && grade.class().is_none() {
             put(show::grade_line(grade));
         }
     };
     let on_early_failure = |grade: &Grade| {
-        if !arguments.json && terminal::can_rewrite() {
+        if !json && terminal::can_rewrite() {
             put(show::early_failure(grade, terminal::width()));
         }
     };
     let grades = runner::all_with_early_failures(tests, &binaries, seeds, tell, on_early_failure)?;
-    put(match arguments.json {
+    put(match json {
         true => format!("{}\n", show::json(&grades, code)),
         false => show::results(catalog, &grades, code, terminal::width()),
     });
     grades.keep_traces(kit)?;
     if code.is_students() {
         let (last, changes) = saved_grades::update(kit, &binaries, &grades)?;
-        if !arguments.json {
+        if !json {
             let next = Work::read(catalog, kit, &last, &[code])?.describe(code.suffix);
             let width = terminal::width();
             put(format_args!("\n{}{}", show::changes(&changes, CHANGES_SHOWN, width), fitted(&next, width)));
@@ -81,9 +93,36 @@ pub fn test(
     verdict(&grades)
 }
 
-fn verdict(grades: &Grades) -> Result<u8, Error> {
+/// The exit code, which is 0 for full points. Tests that cannot check the code do not count, as in the score.
+pub(super) fn verdict(grades: &Grades) -> Result<u8, Error> {
     if let Some(grade) = grades.0.iter().find(|grade| grade.class() == Some(Class::KitFault)) {
         return Err(Error::kit_fault(&grade.test.id));
     }
-    Ok(if grades.0.iter().all(|grade| grade.class().is_none()) { PASSED } else { FAILED })
+    Ok(if grades.points() == grades.max_points() { PASSED } else { FAILED })
+}
+
+#[cfg(test)]
+mod tests {
+    use labgrading::Outcome;
+
+    use super::*;
+    use crate::run::process::TestRun;
+    use crate::students::sample_catalog;
+
+    #[test]
+    fn only_full_points_succeed() {
+        let test = &sample_catalog().tests[0];
+        let grade = |class: Option<Class>| {
+            let mut run = TestRun::skipped(test);
+            match (&mut run.outcome, class) {
+                (Outcome::Failed(failure), Some(class)) => failure.class = class,
+                _ => run.outcome = Outcome::Passed,
+            }
+            Grade { test: test.clone(), seeds: Vec::new(), run, partial: None }
+        };
+        let with = |class| verdict(&Grades(vec![grade(None), grade(class)])).ok();
+        assert_eq!([None, Some(Class::NotJudged)].map(with), [Some(PASSED); 2]);
+        assert_eq!([Some(Class::NotStarted), Some(Class::Safety)].map(with), [Some(FAILED); 2]);
+        assert_eq!(with(Some(Class::KitFault)), None);
+    }
 }

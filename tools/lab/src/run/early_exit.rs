@@ -58,13 +58,12 @@ fn is_stack_overflow(status: ExitStatus, errors: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use labgrading::Catalog;
-
     use super::*;
+    use crate::students::sample_catalog;
 
     #[test]
     fn a_stack_overflow_is_not_blamed_on_exit() {
-        let test = &Catalog::load().unwrap().tests[0];
+        let test = &sample_catalog().tests[0];
         let of = |errors| report(test, Some(7), ExitStatus::default(), errors, "");
         let overflow = of("\nthread 'main' has overflowed its stack\n");
         assert_eq!(overflow.summary, "a thread overflowed its stack");

@@ -273,6 +273,7 @@ pub(crate) fn open_tests<'a>(
 mod tests {
     use super::*;
     use crate::students::SourceFile;
+    use crate::students::sample_catalog;
 
     fn last(class: Option<Class>, summary: &str) -> SavedGrade {
         SavedGrade {
@@ -304,7 +305,7 @@ mod tests {
 
     #[test]
     fn the_place_is_found_again_after_lines_have_moved() {
-        let (catalog, grades) = (Catalog::load().unwrap(), SavedGrades::default());
+        let (catalog, grades) = (sample_catalog(), SavedGrades::default());
         let test = catalog.test("2b::start_appends").unwrap();
         let work = work(&catalog, &grades, TEXT);
         assert_eq!(work.todos.iter().map(|todo| todo.line).collect::<Vec<_>>(), [2, 6, 10]);
@@ -315,7 +316,7 @@ mod tests {
 
     #[test]
     fn a_todo_that_names_no_stage_is_shown_where_a_test_reached_it() {
-        let (catalog, mut grades) = (Catalog::load().unwrap(), SavedGrades::default());
+        let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
         let reached = last(Some(Class::NotStarted), "write this next, in raft.rs:7:9: the loop");
         grades.tests.insert("2a::vote_table".into(), SavedGrade { is_line: true, ..reached });
         let text = work(&catalog, &grades, "todo!(\"the loop\")").describe("");
@@ -324,7 +325,7 @@ mod tests {
 
     #[test]
     fn nobody_is_sent_to_a_raft_that_is_replaced() {
-        let (catalog, mut grades) = (Catalog::load().unwrap(), SavedGrades::default());
+        let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
         for test in catalog.tests_of("2d") {
             grades.tests.insert(test.id.clone(), last(None, ""));
         }
@@ -339,7 +340,7 @@ mod tests {
 
     #[test]
     fn the_earliest_task_comes_first_and_a_complete_stage_is_said() {
-        let catalog = Catalog::load().unwrap();
+        let catalog = sample_catalog();
         let mut grades = SavedGrades::default();
         for test in catalog.tests_of("2a") {
             grades.tests.insert(test.id.clone(), last(None, ""));
@@ -364,7 +365,7 @@ mod tests {
 
     #[test]
     fn the_first_stage_that_is_not_complete_comes_first_whatever_the_todos_say() {
-        let catalog = Catalog::load().unwrap();
+        let catalog = sample_catalog();
         let mut grades = SavedGrades::default();
         let old = SavedGrade { source: "before".into(), ..last(Some(Class::Liveness), "nothing came") };
         for test in catalog.tests_of("2a") {
@@ -380,7 +381,7 @@ mod tests {
 
     #[test]
     fn results_from_older_code_complete_nothing() {
-        let (mut catalog, mut grades) = (Catalog::load().unwrap(), SavedGrades::default());
+        let (mut catalog, mut grades) = (sample_catalog(), SavedGrades::default());
         let old = SavedGrade { source: "before".into(), ..last(None, "") };
         grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
         grades.tests.insert("2a::re_election".into(), old.clone());
@@ -396,7 +397,7 @@ mod tests {
 
     #[test]
     fn an_edit_affects_the_stages_that_were_graded_with_other_files() {
-        let (catalog, mut grades) = (Catalog::load().unwrap(), SavedGrades::default());
+        let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
         let old = |class| SavedGrade { source: "before".into(), ..last(class, "") };
         for test in catalog.tests_of("2a") {
             grades.tests.insert(test.id.clone(), old(None));
@@ -414,7 +415,7 @@ mod tests {
 
     #[test]
     fn an_optional_stage_that_was_begun_comes_before_the_rest_of_the_course() {
-        let (catalog, mut grades) = (Catalog::load().unwrap(), SavedGrades::default());
+        let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
         for test in catalog.tests.iter().filter(|test| test.lab() == "2" && test.stage() != "2e") {
             grades.tests.insert(test.id.clone(), last(None, ""));
         }
@@ -426,7 +427,7 @@ mod tests {
 
     #[test]
     fn a_stage_that_another_one_needs_comes_first() {
-        let (catalog, mut grades) = (Catalog::load().unwrap(), SavedGrades::default());
+        let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
         for test in catalog.tests.iter().filter(|test| !["2e", "3c"].contains(&test.stage())) {
             grades.tests.insert(test.id.clone(), last(None, ""));
         }
@@ -442,7 +443,7 @@ mod tests {
 
     #[test]
     fn a_raft_that_came_with_the_kit_counts_as_complete() {
-        let (catalog, mut grades) = (Catalog::load().unwrap(), SavedGrades::default());
+        let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
         let next = |grades: &SavedGrades| {
             Work { given: ["2"].into(), ..work(&catalog, grades, "todo!(\"3A: all\")") }.describe("")
         };
@@ -453,7 +454,7 @@ mod tests {
 
     #[test]
     fn a_task_that_is_not_written_comes_before_the_failures_of_later_ones() {
-        let (catalog, mut grades) = (Catalog::load().unwrap(), SavedGrades::default());
+        let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
         grades.tests.insert("2a::vote_table".into(), last(Some(Class::NotStarted), "write this next"));
         grades.tests.insert("2a::counts_votes".into(), last(Some(Class::Liveness), "nothing came"));
         assert_eq!(work(&catalog, &grades, "").test().unwrap().id, "2a::vote_table");
@@ -461,7 +462,7 @@ mod tests {
 
     #[test]
     fn the_failure_that_names_a_line_comes_before_what_follows_from_it() {
-        let (catalog, mut grades) = (Catalog::load().unwrap(), SavedGrades::default());
+        let (catalog, mut grades) = (sample_catalog(), SavedGrades::default());
         grades.tests.insert("2a::vote_table".into(), last(Some(Class::Liveness), "nothing came"));
         let named = SavedGrade { is_line: true, ..last(Some(Class::Safety), "S0 panicked") };
         grades.tests.insert("2a::re_election".into(), named);
@@ -470,7 +471,7 @@ mod tests {
 
     #[test]
     fn a_stage_with_several_files_begins_in_the_one_that_it_names() {
-        let (catalog, grades) = (Catalog::load().unwrap(), SavedGrades::default());
+        let (catalog, grades) = (sample_catalog(), SavedGrades::default());
         let todo = |name| Todo { path: format!("labshard/src/{name}.rs"), line: 1, text: "4B: all".into() };
         let work = Work { todos: vec![todo("controller"), todo("shards")], ..work(&catalog, &grades, "") };
         assert_eq!(work.todo_of(catalog.tests_of("4b").next().unwrap(), None), Some(&todo("shards")));
@@ -478,7 +479,7 @@ mod tests {
 
     #[test]
     fn optional_stages_are_not_begun_by_an_edit_nor_offered_if_they_are_given() {
-        let (mut catalog, mut grades) = (Catalog::load().unwrap(), SavedGrades::default());
+        let (mut catalog, mut grades) = (sample_catalog(), SavedGrades::default());
         catalog.stages.iter_mut().for_each(|stage| stage.is_further = stage.id != "2a");
         grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
         let work = Work { given: ["3"].into(), ..work(&catalog, &grades, "") };

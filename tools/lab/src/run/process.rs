@@ -360,9 +360,10 @@ fn start(test: &Test, binaries: &Binaries, order: &RunRequest) -> Result<Child, 
 mod tests {
     use std::sync::mpsc;
 
-    use labgrading::{Catalog, Outcome, Record};
+    use labgrading::{Outcome, Record};
 
     use super::{ProcessOutput, read_records};
+    use crate::students::sample_catalog;
 
     #[test]
     fn only_what_is_printed_during_the_test_is_kept() {
@@ -378,7 +379,7 @@ mod tests {
         record(Record::Finished { outcome: Outcome::Passed, source: "hash".into() });
         print("ok");
         drop(sender);
-        let catalog = Catalog::load().unwrap();
+        let catalog = sample_catalog();
         let (run, verdict, _) = read_records(&catalog.tests[0], 0, &heard, &mut || {});
         assert_eq!(run.printed, ["ok so far", "test result: ok."]);
         assert_eq!(verdict, Some((Outcome::Passed, "hash".into())));

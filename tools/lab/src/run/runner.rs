@@ -272,13 +272,12 @@ fn collect(
 
 #[cfg(test)]
 mod tests {
-    use labgrading::Catalog;
-
     use super::*;
+    use crate::students::sample_catalog;
 
     #[test]
     fn single_rules_and_whole_clusters_take_turns_until_a_test_hangs() {
-        let catalog = Catalog::load().unwrap();
+        let catalog = sample_catalog();
         let tests: Vec<&Test> = catalog.tests_of("2a").collect();
         let first_cluster = tests.iter().position(|test| test.task.is_none()).unwrap();
         let mut queue = Queue::new(&tests);
@@ -293,7 +292,7 @@ mod tests {
 
     #[test]
     fn a_failure_is_told_while_others_are_awaited() {
-        let catalog = Catalog::load().unwrap();
+        let catalog = sample_catalog();
         let test = catalog.tests[0].clone();
         let run = TestRun::skipped(&test);
         let failed = Grade { test, seeds: Vec::new(), run, partial: None };

@@ -12,6 +12,7 @@ use crate::run::grade::{Grade, Grades, is_reportable};
 use crate::run::process::{SeedRun, TestRun};
 use crate::run::saved_grades::{Changes, SavedGrade, SavedGrades};
 use crate::run::traces::PackedTrace;
+use crate::students::sample_catalog;
 
 const WIDTH: usize = 80;
 
@@ -88,7 +89,7 @@ fn grades(catalog: &Catalog) -> Grades {
 
 #[test]
 fn the_results_of_a_stage() {
-    let catalog = Catalog::load().unwrap();
+    let catalog = sample_catalog();
     let grades = grades(&catalog);
     let passed = grades.0.iter().filter(|grade| grade.class().is_none()).map(grade_line).collect::<String>();
     let (green, red) = (vec!["2b::append_table".into()], vec!["2b::resends".into()]);
@@ -98,7 +99,7 @@ fn the_results_of_a_stage() {
 
 #[test]
 fn each_rule_gets_one_warning_and_costs_no_points() {
-    let catalog = Catalog::load().unwrap();
+    let catalog = sample_catalog();
     let warning = |rule: &str, owner: &str, seen: &str| Warning {
         rule: rule.into(),
         owner: owner.into(),
@@ -125,7 +126,7 @@ fn each_rule_gets_one_warning_and_costs_no_points() {
 
 #[test]
 fn a_lab_names_what_it_was_graded_on_once() {
-    let catalog = Catalog::load().unwrap();
+    let catalog = sample_catalog();
     let grade = |test: &labgrading::Test| Grade {
         test: test.clone(),
         seeds: vec![SeedRange { first: 1, last: 20 }],
@@ -141,14 +142,14 @@ fn a_lab_names_what_it_was_graded_on_once() {
 
 #[test]
 fn the_first_failure_while_other_tests_run() {
-    let catalog = Catalog::load().unwrap();
+    let catalog = sample_catalog();
     let failed = grades(&catalog).0.into_iter().find(is_reportable).unwrap();
     check("screen-early", &early_failure(&failed, WIDTH));
 }
 
 #[test]
 fn the_progress_in_the_middle_of_a_stage() {
-    let catalog = Catalog::load().unwrap();
+    let catalog = sample_catalog();
     let mut last = SavedGrades::default();
     for test in catalog.tests_of("2a") {
         last.tests.insert(test.id.clone(), remembered(Outcome::Passed));
@@ -240,7 +241,7 @@ fn a_part_of_a_trace() {
 
 #[test]
 fn a_watched_stage_never_takes_more_than_the_screen() {
-    let catalog = Catalog::load().unwrap();
+    let catalog = sample_catalog();
     let changes = Changes { green: vec!["2b::append_table".into()], red: Vec::new() };
     let next = "Next: 2b::sends_entries, task 4 of handouts/src/2b-log.md\n".to_owned();
     let warning = "labraft/src/raft.rs:80: `std::thread::sleep` blocks all servers in real time; use \

@@ -8,6 +8,7 @@ pub mod progress;
 
 use std::fmt::Display;
 use std::io::{ErrorKind, IsTerminal, Write};
+use std::sync::atomic::{AtomicU8, Ordering};
 
 use anstyle::{AnsiColor, Style};
 
@@ -22,8 +23,16 @@ pub const DULL: Style = AnsiColor::Yellow.on_default();
 /// The style for headings.
 pub const STRONG: Style = Style::new().bold();
 
-/// Prints to standard output. If that fails, the process exits with code 0 if the reader closed the pipe, and with
-/// code 3 otherwise.
+/// The exit code after the reader has closed standard output.
+static ON_CLOSED_PIPE: AtomicU8 = AtomicU8::new(0);
+
+/// Sets the exit code for a closed pipe, for commands whose success must mean that every test passed.
+pub(crate) fn exit_on_closed_pipe_with(code: u8) {
+    ON_CLOSED_PIPE.store(code, Ordering::Relaxed);
+}
+
+/// Prints to standard output. If that fails, the process exits: by default with code 0 if the reader closed the pipe,
+/// and with code 3 otherwise.
 pub fn put(text: impl Display) {
     let mut out = anstream::stdout().lock();
     end_unless_printed(write!(out, "{text}").and_then(|()| out.flush()));
@@ -37,8 +46,9 @@ pub fn put_bytes(bytes: &[u8]) {
 
 fn end_unless_printed(printed: std::io::Result<()>) {
     if let Err(error) = printed {
-        let code = if error.kind() == ErrorKind::BrokenPipe { 0 } else { 3 };
-        std::process::exit(code);
+        let code =
+            if error.kind() == ErrorKind::BrokenPipe { ON_CLOSED_PIPE.load(Ordering::Relaxed) } else { 3 };
+        std::process::exit(code.into());
     }
 }
 

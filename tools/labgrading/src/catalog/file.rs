@@ -233,7 +233,7 @@ fn task_without_test(catalog: &Catalog, stage: &str) -> Option<u32> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Scope, parse, released};
+    use super::{Scope, parse};
 
     const STAGE: &str = r#"checkpoint_defaults = { points = 1, seeds = 20, time_limit_s = 600, step_limit = 5_000 }
 
@@ -283,6 +283,7 @@ tests = [
         refused(r#"{ name = "x", title = "", points = "2" }"#, "invalid type: string \"2\", expected u32");
     }
 
+    // release: omit begin
     #[test]
     fn a_catalogue_without_labs_has_those_of_the_kits_it_was_written_for() {
         let catalog = parse(&format!("{STAGE}]\n")).unwrap();
@@ -293,6 +294,7 @@ tests = [
         assert_eq!(catalog.stages[0].package, "harness");
         assert!(!catalog.stages[0].is_further);
     }
+    // release: omit end
 
     #[test]
     fn a_lab_and_its_stages_find_what_they_build_on() {
@@ -327,8 +329,11 @@ tests = [
         assert_eq!(scope("2f", "scope = \"logs\""), Scope::Logs);
     }
 
+    // release: omit begin
     #[test]
     fn released_catalogues_get_the_same_scopes_and_requirements() {
+        use super::released;
+
         for stage in crate::Catalog::load().unwrap().stages {
             if let Some(scope) = released::scope(&stage.id) {
                 assert_eq!(scope, stage.scope, "{}", stage.id);
@@ -338,6 +343,7 @@ tests = [
         }
         assert_eq!(parse(&format!("{STAGE}]\n")).unwrap().stages[0].scope, Scope::Elections);
     }
+    // release: omit end
 
     #[test]
     fn a_flag_must_be_a_path() {

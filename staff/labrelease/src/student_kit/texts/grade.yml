@@ -20,4 +20,5 @@ jobs:
           cargo lab test >grades.txt || code=$?
           { echo '```'; cat grades.txt; echo '```'; } >>"$GITHUB_STEP_SUMMARY"
           # Failing tests are expected while you work. Any other error fails the workflow.
+          # To fail it unless you have full points, add a step that runs `cargo test`.
           [ "$code" -le 1 ]

@@ -1,7 +1,8 @@
-//! The entry point of a graded test, for `cargo test` and for `cargo lab`.
+//! The entry point of a graded test.
 //!
-//! Under `cargo test` a test runs a few seeds and fails like any Rust test. Under `cargo lab` it reads a run request from
-//! standard input before any student code runs, and writes records to standard output.
+//! Run directly, as by `cargo test --test raft_2a` or an editor, a test runs a few seeds and fails like any Rust test.
+//! Under `cargo lab`, or a student kit's plain `cargo test`, it reads a run request from standard input before any
+//! student code runs, and writes records to standard output.
 
 use std::io::{self, Write};
 use std::panic;
@@ -24,7 +25,7 @@ const REQUEST_ON_STDIN: &str = "LAB_ORDER_ON_STDIN";
 /// Set by commands that run many failing tests and do not need their reports.
 const VERDICT_ONLY: &str = "LAB_VERDICT_ONLY";
 
-/// The seeds that plain `cargo test` runs.
+/// The seeds of a test that is run directly.
 const DEFAULT_SEEDS: SeedRange = SeedRange { first: 1, last: 3 };
 
 /// A compiled test, ready to run.
@@ -36,7 +37,7 @@ pub struct Entry {
     pub scenario: Scenario,
     /// The hashes of the student files under test, as of when this binary was built.
     pub source: String,
-    /// Appended to replay commands under `cargo test`.
+    /// Appended to replay commands when the test is run directly.
     pub replay_suffix: &'static str,
     /// Called under `cargo lab` before any student code runs.
     pub confine: fn(),
@@ -47,7 +48,7 @@ impl Entry {
     ///
     /// # Panics
     ///
-    /// If it fails under `cargo test`.
+    /// If it is run directly and fails.
     pub fn run(self) {
         let request = std::env::var_os(REQUEST_ON_STDIN).map(|_| read_request());
         *RUNNING.lock() = Some((self.clone(), request.clone()));
@@ -58,7 +59,8 @@ impl Entry {
             (self.confine)();
             return answer(run, request, &self.source);
         }
-        let seeds = seeds_from_environment().unwrap_or_else(|message| fail_quietly(&message));
+        let chosen = SeedRange::from_environment().unwrap_or_else(|why| fail_quietly(&format!("{why}\n")));
+        let seeds = chosen.unwrap_or(DEFAULT_SEEDS);
         let grader = Grader { run, replay_suffix: self.replay_suffix, traces: Traces::None };
         let mut warn = |warning: Warning| eprintln!("warning: seed {}: {}", warning.seed, warning.seen);
         if let Outcome::Failed(failure) = grader.grade(seeds, &mut |_, _| {}, &mut warn).outcome {
@@ -172,26 +174,6 @@ fn answer(run: RunSpec<'_>, request: &RunRequest, source: &str) {
         Err(fault) => kit_panics::outcome(run.test, &fault),
     };
     send(request, &Record::Finished { outcome, source: source.into() });
-}
-
-/// The seeds selected by `LAB_SEED` or `LAB_SEEDS`.
-fn seeds_from_environment() -> Result<SeedRange, String> {
-    let number = |name: &str| match std::env::var(name) {
-        Err(_) => Ok(None),
-        Ok(text) => match text.parse::<u64>() {
-            Ok(number) => Ok(Some(number)),
-            Err(_) => Err(format!("{name} must be a non-negative integer, not '{text}'\n")),
-        },
-    };
-    match (number("LAB_SEED")?, number("LAB_SEEDS")?) {
-        (Some(_), Some(_)) => {
-            Err("set LAB_SEED for one seed or LAB_SEEDS for seeds 1 to N, not both\n".into())
-        }
-        (Some(seed), None) => Ok(SeedRange { first: seed, last: seed }),
-        (None, Some(0)) => Err("LAB_SEEDS must be at least 1\n".into()),
-        (None, Some(count)) => Ok(SeedRange { first: 1, last: count }),
-        (None, None) => Ok(DEFAULT_SEEDS),
-    }
 }
 
 /// Fails the running test with only this text, without a panic message or backtrace.

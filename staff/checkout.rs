@@ -1,0 +1,29 @@
+//! Explains why plain `cargo test` fails in the staff's checkout.
+//!
+//! Cargo runs test programs in alphabetical order and stops at the first that fails. This one precedes the stages, so
+//! its message replaces their many reports of unwritten code.
+
+#![cfg(not(feature = "reference-raft"))]
+
+use std::fs;
+
+use labgrading::{Catalog, Stage};
+
+#[test]
+fn the_labs_are_written() {
+    let is_unfinished = |stage: &&Stage| {
+        let todo = format!("todo!(\"{}:", stage.id.to_uppercase());
+        fs::read_to_string(&stage.file).is_ok_and(|text| text.contains(&todo))
+    };
+    let catalog = Catalog::load().expect("the build script has read it");
+    if let Some(stage) = catalog.stages.iter().filter(|stage| !stage.is_further).find(is_unfinished) {
+        panic!(
+            "{} is the unfinished skeleton that students start from,\n\
+             so the graded tests cannot pass. Use one of these commands:\n\n  \
+             cargo test --features solution   test the kit with the reference solution\n  \
+             cargo lab test                   grade your own work\n  \
+             cargo lab release ../my-labs     write a student kit, where `cargo test` grades\n",
+            stage.file
+        );
+    }
+}

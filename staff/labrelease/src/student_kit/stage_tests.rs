@@ -1,0 +1,20 @@
+//! Excludes the stages' own test programs from plain `cargo test` in a student kit.
+//!
+//! There, `tests/labtest` runs the stages that the catalogue requires. If cargo ran them too, it would ignore the
+//! catalogue and stop at the first failure. `cargo test --test raft_2a` still runs the program that it names.
+
+use std::collections::BTreeMap;
+
+/// Appends a `[[test]]` table with `test = false` to the root manifest for each test program in `tests`.
+pub(super) fn exclude(files: &mut BTreeMap<String, Vec<u8>>) {
+    let names = files.keys().filter_map(|path| program_at(path));
+    let tables: String = names.map(|name| format!("\n[[test]]\nname = \"{name}\"\ntest = false\n")).collect();
+    let comment = "\n# Plain `cargo test` grades these through `tests/labtest`. `cargo test --test raft_2a` runs one directly.";
+    files.entry("Cargo.toml".into()).or_default().extend(format!("{comment}{tables}").bytes());
+}
+
+/// The name of the test program whose main file is at `path`, by cargo's rules for discovering them.
+fn program_at(path: &str) -> Option<&str> {
+    let file = path.strip_prefix("tests/")?;
+    file.strip_suffix("/main.rs").or_else(|| file.strip_suffix(".rs")).filter(|name| !name.contains('/'))
+}

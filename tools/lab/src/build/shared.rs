@@ -1,0 +1,43 @@
+//! Shares a stage's build between the processes of one `cargo nextest run`.
+//!
+//! Nextest starts a process per test. Asking cargo whether the binary is up to date takes longer than most tests, so
+//! only a stage's first process builds it, and records its path for the others.
+
+use std::fs::{self, File};
+
+use labgrading::{Catalog, Test};
+
+use super::Binaries;
+use crate::error::Error;
+use crate::kit::{Code, Kit};
+use crate::os::disk;
+
+/// Builds the binary that contains `test` with the student's code, unless a process with the same `run_id` has.
+///
+/// # Errors
+///
+/// As for [`super::stages`].
+pub(crate) fn once_per_run(
+    catalog: &Catalog,
+    kit: &Kit,
+    test: &Test,
+    run_id: &str,
+) -> Result<Binaries, Error> {
+    let folder = kit.target().join("lab/nextest");
+    let path = folder.join("lock");
+    let lock = fs::create_dir_all(&folder).and_then(|()| File::create(&path));
+    let _lock = lock
+        .and_then(|file| file.lock().map(|()| file))
+        .map_err(|error| Error::file("lock", &path, &error))?;
+
+    let record = folder.join(test.stage());
+    let recorded = fs::read_to_string(&record).unwrap_or_default();
+    if let Some((_, program)) = recorded.split_once('\n').filter(|(id, _)| *id == run_id) {
+        let sources = [(test.lab().to_owned(), kit.source(Code::STUDENT, test.lab())?)].into();
+        let programs = [(test.stage().to_owned(), program.into())].into();
+        return Ok(super::binaries(kit, Code::STUDENT, sources, programs));
+    }
+    let binaries = super::stages(catalog, kit, &[test], Code::STUDENT, None)?;
+    disk::write(&record, format!("{run_id}\n{}", binaries.program(test.stage()).display()))?;
+    Ok(binaries)
+}

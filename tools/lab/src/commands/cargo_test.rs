@@ -1,0 +1,201 @@
+//! `cargo test` in a student kit: grades the course like `cargo lab test`, but accepts libtest's command line.
+//!
+//! `tests/labtest` is the only test program that cargo runs by default. Cargo's manifests cannot depend on the
+//! catalogue, so that program builds and runs the selected stages itself. `cargo nextest` first lists its tests, and
+//! then starts it once for each.
+
+use std::env;
+use std::process::ExitCode;
+
+use clap::Parser;
+use labgrading::{Catalog, Class, SeedRange, Test};
+
+use super::test::{grade_and_save, verdict};
+use crate::error::Error;
+use crate::exit::PASSED;
+use crate::kit::{Code, Kit};
+use crate::run::runner;
+use crate::terminal::{self, put};
+use crate::{build, show, students};
+
+/// The exit code of a failed libtest program. After any other, cargo prints the program's command line below the score.
+const LIBTEST_FAILED: u8 = 101;
+
+/// Grade the required stages, or the stages and tests that you name.
+#[derive(Debug, Parser)]
+#[command(name = "cargo test", override_usage = "cargo test [NAME] [-- [NAME]... [OPTIONS]]")]
+#[command(after_help = "LAB_SEED=S runs only seed S, and LAB_SEEDS=N runs seeds 1 to N.")]
+struct Arguments {
+    /// A stage (2a), a test (2a::re_election), or part of a test's name.
+    #[arg(value_name = "NAME")]
+    filters: Vec<String>,
+    /// Match only whole names.
+    #[arg(long)]
+    exact: bool,
+    /// Skip the tests that match NAME.
+    #[arg(long, value_name = "NAME")]
+    skip: Vec<String>,
+    /// List the tests without running them.
+    #[arg(long)]
+    list: bool,
+    /// Selects the ignored tests, of which there are none.
+    #[arg(long, hide = true, requires = "list")]
+    ignored: bool,
+
+    // Cargo, nextest and editors pass the following options. They have no effect here.
+    #[arg(long, hide = true)]
+    include_ignored: bool,
+    #[arg(long, hide = true, alias = "no-capture")]
+    nocapture: bool,
+    #[arg(long, hide = true)]
+    show_output: bool,
+    #[arg(long, short, hide = true)]
+    quiet: bool,
+    #[arg(long, hide = true, value_parser = ["pretty", "terse"])]
+    format: Option<String>,
+    #[arg(long, hide = true)]
+    color: Option<String>,
+    #[arg(long, hide = true)]
+    test_threads: Option<usize>,
+}
+
+impl Arguments {
+    /// The selected tests, in course order.
+    fn select<'a>(&self, catalog: &'a Catalog) -> Result<Vec<&'a Test>, Error> {
+        let mut ids = Vec::new();
+        for filter in &self.filters {
+            ids.extend(self.matching(catalog, filter)?.into_iter().map(|test| test.id.clone()));
+        }
+        let mut tests = catalog.select(&ids)?;
+        tests.retain(|test| !self.ignored && !self.skip.iter().any(|name| self.matches(test, name)));
+        Ok(tests)
+    }
+
+    /// The tests that one filter selects. Part of a name selects optional tests only if it matches no required one.
+    fn matching<'a>(&self, catalog: &'a Catalog, filter: &str) -> Result<Vec<&'a Test>, Error> {
+        catalog.select(&[filter.to_owned()]).or_else(|unknown| {
+            for mut tests in [catalog.select(&[])?, catalog.tests.iter().collect()] {
+                tests.retain(|test| self.matches(test, filter));
+                if !tests.is_empty() {
+                    return Ok(tests);
+                }
+            }
+            // Libtest would succeed without running anything, which looks like full points.
+            Err(unknown.into())
+        })
+    }
+
+    fn matches(&self, test: &Test, name: &str) -> bool {
+        let (path, name) = (test.path(), name.to_lowercase());
+        if self.exact { path == name || test.id == name } else { path.contains(&name) }
+    }
+}
+
+/// The `main` function of the test program that `cargo test` runs. It succeeds only for full points.
+pub fn cargo_test() -> ExitCode {
+    terminal::exit_on_closed_pipe_with(LIBTEST_FAILED);
+    match super::exit_code(run(&Arguments::parse())) {
+        ExitCode::SUCCESS => ExitCode::SUCCESS,
+        _ => LIBTEST_FAILED.into(),
+    }
+}
+
+fn run(arguments: &Arguments) -> Result<u8, Error> {
+    let catalog = students::catalog()?;
+    let tests = arguments.select(catalog)?;
+    if arguments.list {
+        terminal::exit_on_closed_pipe_with(PASSED);
+        put(tests.iter().map(|test| format!("{}: test\n", test.path())).collect::<String>());
+        return Ok(PASSED);
+    }
+    let chosen = SeedRange::from_environment().map_err(Error::Usage)?;
+    let seeds = |test: &Test| chosen.unwrap_or(SeedRange { first: 1, last: test.seeds });
+    super::watch_for_interrupts()?;
+    let kit = Kit::find()?;
+    match (&tests[..], env::var("NEXTEST_RUN_ID")) {
+        ([], _) => Err(Error::Usage("no test is selected, so nothing was graded".into())),
+        ([test], Ok(run_id)) => run_for_nextest(catalog, &kit, test, seeds(test), &run_id),
+        _ => grade_and_save(catalog, &kit, &tests, seeds, Code::STUDENT, false),
+    }
+}
+
+/// Runs one test and prints its report. The grade is not saved, because nextest runs many such processes at once.
+fn run_for_nextest(
+    catalog: &Catalog,
+    kit: &Kit,
+    test: &Test,
+    seeds: SeedRange,
+    run_id: &str,
+) -> Result<u8, Error> {
+    let binaries = build::once_per_run(catalog, kit, test, run_id)?;
+    let grades = runner::all(&[test], &binaries, |_| seeds, |_| {})?;
+    for grade in &grades.0 {
+        match grade.failure().filter(|failure| failure.class != Class::NotJudged) {
+            Some(failure) => put(format_args!(
+                "{}\nFor your points and the next step, run `cargo test {}`.\n",
+                failure.report,
+                test.stage()
+            )),
+            None => put(show::grade_line(grade)),
+        }
+    }
+    verdict(&grades)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::students::sample_catalog;
+
+    fn selected(catalog: &Catalog, line: &str) -> Result<Vec<String>, String> {
+        let arguments = Arguments::try_parse_from(["grade"].into_iter().chain(line.split_whitespace()));
+        let tests = arguments.unwrap().select(catalog).map_err(|error| error.to_string())?;
+        Ok(tests.iter().map(|test| test.id.clone()).collect())
+    }
+
+    fn stages(catalog: &Catalog, line: &str) -> String {
+        let ids = selected(catalog, line).unwrap();
+        let mut stages: Vec<&str> = ids.iter().map(|id| &id[..2]).collect();
+        stages.dedup();
+        stages.join(" ")
+    }
+
+    #[test]
+    fn the_catalogue_decides_which_stages_run() {
+        let mut catalog = sample_catalog();
+        assert_eq!(stages(&catalog, ""), "2a 2b 2c 2d 3a 3b");
+        for stage in &mut catalog.stages {
+            stage.is_further = stage.id == "2d" || (stage.is_further && stage.lab() != "4");
+        }
+        assert_eq!(stages(&catalog, "--quiet"), "2a 2b 2c 3a 3b 4a 4b 4c");
+        assert_eq!(stages(&catalog, "--list --format terse"), "2a 2b 2c 3a 3b 4a 4b 4c");
+        assert_eq!(stages(&catalog, "--list --format terse --ignored"), "");
+    }
+
+    #[test]
+    fn names_select_stages_and_tests_in_course_order() {
+        let catalog = sample_catalog();
+        assert_eq!(stages(&catalog, "2A"), "2a");
+        assert_eq!(stages(&catalog, "4a 2b"), "2b 4a");
+        assert_eq!(stages(&catalog, "stage_2 --skip 2b --nocapture --test-threads=1"), "2a 2c 2d");
+        for line in ["2a::vote_table", "vote_table", "--exact stage_2a::vote_table --show-output"] {
+            assert_eq!(selected(&catalog, line).unwrap(), ["2a::vote_table"]);
+        }
+    }
+
+    #[test]
+    fn part_of_a_name_prefers_required_stages() {
+        let catalog = sample_catalog();
+        assert_eq!(stages(&catalog, "stage_3"), "3a 3b");
+        assert_eq!(stages(&catalog, "stage_4"), "4a 4b 4c");
+    }
+
+    #[test]
+    fn a_name_that_matches_nothing_is_refused() {
+        let catalog = sample_catalog();
+        for line in ["2x", "2a 2x", "--exact vote_table"] {
+            let error = selected(&catalog, line).unwrap_err();
+            assert!(error.starts_with("there is no stage or test called"), "{line}: {error}");
+        }
+    }
+}
