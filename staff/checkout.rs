@@ -22,7 +22,7 @@ fn the_labs_are_written() {
              so the graded tests cannot pass. Use one of these commands:\n\n  \
              cargo test --features solution   test the kit with the reference solution\n  \
              cargo lab test                   grade your own work\n  \
-             cargo lab release ../my-labs     write a student kit, where `cargo test` grades\n",
+             cargo lab release ../my-labs     write a kit in which `cargo test` grades\n",
             stage.file
         );
     }
