@@ -11,7 +11,7 @@ use crate::entry_id::{last_log_entry, previous_entry};
 use crate::message::{RaftReply, RaftRequest};
 
 /// The decoder for Raft runs.
-pub const DECODER: Decoder = Decoder { request, reply, saved, fact, ..Decoder::NONE };
+pub const DECODER: Decoder = Decoder { request, reply, saved, fact };
 
 /// What the harness learns about a server from calls to its public interface.
 #[derive(Clone, PartialEq, Eq)]
