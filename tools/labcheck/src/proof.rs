@@ -236,7 +236,7 @@ impl fmt::Display for Anomaly {
             Anomaly::Interleaved => "DIVERGENT VERSIONS",
             Anomaly::WrongCas => "COMPARE-AND-SET SUCCEEDED ON A MISMATCH",
             Anomaly::DeniedSwap => "SWAP RETURNED THE WRONG VALUE",
-            Anomaly::WrongSwap => "SWAP SUCCEEDED ON A MISMATCH",
+            Anomaly::WrongSwap => "SWAP SAW AN IMPOSSIBLE VALUE",
             Anomaly::NoOrder => "NO VALID ORDER",
         })
     }

@@ -217,7 +217,8 @@ impl HistoryBuilder<'_> {
     fn line(&self, told: &ReportedEvent) -> Line {
         let mut line = self.trace.line(told.place);
         if let Some(before) = self.shorter.get(&told.place) {
-            line.end = format!(", down from {before}");
+            // Repeated saves may have started from different lengths.
+            line.end = if told.times == 1 { format!(", down from {before}") } else { ", truncated".into() };
         }
         let is_marked = self.marked.len() > 1 && self.marked.contains(&self.trace.send_event(told.place));
         match told.times {

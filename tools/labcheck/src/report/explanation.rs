@@ -10,7 +10,7 @@ use crate::proof::{Anomaly, Missed, Proof};
 pub(super) fn in_one_sentence(proof: &Proof) -> &'static str {
     match proof {
         Proof::Gone { by_swap: true, .. } => {
-            return "A swap replaced a value that was already overwritten or not yet written.";
+            return "According to the replies, a swap saw an overwritten or unwritten value.";
         }
         Proof::Gone { before: Some(_), open: None, .. } => {
             return "A read returned a value that had already been overwritten.";

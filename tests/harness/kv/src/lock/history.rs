@@ -245,7 +245,7 @@ impl LockHistory {
         let Some(Late { program, waited, is_free, limit }) = self.entries.lock().late(healthy, now) else {
             return;
         };
-        let why = if is_free { "it is free" } else { "its holder is unresponsive" };
+        let why = if is_free { "no client is using it" } else { "its holder is unresponsive" };
         self.fail(
             rule::LOCK_IS_TAKEN,
             format!("C{program}'s `acquire` returns within {:.1} s", limit.as_secs_f64()),
