@@ -12,6 +12,7 @@ use std::time::Duration;
 use labrpc::{ClockStop, DiskWrite, Sizes, Storage};
 use parking_lot::{Condvar, Mutex};
 
+use super::snapshot_policy::log_bytes;
 use super::{LARGE_BYTES, OnDisk};
 
 /// An upper bound on the duration of a normal disk write.
@@ -109,6 +110,6 @@ impl Storage for ToBatch {
         let queue = self.batch.queue.lock();
         // Otherwise, a service that is catching up would take a large snapshot after every command, until it has
         // applied most of a long log.
-        if queue.large > queue.settled { 0 } else { super::log_bytes(sizes) }
+        if queue.large > queue.settled { 0 } else { log_bytes(sizes) }
     }
 }
