@@ -317,6 +317,53 @@ fn status_shows_cuts_and_notices_a_suspended_supervisor() {
 }
 
 #[test]
+fn a_command_to_a_suspended_supervisor_is_not_executed_later() {
+    let cluster = Cluster::start(&[]);
+    let processes = cluster.processes();
+    cluster.signal("STOP");
+    let kill = cluster.order(&["kill", "1"]);
+    cluster.signal("CONT");
+    assert!(said(&kill).contains("The command was not executed."), "{kill:?}");
+    assert_eq!(cluster.connect(1).ask("SET a b"), "+OK");
+    assert_eq!(cluster.processes(), processes);
+}
+
+#[test]
+fn a_cluster_starts_although_it_cannot_write_its_control_file() {
+    let cluster = Cluster::start(&[]);
+    assert_eq!(cluster.connect(0).ask("SET greeting hello"), "+OK");
+    let folder = cluster.kill();
+    // A folder in the file's place makes the write fail, as a full disk does.
+    let file = folder.path().join("control.json");
+    fs::remove_file(&file).unwrap();
+    fs::create_dir(&file).unwrap();
+    let (cluster, words) = without_server(folder, 0);
+    assert!(words.contains("The cluster starts without this file."), "{words}");
+    // On a full disk, the file is created and locked, but stays empty.
+    fs::remove_dir(&file).unwrap();
+    let empty = fs::File::create(&file).unwrap();
+    empty.lock().unwrap();
+    let status = cluster.order(&["status"]);
+    assert!(said(&status).contains("It serves clients, but accepts no commands"), "{status:?}");
+}
+
+#[test]
+fn a_killed_cluster_is_not_running_although_another_has_its_port() {
+    let killed = Cluster::start(&["--nodes", "1"]).kill();
+    let other = Cluster::start(&["--nodes", "1"]);
+    // Tests that run concurrently compete for free ports, so the leftover file is pointed at the other's port.
+    let file = killed.path().join("control.json");
+    let mut endpoint: serde_json::Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+    endpoint["port"] = (other.port + 99).into();
+    fs::write(&file, endpoint.to_string()).unwrap();
+    let kill = Command::new(LABNODE).args(["cluster", "kill", "0", "--data"]).arg(killed.path()).output();
+    let kill = kill.expect("the program runs");
+    assert!(said(&kill).starts_with("no cluster is running in"), "{kill:?}");
+    assert_eq!(kill.status.code(), Some(2));
+    assert_eq!(other.processes().len(), 1);
+}
+
+#[test]
 fn a_full_store_refuses_more_and_can_be_emptied() {
     let folder = tempfile::tempdir().expect("the disk has space");
     let mut command = Command::new(LABNODE);

@@ -1,10 +1,11 @@
 //! A cluster's control port, which accepts commands such as `kill 0` from a second terminal.
 //!
 //! The supervisor listens on the last of the cluster's ports, and writes the port and a password to the cluster's
-//! folder: anyone who can read that folder may send commands.
+//! folder: anyone who can read that file may send commands. It keeps the file locked, so a file that a killed
+//! supervisor left behind is not mistaken for a running cluster.
 
-use std::fs::{self, OpenOptions};
-use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
@@ -17,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use super::Action;
 use crate::accept::accept_all;
 use crate::error::Error;
+use crate::print::warn;
 use crate::suggest::command;
 
 /// The file that stores the port and the password.
@@ -32,6 +34,10 @@ const ORDER_TIME: Duration = Duration::from_secs(5);
 const SIGN_INTERVAL: Duration = Duration::from_millis(500);
 const SILENCE_TIME: Duration = Duration::from_secs(5);
 
+/// What a user can do if the cluster was started without its control file.
+const WITHOUT_CONTROL: &str = "It serves clients, but accepts no commands such as `kill 0`. To use them,\n\
+                               stop it with Ctrl-C, make room on the disk, and start it again.";
+
 /// The control port and its password.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Endpoint {
@@ -46,10 +52,14 @@ pub(super) struct ControlRequest {
 }
 
 /// Accepts commands for the cluster in a given folder. Stops when dropped.
-pub(super) struct Control(PathBuf);
+pub(super) struct Control {
+    path: PathBuf,
+    _lock: Option<File>,
+}
 
 impl Control {
-    /// Starts accepting commands on `listener`, and forwards them to `requests`.
+    /// Starts accepting commands on `listener`, and forwards them to `requests`. If the control file cannot be
+    /// written, only warns: the data on a full disk must remain readable.
     pub(super) fn open<T: From<ControlRequest> + Send + 'static>(
         listener: TcpListener,
         folder: &Path,
@@ -63,21 +73,29 @@ impl Control {
         // Create a new file, so that no process can have opened it before its permissions were set.
         _ = fs::remove_file(&path);
         let text = serde_json::to_vec(&endpoint).expect("a port can be written");
+        let mut lock = None;
         let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path);
-        file.and_then(|mut file| file.write_all(&text))
-            .map_err(|error| Error::file("write", &path, &error))?;
+        let written = file.and_then(|mut file| {
+            let written = file.write_all(&text);
+            // Lock even an incomplete file, so that commands can tell that the cluster is running.
+            lock.insert(file).lock().and(written)
+        });
+        if let Err(error) = written {
+            let error = Error::file("write", &path, &error);
+            warn(format_args!("{error}\nThe cluster starts without this file.\n{WITHOUT_CONTROL}"));
+        }
         accept_all("control", listener, 10, &[], move |stream| {
             // An error means that the caller has disconnected.
             _ = serve(&stream, &endpoint.password, &requests);
         });
-        Ok(Control(path))
+        Ok(Control { path, _lock: lock })
     }
 }
 
 impl Drop for Control {
     fn drop(&mut self) {
-        // A leftover file is harmless: later commands simply find that the port is closed.
-        _ = fs::remove_file(&self.0);
+        // A leftover file is harmless: later commands find that it is not locked.
+        _ = fs::remove_file(&self.path);
     }
 }
 
@@ -85,7 +103,7 @@ fn serve<T: From<ControlRequest>>(
     mut stream: &TcpStream,
     password: &str,
     requests: &Sender<T>,
-) -> std::io::Result<()> {
+) -> io::Result<()> {
     stream.set_read_timeout(Some(ORDER_TIME))?;
     let mut line = String::new();
     BufReader::new(stream.take(ORDER_BYTES_MAX)).read_line(&mut line)?;
@@ -112,36 +130,58 @@ fn serve<T: From<ControlRequest>>(
 
 /// Sends a command to the cluster in `folder`, and returns the output to print.
 pub(super) fn send(folder: &Path, action: &Action) -> Result<String, Error> {
-    let is_down = || {
-        Error::usage(format!(
-            "no cluster is running in {}\nTo start one:\n  {}",
-            folder.display(),
-            command("")
-        ))
+    let endpoint = find(folder)?;
+    let ask = |action: &Action, outcome: &str| {
+        exchange(&endpoint, action).map_err(|error| match error.kind() {
+            ErrorKind::WouldBlock | ErrorKind::TimedOut => Error::failed(format!(
+                "the cluster in {} does not respond.\n{outcome}\n\
+                 If you suspended it with Ctrl-Z, type `fg` in its terminal.",
+                folder.display()
+            )),
+            ErrorKind::ConnectionRefused => not_running(folder),
+            _ => Error::failed(format!("the cluster did not reply: {error}\n{outcome}")),
+        })
     };
-    let path = folder.join(FILE);
-    let text = match fs::read(&path) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Err(is_down()),
-        text => text.map_err(|error| Error::file("read", &path, &error))?,
-    };
-    let endpoint: Endpoint = serde_json::from_slice(&text).map_err(|_| is_down())?;
-    let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, endpoint.port)).map_err(|_| is_down())?;
-    let mut request = serde_json::to_vec(&(endpoint.password, action)).expect("a command is serializable");
-    request.push(b'\n');
-    let mut answer = Vec::new();
-    let mut ask = || {
-        stream.set_read_timeout(Some(SILENCE_TIME))?;
-        stream.write_all(&request)?;
-        stream.read_to_end(&mut answer)
-    };
-    ask().map_err(|error| match error.kind() {
-        ErrorKind::WouldBlock | ErrorKind::TimedOut => Error::failed(format!(
-            "the cluster in {} does not respond. If you suspended it with Ctrl-Z, type `fg` in its terminal.",
-            folder.display()
-        )),
-        _ => Error::failed(format!("the cluster does not respond: {error}")),
-    })?;
-    let answer: Result<String, String> =
-        serde_json::from_slice(&answer).map_err(|_| Error::failed("the cluster exited before it replied"))?;
+    // The operating system accepts data for a suspended supervisor, which would execute the command when it is
+    // resumed. So a command is sent only after the supervisor has replied to one that changes nothing.
+    let mut answer = ask(&Action::Status, "The command was not executed.")?;
+    if *action != Action::Status {
+        answer = ask(action, "The command was sent, and may still take effect.")?;
+    }
     answer.map_err(Error::usage)
+}
+
+/// Reads the endpoint of the cluster that is running in `folder`.
+fn find(folder: &Path) -> Result<Endpoint, Error> {
+    let path = folder.join(FILE);
+    let unreadable = |error| Error::file("read", &path, &error);
+    let mut file = match File::open(&path) {
+        Err(error) if error.kind() == ErrorKind::NotFound => return Err(not_running(folder)),
+        file => file.map_err(unreadable)?,
+    };
+    // The port in a leftover file may belong to another program by now.
+    if file.try_lock_shared().is_ok() {
+        return Err(not_running(folder));
+    }
+    let mut text = Vec::new();
+    file.read_to_end(&mut text).map_err(unreadable)?;
+    serde_json::from_slice(&text).map_err(|_| {
+        Error::failed(format!("the cluster could not write {}\n{WITHOUT_CONTROL}", path.display()))
+    })
+}
+
+/// Sends one command, and waits for its reply.
+fn exchange(endpoint: &Endpoint, action: &Action) -> io::Result<Result<String, String>> {
+    let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, endpoint.port))?;
+    stream.set_read_timeout(Some(SILENCE_TIME))?;
+    let mut request = serde_json::to_vec(&(&endpoint.password, action))?;
+    request.push(b'\n');
+    stream.write_all(&request)?;
+    let mut answer = Vec::new();
+    stream.read_to_end(&mut answer)?;
+    serde_json::from_slice(&answer).map_err(|_| io::Error::other("it closed the connection"))
+}
+
+fn not_running(folder: &Path) -> Error {
+    Error::usage(format!("no cluster is running in {}\nTo start one:\n  {}", folder.display(), command("")))
 }
