@@ -11,13 +11,12 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use labkv::{Client, KvClient, Peer};
 use parking_lot::Mutex;
 
+use crate::open_files::Budget;
 use crate::optional_ops::{Swaps, Unimplemented};
-
-/// The maximum number of clients, including those whose operation has not returned.
-const CLIENTS_MAX: usize = 2000;
 
 /// A server's client pool.
 pub(crate) struct Clients {
+    pub(crate) budget: Budget,
     servers: Vec<Peer>,
     swaps: Swaps,
     idle: Mutex<Vec<Client>>,
@@ -39,7 +38,14 @@ impl Clients {
     pub(crate) fn new(servers: Vec<Peer>) -> Arc<Clients> {
         let (idle, working, finished) = Default::default();
         let swaps = Swaps::new(servers.clone());
-        Arc::new(Clients { servers, swaps, idle, working, finished })
+        Arc::new(Clients {
+            budget: Budget::of_process(servers.len()),
+            servers,
+            swaps,
+            idle,
+            working,
+            finished,
+        })
     }
 
     /// The number of pending operations.
@@ -57,7 +63,7 @@ impl Clients {
         &self,
         operation: impl FnOnce(&Client) -> Result<T, Unimplemented>,
     ) -> Result<T, Refusal> {
-        if self.working.fetch_add(1, Ordering::Relaxed) >= CLIENTS_MAX {
+        if self.working.fetch_add(1, Ordering::Relaxed) >= self.budget.operations {
             self.working.fetch_sub(1, Ordering::Relaxed);
             return Err(Refusal::TooMany);
         }

@@ -21,6 +21,7 @@ mod error;
 mod fatal;
 mod files;
 mod node;
+mod open_files;
 mod optional_ops;
 mod print;
 mod redis;
@@ -34,7 +35,7 @@ use std::process::ExitCode;
 
 /// Runs the command given on the command line, and returns the exit code.
 pub fn run() -> ExitCode {
-    accept::raise_open_file_limit();
+    open_files::raise_limit();
     match args::run() {
         Ok(code) => ExitCode::from(code),
         Err(error) => {

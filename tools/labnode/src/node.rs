@@ -74,7 +74,7 @@ pub(crate) struct NodeArguments {
 
 /// A running server, as its clients and its supervisor see it.
 pub(crate) struct Node {
-    id: usize,
+    pub(crate) id: usize,
     raft: Arc<Raft>,
     persister: Persister,
     pub(crate) network: Arc<Network>,
@@ -165,22 +165,5 @@ impl Node {
         let applied = self.applied.load(Ordering::Relaxed);
         let commit = self.network.commit().min(last).max(applied);
         NodeStatus { term, leads, last, commit, applied, operations: self.clients.finished() }
-    }
-
-    /// The text of `INFO`.
-    ///
-    /// Some clients connect only to a master, so every server reports itself as one. The Raft role comes last, so it
-    /// takes precedence in programs that merge all lines into one map.
-    pub(crate) fn info(&self) -> String {
-        let NodeStatus { term, leads, last, commit, applied, operations } = self.status();
-        let role = if leads { "leader" } else { "follower" };
-        format!(
-            "# Server\r\nserver:raftlab\r\nprocess_id:{}\r\n\r\n# Replication\r\nrole:master\r\n\r\n\
-             # Raft\r\nid:{}\r\nrole:{role}\r\nterm:{term}\r\nlast_index:{last}\r\n\
-             commit_index:{commit}\r\nlast_applied:{applied}\r\n\r\n\
-             # Stats\r\ntotal_commands_processed:{operations}\r\n",
-            std::process::id(),
-            self.id
-        )
     }
 }

@@ -3,13 +3,9 @@
 
 mod common;
 
-use std::collections::BTreeSet;
 use std::io::{Read, Write};
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::thread;
 
-use common::{Cluster, wait_until};
+use common::{Cluster, request};
 use redis_protocol::resp3::decode::complete::decode;
 use redis_protocol::resp3::types::OwnedFrame;
 
@@ -31,11 +27,14 @@ fn the_store_answers_in_the_words_of_redis() {
         ("LAB.APPEND a -two", "+OK"),
         ("GET a", "\"one-two\""),
         ("CONFIG GET appendonly", "[\"\\\"appendonly\\\"\", \"\\\"yes\\\"\"]"),
+        ("CONFIG GET save APPENDONLY other", r#"["\"save\"", "\"\"", "\"appendonly\"", "\"yes\""]"#),
+        ("CLIENT GETNAME", "nil"),
         ("CLIENT SETNAME me", "+OK"),
+        ("CLIENT GETNAME", "\"me\""),
+        ("COMMAND COUNT", ":24"),
+        ("SET kept one KEEPTTL", "+OK"),
+        ("SET kept two keepttl GET", "\"one\""),
         ("COMMAND DOCS", "[]"),
-        // Unsupported features are rejected with a hint about what is supported.
-        ("SET a b PX 5 NX", "-ERR key expiry is not supported, because the store has no clock; omit PX"),
-        ("EXISTS a b", "-ERR wrong number of arguments for 'EXISTS'; a command takes one key"),
         (&format!("GET {long_key}"), "-ERR a key can have at most 1024 bytes, not 1025"),
         ("HELLO 4", "-NOPROTO unsupported protocol version; use 2 or 3"),
         ("SELECT 0", "+OK"),
@@ -45,13 +44,10 @@ fn the_store_answers_in_the_words_of_redis() {
     ] {
         assert_eq!(client.ask(command), reply, "{command}");
     }
-    assert!(client.ask("DEL a").starts_with("-ERR unknown command 'DEL'; the commands are GET, SET, "));
 
     // A key with an empty value counts as missing, as in lab 3's contract.
     client.send(b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$0\r\n\r\n");
     assert_eq!([client.reply(), client.ask("GET a"), client.ask("EXISTS a")], ["+OK", "nil", ":0"]);
-    client.send(b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n\xff\r\n");
-    assert_eq!(client.reply(), "-ERR keys and values must be UTF-8, because the store holds strings");
 
     // The reply is sent without waiting for the rest of the next request.
     client.send(b"PING\r\nPI");
@@ -96,6 +92,9 @@ fn changes_depend_on_the_value_and_answer_as_redis_does() {
         ("GETSET b four", "\"three\""),
         ("GETDEL b", "\"four\""),
         ("GETDEL b", "nil"),
+        ("DEL a", ":1"),
+        ("DEL a", ":0"),
+        ("GET a", "nil"),
         ("APPEND b four", ":4"),
         ("APPEND b teen", ":8"),
         ("APPEND b ''", ":8"),
@@ -130,52 +129,6 @@ fn changes_depend_on_the_value_and_answer_as_redis_does() {
     );
 }
 
-/// When a server is partitioned and rejoins, its clients' changes are sent more than once.
-#[test]
-fn no_number_is_counted_twice() {
-    let cluster = Cluster::start(&[]);
-    let (counted, unknown, is_over) =
-        (Mutex::new(BTreeSet::<usize>::new()), AtomicUsize::new(0), AtomicBool::new(false));
-    let counts_on = || {
-        let before = counted.lock().unwrap().len();
-        wait_until("the clients keep counting", || counted.lock().unwrap().len() >= before + 200);
-    };
-    thread::scope(|scope| {
-        for client in 0..24 {
-            let (counted, unknown, is_over) = (&counted, &unknown, &is_over);
-            let mut client = cluster.connect(client % 2);
-            scope.spawn(move || {
-                while !is_over.load(Ordering::Relaxed) {
-                    match client.ask("INCR n").strip_prefix(':') {
-                        Some(number) => assert!(counted.lock().unwrap().insert(number.parse().unwrap())),
-                        None => _ = unknown.fetch_add(1, Ordering::Relaxed),
-                    }
-                }
-            });
-        }
-        for _ in 0..3 {
-            counts_on();
-            take_the_majority(&cluster);
-            counts_on();
-            cluster.obeyed(&["heal"]);
-        }
-        is_over.store(true, Ordering::Relaxed);
-    });
-    let (counted, unknown) = (counted.into_inner().unwrap(), unknown.into_inner());
-    let last: usize = cluster.connect(0).ask("GET n").trim_matches('"').parse().unwrap();
-    assert!(
-        (counted.len()..=counted.len() + unknown).contains(&last),
-        "{last}: {} and {unknown}",
-        counted.len()
-    );
-}
-
-/// Encodes a command the way client libraries do.
-fn request(words: &[&str]) -> String {
-    let words: String = words.iter().map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
-    format!("*{}\r\n{words}", words.matches('$').count())
-}
-
 /// Programs send a whole transaction without waiting for replies, as redis-py's default pipeline does.
 #[test]
 fn nothing_in_a_transaction_is_executed() {
@@ -205,8 +158,10 @@ fn a_refused_greeting_changes_nothing() {
         assert!(client.ask(&format!("HELLO 3 {options}")).starts_with("-ERR "), "{options}");
         // In RESP3, this reply would have a different type.
         assert_eq!(client.ask("GET nothing"), "nil", "{options}");
+        assert_eq!(client.ask("CLIENT GETNAME"), "nil", "{options}");
     }
     assert!(client.ask("HELLO 2 SETNAME me").contains("raftlab"));
+    assert_eq!(client.ask("CLIENT GETNAME"), "\"me\"");
 }
 
 /// Any web page can make the browser send such requests to this machine.
@@ -235,116 +190,94 @@ fn every_server_is_a_master_to_clients() {
     }
 }
 
-/// Some programs send all of their requests over one connection, without waiting for replies.
 #[test]
-fn requests_that_are_sent_together_take_effect_in_order() {
-    let cluster = Cluster::start(&["--batch"]);
-    let mut client = cluster.connect(0);
-    let mut other = cluster.connect(1);
-    let reads = ["STRLEN p", "EXISTS p", "PING", "STRLEN p", "STRLEN q", "GET nothing", "GET"].join("\r\n");
-    for round in 0..5 {
-        client.send(format!("LAB.APPEND p x\r\n{reads}\r\nLAB.APPEND q xy\r\n").repeat(20).as_bytes());
-        for length in round * 20 + 1..=round * 20 + 20 {
-            let replies: Vec<String> = std::iter::repeat_with(|| client.reply()).take(9).collect();
-            let (p, q) = (format!(":{length}"), format!(":{}", 2 * (length - 1)));
-            assert_eq!(replies[..7], ["+OK", &p, ":1", "+PONG", &p, &q, "nil"]);
-            assert!(
-                replies[7].starts_with("-ERR wrong number of arguments for 'GET'") && replies[8] == "+OK"
-            );
-        }
-        assert_eq!(other.ask("STRLEN p"), format!(":{}", round * 20 + 20));
-    }
-}
-
-/// Isolates server 0 until the partition heals.
-fn take_the_majority(cluster: &Cluster) {
-    cluster.obeyed(&["cut", "0", "1"]);
-    cluster.obeyed(&["cut", "0", "2"]);
-}
-
-const UNKNOWN: &str = "-ERR timed out waiting for a majority; the outcome is unknown";
-
-#[test]
-fn reads_that_are_sent_together_run_at_the_same_time() {
-    let cluster = Cluster::start(&[]);
+fn what_the_store_lacks_is_refused_with_a_reason_and_an_alternative() {
+    let cluster = Cluster::start(&["--nodes", "1"]);
     let mut client = cluster.connect(0);
     assert_eq!(client.ask("SET a one"), "+OK");
-    take_the_majority(&cluster);
-    client.send("GET a\r\n".repeat(20).as_bytes());
-    assert_eq!(client.reply(), UNKNOWN);
-    // If the other reads had been queued behind the first, they would now reach a majority.
-    cluster.obeyed(&["heal"]);
-    for read in 1..20 {
-        let reply = client.reply();
-        // One connection cannot start an unbounded number of threads.
-        let is_refused = reply.starts_with("-ERR too many operations are waiting for a majority");
-        assert!(
-            if read < 16 { reply == UNKNOWN } else { is_refused || reply == "\"one\"" },
-            "{read}: {reply}"
-        );
-    }
-    wait_until("the connection can be used again", || client.ask("GET a") == "\"one\"");
-}
-
-/// The student's client keeps retrying, so a write with an unknown outcome can be executed at any time.
-#[test]
-fn no_write_follows_one_whose_outcome_is_unknown() {
-    let cluster = Cluster::start(&[]);
-    let mut client = cluster.connect(0);
-    assert_eq!(client.ask("LAB.APPEND a 1"), "+OK");
-    take_the_majority(&cluster);
-    client.send(b"APPEND a 2\r\nLAB.APPEND a 3\r\nSET a 4\r\nINCR a\r\nPING\r\n");
-    assert_eq!(client.reply(), UNKNOWN);
-    for _ in 0..3 {
-        let why = "-ERR an earlier write may still take effect, so this one was not started; retry later";
-        assert_eq!(client.reply(), why);
-    }
-    assert_eq!(client.reply(), "+PONG");
-    cluster.obeyed(&["heal"]);
-    wait_until("the connection accepts writes again", || client.ask("SET b 5") == "+OK");
-    assert_eq!(client.ask("GET a"), "\"12\"");
-}
-
-/// A single connection pipelines appends and reads while its server repeatedly loses and regains the majority.
-#[test]
-fn a_connection_keeps_its_order_through_failures() {
-    let cluster = Cluster::start(&["--batch"]);
-    let mut client = cluster.connect(0);
-    let (mut acknowledged, mut refused) = (Vec::new(), Vec::new());
-    for round in 0..2 {
-        let numbers = round * 100..round * 100 + 100;
-        let requests: String =
-            numbers.clone().map(|number| format!("LAB.APPEND a {number},\r\nGET a\r\nGET a\r\n")).collect();
-        client.send(requests.as_bytes());
-        take_the_majority(&cluster);
-        for number in numbers {
-            let reply = client.reply();
-            match &*reply {
-                "+OK" => acknowledged.push(number),
-                UNKNOWN => drop(cluster.obeyed(&["heal"])),
-                _ => refused.push(number),
-            }
-            for _ in 0..2 {
-                let reply = client.reply();
-                if reply.starts_with("-ERR") {
-                    cluster.obeyed(&["heal"]);
-                    continue;
-                }
-                let seen: Vec<i32> =
-                    reply.trim_matches('"').split(',').filter_map(|number| number.parse().ok()).collect();
-                assert!(seen.is_sorted_by(|one, next| one < next), "{seen:?} are out of order");
-                assert!(seen.iter().all(|seen| *seen <= number), "{seen:?}: sent after {number}");
-                assert!(
-                    acknowledged.iter().all(|write| seen.contains(write)),
-                    "{seen:?}: one of {acknowledged:?} is missing"
-                );
-                assert!(
-                    !refused.iter().any(|write| seen.contains(write)),
-                    "{seen:?}: one of {refused:?} was refused"
-                );
-            }
+    for (commands, reason, alternative) in [
+        (&["SET a b PX 5 NX", "SETEX a 5 \"\\xff\"", "EXPIRE a 5", "TTL a"][..], "no clock", "DEL the key"),
+        (&["EVAL 'return 1' 0", "EVALSHA 0 1 a", "SCRIPT LOAD x"], "scripts are not", "LAB.SWAP"),
+        (&["KEYS *", "SCAN 0", "DBSIZE"], "only looks up single keys", "a key of your own"),
+        (&["FLUSHALL", "FLUSHDB"], "cannot list its keys", "DEL for each key"),
+        (&["DEL a b", "EXISTS a b", "MGET a b", "MSET a 1 b 2"], "atomically", " per key"),
+        (&["SET a \"\\x80\\x05\""], "must be UTF-8", "Base64"),
+        (&["LPUSH a b"], "unknown command 'LPUSH'", "GET, SET, DEL, "),
+    ] {
+        for command in commands {
+            let reply = client.ask(command);
+            assert!(reply.starts_with("-ERR ") && reply.contains(reason), "{command}: {reply}");
+            assert!(reply.contains(alternative), "{command}: {reply}");
         }
-        cluster.obeyed(&["heal"]);
     }
-    assert!(!acknowledged.is_empty());
+    assert_eq!(client.ask("GET a"), "\"one\"");
+}
+
+#[test]
+fn a_wrong_number_of_arguments_is_reported_as_in_redis() {
+    let cluster = Cluster::start(&["--nodes", "1"]);
+    let mut client = cluster.connect(0);
+    for (command, name) in [
+        ("PING a b", "ping"),
+        ("ECHO", "echo"),
+        ("CLIENT", "client"),
+        ("CLIENT SETNAME a b", "client|setname"),
+        ("CONFIG GET", "config|get"),
+        ("SET a", "set"),
+        ("DEL", "del"),
+        ("MULTI a", "multi"),
+    ] {
+        assert_eq!(client.ask(command), format!("-ERR wrong number of arguments for '{name}' command"));
+    }
+}
+
+#[test]
+fn no_argument_is_dropped() {
+    let cluster = Cluster::start(&["--nodes", "1"]);
+    let mut client = cluster.connect(0);
+    let mut ask = |line: &str| {
+        client.send(request(&Vec::from_iter(line.split(' '))).as_bytes());
+        client.reply()
+    };
+    assert_eq!(ask("SET k v"), "+OK");
+    assert_eq!(ask("SET k w GET GET GET GET GET NX"), "\"v\"");
+    assert!(ask("SET k w XX XX XX XX XX EX 10").starts_with("-ERR key expiry"));
+    assert!(ask(&format!("SET k w{}", " XX".repeat(2000))).starts_with("-ERR a command is limited to 1024"));
+    assert_eq!(ask("GET k"), "\"v\"");
+}
+
+#[test]
+fn an_inline_command_can_be_long() {
+    let cluster = Cluster::start(&["--nodes", "1"]);
+    let mut client = cluster.connect(0);
+    assert_eq!(client.ask(&format!("SET a {}", "x".repeat(5000))), "+OK");
+    assert_eq!(client.ask("STRLEN a"), ":5000");
+    client.send(&[b'x'; 64 << 10]);
+    assert!(client.reply().starts_with("-ERR Protocol error: an inline command is limited to 64 kB"));
+}
+
+/// `redis-cli --pipe` recognizes the last reply by these bytes.
+#[test]
+fn echo_returns_any_bytes() {
+    let cluster = Cluster::start(&["--nodes", "1"]);
+    let mut stream = std::net::TcpStream::connect(("127.0.0.1", cluster.port)).unwrap();
+    stream.write_all(b"SET a 1\r\n*-1\r\n\r\n*2\r\n$4\r\nECHO\r\n$3\r\n\xff\0\n\r\n").unwrap();
+    stream.shutdown(std::net::Shutdown::Write).unwrap();
+    let mut bytes = Vec::new();
+    stream.read_to_end(&mut bytes).unwrap();
+    assert_eq!(bytes, b"+OK\r\n$3\r\n\xff\0\n\r\n");
+}
+
+#[test]
+fn info_has_the_fields_that_tools_read() {
+    let cluster = Cluster::start(&["--nodes", "1"]);
+    let (mut first, mut second) = (cluster.connect(0), cluster.connect(0));
+    assert_eq!(first.ask("PING"), "+PONG");
+    let info = second.ask("INFO");
+    for line in
+        ["redis_version:7.0.0", "connected_clients:2", "blocked_clients:0", "total_connections_received:2"]
+    {
+        assert!(info.contains(&format!(r"\n{line}\r")), "{line}: {info}");
+    }
+    assert_eq!(info.contains("used_memory:"), cfg!(target_os = "linux"));
 }

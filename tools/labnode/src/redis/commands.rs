@@ -6,6 +6,7 @@
 //! - A key with an empty value counts as missing: `GET` returns nil, and `EXISTS` returns 0.
 //! - Keys and values are UTF-8.
 //! - Keys never expire, because the replicated state has no clock.
+//! - A command accesses one key. Several operations on the store would not be atomic.
 //! - There are no transactions. Everything from `MULTI` to `EXEC` is rejected.
 //!
 //! `LAB.APPEND` is the store's native append. Unlike `APPEND`, it does not return the new length, so it needs no
@@ -19,20 +20,22 @@ use super::coalesce::Coalescer;
 use super::read_modify_write::Change;
 use super::reply::{Reply, Version};
 use super::request::{KEY_BYTES_MAX, VALUE_BYTES_MAX};
+use super::unsupported::{self, NO_TRANSACTIONS};
+use super::{Service, info};
+use crate::accept::Permit;
 use crate::clients::Refusal;
 use crate::node::Node;
 use crate::optional_ops::Unimplemented;
 
-/// The commands listed in the "unknown command" error.
-const COMMANDS: &str = "GET, SET, APPEND, STRLEN, EXISTS, SETNX, GETSET, GETDEL, INCR, INCRBY, DECR, DECRBY, LAB.APPEND, \
-     LAB.SWAP, PING, ECHO, INFO, HELLO, CLIENT, COMMAND, CONFIG, SELECT and QUIT";
+/// The supported commands.
+const COMMANDS: &str = "GET, SET, DEL, APPEND, STRLEN, EXISTS, SETNX, GETSET, GETDEL, INCR, INCRBY, DECR, DECRBY, \
+     LAB.APPEND, LAB.SWAP, PING, ECHO, INFO, HELLO, CLIENT, COMMAND, CONFIG, SELECT, QUIT";
 
 /// Why an operation was rejected.
 pub(super) const TOO_MANY: &str = "too many operations are waiting for a majority; this one was not started";
 
-/// Why nothing between `MULTI` and `EXEC` is executed.
-const NO_TRANSACTIONS: &str =
-    "transactions are not supported, so nothing was executed; use a pipeline without MULTI";
+const NOT_TEXT: &str = "keys and values must be UTF-8, because the store holds strings; \
+     encode binary data, such as a pickle, as Base64 or JSON";
 
 /// The next step in executing a command.
 pub(super) enum Step {
@@ -62,8 +65,11 @@ enum Action {
 
 /// The per-connection state that commands need.
 pub(super) struct Session {
-    node: Arc<Node>,
+    service: Arc<Service>,
+    permit: Permit,
     pub(super) version: Version,
+    /// The name that the client has given itself, if it is not empty.
+    name: String,
     /// Whether the client has begun a transaction, which this store cannot execute.
     is_in_transaction: bool,
     pub(super) is_over: bool,
@@ -78,6 +84,9 @@ impl Operation {
             ("STRLEN", [key]) => (*key, Action::Get(|value| Reply::Number(value.len() as i64))),
             ("EXISTS", [key]) => (*key, Action::Get(|value| Reply::Number((!value.is_empty()).into()))),
             ("SET", [key, new]) => (*key, Action::Put(value(new)?)),
+            ("SET", [key, new, option]) if option.eq_ignore_ascii_case("KEEPTTL") => {
+                (*key, Action::Put(value(new)?))
+            }
             ("LAB.APPEND", [key, more]) => (*key, Action::Append(value(more)?)),
             ("LAB.SWAP", [key, expected, new]) => {
                 (*key, Action::Swap { expected: value(expected)?, new: value(new)? })
@@ -135,8 +144,15 @@ impl Operation {
 }
 
 impl Session {
-    pub(super) fn new(node: Arc<Node>) -> Session {
-        Session { node, version: Version::Two, is_in_transaction: false, is_over: false }
+    pub(super) fn new(service: Arc<Service>, permit: Permit) -> Session {
+        Session {
+            service,
+            permit,
+            version: Version::Two,
+            name: String::new(),
+            is_in_transaction: false,
+            is_over: false,
+        }
     }
 
     /// Starts executing a command.
@@ -144,22 +160,39 @@ impl Session {
         self.try_begin(command).unwrap_or_else(Step::Reply)
     }
 
+    /// Takes note of a command that is refused unseen, so that the client and the server still agree on where a
+    /// transaction begins and ends.
+    pub(super) fn skip(&mut self, command: &[Vec<u8>]) {
+        match &*name_of(command) {
+            "MULTI" => self.is_in_transaction = true,
+            "EXEC" | "DISCARD" => self.is_in_transaction = false,
+            _ => {}
+        }
+    }
+
     /// Returns the operation for a read-only command.
     pub(super) fn read(&self, command: &[Vec<u8>]) -> Option<Operation> {
-        let (name, arguments) = describe(command).ok()?;
-        let operation = Operation::of(&name, &arguments).ok()?;
+        let operation = Operation::of(&name_of(command), &arguments_of(command).ok()?).ok()?;
         operation.filter(|operation| !operation.is_write() && !self.is_in_transaction)
     }
 
     fn try_begin(&mut self, command: &[Vec<u8>]) -> Result<Step, Reply> {
-        let (name, arguments) = describe(command)?;
+        let name = name_of(command);
         if self.is_in_transaction && !matches!(&*name, "EXEC" | "DISCARD" | "QUIT") {
             return Err(Reply::error(NO_TRANSACTIONS));
         }
+        // These need not be text: `redis-cli --pipe` ends with an `ECHO` of random bytes.
+        if let ("PING" | "ECHO", [_, bytes]) = (&*name, command) {
+            return Ok(Step::Reply(Reply::Bytes(bytes.clone())));
+        }
+        if let Some(refusal) = unsupported::refusal(&name, command.len() - 1) {
+            return Err(refusal);
+        }
+        let arguments = arguments_of(command)?;
         match Operation::of(&name, &arguments)? {
             Some(operation) => {
                 if operation.grows() {
-                    self.node.check_room().map_err(Reply::error)?;
+                    self.service.node.check_room().map_err(Reply::error)?;
                 }
                 Ok(Step::Operate(operation))
             }
@@ -171,7 +204,6 @@ impl Session {
     fn answer(&mut self, name: &str, arguments: &[&str]) -> Result<Reply, Reply> {
         Ok(match (name, arguments) {
             ("PING", []) => Reply::Word("PONG"),
-            ("PING" | "ECHO", [text]) => Reply::text(*text),
             // Many libraries send a whole transaction without waiting for a reply. If only `MULTI` were rejected, the
             // store would execute the rest, while the program would see a failed transaction.
             ("MULTI", []) => {
@@ -185,35 +217,41 @@ impl Session {
             },
             ("SELECT", ["0"]) => Reply::OK,
             ("SELECT", [_]) => Reply::error("this store has a single database, number 0"),
-            ("INFO", sections) => Reply::Text(choose(&self.node.info(), sections)),
+            ("INFO", sections) => info::info(&self.service, self.permit.open_connections(), sections),
             ("HELLO", _) => self.hello(arguments)?,
-            ("CLIENT", [what, ..]) => match &*what.to_uppercase() {
-                "SETINFO" | "SETNAME" => Reply::OK,
-                "GETNAME" => Reply::Nothing,
-                _ => Reply::error("CLIENT supports only SETINFO, SETNAME and GETNAME"),
-            },
+            ("CLIENT", [what, rest @ ..]) => self.client(what, rest),
+            ("COMMAND", [what]) if what.eq_ignore_ascii_case("COUNT") => {
+                Reply::Number(COMMANDS.split(", ").count() as i64)
+            }
             // Interactive clients use this for command completion, but do not require it.
             ("COMMAND", _) => Reply::List(Vec::new()),
-            ("CONFIG", [get, setting]) if get.eq_ignore_ascii_case("GET") => configuration(setting),
-            ("CONFIG", _) => {
-                Reply::error("only CONFIG GET is supported; use the server's command-line options")
-            }
+            ("CONFIG", [what, names @ ..]) => match (&*what.to_uppercase(), names) {
+                ("GET", []) => wrong_arity("config|get"),
+                ("GET", _) => info::settings(names),
+                _ => Reply::error("only CONFIG GET is supported; use the server's command-line options"),
+            },
             ("QUIT", _) => {
                 self.is_over = true;
                 Reply::OK
             }
-            ("GET" | "STRLEN" | "EXISTS" | "SET" | "LAB.APPEND" | "PING" | "ECHO" | "CLIENT", _) => {
-                Reply::error(format!("wrong number of arguments for '{name}'; a command takes one key"))
-            }
-            ("MULTI" | "EXEC" | "DISCARD" | "SELECT", _) => {
-                Reply::error(format!("wrong number of arguments for '{name}'"))
-            }
-            (
-                "SETNX" | "GETSET" | "GETDEL" | "APPEND" | "INCR" | "DECR" | "INCRBY" | "DECRBY" | "LAB.SWAP",
-                _,
-            ) => Reply::error(format!("wrong number of arguments for '{}' command", name.to_lowercase())),
+            ("MULTI" | "EXEC" | "DISCARD", _) => wrong_arity(name),
+            _ if COMMANDS.split(", ").any(|command| command == name) => wrong_arity(name),
             _ => Reply::error(format!("unknown command '{name:.40}'; the commands are {COMMANDS}")),
         })
+    }
+
+    /// Replies to a subcommand of `CLIENT`.
+    fn client(&mut self, what: &str, arguments: &[&str]) -> Reply {
+        match (&*what.to_uppercase(), arguments) {
+            ("SETINFO", [_, _]) => Reply::OK,
+            ("SETNAME", [name]) => {
+                self.name = (*name).into();
+                Reply::OK
+            }
+            ("GETNAME", []) => text_or_nothing(self.name.clone()),
+            ("SETINFO" | "SETNAME" | "GETNAME", _) => wrong_arity(&format!("client|{what}")),
+            _ => Reply::error("CLIENT supports only SETINFO, SETNAME and GETNAME"),
+        }
     }
 
     /// Describes the server, and switches the protocol version if the client requests it.
@@ -226,16 +264,20 @@ impl Session {
                 return Err(Reply::Error("NOPROTO", "unsupported protocol version; use 2 or 3".into()));
             }
         };
+        let mut name = self.name.clone();
         let mut options = arguments.get(1..).unwrap_or_default();
         while let [option, rest @ ..] = options {
             options = match (&*option.to_uppercase(), rest) {
-                ("SETNAME", [_, rest @ ..]) => rest,
+                ("SETNAME", [new, rest @ ..]) => {
+                    name = (*new).into();
+                    rest
+                }
                 ("AUTH", _) => return Err(Reply::error("this server has no users and no passwords")),
                 _ => return Err(Reply::error(format!("HELLO has no option '{option:.40}'"))),
             };
         }
         // Switch only now: a client whose HELLO is rejected keeps using its previous version.
-        self.version = version;
+        (self.version, self.name) = (version, name);
         Ok(Reply::Map(vec![
             ("server", Reply::text("raftlab")),
             ("version", Reply::text(env!("CARGO_PKG_VERSION"))),
@@ -249,12 +291,17 @@ impl Session {
     }
 }
 
-/// Returns a command's name in upper case, and its arguments.
-fn describe(command: &[Vec<u8>]) -> Result<(String, Vec<&str>), Reply> {
-    let words: Result<Vec<&str>, _> = command.iter().map(|word| std::str::from_utf8(word)).collect();
-    let mut words =
-        words.map_err(|_| Reply::error("keys and values must be UTF-8, because the store holds strings"))?;
-    Ok((words.remove(0).to_uppercase(), words))
+/// Returns a command's name in upper case.
+fn name_of(command: &[Vec<u8>]) -> String {
+    String::from_utf8_lossy(&command[0]).to_uppercase()
+}
+
+fn arguments_of(command: &[Vec<u8>]) -> Result<Vec<&str>, Reply> {
+    command[1..].iter().map(|word| std::str::from_utf8(word).map_err(|_| Reply::error(NOT_TEXT))).collect()
+}
+
+fn wrong_arity(name: &str) -> Reply {
+    Reply::error(format!("wrong number of arguments for '{}' command", name.to_lowercase()))
 }
 
 /// The reply for a value: nil if it is empty.
@@ -269,26 +316,4 @@ pub(super) fn limited(what: &str, text: &str, most: usize) -> Result<String, Rep
         }
         _ => Ok(text.into()),
     }
-}
-
-/// Returns the requested sections of `INFO`, or all of them if none is named.
-fn choose(info: &str, names: &[&str]) -> String {
-    let is_chosen = |section: &&str| {
-        let title = section.lines().next().unwrap_or_default().trim_start_matches("# ");
-        let all = ["all", "default", "everything"];
-        names.is_empty()
-            || names
-                .iter()
-                .any(|name| [title].iter().chain(&all).any(|chosen| name.eq_ignore_ascii_case(chosen)))
-    };
-    info.split_inclusive("\r\n\r\n").filter(is_chosen).collect()
-}
-
-/// The settings that benchmarks query, in Redis's format.
-fn configuration(setting: &str) -> Reply {
-    Reply::Map(match setting {
-        "appendonly" => vec![("appendonly", Reply::text("yes"))],
-        "save" => vec![("save", Reply::text(""))],
-        _ => Vec::new(),
-    })
 }

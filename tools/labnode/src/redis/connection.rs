@@ -10,9 +10,10 @@
 //! - A write with an unknown outcome may still be executed at any time. Until the student's client returns, the
 //!   connection rejects other writes, which could otherwise be executed before it. Reads are still allowed, since
 //!   they are the only way to learn the outcome.
+//! - After a timeout, the rest of the pipeline is rejected at once. Otherwise, each of its requests would wait in turn.
 //! - Replies are sent in request order.
 
-use std::io::{self, BufRead, BufReader, BufWriter, Write};
+use std::io::{self, BufRead};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 
@@ -21,6 +22,7 @@ use super::commands::{Operation, Session, Step, TOO_MANY};
 use super::parking::Parking;
 use super::reply::Reply;
 use super::request::{Request, read_request};
+use super::socket::{QUEUE_BYTES_MAX, Sent, Socket};
 use crate::accept::Permit;
 
 /// The maximum number of pending operations per connection, including those whose outcome was reported as unknown.
@@ -30,12 +32,14 @@ const OPERATIONS_MAX: usize = 16;
 /// While the server has at least this many pending operations, each connection's requests run one at a time.
 const BUSY: usize = 64;
 
+/// How many rejections of an oversized pipeline are held in memory at a time.
+const REJECTIONS_PER_WRITE: usize = 512;
+
 /// A connection. It belongs to one thread at a time.
 pub(super) struct Connection {
     service: Arc<Service>,
     from: SocketAddr,
-    reader: BufReader<TcpStream>,
-    writer: BufWriter<TcpStream>,
+    socket: Socket,
     session: Session,
     parking: Arc<Parking>,
     /// The number of operation groups started so far.
@@ -43,7 +47,8 @@ pub(super) struct Connection {
     /// Reference counts for pending operations and pending writes. Each operation holds a clone until it returns.
     operations: Arc<()>,
     writes: Arc<()>,
-    _permit: Permit,
+    /// Whether the next request belongs to a pipeline in which an operation has timed out.
+    has_timed_out: bool,
 }
 
 /// An operation that a thread executes for a connection.
@@ -58,20 +63,18 @@ struct Job {
 
 impl Connection {
     pub(super) fn new(service: &Arc<Service>, stream: TcpStream, permit: Permit) -> io::Result<Connection> {
-        stream.set_nodelay(true)?;
         let parking = Arc::default();
         service.places.lock().push(Arc::downgrade(&parking));
         Ok(Connection {
             service: service.clone(),
             from: stream.peer_addr()?,
-            reader: BufReader::new(stream.try_clone()?),
-            writer: BufWriter::new(stream),
-            session: Session::new(service.node.clone()),
+            socket: Socket::new(stream)?,
+            session: Session::new(service.clone(), permit),
             parking,
             groups: 0,
             operations: Arc::default(),
             writes: Arc::default(),
-            _permit: permit,
+            has_timed_out: false,
         })
     }
 
@@ -92,20 +95,25 @@ impl Connection {
         }
     }
 
+    /// Like [`Connection::serve`], after some of the earlier requests have timed out.
+    pub(super) fn serve_after_timeout(mut self, replies: Vec<Reply>) {
+        self.has_timed_out = true;
+        self.serve(replies);
+    }
+
     /// Sends the replies, then handles requests until one needs the store. Returns that request's operation and any
     /// that may run concurrently with it, or no operations if the connection has closed.
     fn advance(&mut self, replies: &[Reply]) -> io::Result<Vec<Operation>> {
-        replies.iter().try_for_each(|reply| reply.write(&mut self.writer, self.session.version))?;
-        while !self.session.is_over {
-            let request = match take_received(&mut self.reader, Some) {
-                Some(request) => request,
-                None => {
-                    self.writer.flush()?;
-                    read_request(&mut self.reader)?
-                }
-            };
-            let step = match request {
-                Request::End => break,
+        replies.iter().try_for_each(|reply| self.socket.push(reply, self.session.version))?;
+        loop {
+            // Check before sending, so that a request that follows the last reply does not count as pipelined.
+            self.has_timed_out = self.has_timed_out && self.socket.has_input()?;
+            self.flush()?;
+            if self.session.is_over {
+                return Ok(Vec::new());
+            }
+            let step = match read_request(&mut self.socket)? {
+                Request::End => return Ok(Vec::new()),
                 Request::Empty => continue,
                 Request::Command(words) => self.session.begin(&words),
                 Request::Refused(why) => Step::Reply(Reply::error(why)),
@@ -119,23 +127,61 @@ impl Connection {
                 Step::Operate(operation) => match self.refusal(&operation) {
                     Some(why) => Reply::error(why),
                     None => {
-                        // The operation may be slow.
-                        self.writer.flush()?;
+                        // The operation may be slow, and the client may still be sending a pipeline.
+                        if !self.socket.received().is_empty() {
+                            self.socket.read_ahead()?;
+                        }
                         return Ok(self.with_others(operation));
                     }
                 },
             };
             self.service.node.network.durable.wait();
-            reply.write(&mut self.writer, self.session.version)?;
+            self.socket.push(&reply, self.session.version)?;
         }
-        self.writer.flush()?;
-        Ok(Vec::new())
+    }
+
+    /// Sends the replies. If the queue of requests overflows, rejects them all.
+    ///
+    /// Closing the connection instead would make many libraries send the pipeline again.
+    fn flush(&mut self) -> io::Result<()> {
+        while self.socket.send()? == Sent::Overflow {
+            let reply = Reply::error(format!(
+                "more than {} MB of requests were waiting, so this one was not started; send smaller pipelines",
+                QUEUE_BYTES_MAX >> 20
+            ));
+            let mut rejected = self.skip_requests()?;
+            // What arrives before the last rejection is sent belongs to the same pipeline.
+            while rejected > REJECTIONS_PER_WRITE {
+                (0..REJECTIONS_PER_WRITE).try_for_each(|_| self.socket.push(&reply, self.session.version))?;
+                rejected = rejected - REJECTIONS_PER_WRITE + self.skip_requests()?;
+            }
+            (0..rejected).try_for_each(|_| self.socket.push(&reply, self.session.version))?;
+        }
+        Ok(())
+    }
+
+    /// Discards requests until there are no more and all replies are sent. Returns their number.
+    fn skip_requests(&mut self) -> io::Result<usize> {
+        let mut skipped = 0;
+        while self.socket.send_until_input()? {
+            match read_request(&mut self.socket)? {
+                Request::Empty | Request::End => continue,
+                Request::Command(words) => self.session.skip(&words),
+                Request::Refused(_) => {}
+                Request::Malformed(why) => return Err(io::Error::other(why)),
+            }
+            skipped += 1;
+        }
+        Ok(skipped)
     }
 
     /// Returns the reason for rejecting an operation, if there is one.
     fn refusal(&self, operation: &Operation) -> Option<&'static str> {
         if operation.is_write() && Arc::strong_count(&self.writes) > 1 {
             return Some("an earlier write may still take effect, so this one was not started; retry later");
+        }
+        if self.has_timed_out && Arc::strong_count(&self.operations) > 1 {
+            return Some("an earlier request timed out waiting for a majority, so this one was not started");
         }
         (self.room() == 0).then_some(TOO_MANY)
     }
@@ -149,9 +195,12 @@ impl Connection {
     fn with_others(&mut self, operation: Operation) -> Vec<Operation> {
         let is_alone = operation.is_write();
         let mut operations = vec![operation];
-        let most = self.room().min(BUSY.saturating_sub(self.service.node.clients.working()));
+        let clients = &self.service.node.clients;
+        // Every other connection must still be able to start one operation.
+        let busy = BUSY.min(clients.budget.operations - clients.budget.connections);
+        let most = self.room().min(busy.saturating_sub(clients.working()));
         while !is_alone && operations.len() < most {
-            let read = take_received(&mut self.reader, |request| match request {
+            let read = take_received(&mut self.socket, |request| match request {
                 Request::Command(words) => self.session.read(&words),
                 _ => None,
             });
@@ -201,14 +250,11 @@ impl Job {
 }
 
 /// Consumes the next request if it has been fully received and `choose` accepts it.
-fn take_received<T>(
-    reader: &mut BufReader<TcpStream>,
-    choose: impl FnOnce(Request) -> Option<T>,
-) -> Option<T> {
-    let mut rest = reader.buffer();
+fn take_received<T>(socket: &mut Socket, choose: impl FnOnce(Request) -> Option<T>) -> Option<T> {
+    let mut rest = socket.received();
     let request = read_request(&mut rest).ok().filter(|request| *request != Request::End)?;
-    let length = reader.buffer().len() - rest.len();
+    let length = socket.received().len() - rest.len();
     let chosen = choose(request)?;
-    reader.consume(length);
+    socket.consume(length);
     Some(chosen)
 }

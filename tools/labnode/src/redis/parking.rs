@@ -15,7 +15,9 @@ use super::connection::Connection;
 use super::reply::Reply;
 
 /// How long a connection waits for an operation. An election takes about a second after a server crashes.
-const OPERATION_TIME: Duration = Duration::from_secs(5);
+///
+/// redis-py gives up after five seconds and sends the command again, so the reply must arrive before that.
+const OPERATION_TIME: Duration = Duration::from_secs(4);
 
 /// A slot for one connection.
 #[derive(Default)]

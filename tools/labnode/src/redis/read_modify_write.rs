@@ -7,11 +7,15 @@ use std::sync::Arc;
 use super::commands::{limited, text_or_nothing};
 use super::reply::Reply;
 use super::request::VALUE_BYTES_MAX;
+use super::unsupported::NO_EXPIRY;
 
 const NO_INTEGER: &str = "value is not an integer or out of range";
 
-/// The `SET` options that control key expiry.
-const TIMES: [&str; 5] = ["EX", "PX", "EXAT", "PXAT", "KEEPTTL"];
+/// The `SET` options that make a key expire.
+const TIMES: [&str; 4] = ["EX", "PX", "EXAT", "PXAT"];
+
+/// The other `SET` options. `KEEPTTL` has no effect, because no key expires.
+const OPTIONS: [&str; 4] = ["NX", "XX", "GET", "KEEPTTL"];
 
 /// Maps a key's current value to a reply and a new value, or `None` to leave the value unchanged.
 pub(super) type Rule = Arc<dyn Fn(&str) -> (Reply, Option<String>) + Send + Sync>;
@@ -38,6 +42,7 @@ impl Change {
             }
             ("GETSET", [key, new]) => (key, set(new, &["GET"])?),
             ("GETDEL", [key]) => (key, set("", &["XX", "GET"])?),
+            ("DEL", [key]) => (key, Arc::new(delete)),
             ("APPEND", [key, more]) => (key, append(limited_value(more)?)),
             ("INCR", [key]) => (key, add(1)),
             ("DECR", [key]) => (key, add(-1)),
@@ -48,21 +53,22 @@ impl Change {
             }
             _ => return Ok(None),
         };
-        Ok(Some((key, Change { rule, grows: name != "GETDEL" && arguments.get(1) != Some(&"") })))
+        Ok(Some((
+            key,
+            Change { rule, grows: !matches!(name, "DEL" | "GETDEL") && arguments.get(1) != Some(&"") },
+        )))
     }
 }
 
 /// `SET` with options.
 fn set(new: &str, options: &[&str]) -> Result<Rule, Reply> {
     let options: Vec<String> = options.iter().map(|option| option.to_uppercase()).collect();
-    if let Some(time) = options.iter().find(|option| TIMES.contains(&&***option)) {
-        return Err(Reply::error(format!(
-            "key expiry is not supported, because the store has no clock; omit {time}"
-        )));
+    if options.iter().any(|option| TIMES.contains(&&**option)) {
+        return Err(Reply::error(NO_EXPIRY));
     }
     let has = |name: &str| options.iter().any(|option| option == name);
     let (if_missing, if_present, returns_old) = (has("NX"), has("XX"), has("GET"));
-    if if_missing && if_present || options.iter().any(|option| !["NX", "XX", "GET"].contains(&&**option)) {
+    if if_missing && if_present || options.iter().any(|option| !OPTIONS.contains(&&**option)) {
         return Err(Reply::error("syntax error"));
     }
     let new = limited_value(new)?;
@@ -75,6 +81,12 @@ fn set(new: &str, options: &[&str]) -> Result<Rule, Reply> {
         };
         (reply, is_set.then(|| new.clone()))
     }))
+}
+
+/// `DEL`. It needs a swap, because only one of several concurrent calls may report that the key existed.
+fn delete(old: &str) -> (Reply, Option<String>) {
+    let exists = !old.is_empty();
+    (Reply::Number(exists.into()), exists.then(String::new))
 }
 
 /// `APPEND`. Unlike `LAB.APPEND`, it sends the whole value.

@@ -18,6 +18,8 @@ pub(super) enum Reply {
     Error(&'static str, String),
     Number(i64),
     Text(String),
+    /// A bulk string that need not be UTF-8.
+    Bytes(Vec<u8>),
     /// No value.
     Nothing,
     List(Vec<Reply>),
@@ -42,7 +44,8 @@ impl Reply {
             // An error must fit on one line.
             Reply::Error(code, why) => write!(to, "-{code} {}\r\n", why.replace(['\r', '\n'], " ")),
             Reply::Number(number) => write!(to, ":{number}\r\n"),
-            Reply::Text(text) => write!(to, "${}\r\n{text}\r\n", text.len()),
+            Reply::Text(text) => write_bulk(to, text.as_bytes()),
+            Reply::Bytes(bytes) => write_bulk(to, bytes),
             Reply::Nothing => to.write_all(if version == Version::Three { b"_\r\n" } else { b"$-1\r\n" }),
             Reply::List(items) => {
                 write!(to, "*{}\r\n", items.len())?;
@@ -60,4 +63,10 @@ impl Reply {
             }
         }
     }
+}
+
+fn write_bulk(to: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
+    write!(to, "${}\r\n", bytes.len())?;
+    to.write_all(bytes)?;
+    to.write_all(b"\r\n")
 }

@@ -11,19 +11,19 @@ pub(super) const KEY_BYTES_MAX: usize = 1 << 10;
 /// The maximum length of a value, in bytes. Every value is sent between servers, sometimes more than once.
 pub(super) const VALUE_BYTES_MAX: usize = 64 << 10;
 
-/// The maximum length of a line, in bytes.
-const LINE_BYTES_MAX: u64 = 4 << 10;
+/// The maximum length of a line, in bytes. Redis has the same limit.
+const LINE_BYTES_MAX: u64 = 64 << 10;
 
-/// The maximum number of arguments in a request, and the number kept (enough to report why a request is invalid).
-const ARGUMENTS_MAX: u64 = 1 << 20;
-const KEPT_MAX: usize = 8;
+/// The maximum number of words in a request, and their total length in bytes. Larger requests are skipped.
+const WORDS_MAX: u64 = 1 << 10;
+const REQUEST_BYTES_MAX: u64 = 256 << 10;
 
 /// A request from a client.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Request {
-    /// A command and its first few arguments.
+    /// A command and its arguments.
     Command(Vec<Vec<u8>>),
-    /// An empty line.
+    /// An empty line or array, which gets no reply.
     Empty,
     /// A request that is too large. The next one can still be read.
     Refused(String),
@@ -42,6 +42,9 @@ pub(super) fn read_request(reader: &mut impl BufRead) -> io::Result<Request> {
         Err(error) if error.kind() == ErrorKind::InvalidData => {
             Ok(Request::Malformed("expected an array of bulk strings or an inline command"))
         }
+        Err(error) if error.kind() == ErrorKind::QuotaExceeded => {
+            Ok(Request::Malformed("an inline command is limited to 64 kB; send an array of bulk strings"))
+        }
         Err(error) if error.kind() == ErrorKind::UnexpectedEof => Ok(Request::End),
         request => request,
     }
@@ -58,16 +61,19 @@ fn read_parts(reader: &mut impl BufRead) -> io::Result<Request> {
     let Some(count) = line.strip_prefix(b"*") else {
         return typed(&line);
     };
+    if count == b"-1" {
+        return Ok(Request::Empty);
+    }
+    let count = number(count)?;
     let mut arguments = Vec::new();
-    let mut too_long = None;
-    for _ in 0..number(count, ARGUMENTS_MAX)? {
+    let (mut refusal, mut total) = (None, 0);
+    for _ in 0..count {
         let line = read_line(reader)?;
-        let length = number(line.strip_prefix(b"$").ok_or(ErrorKind::InvalidData)?, u32::MAX.into())?;
+        let length = number(line.strip_prefix(b"$").ok_or(ErrorKind::InvalidData)?)?;
+        total += length;
+        refusal = refusal.or_else(|| exceeded_limit(count, length, total));
+        let is_kept = refusal.is_none();
         let mut argument = Vec::new();
-        if length > VALUE_BYTES_MAX as u64 {
-            too_long = Some(length);
-        }
-        let is_kept = too_long.is_none() && arguments.len() < KEPT_MAX;
         let mut content = reader.by_ref().take(length);
         let read = if is_kept {
             content.read_to_end(&mut argument)? as u64
@@ -84,12 +90,24 @@ fn read_parts(reader: &mut impl BufRead) -> io::Result<Request> {
             arguments.push(argument);
         }
     }
-    Ok(match too_long {
-        Some(length) => Request::Refused(format!(
-            "an argument of {length} bytes is too long; the limit is {VALUE_BYTES_MAX} for values and {KEY_BYTES_MAX} for keys"
-        )),
+    Ok(match refusal {
+        Some(why) => Request::Refused(why),
         None if arguments.is_empty() => Request::Empty,
         None => Request::Command(arguments),
+    })
+}
+
+/// Names the limit that a request of `count` words exceeds, given the length of one word and the total so far.
+fn exceeded_limit(count: u64, length: u64, total: u64) -> Option<String> {
+    if length > VALUE_BYTES_MAX as u64 {
+        return Some(format!(
+            "an argument of {length} bytes is too long; the limit is {VALUE_BYTES_MAX} for values and {KEY_BYTES_MAX} for keys"
+        ));
+    }
+    (count > WORDS_MAX || total > REQUEST_BYTES_MAX).then(|| {
+        format!(
+            "a command is limited to {WORDS_MAX} words and {REQUEST_BYTES_MAX} bytes; use one command per key"
+        )
     })
 }
 
@@ -161,7 +179,7 @@ fn read_line(reader: &mut impl BufRead) -> io::Result<Vec<u8>> {
     reader.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line)?;
     if line.pop() != Some(b'\n') {
         let is_long = line.len() as u64 + 1 >= LINE_BYTES_MAX;
-        return Err(if is_long { ErrorKind::InvalidData } else { ErrorKind::UnexpectedEof }.into());
+        return Err(if is_long { ErrorKind::QuotaExceeded } else { ErrorKind::UnexpectedEof }.into());
     }
     if line.last() == Some(&b'\r') {
         line.pop();
@@ -169,9 +187,9 @@ fn read_line(reader: &mut impl BufRead) -> io::Result<Vec<u8>> {
     Ok(line)
 }
 
-fn number(digits: &[u8], most: u64) -> io::Result<u64> {
-    let number = std::str::from_utf8(digits).ok().and_then(|digits| digits.parse().ok());
-    number.filter(|&number| number <= most).ok_or(ErrorKind::InvalidData.into())
+fn number(digits: &[u8]) -> io::Result<u64> {
+    let number = std::str::from_utf8(digits).ok().and_then(|digits| digits.parse::<u32>().ok());
+    number.map(u64::from).ok_or(ErrorKind::InvalidData.into())
 }
 
 #[cfg(test)]
@@ -201,6 +219,23 @@ mod tests {
         let two = [command(&["GET", "a\r\nb"]), command(&["PING", "you"])];
         let rest = [Request::Empty, Request::Empty, command(&[""]), Request::End];
         assert!(read(text).iter().eq(two.iter().chain(&rest)));
+    }
+
+    #[test]
+    fn a_request_is_kept_whole_or_refused() {
+        let request = |words: &[&str]| {
+            let bulks: String = words.iter().map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
+            read(format!("*{}\r\n{bulks}*-1\r\n", words.len()).as_bytes())
+        };
+        assert_eq!(request(&["a"; 1024]), [command(&["a"; 1024]), Request::Empty, Request::End]);
+        let long = "x".repeat(VALUE_BYTES_MAX);
+        for words in [&["a"; 1025][..], &[&*long; 5]] {
+            let requests = request(words);
+            assert!(
+                matches!(&requests[0], Request::Refused(why) if why.contains("1024 words and 262144 bytes"))
+            );
+            assert_eq!(requests[1..], [Request::Empty, Request::End]);
+        }
     }
 
     #[test]
@@ -243,7 +278,7 @@ mod tests {
         assert_eq!(requests[1], command(&["PING"]));
         let endless = "x".repeat(1 << 20);
         for nonsense in
-            ["*1\r\n*1\r\n", "*1\r\n:1\r\n", "*-1\r\n", "*99999999999\r\n", "*1\r\n$1\r\nab\r\n", &endless]
+            ["*1\r\n*1\r\n", "*1\r\n:1\r\n", "*one\r\n", "*99999999999\r\n", "*1\r\n$1\r\nab\r\n", &endless]
         {
             assert!(matches!(read(nonsense.as_bytes())[..], [Request::Malformed(_)]), "{nonsense:.20}");
         }

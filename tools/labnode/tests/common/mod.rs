@@ -33,7 +33,17 @@ impl Cluster {
 
     /// Starts the cluster in a folder, with standard error redirected to `errors`.
     pub(crate) fn start_with(folder: TempDir, options: &[&str], errors: Stdio) -> Cluster {
-        let mut command = Command::new(LABNODE);
+        Cluster::start_by(Command::new(LABNODE), folder, options, errors)
+    }
+
+    /// Starts a cluster under a resource limit, given as the arguments of `ulimit`.
+    pub(crate) fn start_with_ulimit(limit: &str) -> Cluster {
+        let mut shell = Command::new("bash");
+        shell.args(["-c", &format!("ulimit {limit} && exec \"$0\" \"$@\""), LABNODE]);
+        Cluster::start_by(shell, tempfile::tempdir().expect("the disk has space"), &[], Stdio::inherit())
+    }
+
+    fn start_by(mut command: Command, folder: TempDir, options: &[&str], errors: Stdio) -> Cluster {
         command.arg("cluster").args(options).arg("--data").arg(folder.path());
         command.stdout(Stdio::piped()).stderr(errors);
         let mut supervisor = command.spawn().expect("the program starts");
@@ -101,7 +111,13 @@ impl Client {
     pub(crate) fn connect(port: u16) -> Client {
         let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).expect("the server listens");
         stream.set_read_timeout(Some(Duration::from_secs(20))).expect("the timeout is valid");
+        stream.set_write_timeout(Some(Duration::from_secs(20))).expect("the timeout is valid");
         Client { stream, received: Vec::new() }
+    }
+
+    /// Returns another handle to the same connection, so that one thread can send while another reads.
+    pub(crate) fn try_clone(&self) -> Client {
+        Client { stream: self.stream.try_clone().expect("a file is free"), received: Vec::new() }
     }
 
     pub(crate) fn send(&mut self, bytes: &[u8]) {
@@ -125,6 +141,12 @@ impl Client {
             self.received.extend_from_slice(&part[..length]);
         }
     }
+}
+
+/// Encodes a command the way client libraries do.
+pub(crate) fn request(words: &[&str]) -> String {
+    let bulks: String = words.iter().map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
+    format!("*{}\r\n{bulks}", words.len())
 }
 
 fn in_words(frame: &OwnedFrame) -> String {
