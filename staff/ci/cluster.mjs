@@ -1,7 +1,9 @@
-// Tests a real cluster through three Node.js client libraries. staff/ci/cluster runs this with a port.
+// Tests a real cluster through three Node.js client libraries. staff/ci/cluster runs this with a port, followed by
+// the command that controls the cluster. node-redis and ioredis have their default settings.
 // Each library uses a single connection, and sends requests without waiting for replies.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { createRequire } from "node:module";
 
 // Unlike `import`, this looks in NODE_PATH.
@@ -12,6 +14,7 @@ const { Batch, GlideClient } = require("@valkey/valkey-glide");
 
 const host = "127.0.0.1";
 const port = Number(process.argv[2]);
+const control = (...words) => execFileSync(process.argv[3], [...process.argv.slice(4), ...words]);
 
 // For each library: how to connect, how to set a key only if it is absent, how to send a transaction and a pipeline
 // that set and get a key, and how to close.
@@ -74,6 +77,26 @@ for (const [name, library] of Object.entries(libraries)) {
   const before = await store.get(key);
   await assert.rejects(library.transaction(store, key, "refused"));
   assert.equal(await store.get(key), before);
+  const remove = () => store.del([key]);
+  assert.deepEqual([await remove(), await remove()], [1, 0]);
+
+  // Requests and replies that exceed the sockets' buffers are each executed once.
+  const large = "x".repeat(60_000);
+  await store.set(key, large);
+  const once = store.incr(`${key}: once`);
+  const pairs = Array.from({ length: 200 }, () => [store.set(key, large), store.get(key)]);
+  assert.deepEqual(await Promise.all([once, ...pairs.flat()]), [1, ...pairs.flatMap(() => ["OK", large])]);
+
+  // Without a majority, the server replies before the library gives up, and the command is executed at most once.
+  control("cut", "0", "1");
+  control("cut", "0", "2");
+  await assert.rejects(store.incr(`${key}: unknown`), /the outcome is unknown/);
+  control("heal");
+  // The server's client keeps trying, so the increment takes effect once the majority is back.
+  const deadline = Date.now() + 60_000;
+  let counter;
+  while ((counter = await store.get(`${key}: unknown`)) === null) assert.ok(Date.now() < deadline);
+  assert.equal(counter, "1");
   await library.close(store);
   console.log(`Node's ${name}: ok`);
 }
