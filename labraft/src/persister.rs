@@ -35,13 +35,22 @@ impl Persister {
     /// Creates a persister that saves to `disk`, which may already contain state.
     pub fn new(disk: Disk) -> Persister {
         let persister = Persister { disk, saved: Arc::default() };
-        let state = persister.load();
+        let state = persister.read();
         *persister.saved.lock() = Saved { log: state.log, last_included: state.last_included.index };
         persister
     }
 
     /// Returns the most recently saved state, or the initial state if there is none.
     pub fn load(&self) -> PersistentState {
+        if self.disk.keeps_records() {
+            return self.read();
+        }
+        // The disk has handed its records over. These entries share their bytes with Raft's.
+        let saved = self.saved.lock();
+        PersistentState { log: saved.log.clone(), ..self.read() }
+    }
+
+    fn read(&self) -> PersistentState {
         let content = self.disk.read();
         if content.header.is_empty() {
             return PersistentState::default();

@@ -3,6 +3,7 @@
 //! The format is bincode, via serde. No other file depends on the format.
 
 use std::fmt::{self, Display};
+use std::iter;
 
 use bincode::config::Config;
 use bincode::enc::write::SizeWriter;
@@ -36,13 +37,20 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     encode_as(value)
 }
 
-/// Like [`encode`], but returns shareable bytes.
+/// Like [`encode`], but returns shareable bytes. Unlike `encode(value).into()`, this never holds two copies of a large
+/// encoding, such as a snapshot.
 ///
 /// # Panics
 ///
 /// See [`encode`].
 pub fn encode_shared<T: Serialize + ?Sized>(value: &T) -> Bytes {
-    encode_as(value)
+    let mut bytes: Bytes = iter::repeat_n(0, encoded_size(value)).collect();
+    let buffer = Bytes::get_mut(&mut bytes).expect("the bytes are not shared yet");
+    match bincode::serde::encode_into_slice(value, buffer, bincode::config::standard()) {
+        Ok(used) if used == bytes.len() => bytes,
+        // The value cannot be encoded, or another thread has changed it since it was measured.
+        _ => encode_as(value),
+    }
 }
 
 /// Encodes a value into a `B` with no excess capacity.

@@ -3,7 +3,9 @@
 //! The labs wrap it in a typed interface for students. A disk is simulated, in-memory, or real; a real disk is
 //! written by a [`Storage`] outside this crate.
 
+use std::collections::VecDeque;
 use std::fmt::{self, Debug};
+use std::mem;
 use std::panic::Location;
 use std::sync::Arc;
 
@@ -27,6 +29,12 @@ pub trait Storage: Send + Sync {
     fn reported_bytes(&self, sizes: &Sizes) -> usize {
         sizes.without_blob
     }
+
+    /// Whether the [`Disk`] keeps a copy of the records in memory. If not, the first [`Disk::read`] hands them over,
+    /// and later ones return none. This saves memory if the reader keeps the records anyway.
+    fn keeps_records(&self) -> bool {
+        true
+    }
 }
 
 /// A handle to a disk.
@@ -45,7 +53,20 @@ struct RealDisk {
     storage: Box<dyn Storage>,
     /// Held during a write. Reads do not wait for it.
     writing: parking_lot::Mutex<()>,
-    stored: parking_lot::Mutex<Stored>,
+    copy: parking_lot::Mutex<InMemory>,
+}
+
+/// What a real disk keeps in memory.
+struct InMemory {
+    stored: Stored,
+    /// Replaces the records in `stored` once they have been handed over.
+    lengths: Option<Lengths>,
+}
+
+/// The length of each record, and their sum.
+struct Lengths {
+    each: VecDeque<usize>,
+    sum: usize,
 }
 
 impl Disk {
@@ -65,8 +86,13 @@ impl Disk {
         Disk(Backend::Real(Arc::new(RealDisk {
             storage: Box::new(storage),
             writing: parking_lot::Mutex::default(),
-            stored: parking_lot::Mutex::new(Stored::new(content)),
+            copy: parking_lot::Mutex::new(InMemory { stored: Stored::new(content), lengths: None }),
         })))
+    }
+
+    /// Returns false if only the first [`Disk::read`] returns the records; see [`Storage::keeps_records`].
+    pub fn keeps_records(&self) -> bool {
+        !matches!(&self.0, Backend::Real(disk) if !disk.storage.keeps_records())
     }
 
     /// Returns the contents of the disk.
@@ -76,7 +102,10 @@ impl Disk {
     /// If the disk belongs to a simulation and the caller runs outside one.
     #[track_caller]
     pub fn read(&self) -> Content {
-        self.with(|stored| stored.content.clone())
+        match &self.0 {
+            Backend::Real(disk) if !self.keeps_records() => disk.copy.lock().hand_over(),
+            _ => self.with(|stored| stored.content.clone()),
+        }
     }
 
     /// Returns only the blob. Unlike [`Disk::read`], this does not get slower as the number of records grows.
@@ -98,11 +127,21 @@ impl Disk {
     #[track_caller]
     pub fn bytes_without_blob(&self) -> usize {
         match &self.0 {
-            Backend::Real(disk) => {
-                let sizes = disk.stored.lock().sizes();
-                disk.storage.reported_bytes(&sizes)
-            }
-            _ => self.with(|stored| stored.sizes().without_blob),
+            Backend::Real(disk) => disk.storage.reported_bytes(&self.sizes()),
+            _ => self.sizes().without_blob,
+        }
+    }
+
+    /// Returns the actual sizes of the contents, whatever a [`Storage`] reports.
+    ///
+    /// # Panics
+    ///
+    /// See [`Disk::read`].
+    #[track_caller]
+    pub fn sizes(&self) -> Sizes {
+        match &self.0 {
+            Backend::Real(disk) => disk.copy.lock().sizes(),
+            _ => self.with(Stored::sizes),
         }
     }
 
@@ -111,7 +150,7 @@ impl Disk {
         match &self.0 {
             Backend::Simulated(node) => sim_of(*node).disks.read(*node, Location::caller(), f),
             Backend::Memory(stored) => f(&stored.lock()),
-            Backend::Real(disk) => f(&disk.stored.lock()),
+            Backend::Real(disk) => f(&disk.copy.lock().stored),
         }
     }
 
@@ -130,9 +169,47 @@ impl Disk {
             Backend::Real(disk) => {
                 let _writing = disk.writing.lock();
                 disk.storage.write(&write);
-                disk.stored.lock().apply(write);
+                disk.copy.lock().apply(write);
             }
         }
+    }
+}
+
+impl InMemory {
+    /// Returns the contents, and keeps only the lengths of the records from now on.
+    fn hand_over(&mut self) -> Content {
+        let content = mem::take(&mut self.stored).content;
+        let (header, blob) = (content.header.clone(), content.blob.clone());
+        self.stored = Stored::new(Content { header, blob, ..Content::default() });
+        self.lengths.get_or_insert_with(|| {
+            let each: VecDeque<usize> = content.records.iter().map(|record| record.len()).collect();
+            Lengths { sum: each.iter().sum(), each }
+        });
+        content
+    }
+
+    fn sizes(&self) -> Sizes {
+        let sizes = self.stored.sizes();
+        let Some(Lengths { each, sum }) = &self.lengths else { return sizes };
+        Sizes { records: each.len(), without_blob: sizes.without_blob + sum, ..sizes }
+    }
+
+    fn apply(&mut self, mut write: DiskWrite) {
+        if let Some(lengths) = &mut self.lengths {
+            lengths.apply(&write);
+            write = DiskWrite { header: write.header, blob: write.blob, ..DiskWrite::default() };
+        }
+        self.stored.apply(write);
+    }
+}
+
+impl Lengths {
+    fn apply(&mut self, write: &DiskWrite) {
+        let kept = write.kept_of(self.each.len());
+        self.sum -= self.each.drain(..write.drop_front).sum::<usize>();
+        self.sum -= self.each.drain(kept..).sum::<usize>();
+        self.each.extend(write.append.iter().map(|record| record.len()));
+        self.sum += self.each.range(kept..).sum::<usize>();
     }
 }
 

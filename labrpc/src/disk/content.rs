@@ -63,8 +63,7 @@ impl Stored {
     /// Applies a write and returns the number of old records retained.
     pub(crate) fn apply(&mut self, write: DiskWrite) -> usize {
         let Content { header, records, blob } = &mut self.content;
-        let kept = records.len().checked_sub(write.drop_front + write.drop_back);
-        let kept = kept.expect("a write cannot drop more records than there are");
+        let kept = write.kept_of(records.len());
         let dropped: usize = records.drain(..write.drop_front).map(|record| record.len()).sum();
         let cut: usize = records.drain(kept..).map(|record| record.len()).sum();
         self.record_bytes += size_of_all(&write.append);
@@ -83,6 +82,12 @@ fn size_of_all<'a>(records: impl IntoIterator<Item = &'a Bytes>) -> usize {
 }
 
 impl DiskWrite {
+    /// Returns how many of a disk's `records` this write retains.
+    pub(crate) fn kept_of(&self, records: usize) -> usize {
+        let kept = records.checked_sub(self.drop_front + self.drop_back);
+        kept.expect("a write cannot drop more records than there are")
+    }
+
     pub(crate) fn size(&self) -> usize {
         self.header.len() + size_of_all(&self.append) + self.blob.as_ref().map_or(0, |blob| blob.len())
     }

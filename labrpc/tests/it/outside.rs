@@ -5,7 +5,7 @@ use std::sync::Arc as StdArc;
 use std::time::Duration;
 
 use labrpc::channel::{self, Select};
-use labrpc::codec::encode;
+use labrpc::codec::{encode, encode_shared};
 use labrpc::sync::{Arc, Condvar, Mutex, RwLock};
 use labrpc::time::Instant;
 use labrpc::{
@@ -150,6 +150,38 @@ fn a_real_disk_writes_first_and_answers_from_memory() {
     disk.write(write.clone(), &());
     assert_eq!(noted.try_recv(), Ok(write));
     assert_eq!(disk.read(), Content { header: vec![7], records: [vec![4].into()].into(), blob: [8].into() });
+}
+
+/// A storage backend whose reader keeps the records.
+struct WithoutCopy;
+
+impl Storage for WithoutCopy {
+    fn write(&self, _: &DiskWrite) {}
+
+    fn keeps_records(&self) -> bool {
+        false
+    }
+}
+
+#[test]
+fn a_real_disk_that_hands_its_records_over_still_knows_their_sizes() {
+    let records =
+        |lengths: &[usize]| lengths.iter().map(|&length| vec![7; length].into()).collect::<Vec<_>>();
+    let old = Content { header: vec![1], records: records(&[10, 200, 3000]).into(), blob: [8].into() };
+    let disk = Disk::real(old.clone(), WithoutCopy);
+    assert_eq!(disk.read(), old);
+    let append = records(&[40_000, 4]);
+    disk.write(DiskWrite { header: vec![2; 2], drop_front: 1, drop_back: 1, append, blob: None }, &());
+    assert_eq!(disk.read(), Content { header: vec![2; 2], records: [].into(), blob: [8].into() });
+    assert_eq!(disk.sizes(), labrpc::Sizes { records: 3, without_blob: 40_206, blob: 1 });
+}
+
+#[test]
+fn a_shared_encoding_has_the_same_bytes() {
+    for length in [0, 1, 127, 128, 70_000] {
+        let value = (length, "x".repeat(length));
+        assert_eq!(*encode_shared(&value), *encode(&value));
+    }
 }
 
 #[test]
