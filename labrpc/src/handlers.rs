@@ -63,6 +63,19 @@ impl Handlers {
         self
     }
 
+    /// Calls `observer` with the kind of each request that the current handlers serve, before its reply is sent.
+    #[must_use]
+    pub fn observed(self, observer: impl Fn(&str) + Clone + Send + Sync + 'static) -> Handlers {
+        let observe = |(kind, handler): (&'static str, Box<Handler>)| {
+            let observer = observer.clone();
+            let handle = move |bytes: &[u8], delivered: &dyn Fn(&dyn Body)| {
+                handler(bytes, delivered).inspect(|_| observer(kind))
+            };
+            (kind, Box::new(handle) as Box<Handler>)
+        };
+        Handlers { handlers: self.handlers.into_iter().map(observe).collect() }
+    }
+
     /// Handles an encoded request and returns the encoded reply. Returns `None` if there is no handler for
     /// `kind`, or if `request` cannot be decoded. This is intended for servers outside a simulation and is safe to
     /// call with untrusted bytes.

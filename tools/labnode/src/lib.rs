@@ -27,6 +27,7 @@ mod print;
 mod redis;
 mod rpc;
 mod serve;
+mod size_limit;
 mod suggest;
 mod supervision;
 mod torture;

@@ -17,10 +17,11 @@ use labrpc::{Handlers, Transport};
 use serde::{Deserialize, Serialize};
 
 use crate::clients::Clients;
-use crate::disk::Durable;
+use crate::disk::{Durable, Snapshots};
 use crate::error::Error;
 use crate::optional_ops;
 use crate::rpc::{Loopback, Network, Remote, Secret};
+use crate::size_limit::{Gauge, SizeLimit};
 
 /// The maximum number of commands in each of the two channels between Raft and the service.
 const COMMANDS_MAX: usize = 128;
@@ -46,8 +47,8 @@ pub(crate) struct NodeArguments {
     /// A file with a shared secret of 64 hexadecimal digits. Without it, servers accept only local connections.
     #[arg(long, value_name = "FILE")]
     pub(crate) secret: Option<PathBuf>,
-    /// Sync each write before it returns. By default, writes are synced in batches, and no message leaves this server
-    /// until they are durable.
+    /// Sync each write before it returns. By default, writes are synced in batches, and messages that depend on them
+    /// wait until they are durable.
     #[arg(long)]
     pub(crate) no_batch: bool,
     /// Sync writes in batches (group commit). This is the default.
@@ -57,8 +58,8 @@ pub(crate) struct NodeArguments {
     /// so a long log is slow.
     #[arg(long, value_name = "BYTES", default_value_t = 128 << 10)]
     snapshot_at: usize,
-    /// The snapshot size at which the store stops accepting new data, in bytes. A snapshot must fit into one message
-    /// between servers, and several times into memory.
+    /// The size at which the store stops accepting new data, in bytes, measured as a snapshot. A snapshot must fit into
+    /// one message between servers, and several times into memory.
     #[arg(long, value_name = "BYTES", default_value_t = 512 << 20)]
     full_at: usize,
     /// The log level: error, warn, info, debug or trace.
@@ -80,7 +81,7 @@ pub(crate) struct Node {
     pub(crate) network: Arc<Network>,
     pub(crate) clients: Arc<Clients>,
     applied: Arc<AtomicUsize>,
-    full_at: usize,
+    size_limit: SizeLimit,
 }
 
 /// The status of a server.
@@ -101,9 +102,9 @@ pub(crate) fn start(
     arguments: &NodeArguments,
     persister: Persister,
     durable: Durable,
+    snapshots: Snapshots,
 ) -> Result<(Node, Arc<Handlers>), Error> {
-    let NodeArguments { id, peers, cluster, full_at, .. } = arguments;
-    let full_at = *full_at;
+    let NodeArguments { id, peers, cluster, snapshot_at, full_at, .. } = arguments;
     let network = Arc::new(Network {
         cluster: cluster.clone(),
         me: *id,
@@ -122,15 +123,19 @@ pub(crate) fn start(
     let (committed, commits) = channel::bounded(COMMANDS_MAX);
     let (apply, applied) = channel::bounded(COMMANDS_MAX);
     let raft = Raft::make(peers, *id, persister.clone(), committed);
-    let service = KvServer::make(raft.clone(), applied, persister.clone(), Some(arguments.snapshot_at));
+    let service = KvServer::make(raft.clone(), applied, persister.clone(), Some(*snapshot_at));
     let last_applied = Arc::new(AtomicUsize::new(persister.load().last_included.index));
     let counter = last_applied.clone();
     thread::spawn(move || pass_on(&commits, &apply, &counter));
 
-    let handlers = Arc::new(raft.handlers().and(service.handlers()).and(optional_ops::handlers(&service)));
+    let for_clients = service.handlers().and(optional_ops::handlers(&service));
+    let gauge = Gauge::new(raft.clone(), service, snapshots.clone(), *snapshot_at);
+    let handlers = Arc::new(raft.handlers().and(gauge.handlers(for_clients)));
     ways[*id] = Arc::new(Loopback(handlers.clone()));
-    let clients = Clients::new(optional_ops::peers(ways));
-    Ok((Node { id: *id, raft, persister, network, clients, applied: last_applied, full_at }, handlers))
+    let servers = optional_ops::peers(ways);
+    let size_limit = SizeLimit::new(*full_at, servers.clone(), snapshots, *snapshot_at);
+    let clients = Clients::new(servers);
+    Ok((Node { id: *id, raft, persister, network, clients, applied: last_applied, size_limit }, handlers))
 }
 
 /// Forwards committed entries to the service, and tracks the last applied index.
@@ -145,17 +150,9 @@ fn pass_on(commits: &Receiver<ApplyMsg>, apply: &Sender<ApplyMsg>, applied: &Ato
 }
 
 impl Node {
-    /// Rejects writes that add data once the store is full. Keys can still be set to the empty value, which frees
-    /// space.
-    pub(crate) fn check_room(&self) -> Result<(), String> {
-        let used = self.persister.snapshot().len();
-        if used < self.full_at {
-            return Ok(());
-        }
-        Err(format!(
-            "this store is full: it contains {used} bytes, and the limit is {}; set keys to an empty value to free space",
-            self.full_at
-        ))
+    /// Checks that the store has room for a write of this size. Blocks while that takes a leader and there is none.
+    pub(crate) fn check_room(&self, bytes: usize) -> Result<(), String> {
+        self.size_limit.admit(bytes, self.clients.working())
     }
 
     /// Returns the status of the server.

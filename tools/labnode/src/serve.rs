@@ -35,10 +35,10 @@ pub(crate) fn serve(arguments: &NodeArguments) -> Result<u8, Error> {
     let for_clients = bind(arguments.clients)?;
     let owner =
         Owner { cluster: arguments.cluster.clone(), server: arguments.id, servers: arguments.peers.len() };
-    let (disk, durable) = disk::open(&arguments.data, &owner, !arguments.no_batch)?;
+    let (disk, durable, snapshots) = disk::open(&arguments.data, &owner, !arguments.no_batch)?;
     fatal::on_panic();
     thread::spawn(stop_clock_without_processor);
-    let (node, handlers) = start(arguments, Persister::new(disk), durable)?;
+    let (node, handlers) = start(arguments, Persister::new(disk), durable, snapshots)?;
     let node = Arc::new(node);
     rpc::listen(for_peers, node.network.clone(), handlers);
     redis::listen(for_clients, node.clone());

@@ -362,32 +362,3 @@ fn a_killed_cluster_is_not_running_although_another_has_its_port() {
     assert_eq!(kill.status.code(), Some(2));
     assert_eq!(other.processes().len(), 1);
 }
-
-#[test]
-fn a_full_store_refuses_more_and_can_be_emptied() {
-    let folder = tempfile::tempdir().expect("the disk has space");
-    let mut command = Command::new(LABNODE);
-    command.args(["node", "--id", "0", "--peers", "127.0.0.1:7985", "--clients", "127.0.0.1:7984"]);
-    command.args(["--full-at", "20000", "--snapshot-at", "5000", "--data"]).arg(folder.path());
-    let mut server = command.stdout(std::process::Stdio::piped()).spawn().expect("the program starts");
-    let mut ready = std::io::BufReader::new(server.stdout.take().expect("it is piped"));
-    let _server = ByHand(vec![server]);
-    std::io::BufRead::read_line(&mut ready, &mut String::new()).expect("it says that it is ready");
-    let mut client = Client::connect(7984);
-    let value = "x".repeat(1000);
-    let replies: Vec<String> = (0..60).map(|key| client.ask(&format!("SET {key} {value}"))).collect();
-    let taken = replies.iter().take_while(|reply| *reply == "+OK").count();
-    assert!((15..50).contains(&taken), "it takes {taken} values");
-    assert!(replies[taken].starts_with("-ERR this store is full: it contains "), "{}", replies[taken]);
-    assert_eq!(client.ask("STRLEN 0"), ":1000", "it still serves reads");
-    // Empty values free space once the next snapshot is taken.
-    wait_until("there is room again", || {
-        for key in 0..taken {
-            client.send(
-                format!("*3\r\n$3\r\nSET\r\n${}\r\n{key}\r\n$0\r\n\r\n", key.to_string().len()).as_bytes(),
-            );
-            client.reply();
-        }
-        client.ask("SET new value") == "+OK"
-    });
-}

@@ -4,11 +4,14 @@
 //! returns immediately, but no message leaves the server until all earlier writes are durable. As a result, no other
 //! process can depend on a write that a crash undoes: from the outside, the server appears to have crashed just
 //! before that write. This is known as output commit, or external synchrony (Nightingale et al., OSDI 2006).
+//! The one exception is a leader's new entries, which Raft allows it to send while it writes them: see `rpc/mod.rs`.
 
 use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::Duration;
 
+use labraft::{Header, Index, Term};
+use labrpc::codec::decode;
 use labrpc::{ClockStop, DiskWrite, Sizes, Storage};
 use parking_lot::{Condvar, Mutex};
 
@@ -24,6 +27,8 @@ pub(super) struct Batch {
     queue: Mutex<Queue>,
     /// Notified when there is something to write.
     filled: Condvar,
+    /// Notified when a snapshot is saved, and when its background work ends.
+    snapshot_progress: Condvar,
 }
 
 #[derive(Default)]
@@ -37,15 +42,21 @@ struct Queue {
     /// The last write with a large snapshot, and the last write after which no background work remained.
     large: u64,
     settled: u64,
+    /// While a snapshot is requested, the log size at which the service takes one.
+    requested: Option<usize>,
+    /// The size of the last snapshot that was saved. The `Disk` learns it only after the waiting threads are woken.
+    snapshot_bytes: usize,
+    /// The term and the last log index that are durable, once something has been written.
+    durable: Option<(Term, Index)>,
 }
 
 impl Batch {
-    /// Starts the thread that writes to `disk`.
-    pub(super) fn start(disk: OnDisk) -> Arc<Batch> {
+    /// Starts the thread that writes to `disk`, which contains this many records.
+    pub(super) fn start(disk: OnDisk, records: usize) -> Arc<Batch> {
         let batch = Arc::new(Batch::default());
         let itself = batch.clone();
         let thread = thread::Builder::new().name("disk".into());
-        thread.spawn(move || itself.write_all(disk)).expect("a thread can be started");
+        thread.spawn(move || itself.write_all(disk, records)).expect("a thread can be started");
         batch
     }
 
@@ -57,7 +68,29 @@ impl Batch {
         }
     }
 
-    fn write_all(&self, mut disk: OnDisk) {
+    /// True if `term` is durable, and so is the log up to `index`.
+    pub(super) fn has_written(&self, term: Term, index: Index) -> bool {
+        self.queue.lock().durable.is_some_and(|(written, last)| written == term && index <= last)
+    }
+
+    /// Reports the log size as at least `threshold` until the next snapshot is saved.
+    pub(super) fn request_snapshot(&self, threshold: usize) {
+        self.queue.lock().requested = Some(threshold);
+    }
+
+    /// Waits until no large snapshot is being written.
+    pub(super) fn wait_until_settled(&self) {
+        self.snapshot_progress.wait_while(&mut self.queue.lock(), |queue| queue.large > queue.settled);
+    }
+
+    /// Waits until the requested snapshot is saved, and returns its size; `None` if that takes longer than `limit`.
+    pub(super) fn wait_for_snapshot(&self, limit: Duration) -> Option<usize> {
+        let mut queue = self.queue.lock();
+        self.snapshot_progress.wait_while_for(&mut queue, |queue| queue.requested.is_some(), limit);
+        queue.requested.is_none().then_some(queue.snapshot_bytes)
+    }
+
+    fn write_all(&self, mut disk: OnDisk, mut records: usize) {
         let mut has_more = false;
         loop {
             let mut queue = self.queue.lock();
@@ -67,15 +100,22 @@ impl Batch {
             let (writes, made) = (std::mem::take(&mut queue.writes), queue.made);
             let written = queue.written.clone();
             drop(queue);
-            // No message leaves the server during the write, so its timeouts must be suspended as well.
+            // Messages wait for the write, so the server's timeouts must be suspended as well.
             let _still = ClockStop::after(WRITE_TIME);
-            if let Some(written) = written.filter(|_| !writes.is_empty()) {
+            if let (Some(written), Some(last)) = (written, writes.last()) {
                 disk.write(&writes);
+                for write in &writes {
+                    records = records - write.drop_front - write.drop_back + write.append.len();
+                }
+                let header = decode::<Header>(&last.header).ok();
+                self.queue.lock().durable =
+                    header.map(|(term, _, snapshot)| (term, snapshot.index + records));
                 written.set(()).expect("a batch is written once");
             }
             has_more = disk.go_on();
             if !has_more {
                 self.queue.lock().settled = made;
+                self.snapshot_progress.notify_all();
             }
         }
     }
@@ -96,8 +136,12 @@ impl Storage for ToBatch {
         }
         queue.writes.push(write.clone());
         queue.made += 1;
-        if write.blob.as_ref().is_some_and(|blob| blob.len() >= LARGE_BYTES) {
-            queue.large = queue.made;
+        if let Some(blob) = &write.blob {
+            if blob.len() >= LARGE_BYTES {
+                queue.large = queue.made;
+            }
+            (queue.requested, queue.snapshot_bytes) = (None, blob.len());
+            self.batch.snapshot_progress.notify_all();
         }
         drop(queue);
         self.batch.filled.notify_one();
@@ -110,6 +154,11 @@ impl Storage for ToBatch {
         let queue = self.batch.queue.lock();
         // Otherwise, a service that is catching up would take a large snapshot after every command, until it has
         // applied most of a long log.
-        if queue.large > queue.settled { 0 } else { log_bytes(sizes) }
+        if queue.large > queue.settled { 0 } else { log_bytes(sizes).max(queue.requested.unwrap_or(0)) }
+    }
+
+    /// `Persister` keeps the log.
+    fn keeps_records(&self) -> bool {
+        false
     }
 }

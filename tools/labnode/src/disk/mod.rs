@@ -20,6 +20,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use labraft::{Index, Term};
 use labrpc::{Disk, DiskWrite};
 use redb::backends::FileBackend;
 use serde::{Deserialize, Serialize};
@@ -34,6 +35,7 @@ use self::group_commit::{Batch, ToBatch};
 pub use self::incremental::IncrementalStore;
 #[doc(hidden)]
 pub use self::incremental::IncrementalStore as Gradual;
+pub(crate) use self::snapshot_policy::Snapshots;
 pub use self::store::{Store, StoreError};
 
 /// The file that names the owner of a folder. It is written last, so a folder that contains it is complete.
@@ -77,6 +79,11 @@ impl Durable {
             batch.wait();
         }
     }
+
+    /// True if `term` and the log up to `index` are known to be durable, whatever has been saved since.
+    pub(crate) fn includes(&self, term: Term, index: Index) -> bool {
+        self.0.as_ref().is_some_and(|batch| batch.has_written(term, index))
+    }
 }
 
 /// Opens the disk in `folder`, or creates it if there is none. Temporarily replaces the panic hook. With
@@ -85,7 +92,11 @@ impl Durable {
 /// # Errors
 ///
 /// If another process is using the folder, if it belongs to another server, or if it is damaged.
-pub(crate) fn open(folder: &Path, owner: &Owner, returns_early: bool) -> Result<(Disk, Durable), Error> {
+pub(crate) fn open(
+    folder: &Path,
+    owner: &Owner,
+    returns_early: bool,
+) -> Result<(Disk, Durable, Snapshots), Error> {
     create_folder(folder).map_err(|error| Error::file("create", folder, &error))?;
     let path = folder.join(STORE);
     let refuse = |error: StoreError| Error::failed(refusal(&path, &error));
@@ -105,12 +116,13 @@ pub(crate) fn open(folder: &Path, owner: &Owner, returns_early: bool) -> Result<
             (store, labrpc::Content::default())
         }
     };
-    let batch = Batch::start(OnDisk {
-        store: IncrementalStore::new(store, content.header.clone(), LARGE_BYTES),
-        path,
-    });
+    let batch = Batch::start(
+        OnDisk { store: IncrementalStore::new(store, content.header.clone(), LARGE_BYTES), path },
+        content.records.len(),
+    );
     let durable = Durable(returns_early.then(|| batch.clone()));
-    Ok((Disk::real(content, ToBatch { batch, returns_early }), durable))
+    let disk = Disk::real(content, ToBatch { batch: batch.clone(), returns_early });
+    Ok((disk.clone(), durable, Snapshots { disk, batch }))
 }
 
 /// Opens a file for exclusive use.
@@ -211,7 +223,7 @@ mod tests {
     /// Opens a new disk whose writes return before they are durable.
     fn batched(folder: &Path) -> (Persister, Durable) {
         let owner = Owner { cluster: "a".into(), server: 0, servers: 1 };
-        let (disk, durable) = open(folder, &owner, true).expect("the folder is empty");
+        let (disk, durable, _) = open(folder, &owner, true).expect("the folder is empty");
         (Persister::new(disk), durable)
     }
 
@@ -233,6 +245,24 @@ mod tests {
             file.read_exact_at(&mut mark, 0).expect("it has a mark");
             assert_eq!(u64::from_le_bytes(mark), state.current_term);
         }
+    }
+
+    #[test]
+    fn only_the_saved_term_and_entries_count_as_durable() {
+        let folder = tempfile::tempdir().expect("the disk has space");
+        let (persister, durable) = batched(folder.path());
+        assert!(!durable.includes(0, 0));
+        let log = vec![Entry { term: 1, command: Command([7].into()) }; 5];
+        let mut state = PersistentState { current_term: 2, log, ..PersistentState::default() };
+        persister.save(&state);
+        // A snapshot replaces two entries, and the last entry is removed.
+        state.log.truncate(2);
+        state.last_included = EntryId { index: 2, term: 1 };
+        persister.save_with_snapshot(&state, [7].into());
+        durable.wait();
+        assert!(durable.includes(2, 4));
+        assert!(!durable.includes(2, 5) && !durable.includes(3, 4));
+        assert!(persister.load() == state, "the log is served from memory");
     }
 
     #[test]

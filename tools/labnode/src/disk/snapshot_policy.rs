@@ -1,28 +1,71 @@
-//! Decides when a snapshot is worth its cost.
+//! Decides when the service takes a snapshot: when one is worth its cost, or on request.
+//!
+//! The service is the student's code, and takes a snapshot whenever the log size reaches its threshold. The only way to
+//! influence that is through the log size that the disk reports.
 
-use labrpc::Sizes;
+use std::sync::Arc;
+use std::time::Duration;
+
+use labrpc::{Disk, Sizes};
+
+use super::group_commit::Batch;
 
 /// The size limit that log growth must not push a snapshot past, since a snapshot has to fit in one message.
 const SNAPSHOT_BYTES_MAX: usize = 960 << 20;
 
-/// Caps the uncounted log size at this value plus half the last snapshot's size. The log is held in memory twice.
-const LOG_BYTES_MORE: usize = 32 << 20;
+/// Caps the uncounted log size at this value plus a quarter of the last snapshot's size. The log is held in memory.
+const LOG_BYTES_MORE: usize = 4 << 20;
 
 /// The number of records at which a log is considered long.
 const RECORDS_MAX: usize = 1 << 15;
+
+/// How long a service may take to save a requested snapshot.
+const SNAPSHOT_TIME: Duration = Duration::from_secs(10);
+
+/// A handle for requesting snapshots. In its methods, `threshold` is the log size at which the service takes one.
+#[derive(Clone)]
+pub(crate) struct Snapshots {
+    pub(super) disk: Disk,
+    pub(super) batch: Arc<Batch>,
+}
+
+impl Snapshots {
+    /// Returns the actual sizes of the last snapshot and the log.
+    pub(crate) fn sizes(&self) -> Sizes {
+        self.disk.sizes()
+    }
+
+    /// Requests a snapshot, which the service takes after one of its next commands.
+    pub(crate) fn request(&self, threshold: usize) {
+        self.batch.request_snapshot(threshold);
+    }
+
+    /// Makes the service take a snapshot now, and returns its size. `command` must make the service apply a
+    /// command; if it returns `None`, so does this.
+    pub(crate) fn force(&self, threshold: usize, command: impl FnOnce() -> Option<()>) -> Option<usize> {
+        self.batch.wait_until_settled();
+        self.request(threshold);
+        command()?;
+        Some(self.batch.wait_for_snapshot(SNAPSHOT_TIME).unwrap_or_else(|| {
+            // A service that takes no snapshots keeps its whole log.
+            let Sizes { without_blob, blob, .. } = self.sizes();
+            blob + without_blob
+        }))
+    }
+}
 
 /// Returns the log size that the service compares with its snapshot threshold.
 ///
 /// The cost of a snapshot is proportional to the whole state, so with a fixed threshold, the cost per operation grows
 /// with the data. The log is therefore reported as empty until it is as large as the last snapshot. That way,
-/// snapshots write no more bytes in total than the log does. A large store gets a smaller allowance, to save memory.
-/// Long logs also cost time, because Raft compares the whole log with the saved one, so a log with many entries
-/// counts in full.
+/// snapshots write no more bytes in total than the log does. A large store gets a smaller allowance, to save memory:
+/// its snapshots write up to four times as much as its log. Long logs also cost time, because Raft compares the whole
+/// log with the saved one, so a log with many entries counts in full.
 pub(super) fn log_bytes(sizes: &Sizes) -> usize {
     let Sizes { records, without_blob, blob } = *sizes;
     let is_long = records >= RECORDS_MAX;
     let room = SNAPSHOT_BYTES_MAX.saturating_sub(blob);
-    without_blob.saturating_sub(if is_long { 0 } else { room.min(blob).min(blob / 2 + LOG_BYTES_MORE) })
+    without_blob.saturating_sub(if is_long { 0 } else { room.min(blob).min(blob / 4 + LOG_BYTES_MORE) })
 }
 
 #[cfg(test)]
@@ -36,7 +79,7 @@ mod tests {
         assert_eq!(counted(9, 1000, 400), 600);
         assert_eq!(
             counted(9, 100 << 20, 100 << 20),
-            18 << 20,
+            71 << 20,
             "a log as large as this one takes much memory"
         );
         assert_eq!(counted(9, 1000, 1 << 20), 0);

@@ -49,6 +49,8 @@ pub(super) enum Step {
 pub(super) struct Operation {
     key: String,
     action: Action,
+    /// The size of the command's arguments.
+    bytes: usize,
 }
 
 enum Action {
@@ -96,7 +98,8 @@ impl Operation {
                 None => return Ok(None),
             },
         };
-        Ok(Some(Operation { key: limited("key", key, KEY_BYTES_MAX)?, action }))
+        let bytes = arguments.iter().map(|argument| argument.len()).sum();
+        Ok(Some(Operation { key: limited("key", key, KEY_BYTES_MAX)?, action, bytes }))
     }
 
     pub(super) fn is_write(&self) -> bool {
@@ -116,6 +119,11 @@ impl Operation {
     pub(super) fn execute(&self, node: &Node, coalescer: &Coalescer) -> Reply {
         let (clients, key) = (&node.clients, &*self.key);
         let done = clients.execute(|client| {
+            if self.grows()
+                && let Err(full) = node.check_room(self.bytes)
+            {
+                return Ok(Reply::error(full));
+            }
             Ok(match &self.action {
                 Action::Get(reply) => reply(client.get(key)),
                 Action::Put(value) => {
@@ -190,12 +198,7 @@ impl Session {
         }
         let arguments = arguments_of(command)?;
         match Operation::of(&name, &arguments)? {
-            Some(operation) => {
-                if operation.grows() {
-                    self.service.node.check_room().map_err(Reply::error)?;
-                }
-                Ok(Step::Operate(operation))
-            }
+            Some(operation) => Ok(Step::Operate(operation)),
             None => self.answer(&name, &arguments).map(Step::Reply),
         }
     }

@@ -23,6 +23,7 @@ use self::connection::Greeting;
 use crate::disk::Durable;
 use crate::error::Error;
 use crate::optional_ops::TRY_SWAP;
+use crate::size_limit::RESERVE;
 
 pub(crate) use self::listener::listen;
 pub(crate) use self::peer::{Loopback, Remote};
@@ -43,7 +44,7 @@ pub(crate) struct Network {
     pub(crate) cut: Mutex<BTreeSet<usize>>,
     /// The highest commit index announced by any leader, including this server.
     pub(crate) commit: AtomicUsize,
-    /// Every outgoing message waits on this, because it must not reveal state that a crash could undo.
+    /// Outgoing messages wait on this, because they must not reveal state that a crash could undo.
     pub(crate) durable: Durable,
 }
 
@@ -60,6 +61,22 @@ impl Network {
         self.cut.lock().contains(&peer)
     }
 
+    /// Waits until this server may send a request, which is normally when everything that it has saved is durable.
+    ///
+    /// A leader may write new entries to its disk while it replicates them (Raft thesis, 10.2.1), which saves a sync's
+    /// worth of latency. If it crashes and loses them, it never leads in that term again, so it cannot create different
+    /// ones. Its term must therefore be durable, and so must the entries that it announces as committed.
+    fn wait_to_send(&self, kind: &str, request: &[u8]) {
+        const DECODED_BYTES_MAX: usize = 16 << 10;
+        let is_early = kind == AppendEntriesArgs::KIND
+            && request.len() <= DECODED_BYTES_MAX
+            && decode_foreign::<AppendEntriesArgs>(request)
+                .is_ok_and(|args| self.durable.includes(args.term, args.leader_commit));
+        if !is_early {
+            self.durable.wait();
+        }
+    }
+
     /// Learns the commit index from a heartbeat.
     fn observe(&self, kind: &str, request: &[u8]) {
         if let Some(heartbeat) = heartbeat(kind, request) {
@@ -70,7 +87,7 @@ impl Network {
     /// Records that this server is sending a request. A vote request implies that it is not leader. A client request
     /// implies nothing, because followers also have clients. Any other request may come from a leader.
     fn speaks(kind: &str) {
-        if ![RequestVoteArgs::KIND, GetArgs::KIND, PutAppendArgs::KIND, TRY_SWAP].contains(&kind) {
+        if ![RequestVoteArgs::KIND, GetArgs::KIND, PutAppendArgs::KIND, TRY_SWAP, RESERVE].contains(&kind) {
             let mut led = LED.lock();
             *led += 1;
             ClockStop::allow(false);

@@ -164,7 +164,7 @@ impl Transport for Remote {
         self.network.observe(kind, request);
         Network::speaks(kind);
         let length = u8::try_from(kind.len()).expect("the names of messages are short");
-        self.network.durable.wait();
+        self.network.wait_to_send(kind, request);
         match self.ask(opened, &[&[length], kind.as_bytes(), request], limit) {
             Ok(reply) if !self.network.is_cut(self.server) => Some(reply),
             Ok(_) => None,
