@@ -7,13 +7,16 @@ use std::time::Duration;
 
 use labkv::Persister;
 use labrpc::ClockStop;
+use parking_lot::Mutex;
 use signal_hook::consts::TERM_SIGNALS;
 use signal_hook::iterator::Signals;
 
-use crate::disk::{self, Owner};
+use crate::cluster::witness_file;
+use crate::disk::{self, Durable, Evidence, Owner};
 use crate::error::{Error, PASSED};
 use crate::node::{NodeArguments, start};
 use crate::print::put;
+use crate::rpc::{Network, Secret};
 use crate::suggest::set_folder;
 use crate::{fatal, redis, rpc, supervision};
 
@@ -30,17 +33,20 @@ pub(crate) fn serve(arguments: &NodeArguments) -> Result<u8, Error> {
     let subscriber = tracing_subscriber::fmt().with_max_level(arguments.log).with_writer(std::io::stderr);
     subscriber.with_ansi(false).init();
     let mut signals = Signals::new(TERM_SIGNALS).map_err(Error::cannot("handle signals"))?;
+    // Before binding: servers that start together would otherwise wait for each other's answers.
+    let evidence = gather_evidence(arguments)?;
     let address = arguments.peers[arguments.id];
     let for_peers = bind(address)?;
     let for_clients = bind(arguments.clients)?;
     let owner =
         Owner { cluster: arguments.cluster.clone(), server: arguments.id, servers: arguments.peers.len() };
-    let (disk, durable, snapshots) = disk::open(&arguments.data, &owner, !arguments.no_batch)?;
+    let (disk, durable, snapshots) = disk::open(&arguments.data, &owner, &evidence, !arguments.no_batch)?;
     fatal::on_panic();
     thread::spawn(stop_clock_without_processor);
     let (node, handlers) = start(arguments, Persister::new(disk), durable, snapshots)?;
     let node = Arc::new(node);
     rpc::listen(for_peers, node.network.clone(), handlers);
+    rpc::introduce(&node.network, &arguments.peers);
     redis::listen(for_clients, node.clone());
     put(format_args!(
         "server {} is ready: clients at {}, peers at {address}\n",
@@ -53,6 +59,24 @@ pub(crate) fn serve(arguments: &NodeArguments) -> Result<u8, Error> {
     tracing::info!(?signal, "shutting down");
     // Everything that was acknowledged is durable, so no cleanup is needed.
     Ok(PASSED)
+}
+
+/// Collects what is known about this server from outside its store.
+fn gather_evidence(arguments: &NodeArguments) -> Result<Evidence, Error> {
+    let network = Arc::new(Network {
+        cluster: arguments.cluster.clone(),
+        me: arguments.id,
+        secret: arguments.secret.as_deref().map(Secret::read).transpose()?,
+        cut: Mutex::new(arguments.cut.iter().copied().collect()),
+        commit: Default::default(),
+        durable: Durable::at_once(),
+    });
+    let file = match arguments.data.parent().filter(|_| arguments.supervised) {
+        Some(cluster) => witness_file(cluster, arguments.id),
+        // A server without a supervisor owns nothing outside its folder.
+        None => arguments.data.join("witness"),
+    };
+    Ok(Evidence { file, from_peers: rpc::ask_peers(&network, &arguments.peers) })
 }
 
 /// Stops this process's clock while its threads are not scheduled, because the machine is busy or the process is

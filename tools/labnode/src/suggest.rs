@@ -29,12 +29,12 @@ pub(crate) fn command(arguments: &str) -> String {
     line
 }
 
-/// Describes how to start over with a new, empty cluster.
+/// Describes how to start over with a new, empty cluster, and what that costs.
 pub(crate) fn fresh() -> String {
     match FOLDER.get() {
-        Some(_) => format!("`{}`", command("--fresh")),
+        Some(_) => format!("`{}`,\nwhich deletes the data of every server", command("--fresh")),
         // This server was started without a supervisor.
-        None => "an empty --data for every server".into(),
+        None => "an empty --data for every server, which discards all of their data".into(),
     }
 }
 

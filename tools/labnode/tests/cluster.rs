@@ -266,11 +266,11 @@ fn a_server_that_has_lost_its_data_stays_off_and_the_others_go_on() {
     let aside = cluster.folder.path().join("aside");
     fs::rename(&data, &aside).unwrap();
     let refused = cluster.order(&["start", "1"]);
-    assert!(said(&refused).contains("server 1 cannot restart: it has run before"), "{refused:?}");
+    assert!(said(&refused).contains("server 1 has lost state"), "{refused:?}");
     assert!(!data.exists(), "nothing is created in its place");
     // It also fails to start when the whole cluster restarts.
     let (cluster, words) = without_server(cluster.kill(), 1);
-    assert!(words.contains("server 1 cannot restart: it has run before"), "{words}");
+    assert!(words.contains("server 1 has lost state"), "{words}");
     // With its data restored, it rejoins.
     fs::rename(&aside, &data).unwrap();
     cluster.obeyed(&["start", "1"]);

@@ -159,6 +159,13 @@ fn write_on(store: &Store<CachingDisk>, model: &Disk, random: &mut Stream, most:
     [model.read(), model.read()]
 }
 
+/// An in-memory disk with this content.
+fn model_of(Content { header, records, blob }: Content) -> Disk {
+    let model = Disk::in_memory();
+    model.write(DiskWrite { header, append: records.into(), blob: Some(blob), ..DiskWrite::default() }, &());
+    model
+}
+
 /// Simulates a power failure at a random point. Returns whether all completed writes survived intact.
 fn survives(seed: u64, is_synced: bool) -> bool {
     let random = &mut Stream::new(seed, Purpose::Disk, 0);
@@ -172,13 +179,7 @@ fn survives(seed: u64, is_synced: bool) -> bool {
     match Store::open(left.clone()) {
         Ok((store, found)) if expected.contains(&found) => {
             // The store must accept further writes after recovery.
-            let model = Disk::in_memory();
-            let Content { header, records, blob } = found;
-            model.write(
-                DiskWrite { header, append: records.into(), blob: Some(blob), ..DiskWrite::default() },
-                &(),
-            );
-            let [last, _] = write_on(&store, &model, random, 5);
+            let [last, _] = write_on(&store, &model_of(found), random, 5);
             drop(store);
             Store::open(left).is_ok_and(|(_, found)| found == last)
         }
@@ -196,6 +197,47 @@ fn every_write_that_has_returned_survives_a_power_failure() {
 fn without_syncing_the_same_test_fails() {
     let lost = (0..CASES).filter(|&seed| !survives(seed, false)).count();
     assert!(lost > CASES as usize / 2, "only {lost} of {CASES} power failures are noticed");
+}
+
+#[test]
+fn power_failures_during_recovery_lose_nothing() {
+    let mut interrupted = 0;
+    for seed in 0..CASES / 2 {
+        let random = &mut Stream::new(seed, Purpose::Disk, 0);
+        let mut disk = CachingDisk::default();
+        let mut store = Store::create(disk.clone()).expect("an empty disk takes a store");
+        let mut model = Disk::in_memory();
+        for round in 0..4 {
+            disk.cache().left = Some(random.below(60));
+            let expected = write_on(&store, &model, random, 1000);
+            disk = CachingDisk::holding(disk.after_power_failure(random));
+            for _ in 0..random.below(3) {
+                disk.cache().left = Some(random.below(24));
+                let opened = Store::open(disk.clone());
+                interrupted += u64::from(opened.is_err());
+                disk = CachingDisk::holding(disk.after_power_failure(random));
+            }
+            let opened = Store::open(disk.clone());
+            let (recovered, found) =
+                opened.unwrap_or_else(|error| panic!("seed {seed}, round {round}: {error}"));
+            assert!(expected.contains(&found), "seed {seed}, round {round}: writes are lost or torn");
+            (store, model) = (recovered, model_of(found));
+        }
+    }
+    assert!(interrupted > CASES / 2, "only {interrupted} recoveries were interrupted");
+}
+
+#[test]
+fn a_wrong_magic_number_is_damage() {
+    let disk = CachingDisk::default();
+    drop(Store::create(disk.clone()).expect("an empty disk takes a store"));
+    // The database begins after the commit marker's page.
+    for bytes in (4096..4105).map(|at| at..at + 1).chain(std::iter::once(4096..8192)) {
+        let mut content = disk.cache().now.clone();
+        content[bytes.clone()].fill(0);
+        let error = Store::open(CachingDisk::holding(content)).err();
+        assert!(matches!(error, Some(StoreError::Damaged(_))), "{bytes:?}: {error:?}");
+    }
 }
 
 #[test]
@@ -217,9 +259,13 @@ fn a_damaged_file_is_refused_or_sound() {
             0 | 1 => content.truncate(at),
             _ => content[at] ^= 1 << random.below(8),
         }
-        match Store::open(CachingDisk::holding(content)) {
+        let disk = CachingDisk::holding(content.clone());
+        match Store::open(disk.clone()) {
             Ok((_, found)) => assert!(found == expected, "case {case}: damage at {at} was not noticed"),
-            Err(StoreError::Damaged(_)) => refused += 1,
+            Err(StoreError::Damaged(_)) => {
+                assert!(disk.cache().now == content, "case {case}: a refused file was changed");
+                refused += 1;
+            }
             Err(error) => panic!("case {case}: {error}"),
         }
     }

@@ -66,17 +66,18 @@ fn frame(content: &[u8]) -> Vec<u8> {
 }
 
 fn request(kind: &str, body: &[u8]) -> Vec<u8> {
-    frame(&[&[kind.len() as u8], kind.as_bytes(), body].concat())
+    // The progress is invented. If it were recorded, the real server 1 would seem to have lost state.
+    frame(&[&[7; 16][..], &[kind.len() as u8], kind.as_bytes(), body].concat())
 }
 
 /// Generates input for the peer port. Some inputs use the cluster's name and a valid peer greeting.
 fn for_peers_port(random: &mut Stream, cluster: &str) -> Vec<u8> {
-    let greeting = frame(&encode(&(1_u32, cluster, 1_usize, 0_usize)));
+    let greeting = [frame(&encode(&(2_u32, cluster, 1_usize, 0_usize))), frame(&[0; 16])].concat();
     let endless = encode(&(u64::MAX / 2));
     let after = match random.below(10) {
         0 => return noise(random, 3000),
         1 => return [&u32::MAX.to_le_bytes()[..], &noise(random, 100)].concat(),
-        2 => return frame(&encode(&(1_u32, "another cluster", 1_usize, 0_usize))),
+        2 => return frame(&encode(&(2_u32, "another cluster", 1_usize, 0_usize))),
         3 => return greeting[..random.below(greeting.len() as u64) as usize].to_vec(),
         4 => u32::MAX.to_le_bytes().to_vec(),
         5 => [&(200_u32 << 20).to_le_bytes()[..], &noise(random, 1000)].concat(),
@@ -84,7 +85,7 @@ fn for_peers_port(random: &mut Stream, cluster: &str) -> Vec<u8> {
         // A get whose declared key length could never fit in memory, and an endless list of entries.
         7 => request("Get", &endless),
         8 => request("AppendEntries", &[&[1, 1, 0, 0], &endless[..]].concat()),
-        _ => frame(&[200, b'x']),
+        _ => frame(&[&[0; 16][..], &[200, b'x']].concat()),
     };
     [greeting, after].concat()
 }
@@ -142,4 +143,7 @@ fn ten_thousand_hostile_inputs_disturb_nobody() {
         eprintln!("process {process} uses {used} kB");
         assert!(used < MEMORY_MAX, "process {process} uses {used} kB");
     }
+    // Server 0 holds nothing against the server whose name the strangers used.
+    cluster.obeyed(&["kill", "1"]);
+    cluster.obeyed(&["start", "1"]);
 }

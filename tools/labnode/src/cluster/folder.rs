@@ -1,4 +1,4 @@
-//! A cluster's folder, which contains its description and one subfolder per server.
+//! A cluster's folder, which contains its description and a subfolder and a witness file for each server.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, TryLockError};
@@ -47,16 +47,20 @@ impl Folder {
             Some(found) if servers.is_none_or(|servers| servers == found.servers) => found,
             Some(found) => {
                 return Err(Error::usage(format!(
-                    "the cluster in {} has {} servers, and membership changes are not supported; --fresh starts a new one",
+                    "the cluster in {} has {} servers, and membership changes are not supported;\n\
+                     --fresh deletes its data and starts a new one",
                     path.display(),
                     found.servers
                 )));
             }
-            None => Description {
-                name: format!("{:016x}", rng::next_u64()),
-                servers: servers.unwrap_or(3),
-                started: Some(BTreeSet::new()),
-            },
+            None => {
+                remove_witnesses(path)?;
+                Description {
+                    name: format!("{:016x}", rng::next_u64()),
+                    servers: servers.unwrap_or(3),
+                    started: Some(BTreeSet::new()),
+                }
+            }
         };
         let folder = Folder { path: path.into(), description, _lock: lock };
         // Avoid an unnecessary write, so that a cluster can start on a full disk.
@@ -84,21 +88,15 @@ impl Folder {
         self.path.join(server.to_string())
     }
 
-    /// Refuses to start a server that has run before but has lost its persistent state. With an empty disk, it could
-    /// vote twice in a term and help elect a leader that lacks acknowledged writes.
+    /// Refuses to start a server that has run before but would get an empty store. This holds even if its
+    /// witness file is gone too. The server itself detects the other ways to lose state.
     pub(super) fn check(&self, server: usize) -> Result<(), Error> {
         let folder = self.of_server(server);
         let has_run = self.description.started.as_ref().is_some_and(|started| started.contains(&server));
-        if !has_run || disk::is_data(&folder) {
-            return Ok(());
+        if has_run && disk::is_blank(&folder) {
+            return Err(disk::lost_state(server, &folder, "holds no data, but the server has run before"));
         }
-        Err(Error::usage(format!(
-            "server {server} cannot restart: it has run before, but its data in\n  {}\nis missing. Without its votes \
-             and log, it could make the cluster lose writes.\nRestore the latest state of that folder, not an older \
-             copy. Replacing a server\nis not supported yet. To start over with a new, empty cluster:\n  {}",
-            folder.display(),
-            command("--fresh")
-        )))
+        Ok(())
     }
 
     /// Records that a server has run.
@@ -122,15 +120,31 @@ pub(crate) fn remove(folder: &Path) -> Result<(), Error> {
         return Ok(());
     }
     let _lock = lock(folder)?;
-    let removed = |path: &Path, result: io::Result<()>| match result {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(Error::file("remove", path, &error)),
-        _ => Ok(()),
-    };
     let data = (0..SERVERS_MAX).map(|server| folder.join(server.to_string()));
     for data in data.filter(|data| disk::is_data(data)) {
         removed(&data, fs::remove_dir_all(&data))?;
     }
+    remove_witnesses(folder)?;
     removed(&path, fs::remove_file(&path))
+}
+
+/// The witness file of a supervised server. It is outside the server's folder, so that it outlives a deletion or a
+/// rollback of that folder.
+pub(crate) fn witness_file(cluster: &Path, server: usize) -> PathBuf {
+    cluster.join(format!("{server}.witness"))
+}
+
+/// Removes the witness files of an earlier cluster, which would keep the servers of a new one from starting.
+fn remove_witnesses(folder: &Path) -> Result<(), Error> {
+    let mut files = (0..SERVERS_MAX).map(|server| witness_file(folder, server));
+    files.try_for_each(|file| removed(&file, fs::remove_file(&file)))
+}
+
+fn removed(path: &Path, result: io::Result<()>) -> Result<(), Error> {
+    match result {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(Error::file("remove", path, &error)),
+        _ => Ok(()),
+    }
 }
 
 fn lock(folder: &Path) -> Result<File, Error> {

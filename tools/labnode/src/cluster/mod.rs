@@ -22,7 +22,7 @@ use crate::error::Error;
 use self::folder::Folder;
 use self::server::Server;
 
-pub(crate) use self::folder::{SERVERS_MAX, remove};
+pub(crate) use self::folder::{SERVERS_MAX, remove, witness_file};
 pub(crate) use self::server::{LogLine, State};
 pub(crate) use self::supervisor::{ClusterArguments, run};
 

@@ -19,6 +19,9 @@ use crate::supervision::SupervisorCommand;
 /// The startup timeout. A starting server reads and verifies all of its data.
 const START_TIME: Duration = Duration::from_secs(300);
 
+/// How much of a server's standard error is kept to explain a failed start.
+const REFUSAL_BYTES: usize = 4096;
+
 /// A server's ID, and a line that it wrote to standard error.
 pub(crate) type LogLine = (usize, String);
 
@@ -31,6 +34,8 @@ pub(crate) struct Server {
     is_paused: bool,
     /// The peers that this server is partitioned from.
     cut: BTreeSet<usize>,
+    /// What the server wrote to standard error during a start that failed.
+    refusal: String,
 }
 
 /// A server process, which is killed when this value is dropped.
@@ -68,7 +73,7 @@ pub(crate) enum State {
 impl Server {
     /// Creates a server without starting it. `words` is its command line.
     pub(crate) fn new(id: usize, words: Vec<OsString>) -> Server {
-        Server { id, words, process: None, is_paused: false, cut: BTreeSet::new() }
+        Server { id, words, process: None, is_paused: false, cut: BTreeSet::new(), refusal: String::new() }
     }
 
     /// Starts the server, and waits until it is ready. Its standard error is sent to `said`.
@@ -90,10 +95,15 @@ impl Server {
         let errors = child.stderr.take().expect("piped");
         let said = said.clone();
         let speaker = thread::spawn(move || {
+            let mut beginning = String::new();
             for line in BufReader::new(errors).lines().map_while(Result::ok) {
+                if beginning.len() < REFUSAL_BYTES {
+                    beginning.extend([&line, "\n"]);
+                }
                 // The receiver may be gone.
                 _ = said.send((id, line));
             }
+            beginning
         });
         let (ready, is_ready) = mpsc::channel();
         let reports = Arc::new(Mutex::default());
@@ -103,8 +113,13 @@ impl Server {
         self.is_paused = false;
         self.wait_until_ready(&is_ready).inspect_err(|_| {
             // Forward the server's own output first.
-            _ = speaker.join();
+            self.refusal = speaker.join().unwrap_or_default();
         })
+    }
+
+    /// Returns the server's own explanation of a failed start, once.
+    pub(crate) fn take_refusal(&mut self) -> String {
+        std::mem::take(&mut self.refusal)
     }
 
     fn wait_until_ready(&mut self, is_ready: &Receiver<()>) -> Result<(), Error> {

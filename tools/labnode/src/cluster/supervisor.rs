@@ -12,7 +12,7 @@ use signal_hook::consts::TERM_SIGNALS;
 use signal_hook::iterator::Signals;
 
 use super::control::{self, Control, ControlRequest};
-use super::{Action, Cluster, LogLine, SERVERS_MAX, State, remove};
+use super::{Action, Cluster, LogLine, SERVERS_MAX, Server, State, remove};
 use crate::error::{Error, PASSED};
 use crate::node::NodeStatus;
 use crate::print::{put, warn};
@@ -86,6 +86,8 @@ pub(crate) fn run(arguments: &ClusterArguments) -> Result<u8, Error> {
     }
     let (mut cluster, troubles) = started?;
     troubles.iter().for_each(warn);
+    // These have just been printed.
+    take_refusals(&mut cluster);
     let _control = Control::open(cluster.listener()?, &folder, events)?;
     put(greeting(&mut cluster));
     supervise(&mut cluster, &happened);
@@ -156,7 +158,8 @@ fn supervise(cluster: &mut Cluster, happened: &Receiver<Event>) {
             Ok(Event::ControlRequest(ControlRequest { action, answer })) => {
                 let done = match cluster.act(&action) {
                     Ok(()) => Ok(describe(cluster, &action)),
-                    Err(error) => Err(error.to_string()),
+                    // The user is looking at another terminal than the one that shows the servers' output.
+                    Err(error) => Err(take_refusals(cluster) + &error.to_string()),
                 };
                 // The caller may have disconnected.
                 _ = answer.send(done);
@@ -168,6 +171,11 @@ fn supervise(cluster: &mut Cluster, happened: &Receiver<Event>) {
             Ok(Event::End) | Err(RecvTimeoutError::Disconnected) => return,
         }
     }
+}
+
+/// Returns what the servers that failed to start have said since the last call.
+fn take_refusals(cluster: &mut Cluster) -> String {
+    cluster.servers.iter_mut().map(Server::take_refusal).collect()
 }
 
 /// Returns the output of a control command.

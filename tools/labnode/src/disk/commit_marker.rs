@@ -24,6 +24,16 @@ impl<B: StorageBackend> MarkedFile<B> {
         MarkedFile(Arc::new(file))
     }
 
+    /// The underlying file.
+    pub(super) fn file(&self) -> &B {
+        &self.0
+    }
+
+    /// True if no write has ever completed, as after a crash during a server's first start.
+    pub(super) fn is_blank(&self) -> io::Result<bool> {
+        Ok(self.is_empty()? || self.last()? == Some(0))
+    }
+
     /// True if there is no database yet.
     pub(super) fn is_empty(&self) -> io::Result<bool> {
         Ok(self.len()? == 0)

@@ -69,6 +69,10 @@ impl<B: StorageBackend> IncrementalStore<B> {
         self.write_now(&now)
     }
 
+    pub(super) fn store(&self) -> &Store<B> {
+        &self.store
+    }
+
     fn write_now(&self, writes: &[DiskWrite]) -> Result<(), StoreError> {
         if writes.is_empty() { Ok(()) } else { self.store.write(writes) }
     }

@@ -4,13 +4,19 @@
 //! `commit_marker.rs` distinguishes corruption from a torn write. Next to that file, `server.json` identifies the
 //! server that owns it. `incremental.rs` writes large snapshots incrementally, and `group_commit.rs` makes many
 //! writes durable with one sync.
+//!
+//! `witness.rs` detects a store that was deleted or rolled back. A refused start changes nothing on disk
+//! (`staged_file.rs`), and `refusal.rs` explains it.
 
 mod commit_marker;
 mod group_commit;
 mod incremental;
 mod records;
+mod refusal;
 mod snapshot_policy;
+mod staged_file;
 mod store;
+mod witness;
 
 use std::fs::{self, File};
 use std::io::ErrorKind;
@@ -21,16 +27,21 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use labraft::{Index, Term};
-use labrpc::{Disk, DiskWrite};
+use labrpc::{Content, Disk, DiskWrite};
 use redb::backends::FileBackend;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 use crate::fatal::stop;
 use crate::files::{create_folder, write_whole};
-use crate::suggest::fresh;
 
+use self::commit_marker::MarkedFile;
 use self::group_commit::{Batch, ToBatch};
+use self::refusal::{belongs_to_another, no_owner, unusable};
+use self::witness::{History, Witness, is_behind};
+
+pub(crate) use self::refusal::lost_state;
+pub(crate) use self::witness::{Evidence, Progress};
 
 pub use self::incremental::IncrementalStore;
 #[doc(hidden)]
@@ -64,25 +75,34 @@ pub(crate) struct Owner {
 
 /// Lets a server wait until everything it has saved is durable, which it must do before sending a message.
 #[derive(Clone)]
-pub(crate) struct Durable(Option<Arc<Batch>>);
+pub(crate) struct Durable {
+    /// `None` if writes are synchronous.
+    batch: Option<Arc<Batch>>,
+    witness: Option<Arc<Witness>>,
+}
 
 impl Durable {
-    /// Creates a handle that never waits, for servers with synchronous writes and for clients, which save nothing.
+    /// Creates a handle that never waits, for a process that saves nothing.
     pub(crate) fn at_once() -> Durable {
-        Durable(None)
+        Durable { batch: None, witness: None }
+    }
+
+    /// The record of what this server and its peers have saved; `None` for a process that saves nothing.
+    pub(crate) fn witness(&self) -> Option<&Witness> {
+        self.witness.as_deref()
     }
 
     /// Waits until everything that the server has saved so far is durable. Returns immediately if writes are
     /// synchronous.
     pub(crate) fn wait(&self) {
-        if let Some(batch) = &self.0 {
+        if let Some(batch) = &self.batch {
             batch.wait();
         }
     }
 
     /// True if `term` and the log up to `index` are known to be durable, whatever has been saved since.
     pub(crate) fn includes(&self, term: Term, index: Index) -> bool {
-        self.0.as_ref().is_some_and(|batch| batch.has_written(term, index))
+        self.batch.as_ref().is_some_and(|batch| batch.has_written(term, index))
     }
 }
 
@@ -91,88 +111,105 @@ impl Durable {
 ///
 /// # Errors
 ///
-/// If another process is using the folder, if it belongs to another server, or if it is damaged.
+/// If another process is using the folder, if it belongs to another server, if it is damaged, or if `evidence` shows
+/// that it has lost state. In these cases, nothing on disk changes.
 pub(crate) fn open(
     folder: &Path,
     owner: &Owner,
+    evidence: &Evidence,
     returns_early: bool,
 ) -> Result<(Disk, Durable, Snapshots), Error> {
-    create_folder(folder).map_err(|error| Error::file("create", folder, &error))?;
     let path = folder.join(STORE);
-    let refuse = |error: StoreError| Error::failed(refusal(&path, &error));
-    let file = claim(&path)?.map_err(refuse)?;
-    let (store, content) = match self::owner(folder)? {
-        Some(found) if found == *owner => {
-            // Report corruption with our own message, even if the database panics.
-            panic::set_hook(Box::new(|_| {}));
-            let opened = Store::open(file);
-            _ = panic::take_hook();
-            opened.map_err(refuse)?
-        }
-        Some(found) => return Err(Error::usage(belongs_to_another(folder, &found, owner))),
-        None => {
-            let store = Store::create(file).map_err(refuse)?;
-            write_owner(folder, owner)?;
-            (store, labrpc::Content::default())
-        }
+    let (store, content) = match is_blank(folder) {
+        true => (create(folder, owner, evidence)?, Content::default()),
+        false => inspect(folder, owner, evidence)?,
     };
-    let batch = Batch::start(
-        OnDisk { store: IncrementalStore::new(store, content.header.clone(), LARGE_BYTES), path },
-        content.records.len(),
-    );
-    let durable = Durable(returns_early.then(|| batch.clone()));
+    let history = store.begin_incarnation().and_then(|()| store.history());
+    let history = history.map_err(|error| unusable(&path, &error))?;
+    let witness = Arc::new(Witness::open(&evidence.file, &path, owner.server, owner.servers, history)?);
+    let store = IncrementalStore::new(store, content.header.clone(), LARGE_BYTES);
+    let batch = Batch::start(OnDisk { store, witness: witness.clone(), path }, content.records.len());
+    let durable = Durable { batch: returns_early.then(|| batch.clone()), witness: Some(witness) };
     let disk = Disk::real(content, ToBatch { batch: batch.clone(), returns_early });
     Ok((disk.clone(), durable, Snapshots { disk, batch }))
 }
 
+/// Creates the store of a server that has never run.
+fn create(folder: &Path, owner: &Owner, evidence: &Evidence) -> Result<Store<FileBackend>, Error> {
+    let path = folder.join(STORE);
+    if let Some(witness) = evidence.against(owner.server, &History::default(), 0)? {
+        let how = format!("is missing or empty, but the server has run before, according to\n{witness}");
+        return Err(lost_state(owner.server, &path, &how));
+    }
+    create_folder(folder).map_err(|error| Error::file("create", folder, &error))?;
+    let file = claim(&path, true)?;
+    // Another process may have set up the folder while this one waited for the lock.
+    if folder.join(OWNER).exists() {
+        return Err(unusable(&path, &StoreError::InUse));
+    }
+    let store = Store::create(file).map_err(|error| unusable(&path, &error))?;
+    write_owner(folder, owner)?;
+    Ok(store)
+}
+
+/// Opens and verifies an existing store, without changing it.
+fn inspect(
+    folder: &Path,
+    owner: &Owner,
+    evidence: &Evidence,
+) -> Result<(Store<FileBackend>, Content), Error> {
+    let path = folder.join(STORE);
+    let refuse = |error: StoreError| unusable(&path, &error);
+    let file = path.try_exists().unwrap_or(true).then(|| claim(&path, false)).transpose()?;
+    let file = match (self::owner(folder)?, file) {
+        (Some(found), _) if found != *owner => return Err(belongs_to_another(folder, &found, owner)),
+        (_, None) => return Err(lost_state(owner.server, &path, "is missing")),
+        (None, _) => return Err(no_owner(&folder.join(OWNER), owner)),
+        (Some(_), Some(file)) => file,
+    };
+    // Report corruption with our own message, even if the database panics.
+    panic::set_hook(Box::new(|_| {}));
+    let opened = Store::inspect(file);
+    _ = panic::take_hook();
+    let (store, content) = opened.map_err(refuse)?;
+    match evidence.against(owner.server, &store.history().map_err(refuse)?, store.writes())? {
+        Some(witness) => Err(lost_state(owner.server, &path, &is_behind(&witness))),
+        None => Ok((store, content)),
+    }
+}
+
 /// Opens a file for exclusive use.
-fn claim(path: &Path) -> Result<Result<FileBackend, StoreError>, Error> {
+fn claim(path: &Path, may_create: bool) -> Result<FileBackend, Error> {
     let end = Instant::now() + RELEASE_TIME;
     loop {
-        let file = File::options().read(true).write(true).create(true).truncate(false).open(path);
+        let file = File::options().read(true).write(true).create(may_create).truncate(false).open(path);
         let file = file.map_err(|error| Error::file("open", path, &error))?;
         match FileBackend::new(file).map_err(StoreError::of_lock) {
             Err(StoreError::InUse) if Instant::now() < end => thread::sleep(LOOK_INTERVAL),
-            claimed => return Ok(claimed),
+            claimed => return claimed.map_err(|error| unusable(path, &error)),
         }
     }
 }
 
-fn refusal(path: &Path, error: &StoreError) -> String {
-    let next = match error {
-        StoreError::InUse => "Stop that process first.".into(),
-        StoreError::NoLock(_) => {
-            "Network file systems often do not. Use --data to choose a folder on a\nlocal disk.".into()
+/// True if a server that starts in this folder would get a new, empty store.
+pub(crate) fn is_blank(folder: &Path) -> bool {
+    let has_no_writes = || match File::open(folder.join(STORE)) {
+        Ok(file) => {
+            FileBackend::new(file).is_ok_and(|file| MarkedFile::new(file).is_blank().unwrap_or(false))
         }
-        // With an empty disk, the server could vote twice in a term and help elect a leader that lacks entries the
-        // server had stored.
-        StoreError::Damaged(_) => format!(
-            "Keep this server down; the others work without it. A server that has\nlost its votes must not \
-             rejoin. To start over with a new, empty\ncluster, use {}.",
-            fresh()
-        ),
-        StoreError::Io(_) => "The disk may be full.".into(),
+        Err(error) => matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory),
     };
-    format!("{} cannot be used: {error}\n{next}", path.display())
+    !folder.join(OWNER).exists() && has_no_writes()
 }
 
-fn belongs_to_another(folder: &Path, found: &Owner, wanted: &Owner) -> String {
-    let name = |owner: &Owner| {
-        format!("server {} of {} in cluster {:?}", owner.server, owner.servers, owner.cluster)
-    };
-    format!("{} belongs to {}, not to {}", folder.display(), name(found), name(wanted))
-}
-
-/// Reads the owner of a folder. Returns `None` if it has none yet.
+/// Reads the owner of a folder. Returns `None` if that file is missing or damaged.
 pub(crate) fn owner(folder: &Path) -> Result<Option<Owner>, Error> {
     let path = folder.join(OWNER);
-    let text = match fs::read(&path) {
-        Ok(text) => text,
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-        Err(error) => return Err(Error::file("read", &path, &error)),
-    };
-    let owner = serde_json::from_slice(&text);
-    owner.map(Some).map_err(|error| Error::failed(format!("{} is damaged: {error}", path.display())))
+    match fs::read(&path) {
+        Ok(text) => Ok(serde_json::from_slice(&text).ok()),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(Error::file("read", &path, &error)),
+    }
 }
 
 /// True if a server has saved something in this folder.
@@ -190,12 +227,14 @@ fn write_owner(folder: &Path, owner: &Owner) -> Result<(), Error> {
 /// A store whose errors are fatal to the server.
 struct OnDisk {
     store: IncrementalStore<FileBackend>,
+    witness: Arc<Witness>,
     path: PathBuf,
 }
 
 impl OnDisk {
     fn write(&mut self, writes: &[DiskWrite]) {
         self.store.write(writes).unwrap_or_else(|error| self.stop(&error));
+        self.witness.advance(self.store.store().writes());
     }
 
     fn go_on(&mut self) -> bool {
@@ -223,7 +262,8 @@ mod tests {
     /// Opens a new disk whose writes return before they are durable.
     fn batched(folder: &Path) -> (Persister, Durable) {
         let owner = Owner { cluster: "a".into(), server: 0, servers: 1 };
-        let (disk, durable, _) = open(folder, &owner, true).expect("the folder is empty");
+        let evidence = Evidence { file: folder.join("witness"), from_peers: Vec::new() };
+        let (disk, durable, _) = open(folder, &owner, &evidence, true).expect("the folder is empty");
         (Persister::new(disk), durable)
     }
 

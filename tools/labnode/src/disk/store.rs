@@ -4,11 +4,12 @@
 //! verified and read into memory, where [`labrpc::Disk`] keeps a copy.
 
 use std::fmt::Display;
+use std::io::ErrorKind;
 use std::ops::Range;
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::Arc;
 
-use labrpc::{Bytes, Content, DiskWrite};
+use labrpc::{Bytes, Content, DiskWrite, rng};
 use parking_lot::Mutex;
 use redb::{
     Database, DatabaseError, Durability, ReadTransaction, ReadableDatabase, ReadableTable, StorageBackend,
@@ -17,6 +18,8 @@ use redb::{
 
 use super::commit_marker::MarkedFile;
 use super::records::{self, LogChange};
+use super::staged_file::StagedFile;
+use super::witness::{History, Progress};
 
 /// The records, as laid out by `records.rs`. The [`HEAD`] follows the last record, so that most small writes modify
 /// only one page.
@@ -35,6 +38,10 @@ const CURRENT: TableDefinition<'_, (), (u64, u64)> = TableDefinition::new("curre
 /// The blob in the single-piece format of earlier releases. It remains current until a newer blob is written.
 const OLD_BLOB: TableDefinition<'_, (), &[u8]> = TableDefinition::new("blob");
 
+/// The store's [`History`]: each incarnation's ID and the number of writes before it, in order. Stores of earlier
+/// releases have none.
+const INCARNATIONS: TableDefinition<'_, u64, (u64, u64)> = TableDefinition::new("incarnations");
+
 /// The size of a piece. Including the database's overhead, it fills a one-megabyte page.
 const PIECE_BYTES: usize = (1 << 20) - 512;
 
@@ -47,7 +54,7 @@ const CACHE_BYTES: usize = 16 << 20;
 /// A writable store.
 pub struct Store<B> {
     database: Database,
-    mark: MarkedFile<B>,
+    mark: MarkedFile<StagedFile<B>>,
     durability: Durability,
     place: Mutex<Position>,
 }
@@ -87,12 +94,11 @@ impl<B: StorageBackend> Store<B> {
     ///
     /// If the file cannot be written, or if it contains data.
     pub fn create(file: B) -> Result<Store<B>, StoreError> {
-        let mark = MarkedFile::new(file);
-        if !mark.is_empty()? && mark.last()?.is_none_or(|number| number > 0) {
-            return Err(StoreError::Damaged(
-                "it contains data, but the file that identifies its server is missing".into(),
-            ));
+        let mark = MarkedFile::new(StagedFile::new(file));
+        if !mark.is_blank()? {
+            return Err(StoreError::Damaged("it already contains data".into()));
         }
+        mark.file().apply()?;
         mark.set_len(0)?;
         mark.note(0)?;
         let database = database_in(mark.clone())?;
@@ -107,7 +113,14 @@ impl<B: StorageBackend> Store<B> {
     ///
     /// If the file cannot be read or any part of it is corrupt.
     pub fn open(file: B) -> Result<(Store<B>, Content), StoreError> {
-        let mark = MarkedFile::new(file);
+        let (store, content) = Store::inspect(file)?;
+        store.begin_incarnation()?;
+        Ok((store, content))
+    }
+
+    /// Like [`Store::open`], but leaves the file untouched until [`Store::begin_incarnation`] is called.
+    pub(super) fn inspect(file: B) -> Result<(Store<B>, Content), StoreError> {
+        let mark = MarkedFile::new(StagedFile::new(file));
         let Some(noted) = mark.last()?.filter(|_| mark.is_empty().is_ok_and(|is_empty| !is_empty)) else {
             return Err(StoreError::Damaged("the start of the file is missing".into()));
         };
@@ -120,6 +133,35 @@ impl<B: StorageBackend> Store<B> {
         }
         let store = Store { database, mark, durability: Durability::Immediate, place: Mutex::new(place) };
         Ok((store, content))
+    }
+
+    /// Completes any repair of the file, and durably adds an incarnation to the store's history.
+    pub(super) fn begin_incarnation(&self) -> Result<(), StoreError> {
+        self.mark.file().apply()?;
+        let transaction = self.database.begin_write().map_err(damaged)?;
+        {
+            let mut table = transaction.open_table(INCARNATIONS).map_err(damaged)?;
+            let next = table.last().map_err(damaged)?.map_or(0, |(last, _)| last.value() + 1);
+            table.insert(next, (rng::next_u64().max(1), self.writes())).map_err(damaged)?;
+        }
+        transaction.commit().map_err(damaged)
+    }
+
+    pub(super) fn history(&self) -> Result<History, StoreError> {
+        let table = match self.database.begin_read().map_err(damaged)?.open_table(INCARNATIONS) {
+            Err(TableError::TableDoesNotExist(_)) => return Ok(History::default()),
+            table => table.map_err(damaged)?,
+        };
+        let starts = table.iter().map_err(damaged)?.map(|entry| {
+            let (incarnation, writes) = entry.map_err(damaged)?.1.value();
+            Ok(Progress { incarnation, writes })
+        });
+        starts.collect::<Result<_, _>>().map(History)
+    }
+
+    /// The number of writes since the store was created.
+    pub(super) fn writes(&self) -> u64 {
+        self.place.lock().number
     }
 
     /// Makes writes return before they are durable. A test uses this to show that the durability tests can fail.
@@ -356,7 +398,11 @@ impl StoreError {
 /// Distinguishes corruption from I/O errors.
 pub(super) fn damaged(error: impl Into<redb::Error>) -> StoreError {
     match error.into() {
-        redb::Error::Io(error) if error.kind() != std::io::ErrorKind::UnexpectedEof => StoreError::Io(error),
+        // This is how the database reports a wrong magic number.
+        redb::Error::Io(error) if error.kind() == ErrorKind::InvalidData => {
+            StoreError::Damaged("its header is invalid".into())
+        }
+        redb::Error::Io(error) if error.kind() != ErrorKind::UnexpectedEof => StoreError::Io(error),
         redb::Error::DatabaseAlreadyOpen => StoreError::InUse,
         error => StoreError::Damaged(error.to_string()),
     }

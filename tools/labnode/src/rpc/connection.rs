@@ -8,12 +8,13 @@ use std::io::{self, BufReader, ErrorKind, Read, Write};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
-use labrpc::ClockStop;
 use labrpc::codec::{decode_foreign, encode};
 use serde::{Deserialize, Serialize};
 use snow::TransportState;
 
 use super::Secret;
+use super::deadline::DeadlineStream;
+use super::pause::{Pause, transfer_time};
 
 /// The maximum frame size. It must accommodate a service snapshot.
 pub(super) const FRAME_BYTES_MAX: usize = 1 << 30;
@@ -21,16 +22,15 @@ pub(super) const FRAME_BYTES_MAX: usize = 1 << 30;
 /// The size at which a frame counts as large, meaning that it takes noticeable time to transfer.
 pub(super) const LARGE_BYTES: usize = 4 << 20;
 
-/// The frame that precedes a large one: a request with an empty name. A snapshot must be encoded before any of it can
-/// be sent, and the receiver must not mistake that delay for a leader failure.
+/// The frame that precedes a large one, and is repeated while that is encoded. The receiver must not mistake the delay
+/// for a leader failure.
 pub(super) const ANNOUNCEMENT: [u8; 1] = [0];
 
-/// The chunk size for reading a frame, and how long a chunk may take before the sender is considered stuck.
-const PART_BYTES: usize = 1 << 20;
-const PART_TIME: Duration = Duration::from_secs(1);
+/// The chunk size for reading a frame.
+const PART_BYTES: usize = 64 << 10;
 
 /// The maximum frame size for a peer that has not yet identified itself.
-const GREETING_BYTES_MAX: usize = 1024;
+pub(super) const GREETING_BYTES_MAX: usize = 1024;
 
 /// How long a new connection may take to identify itself.
 const GREETING_TIME: Duration = Duration::from_secs(5);
@@ -60,12 +60,10 @@ pub(super) struct Greeting {
 /// A connection. One side sends requests, and the other replies.
 pub(super) struct Connection {
     /// Buffered, so that a small frame needs only one system call.
-    stream: BufReader<TcpStream>,
+    stream: BufReader<DeadlineStream>,
     noise: Option<Box<TransportState>>,
-    /// The read and write timeout.
-    limit: Option<Duration>,
-    /// Stops this server's clock while a large frame is being received.
-    still: Option<ClockStop>,
+    /// Pauses this server's clock while a large frame is being received.
+    pause: Option<Pause>,
 }
 
 impl Connection {
@@ -74,9 +72,9 @@ impl Connection {
         stream: TcpStream,
         secret: Option<&Secret>,
         greeting: &Greeting,
+        deadline: Instant,
     ) -> io::Result<Connection> {
-        let mut connection = Connection::over(stream)?;
-        connection.set_limit(Some(GREETING_TIME))?;
+        let mut connection = Connection::over(stream, deadline)?;
         if let Some(secret) = secret {
             let mut noise = handshake(secret)?.build_initiator().map_err(refused)?;
             let mut buffer = [0; GREETING_BYTES_MAX];
@@ -92,8 +90,7 @@ impl Connection {
 
     /// Identifies the other side. Fails if it does not know the secret, or if its greeting is malformed.
     pub(super) fn accept(stream: TcpStream, secret: Option<&Secret>) -> io::Result<(Connection, Greeting)> {
-        let mut connection = Connection::over(stream)?;
-        connection.set_limit(Some(GREETING_TIME))?;
+        let mut connection = Connection::over(stream, Instant::now() + GREETING_TIME)?;
         if let Some(secret) = secret {
             let mut noise = handshake(secret)?.build_responder().map_err(refused)?;
             let mut buffer = [0; GREETING_BYTES_MAX];
@@ -107,20 +104,19 @@ impl Connection {
         Ok((connection, decode_foreign(&greeting).map_err(refused)?))
     }
 
-    fn over(stream: TcpStream) -> io::Result<Connection> {
+    fn over(stream: TcpStream, deadline: Instant) -> io::Result<Connection> {
         stream.set_nodelay(true)?;
-        Ok(Connection { stream: BufReader::new(stream), noise: None, limit: None, still: None })
+        Ok(Connection {
+            stream: BufReader::new(DeadlineStream::new(stream, deadline)),
+            noise: None,
+            pause: None,
+        })
     }
 
-    /// Sets the read and write timeout. `None` disables it.
-    pub(super) fn set_limit(&mut self, limit: Option<Duration>) -> io::Result<()> {
-        // Most calls use the same timeout as the previous one.
-        if self.limit != limit {
-            self.stream.get_ref().set_read_timeout(limit)?;
-            self.stream.get_ref().set_write_timeout(limit)?;
-            self.limit = limit;
-        }
-        Ok(())
+    /// Sets the time by which all further reads and writes must be done. Received bytes extend it by their
+    /// [`transfer_time`].
+    pub(super) fn set_deadline(&mut self, deadline: Instant) {
+        self.stream.get_mut().set_deadline(deadline);
     }
 
     /// Sends a frame that consists of several parts.
@@ -169,20 +165,15 @@ impl Connection {
         if content.is_empty() { Ok(()) } else { write(&mut content) }
     }
 
-    /// Stops this server's clock until [`Connection::settle`] is called, because the leader sends nothing else while
-    /// it transmits a large frame.
+    /// Pauses this server's clock briefly, because a large frame is coming.
     pub(super) fn expect_large(&mut self) {
-        self.still.get_or_insert_with(|| ClockStop::after(Duration::ZERO));
-    }
-
-    /// Restarts the clock within `limit`, even if a large frame is still being handled: the handler may sleep.
-    pub(super) fn settle_within(&self, limit: Duration) {
-        self.still.iter().for_each(|still| still.end_within(limit));
+        let now = Instant::now();
+        self.pause.get_or_insert_with(|| Pause::new(now)).announced(now);
     }
 
     /// Restarts the clock after a frame has been handled.
     pub(super) fn settle(&mut self) {
-        self.still = None;
+        self.pause = None;
     }
 
     /// Waits for a frame of at most `limit` bytes.
@@ -193,18 +184,21 @@ impl Connection {
         if length > limit {
             return Err(refused(format!("a frame of {length} bytes exceeds the limit of {limit}")));
         }
-        if length >= LARGE_BYTES {
+        let is_large = length >= LARGE_BYTES;
+        if is_large {
             self.expect_large();
         }
         // Beyond its initial capacity, the buffer grows with the data received, not with the announced length.
         let mut content = Vec::with_capacity(length.min(ROOM_AT_ONCE));
         let mut left = length;
         while left > 0 {
-            let begun = Instant::now();
-            left -= self.receive_part(left, &mut content)?;
-            if begun.elapsed() > PART_TIME {
-                // A sender this slow must not prevent this server from starting an election.
-                self.settle();
+            let received = self.receive_part(left, &mut content)?;
+            left -= received;
+            self.stream.get_mut().extend_deadline(transfer_time(received));
+            match self.pause.as_mut().filter(|_| is_large) {
+                Some(pause) if left == 0 => pause.completed(Instant::now()),
+                Some(pause) => pause.received(received, Instant::now()),
+                None => {}
             }
         }
         if self.noise.is_some() {
@@ -240,12 +234,6 @@ fn handshake(secret: &Secret) -> io::Result<snow::Builder<'_>> {
     snow::Builder::new(pattern).psk(0, &secret.0).map_err(refused)
 }
 
-/// True if the error is a timeout.
-pub(super) fn is_timeout(error: &io::Error) -> bool {
-    // A timeout is reported as one of two error kinds, depending on the operating system.
-    matches!(error.kind(), ErrorKind::TimedOut | ErrorKind::WouldBlock)
-}
-
 /// Builds the error for rejected input.
 pub(super) fn refused(error: impl Into<Box<dyn std::error::Error + Send + Sync>>) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, error)
@@ -260,6 +248,8 @@ mod tests {
 
     #[test]
     fn frames_of_every_size_arrive_whole() {
+        let _clock = crate::rpc::CLOCK.lock();
+        let deadline = Instant::now() + Duration::from_secs(60);
         let greeting = Greeting { version: 1, cluster: "a".into(), from: 0, to: 1 };
         for secret in [None, Some(Secret([7; 32]))] {
             let listener = TcpListener::bind("127.0.0.1:0").expect("there is a port");
@@ -272,8 +262,8 @@ mod tests {
             let frame = |size: usize| (0..size).map(|at| (at % 251) as u8).collect::<Vec<u8>>();
             thread::scope(|scope| {
                 scope.spawn(|| {
-                    let mut connection =
-                        Connection::greet(stream, secret.as_ref(), &greeting).expect("they share the secret");
+                    let mut connection = Connection::greet(stream, secret.as_ref(), &greeting, deadline)
+                        .expect("they share the secret");
                     for size in sizes {
                         let frame = frame(size);
                         let (first, second) = frame.split_at(size / 3);
@@ -283,6 +273,7 @@ mod tests {
                 let (mut connection, from) =
                     Connection::accept(accepted, secret.as_ref()).expect("they share the secret");
                 assert_eq!(from, greeting);
+                connection.set_deadline(deadline);
                 for size in sizes {
                     let received = connection.receive(FRAME_BYTES_MAX).expect("it is sent");
                     assert!(received == frame(size), "{} of {size} bytes", received.len());

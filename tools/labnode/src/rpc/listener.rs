@@ -3,12 +3,15 @@
 use std::io::{self, ErrorKind};
 use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use labrpc::Handlers;
 
 use super::Network;
-use super::connection::{ANNOUNCEMENT, Connection, FRAME_BYTES_MAX, Greeting, is_timeout, refused};
+use super::connection::{ANNOUNCEMENT, Connection, FRAME_BYTES_MAX, Greeting, refused};
+use super::deadline::is_timeout;
+use super::evidence::{INTRODUCTION, split_progress};
+use super::pause::transfer_time;
 use crate::accept::accept_all;
 
 /// The maximum number of connections from peers. A server with many clients needs one for each operation in flight.
@@ -17,19 +20,17 @@ const CONNECTIONS_MAX: usize = 4096;
 /// How long a peer's connection may remain idle. The peer reconnects when needed.
 const IDLE_TIME: Duration = Duration::from_secs(60);
 
-/// How long a peer may take to encode a large request that it has announced.
-const LARGE_TIME: Duration = Duration::from_secs(30);
-
-/// How long the clock may be stopped while a large request is decoded and handled. The caller's timeout is longer.
-const HANDLING_TIME: Duration = Duration::from_secs(1);
-
 /// Starts serving RPCs from peers in the background, with one thread per connection.
 pub(crate) fn listen(listener: TcpListener, network: Arc<Network>, handlers: Arc<Handlers>) {
     accept_all("peer", listener, CONNECTIONS_MAX, &[], move |stream| {
         let from = stream.peer_addr();
         match serve(stream, &network, &handlers) {
             // The other server has closed the connection, or was killed.
-            Err(error) if matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset) => {}
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe
+                ) => {}
             Err(error) => tracing::warn!(?from, %error, "closed a connection on the peer port"),
             Ok(()) => {}
         }
@@ -41,37 +42,41 @@ fn serve(stream: TcpStream, network: &Network, handlers: &Handlers) -> io::Resul
     if greeting != (Greeting { from: greeting.from, ..network.greeting(network.me) }) {
         return Err(refused("the caller expects a different cluster, server or version"));
     }
+    network.receive_evidence(greeting.from, &mut connection)?;
+    network.send_evidence(greeting.from, &mut connection)?;
     loop {
-        let Some(mut frame) = next_frame(&mut connection, IDLE_TIME)? else { return Ok(()) };
-        if frame == ANNOUNCEMENT && !network.is_cut(greeting.from) {
-            connection.expect_large();
-            connection.set_limit(Some(LARGE_TIME))?;
-            frame = connection.receive(FRAME_BYTES_MAX)?;
-        }
-        let (kind, request) = split(&frame).ok_or_else(|| refused("a request without a name"))?;
+        let Some(frame) = next_frame(&mut connection, IDLE_TIME)? else { return Ok(()) };
         if network.is_cut(greeting.from) {
             // The request is lost. Closing the connection early would reveal that to the caller.
             connection.settle();
             continue;
         }
+        if frame == ANNOUNCEMENT {
+            connection.expect_large();
+            continue;
+        }
+        let (progress, rest) = split_progress(&frame)?;
+        let (kind, request) = split(rest).ok_or_else(|| refused("a request without a name"))?;
         network.observe(kind, request);
-        connection.settle_within(HANDLING_TIME);
         let led = Network::led();
-        let reply = handlers.dispatch(kind, request);
+        let reply = if kind == INTRODUCTION { Some(Vec::new()) } else { handlers.dispatch(kind, request) };
         let reply = reply.ok_or_else(|| refused(format!("unknown request kind {kind:?}")))?;
+        // Only a valid request is evidence.
+        network.record(greeting.from, progress);
         Network::answers(kind, request, &reply, led);
         drop(frame);
         connection.settle();
         network.durable.wait();
         if !network.is_cut(greeting.from) {
-            connection.send(&[&reply])?;
+            connection.set_deadline(Instant::now() + IDLE_TIME + transfer_time(reply.len()));
+            connection.send(&[&network.progress(), &reply])?;
         }
     }
 }
 
 /// Waits for the next frame; `None` if the connection has been idle for too long, which is normal after a burst.
 fn next_frame(connection: &mut Connection, idle: Duration) -> io::Result<Option<Vec<u8>>> {
-    connection.set_limit(Some(idle))?;
+    connection.set_deadline(Instant::now() + idle);
     match connection.receive(FRAME_BYTES_MAX) {
         Err(error) if is_timeout(&error) => Ok(None),
         frame => frame.map(Some),
@@ -98,7 +103,7 @@ mod tests {
         let (accepted, _) = listener.accept().expect("there is a connection");
         let greeting = Greeting { version: 1, cluster: "a".into(), from: 0, to: 1 };
         let caller = thread::spawn(move || {
-            let mut caller = Connection::greet(stream, None, &greeting)?;
+            let mut caller = Connection::greet(stream, None, &greeting, Instant::now() + IDLE_TIME)?;
             caller.send(&[b"request"])?;
             io::Result::Ok(caller)
         });

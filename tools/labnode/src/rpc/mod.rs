@@ -2,10 +2,14 @@
 //!
 //! `connection.rs` implements framing, `peer.rs` the caller, and `listener.rs` the callee. A connection carries one
 //! call at a time and is then reused. A slow call therefore never delays other calls, and the thread that reads a
-//! request can also run its handler.
+//! request can also run its handler. `deadline.rs` limits how long a call takes, `pause.rs` pauses the clock during a
+//! large one, and `evidence.rs` stops a server that has lost state.
 
 mod connection;
+mod deadline;
+mod evidence;
 mod listener;
+mod pause;
 mod peer;
 
 use std::collections::BTreeSet;
@@ -25,15 +29,20 @@ use crate::error::Error;
 use crate::optional_ops::TRY_SWAP;
 use crate::size_limit::RESERVE;
 
+pub(crate) use self::evidence::{ask_peers, introduce};
 pub(crate) use self::listener::listen;
 pub(crate) use self::peer::{Loopback, Remote};
 
 /// The protocol version. Servers with different versions do not communicate.
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 
 /// Counts the requests that this process may have sent as leader. It is global, like the clock. Its lock is held
 /// while clock stops are enabled or disabled.
 static LED: Mutex<u64> = const_mutex(0);
+
+/// The process has one clock. Tests that pause it hold this lock.
+#[cfg(test)]
+static CLOCK: Mutex<()> = const_mutex(());
 
 /// The state shared by a server's connections to its peers.
 pub(crate) struct Network {

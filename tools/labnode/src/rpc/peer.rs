@@ -5,20 +5,23 @@ use std::io;
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use labrpc::{Handlers, Transport};
 use parking_lot::{Condvar, Mutex};
 
 use super::Network;
-use super::connection::{ANNOUNCEMENT, Connection, FRAME_BYTES_MAX, LARGE_BYTES, is_timeout};
+use super::connection::{ANNOUNCEMENT, Connection, FRAME_BYTES_MAX, LARGE_BYTES};
+use super::deadline::{is_timeout, time_until};
+use super::evidence::{INTRODUCTION, split_progress};
+use super::pause::transfer_time;
+use crate::disk::Progress;
 
-/// The RPC timeout. A live server replies within a few hundred milliseconds.
+/// The RPC timeout, not counting the transfer time. A live server replies within a few hundred milliseconds.
 const CALL_TIME: Duration = Duration::from_secs(1);
 
-/// The additional timeout per `PART_BYTES` of a request, so that a snapshot has time to transfer.
-const PART_TIME: Duration = Duration::from_secs(1);
-const PART_BYTES: usize = 1 << 20;
+/// How often a large request is announced while it is being encoded.
+const ANNOUNCEMENT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The delay before a call to a stopped server fails. It keeps code that retries immediately from spinning.
 const DOWN_TIME: Duration = Duration::from_millis(50);
@@ -34,7 +37,7 @@ pub(crate) struct Remote {
     /// Connections not currently in use.
     idle: Mutex<Vec<Connection>>,
     /// The kinds of the large requests in flight, and the connections on which they were announced.
-    large: Mutex<BTreeMap<String, Option<Connection>>>,
+    large: Arc<Mutex<BTreeMap<String, Option<Connection>>>>,
     /// Notified when a large request completes.
     over: Condvar,
 }
@@ -67,48 +70,99 @@ impl Remote {
     fn open_for_large(&self) -> io::Result<Connection> {
         loop {
             let Some(mut connection) = self.idle.lock().pop() else { break };
-            connection.set_limit(Some(CALL_TIME))?;
-            if connection.send(&[&ANNOUNCEMENT]).is_ok() {
+            if send_announcement(&mut connection).is_ok() {
                 return Ok(connection);
             }
         }
-        let mut connection = self.connect(CALL_TIME)?;
-        connection.send(&[&ANNOUNCEMENT])?;
+        let (mut connection, _) = self.connect(Instant::now() + CALL_TIME)?;
+        send_announcement(&mut connection)?;
         Ok(connection)
     }
 
-    fn connect(&self, limit: Duration) -> io::Result<Connection> {
-        let stream = TcpStream::connect_timeout(&self.address, limit)?;
-        let greeting = self.network.greeting(self.server);
-        Connection::greet(stream, self.network.secret.as_ref(), &greeting)
+    /// Repeats the announcement until the request takes its connection, to show that this server is still alive.
+    fn keep_announcing(&self, kind: &str) {
+        let (large, kind) = (self.large.clone(), kind.to_owned());
+        let repeat = move || {
+            loop {
+                thread::sleep(ANNOUNCEMENT_INTERVAL);
+                let sent = large.lock().get_mut(&kind).and_then(Option::as_mut).map(send_announcement);
+                if !matches!(sent, Some(Ok(()))) {
+                    return;
+                }
+            }
+        };
+        // Without the thread, the worst outcome is a needless election.
+        _ = thread::Builder::new().name("announcer".into()).spawn(repeat);
     }
 
-    /// Sends a request over `opened` if given, otherwise over an idle connection or, failing that, a new one.
-    fn ask(&self, mut opened: Option<Connection>, frame: &[&[u8]], limit: Duration) -> io::Result<Vec<u8>> {
+    /// Opens a connection. Also returns the progress that the other server has seen from this one.
+    fn connect(&self, deadline: Instant) -> io::Result<(Connection, Option<Progress>)> {
+        let stream = TcpStream::connect_timeout(&self.address, time_until(deadline))?;
+        let greeting = self.network.greeting(self.server);
+        let mut connection = Connection::greet(stream, self.network.secret.as_ref(), &greeting, deadline)?;
+        self.network.send_evidence(self.server, &mut connection)?;
+        let seen = self.network.receive_evidence(self.server, &mut connection)?;
+        Ok((connection, seen))
+    }
+
+    /// Asks for the progress that the other server has seen from this one.
+    pub(super) fn has_seen(&self) -> io::Result<Option<Progress>> {
+        Ok(self.connect(Instant::now() + CALL_TIME)?.1)
+    }
+
+    /// Exchanges progress with the other server.
+    pub(super) fn introduce(&self) -> io::Result<()> {
+        self.ask(None, INTRODUCTION, &[], CALL_TIME).map(drop)
+    }
+
+    /// Sends a request over `opened` if given, otherwise over an idle connection or, failing that, a new one. All
+    /// attempts together take at most `limit`.
+    fn ask(
+        &self,
+        mut opened: Option<Connection>,
+        kind: &str,
+        request: &[u8],
+        limit: Duration,
+    ) -> io::Result<Vec<u8>> {
+        let deadline = Instant::now() + limit;
+        let length = u8::try_from(kind.len()).expect("the names of messages are short");
+        let frame = [&self.network.progress()[..], &[length], kind.as_bytes(), request];
         loop {
             // Release the lock before the call.
             let Some(connection) = opened.take().or_else(|| self.idle.lock().pop()) else { break };
-            match self.ask_over(connection, frame, limit) {
+            match self.ask_over(connection, &frame, deadline) {
                 // The server closed the connection or restarted. It may still have received the request, but any
                 // network can duplicate messages.
                 Err(error) if !is_timeout(&error) => {}
                 reply => return reply,
             }
         }
-        self.ask_over(self.connect(limit)?, frame, limit)
+        self.ask_over(self.connect(deadline)?.0, &frame, deadline)
     }
 
-    fn ask_over(&self, mut connection: Connection, frame: &[&[u8]], limit: Duration) -> io::Result<Vec<u8>> {
-        connection.set_limit(Some(limit))?;
+    fn ask_over(
+        &self,
+        mut connection: Connection,
+        frame: &[&[u8]],
+        deadline: Instant,
+    ) -> io::Result<Vec<u8>> {
+        connection.set_deadline(deadline);
         connection.send(frame)?;
-        let reply = connection.receive(FRAME_BYTES_MAX)?;
+        let mut reply = connection.receive(FRAME_BYTES_MAX)?;
         connection.settle();
+        self.network.record(self.server, split_progress(&reply)?.0);
+        reply.drain(..Progress::BYTES);
         let mut idle = self.idle.lock();
         if idle.len() < IDLE_MAX {
             idle.push(connection);
         }
         Ok(reply)
     }
+}
+
+fn send_announcement(connection: &mut Connection) -> io::Result<()> {
+    connection.set_deadline(Instant::now() + CALL_TIME);
+    connection.send(&[&ANNOUNCEMENT])
 }
 
 /// Marks the end of a large request when dropped.
@@ -141,6 +195,7 @@ impl Transport for Remote {
         match self.open_for_large() {
             Ok(connection) => {
                 self.large.lock().insert(kind.into(), Some(connection));
+                self.keep_announcing(kind);
                 true
             }
             Err(error) => {
@@ -153,7 +208,7 @@ impl Transport for Remote {
     }
 
     fn call(&self, kind: &str, request: &[u8]) -> Option<Vec<u8>> {
-        let limit = CALL_TIME + PART_TIME * (request.len() / PART_BYTES) as u32;
+        let limit = CALL_TIME + transfer_time(request.len());
         let on_its_way = (request.len() >= LARGE_BYTES).then(|| InFlightGuard(self, kind));
         let opened = on_its_way.as_ref().and_then(|_| self.large.lock().get_mut(kind)?.take());
         if self.network.is_cut(self.server) {
@@ -163,9 +218,8 @@ impl Transport for Remote {
         }
         self.network.observe(kind, request);
         Network::speaks(kind);
-        let length = u8::try_from(kind.len()).expect("the names of messages are short");
         self.network.wait_to_send(kind, request);
-        match self.ask(opened, &[&[length], kind.as_bytes(), request], limit) {
+        match self.ask(opened, kind, request, limit) {
             Ok(reply) if !self.network.is_cut(self.server) => Some(reply),
             Ok(_) => None,
             Err(error) => {
@@ -187,6 +241,7 @@ impl Transport for Loopback {
 
 #[cfg(test)]
 mod tests {
+    use std::io::{Read, Write};
     use std::net::TcpListener;
 
     use labkv::{GetArgs, PutAppendArgs};
@@ -198,10 +253,7 @@ mod tests {
 
     use super::*;
     use crate::disk::Durable;
-    use crate::rpc::listen;
-
-    /// The process has one clock, which these tests stop.
-    static CLOCK: Mutex<()> = parking_lot::const_mutex(());
+    use crate::rpc::{CLOCK, listen};
 
     fn network(me: usize) -> Arc<Network> {
         let (cut, commit) = Default::default();
@@ -218,15 +270,20 @@ mod tests {
     fn a_large_request_is_not_sent_twice_at_a_time() {
         let _clock = CLOCK.lock();
         let (listener, address) = listener();
+        listen(listener, network(1), Arc::new(Handlers::new()));
         let remote = Remote::new(network(0), 1, address);
         assert!(remote.announce("Snapshot", LARGE_BYTES));
         assert!(!remote.announce("Snapshot", LARGE_BYTES), "the first one is in flight");
         assert!(remote.announce("Snapshot", 10));
         assert!(remote.announce("Entries", LARGE_BYTES));
-        drop(listener);
-        assert_eq!(remote.call("Snapshot", &vec![0; LARGE_BYTES]), None);
-        assert!(!remote.announce("Snapshot", LARGE_BYTES), "the listener is closed");
+        assert_eq!(remote.call("Snapshot", &vec![0; LARGE_BYTES]), None, "there is no handler");
         assert_eq!(remote.large.lock().keys().collect::<Vec<_>>(), ["Entries"]);
+        drop(InFlightGuard(&remote, "Entries"));
+        // This listener never answers the greeting.
+        let (_silent, address) = self::listener();
+        let remote = Remote::new(network(0), 1, address);
+        assert!(!remote.announce("Snapshot", LARGE_BYTES));
+        assert!(remote.large.lock().is_empty());
     }
 
     /// A large request. The reply is true if the clock was stopped while it was handled.
@@ -271,9 +328,34 @@ mod tests {
         // The caller is in the same process. A normal call would mark it as a possible leader, and keep the clock
         // running.
         let remote = Remote::new(network(0), 1, address);
-        let frame = [&[5], &b"Large"[..], &encode(&Large(vec![0; LARGE_BYTES]))];
-        let reply = remote.ask(None, &frame, Duration::from_secs(5)).expect("the handler returns");
-        assert_eq!(reply, encode(&true));
+        let reply = remote.ask(None, "Large", &encode(&Large(vec![0; LARGE_BYTES])), Duration::from_secs(5));
+        assert_eq!(reply.expect("the handler returns"), encode(&true));
+    }
+
+    #[test]
+    fn the_clock_goes_on_while_a_sender_stalls() {
+        let _clock = CLOCK.lock();
+        ClockStop::allow(true);
+        let (listener, address) = listener();
+        listen(listener, network(1), Arc::new(Handlers::new().with(|Large(_)| true)));
+        let frame =
+            |parts: &[&[u8]]| [&(parts.concat().len() as u32).to_le_bytes()[..], &parts.concat()].concat();
+        let no_progress = Progress::to_bytes(None);
+        let greeting = [frame(&[&encode(&network(0).greeting(1))]), frame(&[&no_progress])].concat();
+        let request = frame(&[&no_progress, b"\x05Large", &encode(&Large(vec![0; LARGE_BYTES]))]);
+        let announced = [frame(&[&ANNOUNCEMENT]), request.clone()].concat();
+        // The sender stalls after its announcement, and in the middle of a frame with and without one.
+        for (bytes, stall) in [(&announced, 5), (&announced, 1 << 20), (&request, 1 << 20)] {
+            let mut stream = TcpStream::connect(address).expect("it listens");
+            stream.write_all(&[&greeting, &bytes[..stall]].concat()).expect("it reads");
+            labrpc::thread::sleep(Duration::from_millis(200));
+            // The clock has run although the receiver is still waiting for the frame.
+            stream.write_all(&bytes[stall..]).expect("it still reads");
+            let expected = [frame(&[&no_progress]), frame(&[&no_progress, &encode(&true)])].concat();
+            let mut replies = vec![0; expected.len()];
+            stream.read_exact(&mut replies).expect("it replies");
+            assert_eq!(replies, expected);
+        }
     }
 
     #[test]

@@ -1,0 +1,229 @@
+//! Evidence of what a server has saved, kept outside its store.
+//!
+//! Raft assumes that a server never forgets a vote or an entry. A store that was deleted, or replaced with an older
+//! copy, breaks that assumption, and looks sound from the inside. So each server records its own [`Progress`] in a
+//! witness file, along with the progress that its peers report in their messages. A server whose store lacks progress
+//! that anyone has recorded does not start, or stops.
+//!
+//! Progress is recorded only after it is durable, so a crash never causes a false alarm. The file is written without
+//! a sync: it survives `kill -9`, but a power failure may cost it the last half minute or so.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::sync::Once;
+
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+
+use super::refusal::lost_state;
+use crate::error::Error;
+
+/// The size of a server's slot in the file: its progress, and then the complement as a check. It divides a sector.
+const SLOT_BYTES: usize = 2 * Progress::BYTES;
+
+/// A point in a store's history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Progress {
+    /// A random, non-zero ID for each start of the server. It tells apart the writes that were lost from those that an
+    /// older copy has made since.
+    pub(super) incarnation: u64,
+    /// The number of durable writes since the store was created.
+    pub(super) writes: u64,
+}
+
+impl Progress {
+    /// The encoded size.
+    pub(crate) const BYTES: usize = 16;
+
+    /// Encodes progress, or its absence.
+    pub(crate) fn to_bytes(progress: Option<Progress>) -> [u8; Progress::BYTES] {
+        let both = |progress: Progress| u128::from(progress.incarnation) << 64 | u128::from(progress.writes);
+        progress.map_or(0, both).to_le_bytes()
+    }
+
+    /// The inverse of [`Progress::to_bytes`].
+    pub(crate) fn from_bytes(bytes: [u8; Progress::BYTES]) -> Option<Progress> {
+        let both = u128::from_le_bytes(bytes);
+        Some(Progress { incarnation: (both >> 64) as u64, writes: both as u64 })
+            .filter(|p| p.incarnation != 0)
+    }
+}
+
+/// The point at which each of a store's incarnations began, oldest first.
+#[derive(Clone, Debug, Default)]
+pub(super) struct History(pub(super) Vec<Progress>);
+
+impl History {
+    /// True if a store with this history and `writes` writes has passed through `seen`.
+    pub(super) fn contains(&self, seen: Progress, writes: u64) -> bool {
+        let ends = self.0.iter().skip(1).map(|next| next.writes).chain([writes]);
+        self.0
+            .iter()
+            .zip(ends)
+            .any(|(start, end)| start.incarnation == seen.incarnation && seen.writes <= end)
+    }
+}
+
+/// What is known about a starting server from outside its store.
+pub(crate) struct Evidence {
+    /// The server's witness file.
+    pub(crate) file: PathBuf,
+    /// The peers that have answered, and the progress that they have seen from this server.
+    pub(crate) from_peers: Vec<(usize, Progress)>,
+}
+
+impl Evidence {
+    /// Returns the name of a witness that has seen progress from server `me` that is not in its store.
+    pub(super) fn against(&self, me: usize, history: &History, writes: u64) -> Result<Option<String>, Error> {
+        let own = read(&self.file, me + 1)?[me].map(|seen| ("its witness file".to_owned(), seen));
+        let peers = self.from_peers.iter().map(|(peer, seen)| (format!("server {peer}"), *seen));
+        let mut all = own.into_iter().chain(peers);
+        Ok(all.find(|(_, seen)| !history.contains(*seen, writes)).map(|(witness, _)| witness))
+    }
+}
+
+/// A running server's record of its own progress and that of its peers.
+pub(crate) struct Witness {
+    me: usize,
+    /// The path of this server's store.
+    store: PathBuf,
+    history: History,
+    own: Mutex<Progress>,
+    /// The furthest progress seen from each server.
+    seen: Vec<Mutex<Option<Progress>>>,
+    file: io::Result<File>,
+    warning: Once,
+}
+
+impl Witness {
+    /// Opens or creates the witness file of a server that has just begun the last incarnation in `history`.
+    pub(super) fn open(
+        path: &Path,
+        store: &Path,
+        me: usize,
+        servers: usize,
+        history: History,
+    ) -> Result<Witness, Error> {
+        let own = *history.0.last().expect("an incarnation has begun");
+        let witness = Witness {
+            me,
+            store: store.into(),
+            history,
+            own: Mutex::new(own),
+            seen: read(path, servers)?.into_iter().map(Mutex::new).collect(),
+            file: File::options().write(true).create(true).truncate(false).open(path),
+            warning: Once::new(),
+        };
+        witness.record(me, own);
+        Ok(witness)
+    }
+
+    /// This server's durable progress.
+    pub(crate) fn own(&self) -> Progress {
+        *self.own.lock()
+    }
+
+    /// Records that this server's store has made `writes` writes durable.
+    pub(super) fn advance(&self, writes: u64) {
+        self.own.lock().writes = writes;
+        self.record(self.me, self.own());
+    }
+
+    /// The furthest progress seen from a server.
+    pub(crate) fn seen(&self, server: usize) -> Option<Progress> {
+        *self.seen.get(server)?.lock()
+    }
+
+    /// Records a server's durable progress.
+    pub(crate) fn record(&self, server: usize, progress: Progress) {
+        let Some(mut seen) = self.seen.get(server).map(Mutex::lock) else { return };
+        if seen.is_some_and(|seen| seen.writes >= progress.writes) {
+            return;
+        }
+        *seen = Some(progress);
+        let bytes = Progress::to_bytes(*seen);
+        let slot = [bytes, bytes.map(|byte| !byte)];
+        let written = match &self.file {
+            Ok(file) => file.write_all_at(slot.as_flattened(), (server * SLOT_BYTES) as u64),
+            Err(error) => Err(error.kind().into()),
+        };
+        // Old evidence is still true, so a full disk is no reason to stop.
+        if let Err(error) = written {
+            self.warning.call_once(|| {
+                tracing::warn!(%error, "cannot write the witness file, so lost state may go unnoticed");
+            });
+        }
+    }
+
+    /// Compares this server's store with the progress that `peer` has seen from it.
+    ///
+    /// # Errors
+    ///
+    /// If this server has lost state.
+    pub(crate) fn check(&self, peer: usize, seen: Progress) -> Result<(), Error> {
+        match self.history.contains(seen, self.own().writes) {
+            true => Ok(()),
+            false => Err(lost_state(self.me, &self.store, &is_behind(&format!("server {peer}")))),
+        }
+    }
+}
+
+/// Describes a store that lacks what `witness` has seen.
+pub(super) fn is_behind(witness: &str) -> String {
+    format!("lacks state that the server had saved, according to {witness}")
+}
+
+/// Reads the first `servers` slots of a witness file. A missing or corrupt slot is no evidence.
+fn read(path: &Path, servers: usize) -> Result<Vec<Option<Progress>>, Error> {
+    let mut bytes = match fs::read(path) {
+        Err(error) if error.kind() != ErrorKind::NotFound => return Err(Error::file("read", path, &error)),
+        bytes => bytes.unwrap_or_default(),
+    };
+    bytes.resize(servers * SLOT_BYTES, 0);
+    let slot = |slot: &[u8]| {
+        let (bytes, check) = slot.split_first_chunk()?;
+        Progress::from_bytes(*bytes).filter(|_| bytes.map(|byte| !byte) == check)
+    };
+    Ok(bytes.chunks(SLOT_BYTES).map(slot).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(incarnation: u64, writes: u64) -> Progress {
+        Progress { incarnation, writes }
+    }
+
+    #[test]
+    fn new_writes_do_not_make_up_for_lost_ones() {
+        // A copy from write 10 of incarnation 7 was restored, and has made 90 writes since.
+        let history = History(vec![at(7, 0), at(9, 10)]);
+        for seen in [at(7, 0), at(7, 10), at(9, 10), at(9, 100)] {
+            assert!(history.contains(seen, 100), "{seen:?}");
+        }
+        for seen in [at(7, 11), at(8, 11), at(9, 101)] {
+            assert!(!history.contains(seen, 100), "{seen:?}");
+        }
+    }
+
+    #[test]
+    fn a_damaged_witness_file_accuses_nobody() {
+        let folder = tempfile::tempdir().expect("the disk has space");
+        let path = folder.path().join("witness");
+        let witness = Witness::open(&path, &path, 0, 1, History(vec![at(7, 3)])).expect("it is new");
+        witness.record(0, at(6, 2));
+        assert_eq!(read(&path, 2).expect("it exists"), [Some(at(7, 3)), None]);
+        let sound = fs::read(&path).expect("it exists");
+        for byte in 0..SLOT_BYTES {
+            let mut damaged = sound.clone();
+            damaged[byte] ^= 4;
+            for content in [&damaged[..], &sound[..byte]] {
+                fs::write(&path, content).expect("the disk has space");
+                assert_eq!(read(&path, 1).expect("it exists"), [None], "byte {byte}");
+            }
+        }
+    }
+}
