@@ -46,7 +46,7 @@ fn only_the_guard_keeps_what_a_lock_protects() {
 
 #[test]
 fn the_reference_passes_and_every_scene_reaches_its_end() {
-    let [all, mut whole] = torture("--seed 1 --kills 18 --pauses 3 --cuts 9");
+    let [all, mut whole] = torture("--seed 1 --kills 18 --pauses 3 --cuts 9 --incidents 0");
     assert!(all.len() >= 7, "{all:?}");
     for scene in &all {
         // On a busy machine, a scenario may need several attempts.
@@ -60,6 +60,25 @@ fn the_reference_passes_and_every_scene_reaches_its_end() {
         }
     }
     assert_eq!(all, whole);
+}
+
+#[test]
+fn the_reference_survives_operator_errors_and_large_values() {
+    let ([all, whole], text) = torture_and_listen("--seed 1 --kills 0 --pauses 0 --cuts 0 --incidents 4");
+    assert_eq!(Vec::from_iter(&all), ["deleted-files", "large-pipeline", "large-writes", "older-copy"]);
+    assert_eq!(all, whole);
+    assert!(text.contains("the longest gap without a leader was "), "{text}");
+}
+
+#[test]
+fn an_election_is_a_gap_without_a_leader() {
+    let folder = tempfile::tempdir().expect("the disk has space");
+    // Every run kills the leader after its final reads.
+    let options = "torture --seed 1 --kills 0 --pauses 0 --cuts 0 --max-gap 0 --out".split(' ');
+    let output = Command::new(LABNODE).args(options).arg(folder.path()).output().expect("the program runs");
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(text.contains("FAIL  the longest gap without a leader was "), "{text}");
+    assert_eq!(output.status.code(), Some(1));
 }
 
 #[test]

@@ -16,6 +16,10 @@ Options:
   --kills N        number of times a server is killed (default: 20)
   --pauses N       number of times a server is paused (default: 5)
   --cuts N         number of times links are cut (default: 5)
+  --incidents N    number of scenarios with deleted files, restored copies or
+                   large values (default: kills / 5, at most one per pause)
+  --max-gap S      fail if a healthy majority has no leader for over S seconds
+                   (default: only report the longest gap)
   --clients N      number of clients (default: chosen by the seed)
   --nodes N        number of servers (default: 3)
   --scenario NAME  run only this scenario, such as figure-8 (alias: --scene)
@@ -28,6 +32,7 @@ Options:
 Exit codes:
   0  no write was lost and the history is linearizable
   1  a check failed
+  3  the kit or the machine failed
   4  no verdict";
 
 /// Runs the torture test on the student's code. Returns only on failure.

@@ -11,13 +11,14 @@ mod supervisor;
 
 use std::ffi::OsString;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::Sender;
 
 use clap::Subcommand;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
+use crate::node::NodeStatus;
 
 use self::folder::Folder;
 use self::server::Server;
@@ -180,6 +181,11 @@ impl Cluster {
         self.folder.path()
     }
 
+    /// A server's folder.
+    pub(crate) fn folder_of(&self, server: usize) -> PathBuf {
+        self.folder.of_server(server)
+    }
+
     /// The cluster name, which servers use to recognise their peers.
     pub(crate) fn name(&self) -> &str {
         self.folder.name()
@@ -243,7 +249,7 @@ impl Cluster {
     }
 
     /// Returns the pairs of servers that are partitioned from each other.
-    fn cuts(&self) -> Vec<(usize, usize)> {
+    pub(crate) fn cuts(&self) -> Vec<(usize, usize)> {
         let of = |one: usize| self.servers[one].cut().iter().map(move |&other| (one, other));
         (0..self.len()).flat_map(of).filter(|(one, other)| one < other).collect()
     }
@@ -259,6 +265,13 @@ impl Cluster {
         let last = self.len() - 1;
         let found = self.servers.get_mut(server);
         found.ok_or_else(|| Error::usage(format!("there is no server {server}; the servers are 0 to {last}")))
+    }
+}
+
+impl State {
+    /// The server's last report; `None` if it is down, paused or still starting.
+    pub(crate) fn status(self) -> Option<NodeStatus> {
+        if let State::Up { status, .. } = self { Some(status) } else { None }
     }
 }
 

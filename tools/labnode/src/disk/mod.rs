@@ -50,10 +50,10 @@ pub(crate) use self::snapshot_policy::Snapshots;
 pub use self::store::{Store, StoreError};
 
 /// The file that names the owner of a folder. It is written last, so a folder that contains it is complete.
-const OWNER: &str = "server.json";
+pub(crate) const OWNER: &str = "server.json";
 
 /// The file that stores the server's persistent state.
-const STORE: &str = "saved.redb";
+pub(crate) const STORE: &str = "saved.redb";
 
 /// The minimum size of a snapshot that is written incrementally.
 const LARGE_BYTES: usize = 4 << 20;

@@ -79,7 +79,7 @@ pub(super) fn time_until(deadline: Instant) -> Duration {
 }
 
 /// True if the error is a timeout.
-pub(super) fn is_timeout(error: &io::Error) -> bool {
+pub(crate) fn is_timeout(error: &io::Error) -> bool {
     // A timeout is reported as one of two error kinds, depending on the operating system.
     matches!(error.kind(), ErrorKind::TimedOut | ErrorKind::WouldBlock)
 }

@@ -29,6 +29,7 @@ use crate::error::Error;
 use crate::optional_ops::TRY_SWAP;
 use crate::size_limit::RESERVE;
 
+pub(crate) use self::deadline::is_timeout;
 pub(crate) use self::evidence::{ask_peers, introduce};
 pub(crate) use self::listener::listen;
 pub(crate) use self::peer::{Loopback, Remote};

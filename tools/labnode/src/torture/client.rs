@@ -27,16 +27,24 @@ impl Connection {
         Ok(Connection { stream, received: Vec::new() })
     }
 
-    /// Sends a command. [`Connection::answer`] waits for its reply.
-    pub(super) fn send(&mut self, words: &[&str]) -> io::Result<()> {
-        let words = words.iter().map(|word| OwnedFrame::BulkString(word.as_bytes().to_vec())).collect();
-        let command = OwnedFrame::Array(words);
-        let mut bytes = vec![0; command.encode_len(false)];
-        encode(&mut bytes, &command, false).map_err(io::Error::other)?;
-        self.stream.write_all(&bytes)
+    /// Executes one command on a new connection.
+    pub(super) fn ask(address: SocketAddr, words: &[&str]) -> io::Result<Option<String>> {
+        let mut connection = Connection::open(address)?;
+        connection.send(words)?;
+        connection.answer()
     }
 
-    /// Returns the text of the reply to the last command; `None` if there is no value.
+    /// Sends a command. [`Connection::answer`] waits for its reply.
+    pub(super) fn send(&mut self, words: &[&str]) -> io::Result<()> {
+        self.stream.write_all(&encode_command(words))
+    }
+
+    /// Sends as much of `bytes` as the server accepts in time, and returns the number of bytes sent.
+    pub(super) fn send_some(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.stream.write(bytes)
+    }
+
+    /// Returns the text of the next reply; `None` if there is no value.
     pub(super) fn answer(&mut self) -> io::Result<Option<String>> {
         match self.reply()? {
             OwnedFrame::Null => Ok(None),
@@ -58,4 +66,13 @@ impl Connection {
             }
         }
     }
+}
+
+/// Returns the bytes of a command.
+pub(super) fn encode_command(words: &[&str]) -> Vec<u8> {
+    let words = words.iter().map(|word| OwnedFrame::BulkString(word.as_bytes().to_vec())).collect();
+    let command = OwnedFrame::Array(words);
+    let mut bytes = vec![0; command.encode_len(false)];
+    encode(&mut bytes, &command, false).expect("the buffer has the command's length");
+    bytes
 }

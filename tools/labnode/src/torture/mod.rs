@@ -2,15 +2,19 @@
 //!
 //! `plan.rs` generates the faults, some of them as scripted scenarios (`scenarios.rs`), and `nemesis.rs` injects
 //! them. `workload.rs` runs the clients, `history.rs` records their operations, and `verdict.rs` checks the result.
+//! `operator_errors.rs` and `large_values.rs` contain more scenarios, and `leader_gap.rs` times the elections.
 //!
 //! With `--locks`, additional clients compete for the student's lock: `lock_client.rs` is one such client,
 //! `lock_workload.rs` pauses them, and `resource.rs` is the protected resource.
 
 mod client;
 mod history;
+mod large_values;
+mod leader_gap;
 pub(crate) mod lock_client;
 mod lock_workload;
 mod nemesis;
+mod operator_errors;
 mod plan;
 mod resource;
 mod scenarios;
@@ -24,17 +28,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver};
 use std::thread;
+use std::time::Duration;
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 use labrpc::{Purpose, Stream, rng};
+use parking_lot::Mutex;
 use signal_hook::consts::TERM_SIGNALS;
 
 use self::history::History;
 use self::lock_workload::LockWorkload;
 use self::nemesis::{Exit, Nemesis};
 use self::plan::{Part, Plan};
-use self::scenarios::{Faults, SCENARIOS};
+use self::scenarios::{Faults, INCIDENTS, SCENARIOS};
 use self::verdict::{Findings, UnansweredRead};
 use self::workload::{Client, Entry, Workload};
 use crate::cluster::{self, Cluster, LogLine, SERVERS_MAX};
@@ -43,6 +49,9 @@ use crate::print::put;
 
 /// The number of clients that perform the final reads.
 const READERS: usize = 8;
+
+/// By default, a run has one incident for this many kills.
+const KILLS_PER_INCIDENT: usize = 5;
 
 /// The options of `cargo lab torture`.
 #[derive(Args, Debug)]
@@ -56,6 +65,13 @@ pub(crate) struct TortureArguments {
     /// How many times to partition the network.
     #[arg(long, value_name = "N", default_value_t = 5)]
     cuts: usize,
+    /// How many scenarios with operator errors or large values to add; by default, one for every five kills, and at
+    /// most one for every pause.
+    #[arg(long, value_name = "N")]
+    incidents: Option<usize>,
+    /// Fail if a healthy majority has no leader for longer than this.
+    #[arg(long, value_name = "SECONDS")]
+    max_gap: Option<u64>,
     /// The number of clients; by default, it is derived from the seed.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=500))]
     clients: Option<u64>,
@@ -63,7 +79,7 @@ pub(crate) struct TortureArguments {
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=SERVERS_MAX as i64))]
     nodes: u8,
     /// Run only this scenario, as often as the fault counts allow.
-    #[arg(long, visible_alias = "scene", value_name = "NAME", value_parser = PossibleValuesParser::new(SCENARIOS.iter().map(|scenario| scenario.name)))]
+    #[arg(long, visible_alias = "scene", value_name = "NAME", value_parser = PossibleValuesParser::new(SCENARIOS.iter().chain(INCIDENTS).map(|scenario| scenario.name)))]
     scenario: Option<String>,
     /// Add clients that compete for your lock (3E), and pause some of them while they hold it.
     #[arg(long)]
@@ -87,17 +103,7 @@ pub(crate) fn run(arguments: &TortureArguments) -> Result<u8, Error> {
     let TortureArguments { kills, pauses, cuts, nodes, .. } = *arguments;
     let seed = arguments.seed.unwrap_or_else(|| rng::range(0..1_000_000));
     let out = arguments.out.clone().unwrap_or_else(|| crate::args::folder("torture").join(seed.to_string()));
-    let mut plan =
-        Plan::draw(seed, nodes.into(), Faults { kills, pauses, cuts }, arguments.scenario.as_deref());
-    plan.clients = arguments.clients.unwrap_or(plan.clients);
-    if let Some(scenario) = &arguments.scenario
-        && !plan.parts.iter().any(|part| matches!(part, Part::Scenario(_)))
-    {
-        return Err(Error::usage(format!(
-            "there are too few servers or faults for the scenario {scenario}; try\n  \
-             --nodes 3 --kills 20 --pauses 5 --cuts 5"
-        )));
-    }
+    let plan = draw_plan(arguments, seed)?;
     put(format_args!(
         "seed {seed}: {kills} kills, {pauses} pauses and {cuts} partitions in about {} s, {} clients\n",
         plan.length().as_secs(),
@@ -113,18 +119,26 @@ pub(crate) fn run(arguments: &TortureArguments) -> Result<u8, Error> {
     let mut options = vec!["--snapshot-at", "10000"];
     options.extend(arguments.no_batch.then_some("--no-batch"));
     let cluster = Cluster::start(&data, Some(nodes.into()), None, &options, said);
-    let mut cluster = cluster.map_err(|error| Error { text: with_server_logs(&error, &heard), ..error })?;
+    let cluster = cluster.map_err(|error| Error { text: with_server_logs(&error, &heard), ..error })?;
     let addresses = (0..cluster.len()).map(|server| cluster.address(server)).collect();
     let load = Workload::new(addresses, History::new(&out.join("history.edn"))?, plan.rest);
     let locks = arguments.locks.then(|| LockWorkload::start(&cluster)).transpose()?;
-    let findings = inject_faults(&mut cluster, &plan, &load, locks, seed, &heard)?;
+    let cluster = Mutex::new(cluster);
+    let (findings, gap) = thread::scope(|scope| {
+        let (run, running) = mpsc::channel();
+        let watching = scope.spawn(|| leader_gap::watch(&cluster, &load.record, running));
+        let findings = inject_faults(&cluster, &plan, &load, locks, seed, &heard);
+        drop(run);
+        (findings, watching.join().expect("polling does not panic"))
+    });
     drop(cluster);
 
     let history = load.record.finish()?;
-    let Some(findings) = findings else {
+    let Some(findings) = findings? else {
         put("interrupted, so there is no verdict\n");
         return Ok(UNDECIDED);
     };
+    let findings = Findings { gap, max_gap: arguments.max_gap.map(Duration::from_secs), ..findings };
     let (code, verdict) = verdict::judge(&history, &findings);
     let text = format!("{}\n{verdict}", verdict::work_done(&history));
     write(&out.join("verdict.txt"), &text)?;
@@ -135,9 +149,28 @@ pub(crate) fn run(arguments: &TortureArguments) -> Result<u8, Error> {
     Ok(code)
 }
 
+/// Generates the plan that the options ask for.
+fn draw_plan(arguments: &TortureArguments, seed: u64) -> Result<Plan, Error> {
+    let TortureArguments { kills, pauses, cuts, nodes, .. } = *arguments;
+    let mut plan =
+        Plan::draw(seed, nodes.into(), Faults { kills, pauses, cuts }, arguments.scenario.as_deref());
+    let incidents = arguments.incidents.unwrap_or(pauses.min(kills / KILLS_PER_INCIDENT));
+    plan.add_incidents(seed, nodes.into(), incidents, arguments.scenario.as_deref());
+    plan.clients = arguments.clients.unwrap_or(plan.clients);
+    if let Some(scenario) = &arguments.scenario
+        && !plan.parts.iter().any(|part| matches!(part, Part::Scenario(_)))
+    {
+        return Err(Error::usage(format!(
+            "there are too few servers or faults for the scenario {scenario}; try\n  \
+             --nodes 3 --kills 20 --pauses 5 --cuts 5 --incidents 4"
+        )));
+    }
+    Ok(plan)
+}
+
 /// Executes the plan under load, then reads all keys. Returns `None` if it was interrupted.
 fn inject_faults(
-    cluster: &mut Cluster,
+    cluster: &Mutex<Cluster>,
     plan: &Plan,
     load: &Workload,
     locks: Option<LockWorkload>,
@@ -174,6 +207,9 @@ fn inject_faults(
     findings.ended = nemesis.ended();
     match done {
         Ok(()) | Err(Exit::Unmet(_) | Exit::Broken) => Ok(Some(findings)),
+        Err(Exit::Unanswered(read)) => Ok(Some(Findings { silence: Some(read), ..findings })),
+        // The lock's clients may have seen the effects of the kit's fault.
+        Err(Exit::Kit(fault)) => Ok(Some(Findings { kit_fault: Some(fault), locks: None, ..findings })),
         Err(Exit::Interrupted) => Ok(None),
         Err(Exit::Error(error)) => Err(error),
     }

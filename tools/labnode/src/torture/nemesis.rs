@@ -15,10 +15,11 @@ use std::time::{Duration, Instant};
 use labcheck::KvInput;
 use labraft::Term;
 use labrpc::Stream;
-use parking_lot::RwLockWriteGuard;
+use parking_lot::{Mutex, MutexGuard, RwLockWriteGuard};
 
 use super::client::Connection;
 use super::history::Outcome;
+use super::verdict::UnansweredRead;
 use super::workload::{Client, Entry, Workload};
 use crate::cluster::{Action, Cluster, LogLine, State};
 use crate::error::{Error, WRONG_USAGE};
@@ -45,8 +46,8 @@ const LONG_VALUES: usize = 8;
 
 /// Injects faults into a cluster, and coordinates them with its clients.
 pub(super) struct Nemesis<'a> {
-    cluster: &'a mut Cluster,
-    load: &'a Workload,
+    cluster: &'a Mutex<Cluster>,
+    pub(super) load: &'a Workload,
     heard: &'a Receiver<LogLine>,
     is_interrupted: &'a AtomicBool,
     random: Stream,
@@ -73,6 +74,10 @@ pub(super) enum Exit {
     Unmet(&'static str),
     /// A server can no longer be restarted.
     Broken,
+    /// A read that had to succeed timed out.
+    Unanswered(UnansweredRead),
+    /// The kit mishandled a fault. The history up to this point is still checked.
+    Kit(String),
     /// Ctrl-C, or another request to stop.
     Interrupted,
     /// The machine or the kit failed.
@@ -119,7 +124,7 @@ impl Burst<'_> {
 
 impl<'a> Nemesis<'a> {
     pub(super) fn new(
-        cluster: &'a mut Cluster,
+        cluster: &'a Mutex<Cluster>,
         load: &'a Workload,
         heard: &'a Receiver<LogLine>,
         is_interrupted: &'a AtomicBool,
@@ -127,6 +132,11 @@ impl<'a> Nemesis<'a> {
     ) -> Nemesis<'a> {
         let (down, paused, ended, append_log) = Default::default();
         Nemesis { cluster, load, heard, is_interrupted, random, down, paused, ended, append_log }
+    }
+
+    /// Locks the cluster, which is shared with the thread that measures gaps without a leader.
+    pub(super) fn cluster(&self) -> MutexGuard<'a, Cluster> {
+        self.cluster.lock()
     }
 
     /// Returns the servers that exited unexpectedly, with their output.
@@ -204,7 +214,7 @@ impl<'a> Nemesis<'a> {
     /// be idle: otherwise it would lack their latest writes and lose the election.
     pub(super) fn lead(&mut self, server: usize) -> Result<(), Exit> {
         let present = self.leader()?;
-        if present.server != server && self.cluster.len() > 2 {
+        if present.server != server && self.load.servers.len() > 2 {
             self.cut(present.server, server)?;
             self.until(|statuses| leader(statuses).is_some_and(|leader| leader.server == server))?;
             self.heal()?;
@@ -253,7 +263,7 @@ impl<'a> Nemesis<'a> {
 
     /// Returns one client per server. Each has completed a read, so the server's pooled client has found the leader.
     pub(super) fn clients(&mut self) -> Vec<Client<'a>> {
-        let servers = 0..self.cluster.len();
+        let servers = 0..self.load.servers.len();
         let client = |server| {
             let mut client = Client::at(self.load, server);
             client.perform(&self.key(), &KvInput::Get);
@@ -315,7 +325,7 @@ impl<'a> Nemesis<'a> {
     /// Returns all servers except the given ones, in random order.
     pub(super) fn others(&mut self, than: &[usize]) -> Vec<usize> {
         let mut others: Vec<usize> =
-            (0..self.cluster.len()).filter(|server| !than.contains(server)).collect();
+            (0..self.load.servers.len()).filter(|server| !than.contains(server)).collect();
         self.random.shuffle(&mut others);
         others
     }
@@ -327,8 +337,13 @@ impl<'a> Nemesis<'a> {
 
     /// Waits for a leader in a term higher than `term`.
     pub(super) fn leader_after(&mut self, term: Term) -> Result<Leader, Exit> {
+        self.leader_within(PATIENCE, term)
+    }
+
+    /// Like [`Nemesis::leader_after`], with a custom timeout.
+    pub(super) fn leader_within(&mut self, limit: Duration, term: Term) -> Result<Leader, Exit> {
         let mut found = None;
-        self.until(|statuses| {
+        self.within(limit, |statuses| {
             found = leader(statuses).filter(|leader| leader.term > term);
             found.is_some()
         })?;
@@ -377,19 +392,15 @@ impl<'a> Nemesis<'a> {
 
     /// Requests a report from each server, and returns those that arrive within `interval`. Servers that have exited
     /// unexpectedly are recorded and restarted.
-    fn look(&mut self, interval: Duration) -> Result<Vec<Option<NodeStatus>>, Exit> {
+    pub(super) fn look(&mut self, interval: Duration) -> Result<Vec<Option<NodeStatus>>, Exit> {
         if self.is_interrupted.load(Ordering::Relaxed) {
             return Err(Exit::Interrupted);
         }
-        self.cluster.states();
+        self.cluster().states();
         thread::sleep(interval);
-        let states = self.cluster.states();
+        let states = self.cluster().states();
         self.start_ended(&states)?;
-        let status = |state| match state {
-            State::Up { status, .. } => Some(status),
-            State::Down | State::Starting { .. } | State::Paused { .. } => None,
-        };
-        Ok(states.into_iter().map(status).collect())
+        Ok(states.into_iter().map(State::status).collect())
     }
 
     /// Records the servers that have exited unexpectedly, and restarts them.
@@ -406,7 +417,7 @@ impl<'a> Nemesis<'a> {
     }
 
     /// Returns the last output of an exited server, excluding log lines (which begin with a date).
-    fn last_log_lines(&self, server: usize) -> String {
+    pub(super) fn last_log_lines(&self, server: usize) -> String {
         let is_log = |line: &str| line.starts_with(|first: char| first.is_ascii_digit());
         // A process's exit is sometimes detected before its last lines have been read.
         let said = iter::from_fn(|| self.heard.recv_timeout(LAST_WORDS_TIME).ok());
@@ -416,10 +427,11 @@ impl<'a> Nemesis<'a> {
 
     fn act(&mut self, action: Action) -> Result<(), Exit> {
         // A server that has just exited unexpectedly must not be mistaken for one that was killed.
-        let states = self.cluster.states();
+        let states = self.cluster().states();
         self.start_ended(&states)?;
         self.note(&describe(&action));
-        match (self.cluster.act(&action), action) {
+        let done = self.cluster().act(&action);
+        match (done, action) {
             (Ok(()), Action::Kill { server }) => {
                 self.down.insert(server);
                 self.paused.remove(&server);

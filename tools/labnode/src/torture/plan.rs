@@ -4,13 +4,14 @@
 //! situation.
 
 use std::fmt::{self, Display};
+use std::iter;
 use std::ops::Range;
 use std::time::Duration;
 
 use labrpc::{Purpose, Stream};
 
 use super::nemesis::{Step, describe};
-use super::scenarios::{Faults, SCENARIOS, Scenario};
+use super::scenarios::{Faults, INCIDENTS, SCENARIOS, Scenario};
 use crate::cluster::Action;
 
 /// The plan for a run.
@@ -68,10 +69,7 @@ impl Plan {
         let rest = *random.pick(&RESTS).expect("there are some");
         // A single-server cluster has no links to cut.
         let mut left = Faults { cuts: if servers > 1 { faults.cuts } else { 0 }, ..faults };
-        let is_possible = |drawn: &&Scenario| {
-            drawn.servers_min <= servers && scenario.is_none_or(|scenario| drawn.name == scenario)
-        };
-        let possible: Vec<&Scenario> = SCENARIOS.iter().filter(is_possible).collect();
+        let possible = SCENARIOS.iter().filter(|drawn| drawn.is_possible(servers, scenario)).collect();
         let scenarios = draw_scenarios(&mut random, possible, servers, &mut left);
         let mut kinds =
             [vec![Fault::Kill; left.kills], vec![Fault::Pause; left.pauses], vec![Fault::Cut; left.cuts]]
@@ -89,6 +87,19 @@ impl Plan {
             parts.extend(scenarios.next().map(Part::Scenario));
         }
         Plan { clients, rest, parts }
+    }
+
+    /// Appends `count` incidents, in shuffled rounds. They have their own random stream, so they do not change the
+    /// rest of a seed's plan.
+    pub(super) fn add_incidents(&mut self, seed: u64, servers: usize, count: usize, scenario: Option<&str>) {
+        let mut random = Stream::new(seed, Purpose::Faults, 2);
+        let mut round: Vec<_> =
+            INCIDENTS.iter().filter(|drawn| drawn.is_possible(servers, scenario)).collect();
+        let rounds = iter::repeat_with(|| {
+            random.shuffle(&mut round);
+            round.clone()
+        });
+        self.parts.extend(rounds.take(count).flatten().take(count).map(Part::Scenario));
     }
 
     /// The approximate duration of the plan.
@@ -273,8 +284,23 @@ mod tests {
     }
 
     #[test]
+    fn incidents_follow_the_other_faults_and_each_has_its_turn() {
+        for seed in 0..20 {
+            let mut plan = Plan::draw(seed, 3, Faults { kills: 20, pauses: 5, cuts: 5 }, None);
+            let before = plan.to_string();
+            plan.add_incidents(seed, 3, INCIDENTS.len(), Some("figure-8"));
+            assert_eq!(plan.to_string(), before);
+            plan.add_incidents(seed, 3, INCIDENTS.len(), None);
+            let after = plan.to_string();
+            let added = after.strip_prefix(&before).expect("the other faults are unchanged");
+            assert_eq!(added.lines().count(), INCIDENTS.len());
+            assert!(INCIDENTS.iter().all(|incident| added.contains(incident.name)), "{added}");
+        }
+    }
+
+    #[test]
     fn titles_fit_into_a_terminal() {
-        for scenario in SCENARIOS {
+        for scenario in SCENARIOS.iter().chain(INCIDENTS) {
             let longest = format!("1000 s  {scenario}");
             assert!(longest.chars().count() <= 80, "{longest}");
         }

@@ -2,12 +2,13 @@
 //!
 //! Random faults rarely have the exact timing needed to expose a subtle bug. A scenario sets up that timing step by
 //! step, waiting for each step to take effect. To add one, build it from the `nemesis.rs` operations and list it in
-//! [`SCENARIOS`].
+//! [`SCENARIOS`] or [`INCIDENTS`].
 
 use std::fmt::{self, Display};
 use std::time::Duration;
 
 use super::nemesis::{Exit, Nemesis, NodeStatuses};
+use super::{large_values, operator_errors};
 
 /// A scenario.
 pub(super) struct Scenario {
@@ -30,7 +31,7 @@ pub(super) struct Faults {
     pub(super) cuts: usize,
 }
 
-/// All scenarios.
+/// The scenarios that are made of kills, pauses and partitions.
 pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         name: "figure-8",
@@ -82,6 +83,45 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         play: torn_snapshot,
     },
 ];
+
+/// The scenarios with operator errors and large values. `--incidents` counts them, so they use up no other faults.
+pub(super) const INCIDENTS: &[Scenario] = &[
+    Scenario {
+        name: "deleted-files",
+        title: "a server's files are deleted",
+        servers_min: 3,
+        faults: |_| Faults::default(),
+        play: operator_errors::deleted_files,
+    },
+    Scenario {
+        name: "older-copy",
+        title: "an older copy of a server's folder is restored",
+        servers_min: 3,
+        faults: |_| Faults::default(),
+        play: operator_errors::older_copy,
+    },
+    Scenario {
+        name: "large-writes",
+        title: "a leader is paused amid 64 kB writes",
+        servers_min: 3,
+        faults: |_| Faults::default(),
+        play: large_values::large_writes,
+    },
+    Scenario {
+        name: "large-pipeline",
+        title: "a client sends 13 MB before it reads",
+        servers_min: 1,
+        faults: |_| Faults::default(),
+        play: large_values::large_pipeline,
+    },
+];
+
+impl Scenario {
+    /// True if a cluster of `servers` servers can run this scenario, and `only` does not name another one.
+    pub(super) fn is_possible(&self, servers: usize, only: Option<&str>) -> bool {
+        self.servers_min <= servers && only.is_none_or(|only| self.name == only)
+    }
+}
 
 impl Faults {
     /// Subtracts `others`; `None` if any count would become negative.

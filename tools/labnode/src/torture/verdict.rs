@@ -2,15 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
+use std::time::Duration;
 
 use labcheck::{KvHistory, KvOutcome, Verdict, check_kv, report_kv};
 
+use super::leader_gap::Gap;
 use super::resource::Found;
 use super::workload::{Entry, RECOVERY_TIME};
-use crate::error::{FAILED, PASSED, UNDECIDED};
+use crate::error::{FAILED, KIT_FAILED, PASSED, UNDECIDED};
 
 /// The maximum number of append log entries listed in a report.
 const NAMED: usize = 5;
+
+/// The longest gap without a leader that a report accepts without comment. A longer one does not fail the run, because
+/// a busy machine can cause it. A cluster that does not recover at all fails the final reads.
+const USUAL_GAP: Duration = Duration::from_secs(5);
 
 /// The results of a run, apart from its history.
 #[derive(Default)]
@@ -25,9 +31,15 @@ pub(super) struct Findings {
     pub(super) ended: Vec<String>,
     /// The results of the lock workload, if it ran.
     pub(super) locks: Option<Found>,
+    /// The longest gap without a leader, and the limit set by `--max-gap`.
+    pub(super) gap: Gap,
+    pub(super) max_gap: Option<Duration>,
+    /// What the kit did wrong, if that ended the run.
+    pub(super) kit_fault: Option<String>,
 }
 
 /// A read that received no reply even though a majority was up and connected.
+#[derive(Debug)]
 pub(super) struct UnansweredRead {
     pub(super) key: String,
     /// The server that was down, if any.
@@ -68,6 +80,15 @@ pub(super) fn judge(history: &KvHistory, findings: &Findings) -> (u8, String) {
         put(&lines);
         code = code.max(found);
     }
+    let (gap_code, lines) = judge_gap(findings.gap, findings.max_gap);
+    put(&lines);
+    code = if gap_code == FAILED { FAILED } else { code };
+    if let Some(fault) = &findings.kit_fault {
+        let fault = fault.replace('\n', "\n      ");
+        put(&format!(
+            "????  the run ended early because of a bug in the kit, not in your code:\n      {fault}"
+        ));
+    }
     let verdict = check_kv(history);
     put(match verdict {
         Verdict::Linearizable => "ok    the history is linearizable",
@@ -79,11 +100,25 @@ pub(super) fn judge(history: &KvHistory, findings: &Findings) -> (u8, String) {
     }
     let code = match verdict {
         _ if code == FAILED => FAILED,
-        Verdict::Linearizable => PASSED,
         Verdict::Illegal(_) => FAILED,
+        _ if findings.kit_fault.is_some() => KIT_FAILED,
+        Verdict::Linearizable => PASSED,
         Verdict::Undecided(_) => UNDECIDED,
     };
     (code, text)
+}
+
+/// Checks the longest gap without a leader. Returns the exit code and the report.
+fn judge_gap(Gap { start, length }: Gap, max_gap: Option<Duration>) -> (u8, String) {
+    let gap = format!("the longest gap without a leader was {:.1} s", length.as_secs_f64());
+    let when = format!("from {:.1} s into the run,\n      while a majority was healthy", start.as_secs_f64());
+    match max_gap {
+        Some(limit) if length > limit => {
+            (FAILED, format!("FAIL  {gap}, {when}; --max-gap allows {} s", limit.as_secs()))
+        }
+        None if length > USUAL_GAP => (PASSED, format!("slow  {gap}, {when}; a busy machine can cause this")),
+        _ => (PASSED, format!("ok    {gap}")),
+    }
 }
 
 /// Checks that each acknowledged entry is in its append log exactly once. Returns the entry count or the violations.
@@ -157,5 +192,27 @@ mod tests {
         let (code, text) = judge(&history, &Findings::default());
         assert_eq!(code, FAILED);
         assert!(text.contains("FAIL  the history is not linearizable\n"), "{text}");
+        let later = Findings { kit_fault: Some("it failed".into()), ..Findings::default() };
+        assert_eq!(judge(&history, &later).0, FAILED, "a later fault of the kit does not hide this");
+        assert_eq!(judge(&KvHistory::new(), &later).0, KIT_FAILED);
+    }
+
+    #[test]
+    fn a_long_gap_fails_only_a_run_that_set_a_limit() {
+        for (length, limit, code, mark) in [
+            (5, None, PASSED, "ok"),
+            (6, None, PASSED, "slow"),
+            (5, Some(5), PASSED, "ok"),
+            (6, Some(5), FAILED, "FAIL"),
+        ] {
+            let gap = Gap { start: Duration::ZERO, length: Duration::from_secs(length) };
+            let findings = Findings { gap, max_gap: limit.map(Duration::from_secs), ..Findings::default() };
+            let (found, text) = judge(&KvHistory::new(), &findings);
+            assert_eq!(found, code, "{text}");
+            assert!(
+                text.contains(&format!("{mark:<6}the longest gap without a leader was {length}.0 s")),
+                "{text}"
+            );
+        }
     }
 }

@@ -90,7 +90,8 @@ impl Workload {
         (0..SHARED_KEYS).map(|key| format!("k{key}"))
     }
 
-    fn new_name(&self) -> u64 {
+    /// Returns a new client ID for the history.
+    pub(super) fn new_name(&self) -> u64 {
         self.names.fetch_add(1, Ordering::Relaxed)
     }
 }
