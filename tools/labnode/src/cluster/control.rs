@@ -55,6 +55,8 @@ pub(super) struct ControlRequest {
 pub(super) struct Control {
     path: PathBuf,
     _lock: Option<File>,
+    /// False if the control file could not be written.
+    pub(super) is_reachable: bool,
 }
 
 impl Control {
@@ -80,15 +82,15 @@ impl Control {
             // Lock even an incomplete file, so that commands can tell that the cluster is running.
             lock.insert(file).lock().and(written)
         });
-        if let Err(error) = written {
-            let error = Error::file("write", &path, &error);
+        if let Err(error) = &written {
+            let error = Error::file("write", &path, error);
             warn(format_args!("{error}\nThe cluster starts without this file.\n{WITHOUT_CONTROL}"));
         }
         accept_all("control", listener, 10, &[], move |stream| {
             // An error means that the caller has disconnected.
             _ = serve(&stream, &endpoint.password, &requests);
         });
-        Ok(Control { path, _lock: lock })
+        Ok(Control { path, _lock: lock, is_reachable: written.is_ok() })
     }
 }
 

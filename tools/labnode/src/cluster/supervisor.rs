@@ -88,8 +88,8 @@ pub(crate) fn run(arguments: &ClusterArguments) -> Result<u8, Error> {
     troubles.iter().for_each(warn);
     // These have just been printed.
     take_refusals(&mut cluster);
-    let _control = Control::open(cluster.listener()?, &folder, events)?;
-    put(greeting(&mut cluster));
+    let control = Control::open(cluster.listener()?, &folder, events)?;
+    put(greeting(&mut cluster, control.is_reachable));
     supervise(&mut cluster, &happened);
     Ok(PASSED)
 }
@@ -115,7 +115,7 @@ fn print_server_logs(happened: &Receiver<Event>) {
     }
 }
 
-fn greeting(cluster: &mut Cluster) -> String {
+fn greeting(cluster: &mut Cluster, accepts_commands: bool) -> String {
     let up: Vec<bool> = cluster.states().iter().map(|state| *state != State::Down).collect();
     let up: Vec<usize> = (0..cluster.len()).filter(|&server| up[server]).collect();
     let (first, second) = (up[0], up[1 % up.len()]);
@@ -128,18 +128,19 @@ fn greeting(cluster: &mut Cluster) -> String {
     };
     // Do not suggest a kill that would leave the cluster without a majority.
     let order = if (up.len() - 1) * 2 > cluster.len() { format!("kill {first}") } else { "status".into() };
+    let others = "The other commands are start, pause, resume, cut, heal, status and stop.";
+    let commands =
+        if accepts_commands { format!("  {}\n\n{others}", command(&order)) } else { String::new() };
     format!(
         "{servers}\n  {}\n\n\
          Try this in a second terminal:\n  \
          redis-cli -p {} set greeting hello\n  \
-         redis-cli -p {} get greeting\n  \
-         {}\n\n\
-         The other commands are start, pause, resume, cut, heal, status and stop.\n\
+         redis-cli -p {} get greeting\n\
+         {commands}\n\
          Ctrl-C stops the cluster.\n\n",
         cluster.folder().display(),
         cluster.address(first).port(),
         cluster.address(second).port(),
-        command(&order),
     )
 }
 
