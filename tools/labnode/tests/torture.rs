@@ -8,14 +8,22 @@ use std::fs;
 use std::process::Command;
 
 use common::LABNODE;
+use parking_lot::Mutex;
 
-/// Runs a torture test, and returns the names of all its scenarios and of those that completed.
-fn torture(options: &str) -> [BTreeSet<String>; 2] {
-    torture_and_listen(options).0
+/// A torture run loads every core, and a scenario ends early on an overloaded machine. So runs take turns.
+static MACHINE: Mutex<()> = Mutex::new(());
+
+/// The result of a torture run that passed.
+struct Run {
+    output: String,
+    /// The names of its scenarios.
+    scenarios: BTreeSet<String>,
+    /// For each scenario that ended early, its name and the reason.
+    ended_early: Vec<String>,
 }
 
-/// Like [`torture`], but also returns the output.
-fn torture_and_listen(options: &str) -> ([BTreeSet<String>; 2], String) {
+fn torture(options: &str) -> Run {
+    let _machine = MACHINE.lock();
     let folder = tempfile::tempdir().expect("the disk has space");
     let mut command = Command::new(LABNODE);
     let output = command.arg("torture").args(options.split(' ')).arg("--out").arg(folder.path()).output();
@@ -26,52 +34,48 @@ fn torture_and_listen(options: &str) -> ([BTreeSet<String>; 2], String) {
     assert_eq!(text.lines().find(is_too_long), None);
 
     let history = fs::read_to_string(folder.path().join("history.edn")).expect("there is a history");
-    let parts = history.split("  scenario ").skip(1);
-    let scenes = parts.map(|part| (part.split(':').next().unwrap_or_default().to_owned(), part));
-    let is_whole = |(_, part): &(String, &str)| !part.contains("the scenario ended early");
-    let whole = scenes.clone().filter(is_whole);
-    ([scenes.clone().map(|(name, _)| name).collect(), whole.map(|(name, _)| name).collect()], text.into())
+    let mut run = Run { output: text.into(), scenarios: BTreeSet::new(), ended_early: Vec::new() };
+    for part in history.split("  scenario ").skip(1) {
+        let name = part.split(':').next().unwrap_or_default();
+        let reason = part.lines().find(|line| line.contains("the scenario ended early"));
+        run.ended_early.extend(reason.map(|reason| format!("{name} {reason}")));
+        run.scenarios.insert(name.into());
+    }
+    run
 }
 
 #[test]
-fn only_the_guard_keeps_what_a_lock_protects() {
-    let (_, text) = torture_and_listen("--seed 1 --locks --kills 2 --pauses 1 --cuts 1");
+fn only_fencing_prevents_lost_updates() {
+    let text = torture("--seed 1 --locks --kills 2 --pauses 1 --cuts 1").output;
     assert!(text.contains("ok    with the lock and fencing, 0 of "), "{text}");
     let (_, without) =
         text.split_once("without fencing, ").expect("the verdict reports the updates lost without fencing");
     assert!(!without.starts_with("none"), "{text}");
-    let (_, text) = torture_and_listen("--seed 1 --kills 1 --pauses 0 --cuts 0");
+    let text = torture("--seed 1 --kills 1 --pauses 0 --cuts 0").output;
     assert!(!text.contains("lock"), "--locks was not given: {text}");
 }
 
 #[test]
-fn the_reference_passes_and_every_scene_reaches_its_end() {
-    let [all, mut whole] = torture("--seed 1 --kills 18 --pauses 3 --cuts 9 --incidents 0");
-    assert!(all.len() >= 7, "{all:?}");
-    for scene in &all {
-        // On a busy machine, a scenario may need several attempts.
-        for seed in 0..10 {
-            if whole.contains(scene) {
-                break;
-            }
-            let [_, again] =
-                torture(&format!("--seed {seed} --scenario {scene} --kills 6 --pauses 2 --cuts 4"));
-            whole.extend(again);
-        }
-    }
-    assert_eq!(all, whole);
+fn the_reference_passes_and_every_scenario_completes() {
+    let run = torture("--seed 1 --kills 18 --pauses 3 --cuts 9 --incidents 0");
+    assert!(run.scenarios.len() >= 7, "{:?}", run.scenarios);
+    assert_eq!(run.ended_early, [""; 0]);
 }
 
 #[test]
 fn the_reference_survives_operator_errors_and_large_values() {
-    let ([all, whole], text) = torture_and_listen("--seed 1 --kills 0 --pauses 0 --cuts 0 --incidents 4");
-    assert_eq!(Vec::from_iter(&all), ["deleted-files", "large-pipeline", "large-writes", "older-copy"]);
-    assert_eq!(all, whole);
-    assert!(text.contains("the longest gap without a leader was "), "{text}");
+    let run = torture("--seed 1 --kills 0 --pauses 0 --cuts 0 --incidents 4");
+    assert_eq!(
+        Vec::from_iter(&run.scenarios),
+        ["deleted-files", "large-pipeline", "large-writes", "older-copy"]
+    );
+    assert_eq!(run.ended_early, [""; 0]);
+    assert!(run.output.contains("the longest gap without a leader was "), "{}", run.output);
 }
 
 #[test]
 fn an_election_is_a_gap_without_a_leader() {
+    let _machine = MACHINE.lock();
     let folder = tempfile::tempdir().expect("the disk has space");
     // Every run kills the leader after its final reads.
     let options = "torture --seed 1 --kills 0 --pauses 0 --cuts 0 --max-gap 0 --out".split(' ');
@@ -94,7 +98,7 @@ fn a_cluster_that_saves_each_write_alone_passes_too() {
 }
 
 #[test]
-fn a_scene_that_cannot_be_played_is_refused() {
+fn an_impossible_scenario_is_refused() {
     for options in ["--nodes 1", "--cuts 0"] {
         let mut command = Command::new(LABNODE);
         let folder = tempfile::tempdir().expect("the disk has space");

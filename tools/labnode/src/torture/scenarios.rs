@@ -198,7 +198,8 @@ fn second_candidate(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
     nemesis.start(late)?;
     nemesis.until(|statuses| statuses[late].is_some_and(|status| status.leads))?;
     drop(quiet);
-    nemesis.work(SOME)?;
+    // Raft does not guarantee progress here: the two servers may keep deposing each other.
+    nemesis.work(SOME).or_else(Exit::or_go_on)?;
     nemesis.heal()?;
     let quiet = nemesis.quiet()?;
     nemesis.compare(&quiet)
