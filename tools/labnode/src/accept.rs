@@ -3,6 +3,7 @@
 use std::io::Write;
 use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 use std::time::Duration;
 
@@ -11,14 +12,20 @@ const NO_ROOM_TIME: Duration = Duration::from_millis(100);
 
 /// One of a listener's limited connection slots. Dropping the permit frees the slot.
 pub(crate) struct Permit {
-    counted: Arc<()>,
+    /// The number of connections accepted so far. Each open one holds a reference.
+    accepted: Arc<AtomicU64>,
 }
 
 impl Permit {
     /// The number of the listener's open connections.
     pub(crate) fn open_connections(&self) -> usize {
         // The listener holds one reference.
-        Arc::strong_count(&self.counted) - 1
+        Arc::strong_count(&self.accepted) - 1
+    }
+
+    /// The number of connections that the listener has accepted.
+    pub(crate) fn accepted_connections(&self) -> u64 {
+        self.accepted.load(Ordering::Relaxed)
     }
 }
 
@@ -42,7 +49,7 @@ pub(crate) fn accept_each(
     full: &[u8],
     serve: impl Fn(TcpStream, Permit) + Send + Sync + 'static,
 ) {
-    let (serve, places, full) = (Arc::new(serve), Arc::new(()), full.to_vec());
+    let (serve, places, full) = (Arc::new(serve), Arc::new(AtomicU64::new(0)), full.to_vec());
     let accept = move || {
         let mut is_refusing = false;
         loop {
@@ -63,7 +70,8 @@ pub(crate) fn accept_each(
                 }
             };
             is_refusing = false;
-            let (serve, permit) = (serve.clone(), Permit { counted: places.clone() });
+            places.fetch_add(1, Ordering::Relaxed);
+            let (serve, permit) = (serve.clone(), Permit { accepted: places.clone() });
             let thread = thread::Builder::new().name(name.into()).spawn(move || serve(stream, permit));
             if let Err(error) = thread {
                 tracing::warn!(name, %error, "cannot serve a connection");

@@ -6,6 +6,7 @@
 //! before that write. This is known as output commit, or external synchrony (Nightingale et al., OSDI 2006).
 //! The one exception is a leader's new entries, which Raft allows it to send while it writes them: see `rpc/mod.rs`.
 
+use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::Duration;
@@ -14,9 +15,17 @@ use labraft::{Header, Index, Term};
 use labrpc::codec::decode;
 use labrpc::{ClockStop, DiskWrite, Sizes, Storage};
 use parking_lot::{Condvar, Mutex};
+use redb::backends::FileBackend;
 
+use super::incremental::IncrementalStore;
 use super::snapshot_policy::log_bytes;
-use super::{LARGE_BYTES, OnDisk};
+use super::store::StoreError;
+use super::witness::Witness;
+use crate::error::Error;
+use crate::fatal::stop;
+
+/// The minimum size of a snapshot that is written incrementally.
+pub(super) const LARGE_BYTES: usize = 4 << 20;
 
 /// An upper bound on the duration of a normal disk write.
 const WRITE_TIME: Duration = Duration::from_millis(20);
@@ -160,5 +169,31 @@ impl Storage for ToBatch {
     /// `Persister` keeps the log.
     fn keeps_records(&self) -> bool {
         false
+    }
+}
+
+/// A store whose errors are fatal to the server.
+pub(super) struct OnDisk {
+    pub(super) store: IncrementalStore<FileBackend>,
+    pub(super) witness: Arc<Witness>,
+    pub(super) path: PathBuf,
+}
+
+impl OnDisk {
+    fn write(&mut self, writes: &[DiskWrite]) {
+        self.store.write(writes).unwrap_or_else(|error| self.stop(&error));
+        self.witness.advance(self.store.store().writes());
+    }
+
+    fn go_on(&mut self) -> bool {
+        self.store.go_on().unwrap_or_else(|error| self.stop(&error))
+    }
+
+    fn stop(&self, error: &StoreError) -> ! {
+        stop(&Error::failed(format!(
+            "this server is stopping because it cannot save to {}: {error}\nNo acknowledged write is lost. Fix the \
+             disk or free some space, then restart the server.",
+            self.path.display()
+        )))
     }
 }

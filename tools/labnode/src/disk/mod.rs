@@ -2,7 +2,7 @@
 //!
 //! `store.rs` keeps the server's persistent state in a file, and `records.rs` lays out the log in it.
 //! `commit_marker.rs` distinguishes corruption from a torn write. Next to that file, `server.json` identifies the
-//! server that owns it. `incremental.rs` writes large snapshots incrementally, and `group_commit.rs` makes many
+//! server that owns it (`owner.rs`). `incremental.rs` writes large snapshots incrementally, and `group_commit.rs` makes many
 //! writes durable with one sync.
 //!
 //! `witness.rs` detects a store that was deleted or rolled back. A refused start changes nothing on disk
@@ -11,6 +11,8 @@
 mod commit_marker;
 mod group_commit;
 mod incremental;
+mod owner;
+mod progress;
 mod records;
 mod refusal;
 mod snapshot_policy;
@@ -18,30 +20,32 @@ mod staged_file;
 mod store;
 mod witness;
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::ErrorKind;
 use std::panic;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use labraft::{Index, Term};
-use labrpc::{Content, Disk, DiskWrite};
+use labrpc::{Content, Disk};
 use redb::backends::FileBackend;
-use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
-use crate::fatal::stop;
-use crate::files::{create_folder, write_whole};
+use crate::files::create_folder;
 
 use self::commit_marker::MarkedFile;
-use self::group_commit::{Batch, ToBatch};
+use self::group_commit::{Batch, LARGE_BYTES, OnDisk, ToBatch};
+use self::owner::write_owner;
+use self::progress::History;
 use self::refusal::{belongs_to_another, no_owner, unusable};
-use self::witness::{History, Witness, is_behind};
+use self::witness::{Witness, is_behind};
 
+pub(crate) use self::owner::{OWNER, Owner, owner};
+pub(crate) use self::progress::Progress;
 pub(crate) use self::refusal::lost_state;
-pub(crate) use self::witness::{Evidence, Progress};
+pub(crate) use self::witness::Evidence;
 
 pub use self::incremental::IncrementalStore;
 #[doc(hidden)]
@@ -49,29 +53,12 @@ pub use self::incremental::IncrementalStore as Gradual;
 pub(crate) use self::snapshot_policy::Snapshots;
 pub use self::store::{Store, StoreError};
 
-/// The file that names the owner of a folder. It is written last, so a folder that contains it is complete.
-pub(crate) const OWNER: &str = "server.json";
-
 /// The file that stores the server's persistent state.
 pub(crate) const STORE: &str = "saved.redb";
-
-/// The minimum size of a snapshot that is written incrementally.
-const LARGE_BYTES: usize = 4 << 20;
 
 /// How long a killed process may take to release its files, and how often to check.
 const RELEASE_TIME: Duration = Duration::from_secs(3);
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
-
-/// The server that a folder belongs to.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Owner {
-    /// The name of the cluster.
-    pub(crate) cluster: String,
-    /// The server's ID.
-    pub(crate) server: usize,
-    /// The number of servers in the cluster.
-    pub(crate) servers: usize,
-}
 
 /// Lets a server wait until everything it has saved is durable, which it must do before sending a message.
 #[derive(Clone)]
@@ -202,52 +189,9 @@ pub(crate) fn is_blank(folder: &Path) -> bool {
     !folder.join(OWNER).exists() && has_no_writes()
 }
 
-/// Reads the owner of a folder. Returns `None` if that file is missing or damaged.
-pub(crate) fn owner(folder: &Path) -> Result<Option<Owner>, Error> {
-    let path = folder.join(OWNER);
-    match fs::read(&path) {
-        Ok(text) => Ok(serde_json::from_slice(&text).ok()),
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(Error::file("read", &path, &error)),
-    }
-}
-
 /// True if a server has saved something in this folder.
 pub(crate) fn is_data(folder: &Path) -> bool {
     [OWNER, STORE].iter().any(|file| folder.join(file).exists())
-}
-
-/// Records the owner of a folder.
-fn write_owner(folder: &Path, owner: &Owner) -> Result<(), Error> {
-    let path = folder.join(OWNER);
-    let text = serde_json::to_vec(owner).expect("an owner can be written");
-    write_whole(&path, &text).map_err(|error| Error::file("write", &path, &error))
-}
-
-/// A store whose errors are fatal to the server.
-struct OnDisk {
-    store: IncrementalStore<FileBackend>,
-    witness: Arc<Witness>,
-    path: PathBuf,
-}
-
-impl OnDisk {
-    fn write(&mut self, writes: &[DiskWrite]) {
-        self.store.write(writes).unwrap_or_else(|error| self.stop(&error));
-        self.witness.advance(self.store.store().writes());
-    }
-
-    fn go_on(&mut self) -> bool {
-        self.store.go_on().unwrap_or_else(|error| self.stop(&error))
-    }
-
-    fn stop(&self, error: &StoreError) -> ! {
-        stop(&Error::failed(format!(
-            "this server is stopping because it cannot save to {}: {error}\nNo acknowledged write is lost. Fix the \
-             disk or free some space, then restart the server.",
-            self.path.display()
-        )))
-    }
 }
 
 #[cfg(test)]

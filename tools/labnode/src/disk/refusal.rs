@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use super::{Owner, StoreError};
+use super::owner::Owner;
+use super::store::StoreError;
 use crate::error::Error;
 use crate::suggest::fresh;
 

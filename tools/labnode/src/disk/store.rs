@@ -17,9 +17,9 @@ use redb::{
 };
 
 use super::commit_marker::MarkedFile;
+use super::progress::{History, Progress};
 use super::records::{self, LogChange};
 use super::staged_file::StagedFile;
-use super::witness::{History, Progress};
 
 /// The records, as laid out by `records.rs`. The [`HEAD`] follows the last record, so that most small writes modify
 /// only one page.

@@ -17,11 +17,11 @@ use std::sync::Arc;
 use labkv::KvClient;
 
 use super::coalesce::Coalescer;
+use super::info;
 use super::read_modify_write::Change;
 use super::reply::{Reply, Version};
 use super::request::{KEY_BYTES_MAX, VALUE_BYTES_MAX};
 use super::unsupported::{self, NO_TRANSACTIONS};
-use super::{Service, info};
 use crate::accept::Permit;
 use crate::clients::Refusal;
 use crate::node::Node;
@@ -67,7 +67,7 @@ enum Action {
 
 /// The per-connection state that commands need.
 pub(super) struct Session {
-    service: Arc<Service>,
+    node: Arc<Node>,
     permit: Permit,
     pub(super) version: Version,
     /// The name that the client has given itself, if it is not empty.
@@ -152,9 +152,9 @@ impl Operation {
 }
 
 impl Session {
-    pub(super) fn new(service: Arc<Service>, permit: Permit) -> Session {
+    pub(super) fn new(node: Arc<Node>, permit: Permit) -> Session {
         Session {
-            service,
+            node,
             permit,
             version: Version::Two,
             name: String::new(),
@@ -220,7 +220,7 @@ impl Session {
             },
             ("SELECT", ["0"]) => Reply::OK,
             ("SELECT", [_]) => Reply::error("this store has a single database, number 0"),
-            ("INFO", sections) => info::info(&self.service, self.permit.open_connections(), sections),
+            ("INFO", sections) => info::info(&self.node, &self.permit, sections),
             ("HELLO", _) => self.hello(arguments)?,
             ("CLIENT", [what, rest @ ..]) => self.client(what, rest),
             ("COMMAND", [what]) if what.eq_ignore_ascii_case("COUNT") => {

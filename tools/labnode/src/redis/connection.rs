@@ -69,7 +69,7 @@ impl Connection {
             service: service.clone(),
             from: stream.peer_addr()?,
             socket: Socket::new(stream)?,
-            session: Session::new(service.clone(), permit),
+            session: Session::new(service.node.clone(), permit),
             parking,
             groups: 0,
             operations: Arc::default(),

@@ -1,10 +1,8 @@
 //! What a server reports about itself: `INFO` and `CONFIG GET`.
 
-use std::sync::atomic::Ordering;
-
-use super::Service;
 use super::reply::Reply;
-use crate::node::NodeStatus;
+use crate::accept::Permit;
+use crate::node::{Node, NodeStatus};
 
 /// The Redis release whose replies the supported commands match. Clients choose a command's syntax by this number,
 /// and `SET` with both `NX` and `GET` needs 7.0. The server's own name and version are reported next to it.
@@ -14,11 +12,11 @@ const REDIS_VERSION: &str = "7.0.0";
 const SETTINGS: [(&str, &str); 2] = [("save", ""), ("appendonly", "yes")];
 
 /// Returns the named sections of `INFO`, or all of them if none is named.
-pub(super) fn info(service: &Service, connected: usize, names: &[&str]) -> Reply {
+pub(super) fn info(node: &Node, permit: &Permit, names: &[&str]) -> Reply {
     let is_named = |title: &str| names.iter().any(|name| name.eq_ignore_ascii_case(title));
     let wants_all = names.is_empty() || ["all", "default", "everything"].into_iter().any(is_named);
     let mut text = String::new();
-    for (title, lines) in sections(service, connected) {
+    for (title, lines) in sections(node, permit) {
         if wants_all || is_named(title) {
             text += &format!("# {title}\n{lines}\n").replace('\n', "\r\n");
         }
@@ -28,12 +26,12 @@ pub(super) fn info(service: &Service, connected: usize, names: &[&str]) -> Reply
 
 /// Some clients connect only to a master, so every server reports itself as one. The Raft role comes later, so it
 /// takes precedence in programs that merge all lines into one map.
-fn sections(service: &Service, connected: usize) -> [(&'static str, String); 6] {
-    let NodeStatus { term, leads, last, commit, applied, operations, .. } = service.node.status();
-    let (id, role) = (service.node.id, if leads { "leader" } else { "follower" });
+fn sections(node: &Node, permit: &Permit) -> [(&'static str, String); 6] {
+    let NodeStatus { term, leads, last, commit, applied, operations, .. } = node.status();
+    let (id, role) = (node.id, if leads { "leader" } else { "follower" });
     let (version, process) = (env!("CARGO_PKG_VERSION"), std::process::id());
-    let most = service.node.clients.budget.connections;
-    let accepted = service.accepted.load(Ordering::Relaxed);
+    let most = node.clients.budget.connections;
+    let (connected, accepted) = (permit.open_connections(), permit.accepted_connections());
     [
         (
             "Server",

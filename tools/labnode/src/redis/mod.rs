@@ -19,7 +19,6 @@ mod thread_pool;
 mod unsupported;
 
 use std::net::TcpListener;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::thread;
 
@@ -40,8 +39,6 @@ struct Service {
     coalescer: Coalescer,
     /// The slots in which connections are parked while their operations run.
     places: Mutex<Vec<Weak<Parking>>>,
-    /// The number of connections accepted so far.
-    accepted: AtomicU64,
 }
 
 /// Starts serving clients in the background.
@@ -51,7 +48,6 @@ pub(crate) fn listen(listener: TcpListener, node: Arc<Node>) {
         threads: ThreadPool::new(),
         coalescer: Coalescer::default(),
         places: Mutex::default(),
-        accepted: AtomicU64::new(0),
     });
     let watched = service.clone();
     let watch = move || {
@@ -65,7 +61,6 @@ pub(crate) fn listen(listener: TcpListener, node: Arc<Node>) {
     let full =
         format!("-ERR this server cannot accept any more connections: its limit is {most}{advice}\r\n");
     accept_each("client", listener, most, full.as_bytes(), move |stream, permit| {
-        service.accepted.fetch_add(1, Ordering::Relaxed);
         match Connection::new(&service, stream, permit) {
             Ok(connection) => connection.serve(Vec::new()),
             Err(error) => tracing::info!(%error, "a client disconnected"),
