@@ -6,12 +6,12 @@ use std::fmt::Write as _;
 
 use labgrading::{Catalog, Class, FailureReport, SeedRange};
 
-use super::warnings::{self, NAMES};
+use super::warnings::{self, NAMES, and_more, indented};
 use crate::kit::{Code, Given};
 use crate::run::grade::{Grade, Grades, has_report, rank};
 use crate::run::saved_grades::Changes;
 use crate::students::up_to_lab;
-use crate::terminal::{BAD, DULL, GOOD, STRONG, fitted, painted, wrapped};
+use crate::terminal::{BAD, DULL, GOOD, STRONG, fitted, painted};
 
 /// The number of causes that are reported in full.
 const REPORTS_SHOWN: usize = 2;
@@ -125,10 +125,7 @@ impl<'a> Cause<'a> {
     fn line(&self, width: usize) -> String {
         let (grade, failure) = self.first();
         let possible: u32 = self.grades.iter().map(|(grade, _)| grade.max_points()).sum();
-        let more = match self.grades.len() - 1 {
-            0 => String::new(),
-            more => format!(" and {more} more"),
-        };
+        let more = and_more(self.grades.len());
         let count = match self.grades.len() {
             1 => "1 test".into(),
             count => format!("{count} tests"),
@@ -146,11 +143,8 @@ impl<'a> Cause<'a> {
             _ => {
                 let seed = grade.failed_seed().map(|seed| format!("  seed {seed}")).unwrap_or_default();
                 let (word, points) = (painted(BAD, "FAIL       "), format!("0/{possible}"));
-                let mut text = format!("{word}  {points:>5}  {}{more}{seed}\n", grade.test.id);
-                for line in wrapped(&failure.summary, width.saturating_sub(NAMES)) {
-                    writeln!(text, "{:NAMES$}{line}", "").expect("writing to a String cannot fail");
-                }
-                text
+                let summary = indented(&failure.summary, width);
+                format!("{word}  {points:>5}  {}{more}{seed}\n{summary}", grade.test.id)
             }
         }
     }

@@ -20,10 +20,7 @@ pub(super) fn of_tests(catalog: &Catalog, grades: &Grades, width: usize) -> Stri
         if all[..place].iter().any(|earlier| is_alike(&earlier)) {
             continue;
         }
-        let more = match all.iter().filter(is_alike).count() - 1 {
-            0 => String::new(),
-            more => format!(" and {more} more"),
-        };
+        let more = and_more(all.iter().filter(is_alike).count());
         text.push_str(&format!("{}{test}{more}  seed {}\n", label(), warning.seed));
         let cost = match catalog.test(&warning.owner) {
             Some(owner) => format!("This can cost points only in {}.", owner.id),
@@ -44,7 +41,13 @@ fn label() -> String {
     painted(DULL, format!("{:NAMES$}", "warning"))
 }
 
-fn indented(text: &str, width: usize) -> String {
-    let lines = text.lines().flat_map(|line| wrapped(line, width.saturating_sub(NAMES)));
+/// What follows the name of the first of `tests` tests in a row.
+pub(super) fn and_more(tests: usize) -> String {
+    if tests > 1 { format!(" and {} more", tests - 1) } else { String::new() }
+}
+
+/// Wraps `text` into the column below the test names.
+pub(super) fn indented(text: &str, width: usize) -> String {
+    let lines = wrapped(text, width.saturating_sub(NAMES)).into_iter();
     lines.map(|line| format!("{:NAMES$}{line}\n", "")).collect()
 }
