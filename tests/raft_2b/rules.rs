@@ -418,13 +418,7 @@ pub(super) fn silent_follower(test: Graded) {
 /// A single server commits and applies its entries without receiving any reply.
 pub(super) fn single_server(test: Graded) {
     test.with_script(1, |script| {
-        let is_leader = script.wait_until(SILENCE_MAX, POLL_INTERVAL, || script.get_state().1);
-        script.expect(
-            rule::SINGLE_SERVER_WINS,
-            format_args!("S0 becomes leader within {} s, by its own vote", SILENCE_MAX.as_secs()),
-            is_leader,
-            "S0, the only server, has not become leader; see 2a::single_server",
-        );
+        script.elect_alone();
         let mut expected = Vec::new();
         for burst in [1, 1, 50] {
             for index in expected.len() + 1..=expected.len() + burst {

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use harness_core::{Violation, rule};
 use labshard::{Config, GroupId, SHARDS};
 
-/// Checks that `next` has the next configuration number and assigns the shards evenly.
-pub(super) fn check_even(last: Option<Config>, next: Config) -> Result<(), Violation> {
+/// Checks that `next` has the next configuration number.
+pub(super) fn check_number(last: Option<Config>, next: Config) -> Result<(), Violation> {
     let number = last.map_or(1, |last| last.number + 1);
     if next.number != number {
         let seen = last.map_or(format!("the first configuration is `{next}`"), |last| {
@@ -14,6 +14,11 @@ pub(super) fn check_even(last: Option<Config>, next: Config) -> Result<(), Viola
         });
         return Err(Violation::new(rule::NEXT_NUMBER, format!("configuration number {number}"), seen));
     }
+    Ok(())
+}
+
+/// Checks that `next` assigns the shards evenly.
+pub(super) fn check_even(next: Config) -> Result<(), Violation> {
     let mut shares = next.owners.map(|group| (share(next, group), group));
     shares.sort_unstable();
     let [(least, poorest), .., (most, richest)] = shares;
@@ -27,11 +32,9 @@ pub(super) fn check_even(last: Option<Config>, next: Config) -> Result<(), Viola
 /// Checks a configuration that a controller has appended. An unbalanced one violates a rule of the controller, which may
 /// have passed the wrong arguments to a correct `divide`.
 pub(super) fn check_change(last: Option<Config>, next: Config) -> Result<(), Violation> {
-    let checked = check_even(last, next).and(last.map_or(Ok(()), |last| check_few_moves(last, next)));
-    checked.map_err(|violation| match violation.rule == rule::NEXT_NUMBER {
-        true => violation,
-        false => Violation { rule: rule::CHANGE_IS_BALANCED, ..violation },
-    })
+    check_number(last, next)?;
+    let balanced = check_even(next).and(last.map_or(Ok(()), |last| check_few_moves(last, next)));
+    balanced.map_err(|violation| Violation { rule: rule::CHANGE_IS_BALANCED, ..violation })
 }
 
 /// Checks that no balanced assignment to the same groups moves fewer shards.
@@ -79,8 +82,7 @@ mod tests {
             number: 1,
             owners: std::array::from_fn(|shard| GroupId(['W', 'X', 'Y', 'Z'][digits >> (2 * shard) & 3])),
         };
-        let even: Vec<Config> =
-            (0..1 << 16).map(config).filter(|&one| check_even(None, one).is_ok()).collect();
+        let even: Vec<Config> = (0..1 << 16).map(config).filter(|&one| check_even(one).is_ok()).collect();
         for last in (0..1 << 16).step_by(997).map(config) {
             let mut best = std::collections::BTreeMap::new();
             for next in &even {

@@ -12,7 +12,7 @@ use labshard::{
     WrongLeader,
 };
 
-use crate::balance::{check_even, check_few_moves, check_groups};
+use crate::balance::{check_even, check_few_moves, check_groups, check_number};
 use crate::call_log::CallLog;
 use crate::migrations::{MoveRequest, Step};
 use crate::{Job, LIST, ShardCluster};
@@ -48,7 +48,8 @@ impl ShardCluster {
             labshard::Controller::divide(last, &groups)
         }));
         check_groups(&what, among, next)
-            .and(check_even(last, next))
+            .and(check_number(last, next))
+            .and(check_even(next))
             .or_else(|violation| self.call_log.context.tolerate(violation))
             .unwrap_or_else(|violation| self.call_log.fail(violation, None));
         next

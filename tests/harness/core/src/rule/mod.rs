@@ -50,7 +50,7 @@ impl Rule {
         Rule { by_action: true, ..self }
     }
 
-    /// Names the tests that deduct points for this rule, at most one per lab. A violation no longer ends a run, and
+    /// Names the tests that deduct points for this rule, at most one per lab. A violation does not end a run, and
     /// other tests report it as a warning.
     pub const fn owned_by(self, tests: &'static [&'static str]) -> Rule {
         Rule { owners: tests, ..self }

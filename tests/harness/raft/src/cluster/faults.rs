@@ -131,6 +131,17 @@ impl Cluster {
         self.control.resume(server);
     }
 
+    /// Pauses all servers for `span`, as if the computer were suspended. The leader resumes first, so it briefly
+    /// remains leader.
+    pub fn suspend_all(&mut self, span: Duration) {
+        let (leader, all) = (self.check_one_leader(), 0..self.len());
+        all.clone().for_each(|server| self.pause(server));
+        self.sleep(span);
+        self.resume(leader);
+        self.sleep(Duration::from_millis(1));
+        all.filter(|&server| server != leader).for_each(|server| self.resume(server));
+    }
+
     /// Delays each thread wake-up on a server by a random duration in `lateness`. An empty range disables this.
     pub fn slow(&mut self, server: ServerId, lateness: Range<Duration>) {
         self.control.slow(server, lateness);

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use harness_core::limits::{POLL_INTERVAL, SILENCE_MAX};
 use harness_core::rule;
 use labraft::{AppendEntriesArgs, AppendEntriesReply, RequestVoteArgs, ServerId, Term};
 
@@ -48,6 +49,21 @@ impl Script {
     /// Elects S0 with the votes of all peers, and returns its term. Fails the run if S0 does not become leader.
     pub fn elect(&mut self) -> Term {
         self.elect_after(0)
+    }
+
+    /// Waits until S0, the only server, has won an election by its own vote.
+    pub fn elect_alone(&self) {
+        let mut state = (0, false);
+        let is_leader = self.wait_until(SILENCE_MAX, POLL_INTERVAL, || {
+            state = self.get_state();
+            state.1
+        });
+        let seen = match state.0 {
+            0 => "S0, the only server, has not started an election".into(),
+            term => format!("S0, the only server, has reached term {term} without becoming leader"),
+        };
+        let expected = format!("S0 becomes leader within {} s, by its own vote", SILENCE_MAX.as_secs());
+        self.expect(rule::SINGLE_SERVER_WINS, expected, is_leader, seen);
     }
 
     /// Like [`Script::elect`], but in a term above `after`.
