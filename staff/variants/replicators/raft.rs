@@ -192,9 +192,11 @@ impl Raft {
             state.persistent.current_term = term;
             state.persistent.voted_for = None;
             state.unsaved = true;
-            state.role = Role::Follower;
-            // As in some production systems, a new term resets every server's election timer.
-            state.election_due = election_timeout();
+            // Stepping down resets the election timer. A follower keeps its timer, or a candidate that cannot win
+            // could suppress its elections.
+            if std::mem::replace(&mut state.role, Role::Follower) != Role::Follower {
+                state.election_due = election_timeout();
+            }
             self.changed.notify_all();
         }
     }
