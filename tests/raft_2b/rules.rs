@@ -5,14 +5,15 @@
 
 mod acknowledgements;
 mod commits;
+mod denied_votes;
 mod overlaps;
 mod refusals;
 
 use std::time::Duration;
 
 use harness::{
-    AGREED_WITHIN, FollowerLog, Graded, HeardOften, NO_ENTRY, POLL_INTERVAL, RaftRequest, SILENCE_MAX,
-    Script, append, command, entry_id, last_log_entry, rule, vote_request, vote_request_with,
+    AGREED_WITHIN, FollowerLog, Graded, HeardOften, NO_ENTRY, POLL_INTERVAL, RaftRequest, Script, append,
+    command, entry_id, last_log_entry, rule, vote_request_with,
 };
 use labraft::{AppendEntriesArgs, AppendEntriesReply, ApplyMsg, EntryId, RequestVoteReply, Term};
 
@@ -333,40 +334,9 @@ pub(super) fn refused_by_later_term(test: Graded) {
     });
 }
 
-/// Candidates whose logs are too short do not prevent a more up-to-date server from starting an election.
+/// Candidates that the server rejects, for any reason and in any term, do not prevent it from starting an election.
 pub(super) fn refused_votes_keep_timer(test: Graded) {
-    test.with_script(3, |script| {
-        let timeouts = script.watch_timeouts();
-        let term = timeouts.term + 10;
-        script.append_entries(1, append(term, 1, NO_ENTRY, &[term], 0));
-        // The first request raises the term and may reset the timer. Later requests in the same term must not.
-        let asking = term + 10;
-        script.request_vote(2, vote_request(asking, 2));
-        script.forget();
-        let deadline = script.now() + SILENCE_MAX;
-        let mut stands = false;
-        while !stands && script.now() < deadline {
-            let reply = script.request_vote(2, vote_request(asking, 2));
-            script.expect(
-                rule::UP_TO_DATE_VOTE,
-                "S0, which has an entry, denies its vote to a candidate with an empty log",
-                !reply.vote_granted,
-                "S0 voted for a candidate with an empty log",
-            );
-            script.sleep(timeouts.interval());
-            stands = script.arrived().iter().any(|arrived| arrived.is_candidacy_after(asking));
-        }
-        script.expect(
-            rule::REFUSAL_KEEPS_TIMER,
-            "S0 starts an election, because it hears only from candidates that it rejects",
-            stands,
-            format_args!(
-                "S0, while receiving repeated vote requests in term {asking}, has not started an election \
-                 for {} s",
-                SILENCE_MAX.as_secs()
-            ),
-        );
-    });
+    test.with_script(3, denied_votes::refused_votes_keep_timer);
 }
 
 /// Messages from the current leader reset the election timer even when the logs do not match.

@@ -232,8 +232,8 @@ pub(super) fn snapshot_replaces_log(test: Graded) {
     });
 }
 
-/// A delayed AppendEntries carries a lower commit index. The server keeps its own commit index, so an old snapshot
-/// still has no effect.
+/// An AppendEntries carries a lower commit index, or ends before the server's. The server keeps its own commit index,
+/// so an old snapshot still has no effect.
 pub(super) fn commit_index_stays(test: Graded) {
     test.with_script(3, late::commit_index_stays);
 }
@@ -334,7 +334,7 @@ pub(super) fn crash_in_install(test: Graded) {
     });
 }
 
-/// A server ignores a snapshot from a stale leader.
+/// A server ignores a snapshot from a stale leader, and does not reset its election timer for it.
 pub(super) fn old_leaders_snapshot(test: Graded) {
     test.with_script(3, |script| {
         script.append_entries(1, append(5, 1, NO_ENTRY, &[5], 0));
@@ -355,6 +355,7 @@ pub(super) fn old_leaders_snapshot(test: Graded) {
             script.sleep(Duration::from_millis(5));
         });
         late::check_leader_ignores(script, &snapshot(5, 1, entry_id(1, 5)));
+        late::stale_snapshots_keep_timer(script);
     });
 }
 

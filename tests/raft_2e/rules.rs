@@ -62,12 +62,26 @@ pub(super) fn own_term_first(test: Graded) {
     });
 }
 
-/// A leader that no longer receives replies cannot know whether it is still leader.
+/// A leader returns an index as long as a majority replies, and no longer. The seed chooses the size of the cluster;
+/// a single server is a majority without any reply.
 pub(super) fn asks_after_the_call(test: Graded) {
-    test.with_script(3, |script| {
+    test.with_any_script(|script| {
+        let servers = script.servers();
+        let majority = servers / 2 + 1;
         lead(script);
         check_index(script, 1);
-        check_asks(script);
+        (majority..servers).for_each(|peer| script.silence(peer));
+        script.sleep(LEASES_ARE_OVER);
+        check_index(script, 1);
+        if servers > 1 {
+            script.silence(majority - 1);
+            script.sleep(LEASES_ARE_OVER);
+            let why = format!(
+                "for more than a second, S0 has reached only {} of {servers} servers, including itself",
+                majority - 1
+            );
+            check_unconfirmed(script, script.read_index(), &why);
+        }
     });
 }
 
@@ -143,8 +157,14 @@ pub(super) fn reads_share(test: Graded) {
 
 /// Elects S0, commits an entry in its term, and returns that term. All peers reply to it.
 fn lead(script: &mut Script) -> u64 {
-    script.answer_appends_truthfully(&[FollowerLog::default(), FollowerLog::default()]);
-    let term = script.elect();
+    let peers = script.servers() - 1;
+    script.answer_appends_truthfully(&vec![FollowerLog::default(); peers]);
+    let term = if peers == 0 {
+        script.elect_alone();
+        script.get_state().0
+    } else {
+        script.elect()
+    };
     script.start_as_leader(&command("c1"));
     script.wait_applied(1);
     term

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use harness::{NO_ENTRY, Rule, Script, append, entry_id, index_of, rule, snapshot};
-use labraft::{ApplyMsg, InstallSnapshotArgs, Term};
+use labraft::{ApplyMsg, EntryId, Index, InstallSnapshotArgs, RequestVoteReply, Term};
 
 /// The leader's term, far above any that S0 could have reached on its own.
 const TERM: Term = 100;
@@ -20,7 +20,10 @@ const SLOW: Duration = Duration::from_millis(60);
 /// A leader that sends nothing for this long is blocked by a stall: no heartbeat interval is nearly as long.
 const SILENCED: Duration = Duration::from_secs(1);
 
+/// The commit index is not visible, but a server whose commit index has decreased takes an old snapshot for a new
+/// one. It then rolls back its service or, if it has a newer snapshot, its disk.
 pub(super) fn commit_index_stays(script: &mut Script) {
+    script.snapshot_at(7);
     script.append_entries(1, append(TERM, 1, NO_ENTRY, &[TERM; 6], 6));
     script.wait_applied(6);
     // Any server that rolls back to an old snapshot fails here.
@@ -31,17 +34,66 @@ pub(super) fn commit_index_stays(script: &mut Script) {
         rule::SERVICE_NEVER_GOES_BACK,
         "S0, which has committed entry 6, ignores a snapshot up to entry 2",
     );
-    // The leader sent these messages when only entry 3 was committed, and the messages above overtook them.
-    script.append_entries(1, append(TERM, 1, NO_ENTRY, &[TERM; 3], 3));
-    script.install_snapshot(1, snapshot(TERM, 1, entry_id(5, TERM)));
-    script.append_entries(1, append(NEXT, 1, entry_id(6, TERM), &[NEXT], 7));
+    let term = check_commit_index_stays(script, TERM, 6);
+    let term = script.append_as_leader(1, append(term, 1, entry_id(6, TERM), &[TERM], 7)).term;
     wait_for(script, 7, "committed entry 7");
-    check_not_back(
-        script,
-        rule::COMMIT_INDEX_NEVER_FALLS,
-        "S0, which knows that entry 6 is committed, ignores a snapshot up to entry 5 even after an older \
-         AppendEntries with leader_commit 3",
-    );
+    script.wait_for_cut(7);
+    let term = check_commit_index_stays(script, term, 7);
+    script.append_as_leader(1, append(term, 1, entry_id(7, TERM), &[TERM], 8));
+    wait_for(script, 8, "committed entry 8");
+    check_not_back(script, rule::COMMIT_INDEX_NEVER_FALLS, "S0's service receives entries 1 to 8 once each");
+}
+
+/// Sends every kind of AppendEntries that could lower S0's commit index, which is `committed`: in the current `term`
+/// and in a higher one, each followed by an old snapshot. Returns the last term.
+fn check_commit_index_stays(script: &Script, mut term: Term, committed: Index) -> Term {
+    // The leader's log has twelve entries, all from `TERM`.
+    let requests: [(EntryId, &[Term]); 4] = [
+        (NO_ENTRY, &[TERM; 3]),
+        (entry_id(2, TERM), &[]),
+        (entry_id(committed, TERM), &[]),
+        // S0 lacks this entry, and rejects the request.
+        (entry_id(11, TERM), &[]),
+    ];
+    let old = committed - 1;
+    for (previous, terms) in requests {
+        for leader_commit in [0, 3, committed, 12] {
+            for ahead in [0, 10] {
+                let saved = script.disk().last_included.index;
+                let args = append(term + ahead, 1, previous, terms, leader_commit);
+                term = script.append_as_leader(1, args).term;
+                script.install_snapshot(1, snapshot(term, 1, entry_id(old, TERM)));
+                script.sleep(Duration::from_millis(20));
+                let expected = format!(
+                    "S0, which knows that entry {committed} is committed, ignores a snapshot up to entry {old} \
+                     even after an AppendEntries that ends at entry {} and has leader_commit {leader_commit}",
+                    previous.index + terms.len()
+                );
+                check_not_back(script, rule::COMMIT_INDEX_NEVER_FALLS, &expected);
+                let now = script.disk().last_included.index;
+                script.expect(
+                    rule::COMMIT_INDEX_NEVER_FALLS,
+                    expected,
+                    now >= saved,
+                    format_args!("S0 replaced its snapshot up to entry {saved} with one up to entry {now}"),
+                );
+            }
+        }
+    }
+    term
+}
+
+/// S0 has entry 1 of term 5. A stale leader keeps sending a snapshot that is ahead of that log, or one that is not.
+pub(super) fn stale_snapshots_keep_timer(script: &mut Script) {
+    script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
+    let timeouts = script.watch_timeouts();
+    for last in [entry_id(10, 5), entry_id(1, 5)] {
+        script.lead(1);
+        let what = "snapshots from a stale leader";
+        script.check_keeps_timer(rule::OLD_LEADER_KEEPS_TIMER, &timeouts, what, |script, term| {
+            script.install_snapshot(1, snapshot(term - 1, 1, last));
+        });
+    }
 }
 
 pub(super) fn newer_snapshot_stays(script: &mut Script) {

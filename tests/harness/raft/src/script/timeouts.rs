@@ -103,6 +103,41 @@ impl Script {
         }
     }
 
+    /// Checks that the requests that `speak` sends do not reset S0's election timer. They arrive often enough to
+    /// suppress every election if they did. `speak` is given S0's current term, and `what` names the requests in the
+    /// report. The peers must deny their votes.
+    ///
+    /// S0 must start two elections, so that the requests also reach it as a candidate.
+    pub fn check_keeps_timer(
+        &mut self,
+        rule: Rule,
+        timeouts: &Timeouts,
+        what: &str,
+        speak: impl Fn(&Script, Term),
+    ) {
+        let mut term = self.get_state().0;
+        self.forget();
+        for election in ["an", "another"] {
+            let mut stand = None;
+            self.deadline(STANDS_WITHIN).wait_until(timeouts.interval(), || {
+                speak(self, self.get_state().0);
+                stand = self.arrived().into_iter().find(|arrived| arrived.is_candidacy_after(term));
+                stand.is_some()
+            });
+            let Some(stand) = stand else {
+                self.fail(
+                    rule,
+                    format_args!("S0 starts {election} election, because it hears from no current leader"),
+                    format_args!(
+                        "S0 has not started {election} election for {} s, while receiving only {what}",
+                        STANDS_WITHIN.as_secs()
+                    ),
+                );
+            };
+            term = stand.request.term();
+        }
+    }
+
     /// Makes `peer` the leader of a term above S0's, and returns that term. Scripts call this after a restart,
     /// because S0 may have started an election immediately and would then reject messages from lower terms.
     /// Afterwards, S0 is a follower with a freshly reset election timer.
