@@ -1,7 +1,12 @@
-//! Checks that the book states every rule and every limit that costs points.
+//! Checks that the book states every rule and every limit that costs points, and, in `promises.rs`, that every promise
+//! is traced to a rule.
 //!
 //! The table row that states a rule names its constant in a comment: `<!-- rules: ONE_VOTE ONE_LEADER -->`. A row
 //! quotes a limit with `<!-- kit: limit NAME -->`, which `cargo lab refresh` fills in.
+
+mod contracts;
+mod evidence;
+mod promises;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -9,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use labgrading::{Catalog, Stage};
 use syn::visit::{self, Visit};
-use syn::{ExprMethodCall, Item, ItemConst, LitStr, Type};
+use syn::{Expr, ExprMethodCall, Item, ItemConst, LitStr, Type};
 use walkdir::WalkDir;
 
 const RULES: &str = "tests/harness/core/src/rule";
@@ -31,6 +36,8 @@ const OWNER_POINTS_MAX: u32 = 3;
 struct Row {
     /// The position of its chapter in [`chapters`].
     chapter: usize,
+    /// The title of its table's first column.
+    column: String,
     text: String,
 }
 
@@ -57,14 +64,19 @@ impl Row {
     }
 }
 
-/// Collects the test IDs that are passed to `owned_by`.
+/// The strings in the definition of a rule.
 #[derive(Default)]
-struct Owners {
+struct Definition {
     is_argument: bool,
-    tests: Vec<String>,
+    /// The test IDs that are passed to `owned_by`.
+    owners: Vec<String>,
+    /// The rule's text and its source; empty for an alias.
+    words: Vec<String>,
+    /// The rule for which this one is another name.
+    alias_of: Option<String>,
 }
 
-impl Visit<'_> for Owners {
+impl Visit<'_> for Definition {
     fn visit_expr_method_call(&mut self, call: &ExprMethodCall) {
         visit::visit_expr(self, &call.receiver);
         self.is_argument = call.method == "owned_by";
@@ -73,9 +85,8 @@ impl Visit<'_> for Owners {
     }
 
     fn visit_lit_str(&mut self, text: &LitStr) {
-        if self.is_argument {
-            self.tests.push(text.value());
-        }
+        let strings = if self.is_argument { &mut self.owners } else { &mut self.words };
+        strings.push(text.value());
     }
 }
 
@@ -104,17 +115,25 @@ fn constants(path: &str) -> Vec<ItemConst> {
         .collect()
 }
 
-/// The name of each rule, and the tests that own it.
-fn rules() -> BTreeMap<String, Vec<String>> {
+/// The name and the definition of each rule.
+fn definitions() -> BTreeMap<String, Definition> {
     let mut rules = BTreeMap::new();
     for constant in constants(RULES) {
         if matches!(&*constant.ty, Type::Path(kind) if kind.path.is_ident("Rule")) {
-            let mut owners = Owners::default();
-            owners.visit_expr(&constant.expr);
-            rules.insert(constant.ident.to_string(), owners.tests);
+            let mut definition = Definition::default();
+            definition.visit_expr(&constant.expr);
+            if let Expr::Path(other) = &*constant.expr {
+                definition.alias_of = other.path.get_ident().map(ToString::to_string);
+            }
+            rules.insert(constant.ident.to_string(), definition);
         }
     }
     rules
+}
+
+/// The name of each rule, and the tests that own it.
+fn rules() -> BTreeMap<String, Vec<String>> {
+    definitions().into_iter().map(|(name, definition)| (name, definition.owners)).collect()
 }
 
 /// The files of the chapters that state rules, in the order in which students read them.
@@ -123,14 +142,28 @@ fn chapters(catalog: &Catalog) -> Vec<&str> {
     [SETUP].into_iter().chain(files).collect()
 }
 
-/// The table rows of the book in `folder` that state a rule or quote a limit.
-fn rows(folder: &str) -> Vec<Row> {
+/// The rows of all tables in the chapters in `folder`, without their headers.
+fn all_rows(folder: &str) -> Vec<Row> {
     let mut rows = Vec::new();
     for (chapter, file) in chapters(&catalog()).into_iter().enumerate() {
         let text = fs::read_to_string(in_kit(folder).join(file)).expect("the chapter exists");
-        let lines = text.lines().filter(|line| line.starts_with('|'));
-        rows.extend(lines.map(|line| Row { chapter, text: line.into() }));
+        let lines: Vec<&str> = text.lines().collect();
+        for table in lines.split(|line| !line.starts_with('|')) {
+            let [header, _, body @ ..] = table else { continue };
+            let column = first_cell(header);
+            rows.extend(body.iter().map(|&line| Row { chapter, column: column.into(), text: line.into() }));
+        }
     }
+    rows
+}
+
+fn first_cell(row: &str) -> &str {
+    row.split('|').nth(1).unwrap_or_default().trim()
+}
+
+/// The table rows of the book in `folder` that state a rule or quote a limit.
+fn rows(folder: &str) -> Vec<Row> {
+    let mut rows = all_rows(folder);
     rows.retain(|row| !row.rules().is_empty() || !row.limits().is_empty());
     rows
 }
