@@ -26,7 +26,7 @@ impl Display for Malformed {
 impl std::error::Error for Malformed {}
 
 /// Most messages are smaller than this, so they can be encoded on the stack.
-const MESSAGE_BYTES: usize = 128;
+const MESSAGE_BYTES: usize = 256;
 
 /// Encodes a value.
 ///

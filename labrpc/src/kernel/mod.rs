@@ -108,7 +108,8 @@ thread_local! {
 }
 
 /// Returns the kernel of the simulation that this OS thread is running, or `None` outside a simulation.
-#[inline]
+///
+/// Not `#[inline]`: in another crate, reading this thread-local would take two calls instead of one.
 pub(crate) fn current() -> Option<Current<Kernel>> {
     CURRENT.with(Slot::get)
 }

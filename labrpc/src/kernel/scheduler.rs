@@ -7,7 +7,8 @@
 //!
 //! A thread switch works as follows. An operation calls [`Kernel::step`] or [`Kernel::block`], which suspends the
 //! thread. That returns control to [`Kernel::resume`], and from there to [`Kernel::run`]. [`Kernel::run`]
-//! fires all timers that are due, picks the next thread and resumes it.
+//! fires all timers that are due, picks the next thread and resumes it. A timed wait during which nothing else can
+//! happen skips all this, with the same result.
 
 use std::panic::{self, AssertUnwindSafe};
 use std::time::Duration;
@@ -144,7 +145,7 @@ impl Kernel {
         let state = State::Stalled { at, since: self.now() };
         self.threads.borrow_mut().get_mut(me).expect("the thread is running").state = state;
         self.stalled_until.set(until.max(self.stalled_until.get()));
-        self.timers.borrow_mut().set(until, Action::Ready(me));
+        self.set_timer(until, Action::Ready(me));
         self.suspend(Yielded::Paused);
     }
 
@@ -172,15 +173,34 @@ impl Kernel {
             if !is_brief && !matches!(waiting, Waiting::Lock { .. }) {
                 thread.busy = 0;
             }
+            if let Some(due) = deadline.filter(|due| self.is_idle_until(*due)) {
+                // The scheduler would only advance the time and resume this thread, so save the two switches.
+                self.now.set(self.now().max(due));
+                self.note_switch(me);
+                return Woken::TimedOut;
+            }
             thread.state = State::Blocked { waiting, at, since: self.now() };
             thread.woken = Woken::Notified;
             thread.waits
         };
         if let Some(due) = deadline {
-            self.timers.borrow_mut().set(due, Action::Wake { thread: me, wait });
+            self.set_timer(due, Action::Wake { thread: me, wait });
         }
         self.suspend(Yielded::Paused);
         self.threads.borrow().get(me).map_or(Woken::Notified, |thread| thread.woken)
+    }
+
+    /// Returns true if nothing would happen before the running thread resumed, were it to wait until `due`.
+    fn is_idle_until(&self, due: Nanos) -> bool {
+        self.ready.borrow().is_empty()
+            && self.timers.borrow().next_due().is_none_or(|next| next > due.max(self.now()))
+            && due <= self.time_limit
+            && !self.may_delay.get()
+            && !self.termination.over.get()
+    }
+
+    fn set_timer(&self, due: Nanos, action: Action) {
+        self.timers.borrow_mut().set(self.now(), due, action);
     }
 
     /// Makes a blocked thread ready. Does nothing if the thread is not blocked: it may already have been
@@ -192,7 +212,7 @@ impl Kernel {
     /// Runs `action` outside any simulated thread, once `delay` has passed.
     pub(crate) fn after(&self, delay: Nanos, action: impl FnOnce() + 'static) {
         let due = self.now().saturating_add(delay);
-        self.timers.borrow_mut().set(due, Action::Run(Box::new(action)));
+        self.set_timer(due, Action::Run(Box::new(action)));
     }
 
     /// Creates a ready thread on `node`. Fails the run if the thread limit is reached.
@@ -234,7 +254,7 @@ impl Kernel {
             }
             if let Some(lateness) = nodes.draw_lateness(node) {
                 let due = self.now().saturating_add(lateness);
-                self.timers.borrow_mut().set(due, Action::Ready(thread));
+                self.set_timer(due, Action::Ready(thread));
                 return;
             }
         }
@@ -286,6 +306,8 @@ impl Kernel {
 
     /// Resumes a thread and handles its next yield. Calls can nest: a thread that is being killed may resume other
     /// threads of its node to unwind them first.
+    // The processor mispredicts every return after a stack switch. Inlining saves one of them.
+    #[inline(always)]
     pub(super) fn resume(&self, thread: ThreadId, how: Resume) {
         let taken = {
             let mut threads = self.threads.borrow_mut();
@@ -294,16 +316,7 @@ impl Kernel {
                 .and_then(|found| found.context.take().map(|context| (context, found.node)))
         };
         let Some((mut context, node)) = taken else { return };
-        self.hash.mix(u64::from(thread.serial) ^ self.now() << 20);
-        self.switches.set(self.switches.get() + 1);
-
-        self.pulse.beat(self.now());
-        if let Some((at, way)) = self.turn.get()
-            && at <= self.now()
-        {
-            self.turn.set(None);
-            streams::turn(way);
-        }
+        self.note_switch(thread);
         let outer = self.running.enter(thread, node, how, context.stack_limit());
         let yielded = context.resume(how);
         self.running.leave(outer);
@@ -317,6 +330,21 @@ impl Kernel {
         }
     }
 
+    /// Records that `thread` is about to be resumed.
+    #[inline]
+    fn note_switch(&self, thread: ThreadId) {
+        self.hash.mix(u64::from(thread.serial) ^ self.now() << 20);
+        self.switches.set(self.switches.get() + 1);
+        self.pulse.beat(self.now());
+        if let Some((at, way)) = self.turn.get()
+            && at <= self.now()
+        {
+            self.turn.set(None);
+            streams::turn(way);
+        }
+    }
+
+    #[inline(always)]
     fn take_back(&self, thread: ThreadId, context: Context, yielded: Yielded) {
         if yielded == Yielded::Abandoned {
             context.abandon();
@@ -328,11 +356,16 @@ impl Kernel {
             found.context = Some(context);
         }
         if yielded == Yielded::Errand {
-            self.errand.take().expect("the thread queued a task")();
-            // The thread that queued the task continues immediately, unless the task killed it.
-            if self.is_alive(thread) {
-                self.resume(thread, Resume::Run);
-            }
+            self.run_errand(thread);
+        }
+    }
+
+    /// Runs the task that `thread` has queued. The thread then continues immediately, unless the task killed it.
+    #[cold]
+    fn run_errand(&self, thread: ThreadId) {
+        self.errand.take().expect("the thread queued a task")();
+        if self.is_alive(thread) {
+            self.resume(thread, Resume::Run);
         }
     }
 

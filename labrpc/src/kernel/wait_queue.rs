@@ -1,6 +1,6 @@
 //! Queues of simulated threads waiting on a lock, a condition variable or a channel.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
 use super::Kernel;
 use super::threads::{ThreadId, Waiting, Woken};
@@ -8,11 +8,17 @@ use crate::location::CallSite;
 use crate::units::Nanos;
 
 /// A queue of waiting threads. Outside a simulation it stays empty and unused.
+///
+/// Most queues hold at most one thread, which needs neither a lock nor an allocation. Only the simulation's OS thread
+/// uses a queue, so the fields need not change atomically together.
 #[derive(Debug)]
 pub(crate) struct WaitQueue {
-    /// True if `threads` is not empty. This can be read without taking the lock.
-    occupied: AtomicBool,
-    threads: parking_lot::Mutex<Vec<ThreadId>>,
+    /// The thread that has waited longest, as [`ThreadId::to_bits`]; 0 if the queue is empty.
+    first: AtomicU64,
+    /// The threads behind it, in order.
+    others: parking_lot::Mutex<Vec<ThreadId>>,
+    /// The length of `others`, which can be read without taking the lock.
+    others_len: AtomicUsize,
 }
 
 impl Default for WaitQueue {
@@ -23,15 +29,20 @@ impl Default for WaitQueue {
 
 impl WaitQueue {
     pub(crate) const fn new() -> WaitQueue {
-        WaitQueue { occupied: AtomicBool::new(false), threads: parking_lot::Mutex::new(Vec::new()) }
+        WaitQueue {
+            first: AtomicU64::new(0),
+            others: parking_lot::Mutex::new(Vec::new()),
+            others_len: AtomicUsize::new(0),
+        }
     }
 
     #[inline]
     pub(crate) fn is_occupied(&self) -> bool {
-        self.occupied.load(Ordering::Relaxed)
+        self.first().is_some()
     }
 
     /// Waits until woken through this queue, or until `deadline`.
+    #[inline]
     pub(crate) fn wait(
         &self,
         kernel: &Kernel,
@@ -46,34 +57,74 @@ impl WaitQueue {
     /// Adds a thread to the queue until the returned guard is dropped. [`crate::channel::Select`] joins several
     /// queues at once.
     pub(crate) fn join(&self, thread: ThreadId) -> PlaceInQueue<'_> {
-        self.threads.lock().push(thread);
-        self.occupied.store(true, Ordering::Relaxed);
+        if self.is_occupied() {
+            self.change_others(|others| others.push(thread));
+        } else {
+            self.first.store(thread.to_bits(), Ordering::Relaxed);
+        }
         PlaceInQueue { queue: self, thread }
     }
 
     /// Wakes every thread in the queue.
     ///
     /// Locks and channels wake all waiters, because a single chosen thread could crash before it runs.
+    #[inline]
     pub(crate) fn wake_all(&self, kernel: &Kernel) {
-        if self.is_occupied() {
-            self.occupied.store(false, Ordering::Relaxed);
-            self.threads.lock().drain(..).for_each(|thread| kernel.wake(thread));
+        if let Some(first) = self.first() {
+            self.first.store(0, Ordering::Relaxed);
+            kernel.wake(first);
+            if self.others_len() > 0 {
+                self.wake_others(kernel);
+            }
         }
+    }
+
+    fn wake_others(&self, kernel: &Kernel) {
+        self.change_others(|others| others.drain(..).for_each(|thread| kernel.wake(thread)));
     }
 
     /// Wakes one thread in the queue, chosen at random.
     pub(crate) fn wake_one(&self, kernel: &Kernel) {
-        let chosen = {
-            let mut threads = self.threads.lock();
-            if threads.is_empty() {
-                return;
+        let Some(first) = self.first() else { return };
+        let chosen = match kernel.choose(1 + self.others_len()) {
+            0 => {
+                self.leave(first);
+                first
             }
-            let index = kernel.choose(threads.len());
-            let chosen = threads.remove(index);
-            self.occupied.store(!threads.is_empty(), Ordering::Relaxed);
-            chosen
+            place => self.change_others(|others| others.remove(place - 1)),
         };
         kernel.wake(chosen);
+    }
+
+    /// Removes a thread from the queue, if it is there.
+    fn leave(&self, thread: ThreadId) {
+        if self.first() == Some(thread) {
+            let next = (self.others_len() > 0).then(|| self.change_others(|others| others.remove(0)));
+            self.first.store(next.map_or(0, ThreadId::to_bits), Ordering::Relaxed);
+        } else if self.others_len() > 0 {
+            self.change_others(|others| {
+                if let Some(place) = others.iter().position(|&other| other == thread) {
+                    others.remove(place);
+                }
+            });
+        }
+    }
+
+    #[inline]
+    fn first(&self) -> Option<ThreadId> {
+        ThreadId::from_bits(self.first.load(Ordering::Relaxed))
+    }
+
+    #[inline]
+    fn others_len(&self) -> usize {
+        self.others_len.load(Ordering::Relaxed)
+    }
+
+    fn change_others<R>(&self, change: impl FnOnce(&mut Vec<ThreadId>) -> R) -> R {
+        let mut others = self.others.lock();
+        let result = change(&mut others);
+        self.others_len.store(others.len(), Ordering::Relaxed);
+        result
     }
 }
 
@@ -85,14 +136,10 @@ pub(crate) struct PlaceInQueue<'a> {
 }
 
 impl Drop for PlaceInQueue<'_> {
+    #[inline]
     fn drop(&mut self) {
-        if !self.queue.is_occupied() {
-            return;
-        }
-        let mut threads = self.queue.threads.lock();
-        if let Some(index) = threads.iter().position(|&thread| thread == self.thread) {
-            threads.remove(index);
-            self.queue.occupied.store(!threads.is_empty(), Ordering::Relaxed);
+        if self.queue.is_occupied() {
+            self.queue.leave(self.thread);
         }
     }
 }

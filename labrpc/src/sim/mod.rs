@@ -47,7 +47,6 @@ thread_local! {
 }
 
 /// Returns the simulation that this OS thread is running, or `None` outside a simulation.
-#[inline]
 pub(crate) fn here() -> Option<Current<Sim>> {
     HERE.with(Slot::get)
 }

@@ -54,7 +54,6 @@ impl World {
     }
 
     /// Returns the virtual time on the global clock, which never drifts.
-    #[inline]
     pub fn now(&self) -> Duration {
         Duration::from_nanos(self.sim().kernel.now())
     }
@@ -170,13 +169,11 @@ impl World {
     }
 
     /// Returns the node's incarnation number, starting at 1, or 0 before its first start.
-    #[inline]
     pub fn incarnation(&self, node: NodeId) -> u32 {
         self.sim().nodes.incarnation(node).number
     }
 
     /// Returns true if the node is up.
-    #[inline]
     pub fn is_up(&self, node: NodeId) -> bool {
         self.sim().nodes.is_up(node)
     }
