@@ -6,6 +6,7 @@ use labraft::{Bytes, EntryId, PersistentState, ServerId, Term};
 use labrpc::sync::Arc;
 use labrpc::{Leg, NodeId, World};
 
+use super::reported::Reported;
 use super::thread_count::calls_of;
 
 /// A save, as observed on the disk.
@@ -42,6 +43,9 @@ pub(super) struct Saves {
     /// The number and total size of snapshots that were rewritten even though they were already on disk.
     snapshots_again: u64,
     bytes_again: u64,
+    /// Whether each of the two rules has been reported.
+    reported_again: Reported,
+    reported_saves: Reported,
 }
 
 impl Saves {
@@ -111,13 +115,13 @@ impl Saves {
     fn check(&self, server: ServerId) -> Result<(), Violation> {
         let largest = self.snapshot.as_ref().map_or(0, |snapshot| snapshot.len() as u64);
         if self.bytes_again > SNAPSHOT_AGAIN_MAX * (self.new_bytes + largest) {
-            return Err(self.written_again(server));
+            return self.reported_again.once(|| self.written_again(server));
         }
         if self.idle > IDLE_SAVES_FREE + IDLE_SAVES_MAX * self.reasons {
-            return Err(self.saved_idly(server));
+            return self.reported_saves.once(|| self.saved_idly(server));
         }
         if self.in_a_row > SAVES_IN_A_ROW_MAX + self.open {
-            return Err(saved_in_a_row(server, self.in_a_row, self.idle_in_a_row));
+            return self.reported_saves.once(|| saved_in_a_row(server, self.in_a_row, self.idle_in_a_row));
         }
         Ok(())
     }

@@ -11,6 +11,7 @@ use harness_core::{Violation, rule};
 use labraft::ServerId;
 
 use super::nanos::Nanos;
+use super::reported::Reported;
 use super::sliding_window::SlidingWindow;
 
 /// A server that sends nothing for longer than this may be paused.
@@ -35,6 +36,7 @@ pub(super) struct Link {
     last: Nanos,
     /// The time and the call number of each request sent within the last [`BURST_SPAN`], oldest first.
     recent: VecDeque<(Nanos, u64)>,
+    reported: Reported,
 }
 
 /// A time window that begins with a heartbeat.
@@ -99,7 +101,7 @@ impl Link {
         self.send(at);
         let reasons = self.reasons.count(self.clock);
         if self.loads.add(at, RATE, LOADS_MAX, reasons * LOADS_PER_REASON) {
-            return Err(too_many_loads(from, to, self.loads.sent, reasons));
+            return self.reported.once(|| too_many_loads(from, to, self.loads.sent, reasons));
         }
         Ok(())
     }
@@ -115,10 +117,12 @@ impl Link {
         self.send(at);
         let reasons = self.reasons.count(self.clock);
         if self.burst.add(at, BURST, BURST_MAX, reasons) {
-            return Err(too_many(from, to, self.burst.sent, BURST_SPAN, BURST_MAX, reasons));
+            return self
+                .reported
+                .once(|| too_many(from, to, self.burst.sent, BURST_SPAN, BURST_MAX, reasons));
         }
         if self.rate.add(at, RATE, RATE_MAX, reasons) {
-            return Err(too_many(from, to, self.rate.sent, RATE_SPAN, RATE_MAX, reasons));
+            return self.reported.once(|| too_many(from, to, self.rate.sent, RATE_SPAN, RATE_MAX, reasons));
         }
         Ok(())
     }
@@ -189,6 +193,13 @@ mod tests {
         let mut link = Link::default();
         beat_regularly(&mut link, 0);
         assert_eq!(beat_at_once(&mut link, 11_000), BURST_MAX);
+    }
+
+    #[test]
+    fn an_excess_is_reported_once_but_still_counted() {
+        let mut link = Link::default();
+        assert_eq!((0..60).filter(|at| link.heartbeat(*at, 0, 1).is_err()).count(), 1);
+        assert_eq!(link.most().0, 60);
     }
 
     #[test]

@@ -9,6 +9,7 @@ mod first_timeout;
 mod leader_tenure;
 mod message_rate;
 mod nanos;
+mod reported;
 mod sliding_window;
 mod thread_count;
 
@@ -30,6 +31,7 @@ use self::first_timeout::FirstTimeout;
 use self::leader_tenure::{LeaderTenure, NeedlessElection};
 use self::message_rate::Link;
 use self::nanos::{Nanos, nanos};
+use self::reported::Reported;
 use self::thread_count::ThreadCount;
 
 /// The polling interval for state that no event reports, such as whether a thread is stalled.
@@ -46,6 +48,7 @@ pub(crate) struct Costs {
     servers: Vec<ServerCosts>,
     fault_free: FaultFreePeriod,
     tenure: LeaderTenure,
+    needless_election: Reported,
     first_timeout: FirstTimeout,
     next_poll: Nanos,
     next_count: Nanos,
@@ -72,6 +75,7 @@ impl Costs {
             scope,
             servers: (0..servers).map(|_| costs()).collect(),
             tenure: LeaderTenure::new(servers),
+            needless_election: Reported::default(),
             first_timeout: FirstTimeout::default(),
             next_poll: 0,
             next_count: 0,
@@ -243,18 +247,13 @@ impl Costs {
         {
             let fault_free = at - nanos(fault_free).max(settled);
             if fault_free >= nanos(QUIET_AFTER) {
-                let silence = at - self.servers[leader].links[candidate].last();
-                let waiting = self.world.waiting_threads(self.nodes.of(leader));
-                let busy = blocked_event_loop(&waiting).cloned();
-                return Err(NeedlessElection {
-                    leader,
-                    candidate,
-                    term: args.term,
-                    fault_free,
-                    silence,
-                    busy,
-                }
-                .violation());
+                return self.needless_election.once(|| {
+                    let silence = at - self.servers[leader].links[candidate].last();
+                    let waiting = self.world.waiting_threads(self.nodes.of(leader));
+                    let busy = blocked_event_loop(&waiting).cloned();
+                    NeedlessElection { leader, candidate, term: args.term, fault_free, silence, busy }
+                        .violation()
+                });
             }
         }
         self.tenure.election_started(args.term);
