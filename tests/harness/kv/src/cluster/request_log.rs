@@ -4,7 +4,8 @@
 //! the report uses the messages between the client and the servers to explain why.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
+use std::hash::{BuildHasherDefault, DefaultHasher};
 use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
@@ -31,9 +32,9 @@ struct State {
     /// The requests that servers have received but not yet replied to, in delivery order.
     in_progress: Vec<InProgress>,
     /// The number of messages that each server has received from other servers.
-    heard: BTreeMap<ServerId, u64>,
-    /// The first client node to use each (client ID, sequence number) pair.
-    named: BTreeMap<(u64, u64), NodeId>,
+    heard: Vec<u64>,
+    /// The first client node to use each (client ID, sequence number) pair. The order does not matter.
+    named: HashMap<(u64, u64), NodeId, BuildHasherDefault<DefaultHasher>>,
     duplicate_id: Option<DuplicateId>,
     /// The leader of each term, recorded when it sends its first message. A leader is omitted if the leader of a
     /// higher term was observed first.
@@ -103,7 +104,10 @@ pub(crate) struct Leadership {
 impl RequestLog {
     /// An observer for a service with `servers` servers.
     pub(crate) fn new(servers: usize) -> Rc<RequestLog> {
-        Rc::new(RequestLog { servers, seen: RefCell::default() })
+        Rc::new(RequestLog {
+            servers,
+            seen: RefCell::new(State { heard: vec![0; servers], ..State::default() }),
+        })
     }
 
     /// A client's requests with call IDs in this range.
@@ -202,7 +206,7 @@ impl RequestLog {
                     return;
                 };
                 let work = seen.in_progress.remove(place);
-                let is_alone = seen.heard.get(&work.server).copied().unwrap_or(0) == work.heard;
+                let is_alone = seen.heard_by(work.server) == work.heard;
                 if let Some(asked) = seen.asked(work.call) {
                     asked.is_answered_alone = is_alone;
                 }
@@ -218,14 +222,16 @@ impl RequestLog {
         };
         let mut seen = self.seen.borrow_mut();
         if !self.is_client(client) {
-            *seen.heard.entry(server_of(message.to)).or_default() += 1;
+            if self.is_server(message.to) {
+                seen.heard[server_of(message.to)] += 1;
+            }
             return;
         }
         match message.leg {
             Leg::Request => {
                 let Message { kind, call, delivery, .. } = *message;
                 let server = server_of(message.to);
-                let heard = seen.heard.get(&server).copied().unwrap_or(0);
+                let heard = seen.heard_by(server);
                 seen.in_progress.push(InProgress { server, kind, call, delivery, heard });
                 if let Some(asked) = seen.asked(call) {
                     asked.arrivals += 1;
@@ -241,10 +247,17 @@ impl RequestLog {
 }
 
 impl State {
+    fn heard_by(&self, server: ServerId) -> u64 {
+        self.heard.get(server).copied().unwrap_or(0)
+    }
+
     /// The request with this call ID.
     fn asked(&mut self, call: u64) -> Option<&mut SentRequest> {
-        let place = self.asked.binary_search_by_key(&call, |asked| asked.call).ok()?;
-        self.asked.get_mut(place)
+        // Call IDs are distinct, so the request is at most this far from the end. Most calls are recent.
+        let distance = self.asked.last()?.call.checked_sub(call)?;
+        let first = (self.asked.len() - 1).saturating_sub(distance as usize);
+        let place = self.asked[first..].binary_search_by_key(&call, |asked| asked.call).ok()?;
+        self.asked.get_mut(first + place)
     }
 
     fn end(&mut self, call: u64, end: Outcome) {

@@ -2,7 +2,6 @@
 //! leader.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeSet;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
@@ -22,8 +21,8 @@ pub(super) struct Refusals {
     /// Weak, because the monitor owns this observer.
     monitor: Weak<Monitor>,
     service: Service,
-    /// The call IDs of write requests.
-    writes: RefCell<BTreeSet<u64>>,
+    /// The call IDs of write requests, in ascending order.
+    writes: RefCell<Vec<u64>>,
     count: Cell<u64>,
 }
 
@@ -49,8 +48,10 @@ impl Observer for Refusals {
         let What::Sent(message @ Message { body: Some(body), call, .. }) = *event.what else { return };
         let body = (*body).as_any();
         match message.leg {
-            Leg::Request if (self.service.is_write)(body) => _ = self.writes.borrow_mut().insert(*call),
-            Leg::Reply if (self.service.is_refusal)(body) && self.writes.borrow().contains(call) => {
+            Leg::Request if (self.service.is_write)(body) => self.writes.borrow_mut().push(*call),
+            Leg::Reply
+                if (self.service.is_refusal)(body) && self.writes.borrow().binary_search(call).is_ok() =>
+            {
                 self.refused(message, event.at);
             }
             _ => {}

@@ -45,16 +45,19 @@ impl CommitHistory {
     }
 
     /// The last committed index.
+    #[inline]
     pub(crate) fn last(&self) -> Index {
         self.entries.len()
     }
 
     /// The committed entry at `index`.
+    #[inline]
     pub(crate) fn at(&self, index: Index) -> Option<Committed> {
         self.entries.get(index.checked_sub(1)?).copied()
     }
 
     /// True if this exact entry is committed.
+    #[inline]
     pub(crate) fn holds(&self, entry: EntryId) -> bool {
         self.at(entry.index).is_some_and(|committed| committed.term == entry.term)
     }

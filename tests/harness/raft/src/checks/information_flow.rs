@@ -43,6 +43,7 @@ impl InformationFlow {
     }
 
     /// Propagates the information that an event carries.
+    #[inline]
     pub(crate) fn follow(&mut self, event: &What<'_>) {
         match event {
             What::Sent(message) => self.clocks.sent(message),
@@ -73,6 +74,7 @@ impl InformationFlow {
     }
 
     /// Checks that a server could have had the information that an event reveals.
+    #[inline]
     pub(crate) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         match *seen {
             RaftEvent::State { of, term, is_leader: true } => self.check_leader(of, term),

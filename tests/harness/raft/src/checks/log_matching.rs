@@ -4,8 +4,6 @@
 //! command, such as `prev_log_index` and `prev_log_term`, imply nothing about earlier entries, and a stale leader may
 //! refer to an entry that no longer exists.
 
-use std::collections::BTreeSet;
-
 use harness_core::{Violation, rule};
 use labraft::{Command, Entry, EntryId, Index, ServerId, Term};
 use labrpc::sync::Arc;
@@ -30,7 +28,7 @@ pub(crate) struct ObservedEntries {
     /// Entries with log index i are stored at position i - 1.
     known: Vec<Vec<Known>>,
     /// The entries that `start` has returned.
-    started: BTreeSet<EntryId>,
+    started: Recent<EntryId>,
     /// The leader of each term, once it has sent a message.
     leaders: Recent<Term, ServerId>,
 }
@@ -126,7 +124,7 @@ impl ObservedEntries {
                 ),
             ));
         }
-        if !self.started.insert(entry) {
+        if !self.started.add(entry) {
             return Err(Violation::new(
                 rule::START_TELLS_PLACE,
                 format!("S{by}'s `start` returns a new index for {command:?}"),
@@ -203,7 +201,7 @@ impl ObservedEntries {
         }
         let what = format!("entry {} of term {}", entry.index, entry.term);
         let seen = format!("S{by} has {command:?} as {what}");
-        if self.started.contains(&entry) {
+        if self.started.contains(entry) {
             let expected = format!("{what} is {first:?}, as `start` returned");
             return Violation::new(rule::START_TELLS_PLACE, expected, seen);
         }

@@ -9,6 +9,7 @@ use super::cluster_state::ClusterState;
 use super::raft_event::RaftEvent;
 
 /// Checks the result of `read_index`.
+#[inline(always)]
 pub(super) fn on_event(seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
     let &RaftEvent::ReadIndex { of, received, index } = seen else { return Ok(()) };
     let server = of.server;
