@@ -49,6 +49,8 @@ pub(super) struct Connection {
     writes: Arc<()>,
     /// Whether the next request belongs to a pipeline in which an operation has timed out.
     has_timed_out: bool,
+    /// A permit for each read that will run alongside the next operation.
+    permits: Vec<Arc<()>>,
 }
 
 /// An operation that a thread executes for a connection.
@@ -59,6 +61,7 @@ struct Job {
     number: usize,
     operation: Operation,
     held: (Arc<()>, Option<Arc<()>>),
+    permit: Option<Arc<()>>,
 }
 
 impl Connection {
@@ -75,6 +78,7 @@ impl Connection {
             operations: Arc::default(),
             writes: Arc::default(),
             has_timed_out: false,
+            permits: Vec::new(),
         })
     }
 
@@ -197,9 +201,14 @@ impl Connection {
         let mut operations = vec![operation];
         let clients = &self.service.node.clients;
         // Every other connection must still be able to start one operation.
-        let busy = BUSY.min(clients.budget.operations - clients.budget.connections);
-        let most = self.room().min(busy.saturating_sub(clients.working()));
+        let spare = clients.budget.operations - clients.budget.connections;
+        let most = self.room().min(BUSY.saturating_sub(clients.working()));
         while !is_alone && operations.len() < most {
+            // Take the permit before counting, so that two connections cannot both get the last one.
+            let permit = self.service.extra_reads.clone();
+            if Arc::strong_count(&permit) - 1 > spare {
+                break;
+            }
             let read = take_received(&mut self.socket, |request| match request {
                 Request::Command(words) => self.session.read(&words),
                 _ => None,
@@ -208,6 +217,7 @@ impl Connection {
                 Some(read) => operations.push(read),
                 None => break,
             }
+            self.permits.push(permit);
         }
         operations
     }
@@ -222,6 +232,7 @@ impl Connection {
             group: self.groups,
             number,
             held: (self.operations.clone(), operation.is_write().then(|| self.writes.clone())),
+            permit: if number > 0 { self.permits.pop() } else { None },
             operation,
         };
         let mut jobs: Vec<Job> = operations.into_iter().enumerate().map(job).collect();
@@ -241,10 +252,10 @@ impl Connection {
 impl Job {
     /// Executes the operation. If it is the last of its group to complete, returns the connection and the replies.
     fn run(self) -> Option<(Connection, Vec<Reply>)> {
-        let Job { service, parking, group, number, operation, held } = self;
+        let Job { service, parking, group, number, operation, held, permit } = self;
         let reply = operation.execute(&service.node, &service.coalescer);
         // The connection uses these references to count pending operations.
-        drop(held);
+        drop((held, permit));
         parking.end(group, number, reply)
     }
 }

@@ -39,6 +39,8 @@ struct Service {
     coalescer: Coalescer,
     /// The slots in which connections are parked while their operations run.
     places: Mutex<Vec<Weak<Parking>>>,
+    /// Each read that runs alongside another operation of its connection holds a clone.
+    extra_reads: Arc<()>,
 }
 
 /// Starts serving clients in the background.
@@ -48,6 +50,7 @@ pub(crate) fn listen(listener: TcpListener, node: Arc<Node>) {
         threads: ThreadPool::new(),
         coalescer: Coalescer::default(),
         places: Mutex::default(),
+        extra_reads: Arc::default(),
     });
     let watched = service.clone();
     let watch = move || {
