@@ -26,6 +26,9 @@ pub(crate) trait NodeModel {
 
     /// Called when the running thread reaches a stall point. Returns the stall's end time if the thread stalls there.
     fn stall_at(&self, point: StallPoint, at: CallSite) -> Option<Nanos>;
+
+    /// Called when a wait of the running thread has timed out after `waited`, if threads can stall.
+    fn timed_out(&self, waited: Nanos);
 }
 
 /// A point at which a thread can stall, as if the operating system had descheduled it.

@@ -164,6 +164,16 @@ impl Kernel {
     /// Before this call, the caller must check with [`Kernel::step`] that the thread is not unwinding, and
     /// must store the thread's ID where its waker will find it.
     pub(crate) fn block(&self, waiting: Waiting, at: CallSite, deadline: Option<Nanos>) -> Woken {
+        let since = self.now();
+        let woken = self.wait(waiting, at, deadline);
+        if woken == Woken::TimedOut && self.may_stall.get() {
+            self.node_model().timed_out(self.now() - since);
+        }
+        woken
+    }
+
+    #[inline(always)]
+    fn wait(&self, waiting: Waiting, at: CallSite, deadline: Option<Nanos>) -> Woken {
         let me = self.me();
         let wait = {
             let mut threads = self.threads.borrow_mut();

@@ -14,9 +14,19 @@ use crate::kernel::ThreadId;
 use crate::streams::{Purpose, Stream};
 use crate::units::nanos;
 
+/// Where a node's threads stall.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Aim {
+    /// At any stall point.
+    Anywhere,
+    /// At the first stall point after a timed wait has expired.
+    Timeouts,
+}
+
 /// A node's stall state.
 pub(super) struct NodeStalls {
     stalls: Option<Stalls>,
+    aim: Aim,
     /// Number of stall points left until the next stall.
     left: u32,
     random: Stream,
@@ -25,15 +35,15 @@ pub(super) struct NodeStalls {
 impl NodeStalls {
     pub(super) fn new(seed: u64, node: NodeId) -> NodeStalls {
         let random = Stream::new(seed, Purpose::Stalls, u64::from(node.0));
-        NodeStalls { stalls: None, left: 0, random }
+        NodeStalls { stalls: None, aim: Aim::Anywhere, left: 0, random }
     }
 
     pub(super) fn is_on(&self) -> bool {
         self.stalls.is_some()
     }
 
-    pub(super) fn set(&mut self, stalls: Option<Stalls>) {
-        self.stalls = stalls;
+    pub(super) fn set(&mut self, stalls: Option<Stalls>, aim: Aim) {
+        (self.stalls, self.aim) = (stalls, aim);
         self.wait_for_next();
     }
 
@@ -44,8 +54,8 @@ impl NodeStalls {
     }
 
     /// Decides whether a thread stalls at a point of the given `weight`, and returns the duration if it does.
-    pub(super) fn draw(&mut self, weight: u32) -> Option<Duration> {
-        let span = self.stalls.as_ref()?.span.clone();
+    pub(super) fn draw(&mut self, aim: Aim, weight: u32) -> Option<Duration> {
+        let span = self.stalls.as_ref().filter(|_| self.aim == aim)?.span.clone();
         if self.left > weight {
             self.left -= weight;
             return None;

@@ -16,7 +16,7 @@ use crate::kernel::{Mode, ThreadName};
 use crate::location::CallSite;
 use crate::message::Body;
 use crate::net::{HeldMessage, LinkRule, LinkRuleId, Traffic};
-use crate::nodes::{InFlight, Moment};
+use crate::nodes::{Aim, InFlight, Moment};
 use crate::record::{Observer, What};
 use crate::streams::{Purpose, Stream};
 use crate::thread::{Completion, Progress};
@@ -198,7 +198,14 @@ impl World {
     /// Makes the node's threads stall at random, as if the operating system had descheduled them. `None` disables
     /// stalls, but a stall in progress runs to completion.
     pub fn stall(&self, node: NodeId, stalls: Option<Stalls>) {
-        self.sim().nodes.set_stalls(node, stalls);
+        self.sim().nodes.set_stalls(node, stalls, Aim::Anywhere);
+    }
+
+    /// Like [`World::stall`], which it replaces, but a thread stalls only when one of its timed waits has just
+    /// expired, before it can act on the timeout. Each millisecond of the wait counts as a stall point, so long
+    /// timeouts are hit more often than polling loops.
+    pub fn stall_at_timeouts(&self, node: NodeId, stalls: Stalls) {
+        self.sim().nodes.set_stalls(node, Some(stalls), Aim::Timeouts);
     }
 
     /// Stalls the node's running handlers for this kind of request. Each stalls for `span` at its next operation;

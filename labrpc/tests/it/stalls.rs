@@ -287,3 +287,27 @@ fn a_limit_in_running_time_excludes_stalls_and_slow_saves() {
         assert_eq!(world.on(node, ms(100), work(ms(0))), Err(NoResult::TimedOut));
     });
 }
+
+#[test]
+fn stalls_at_timeouts_hit_only_waits_that_expire() {
+    run(1, |world| {
+        let node = world.add_node("S0");
+        let (sender, receiver) = channel::unbounded();
+        let delays = Arc::new(Mutex::new(Vec::new()));
+        let (noted, clock) = (delays.clone(), world.clone());
+        world.start(node, ms(1_000), Handlers::new).unwrap();
+        world.stall_at_timeouts(node, Stalls { one_in: 10, span: ms(30)..ms(31) });
+        world.spawn_on(node, "waiter", move || {
+            for _ in 0..2 {
+                let is_received = receiver.recv_timeout(ms(100)).is_ok();
+                let woken = clock.now();
+                let mut noted = noted.lock();
+                noted.push((is_received, (clock.now() - woken).as_millis()));
+            }
+        });
+        thread::sleep(ms(50));
+        sender.send(()).unwrap();
+        thread::sleep(ms(500));
+        assert_eq!(*delays.lock(), [(true, 0), (false, 30)]);
+    });
+}
