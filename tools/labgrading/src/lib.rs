@@ -19,8 +19,8 @@ pub use self::hints::{HintLevels, Hints};
 #[doc(hidden)]
 pub use self::record::RunRequest as Order;
 pub use self::record::{
-    Class, Evidence, FIRST_WAIT, FailureReport, IS_HASH_ORDER_FIXED, OWN_MESSAGES, Outcome, Record,
-    RunRequest, SeedRange, Warning, format_record, parse_record,
+    Class, Evidence, FIRST_WAIT, FailureReport, IS_HASH_ORDER_FIXED, OWN_MESSAGES, Outcome, PROBE_PREFIX,
+    PROBES_VARIABLE, Record, RunRequest, SeedRange, Warning, format_record, parse_record,
 };
 pub use self::source::{
     bytes_hash, file_hash, files_under, note, note_lab, note_todo, note_used, note_written, source_hash,

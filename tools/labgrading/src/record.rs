@@ -167,6 +167,12 @@ pub const OWN_MESSAGES: &str = "own_messages";
 /// election.
 pub const FIRST_WAIT: &str = "first_wait_s";
 
+/// The environment variable that enables the harness's coverage probes.
+pub const PROBES_VARIABLE: &str = "LAB_PROBES";
+
+/// The prefix of the metrics that count the hits of each coverage probe.
+pub const PROBE_PREFIX: &str = "probe: ";
+
 /// The outcome of one seed, or of a whole test.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

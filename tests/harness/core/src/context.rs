@@ -15,6 +15,7 @@ use crate::deadline::Deadline;
 use crate::fact::Fact;
 use crate::fault_selection::FaultSelection;
 use crate::nodes::Nodes;
+use crate::probes::Probes;
 use crate::recorder::{Decoder, OpenTrace, Recorder};
 use crate::rule::Rule;
 use crate::violation::Violation;
@@ -26,6 +27,7 @@ pub(crate) struct Outputs {
     pub(crate) violation: Arc<Mutex<Option<Violation>>>,
     pub(crate) warnings: Warnings,
     pub(crate) metrics: Arc<Mutex<BTreeMap<String, f64>>>,
+    pub(crate) probes: Probes,
     pub(crate) faults: FaultSelection,
     pub(crate) trace: OpenTrace,
 }
@@ -37,6 +39,7 @@ impl Outputs {
             violation: Arc::default(),
             warnings: Warnings::default(),
             metrics: Arc::default(),
+            probes: Probes::from_environment(),
             faults,
             trace,
         }
@@ -200,6 +203,21 @@ impl Context {
             let greatest = all.entry(name.into()).or_insert(value);
             *greatest = greatest.max(value);
         }
+    }
+
+    /// A coverage probe: notes that the run has reached `situation`. The run is not affected.
+    pub fn probe(&self, situation: impl Display) {
+        self.outputs.probes.hit(situation);
+    }
+
+    /// A coverage probe for the start of an operation such as `put`, alone and during each active fault of a storm.
+    pub fn probe_operation(&self, operation: &str) {
+        self.outputs.probes.hit_operation(operation);
+    }
+
+    /// True if coverage is being measured. Guards probes whose condition is expensive to evaluate.
+    pub fn is_probing(&self) -> bool {
+        self.outputs.probes.is_enabled()
     }
 
     /// Evaluates `condition` every `poll` until it is true. Returns false if that takes longer than `limit`.

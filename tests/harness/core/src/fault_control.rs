@@ -373,6 +373,13 @@ impl FaultControl {
         self.note_change();
     }
 
+    /// Like [`FaultControl::stall`], but aimed at expiring timeouts: see [`World::stall_at_timeouts`].
+    pub fn stall_at_timeouts(&mut self, server: ServerId, stalls: Stalls) {
+        self.servers[server].has_stalls = true;
+        self.world().stall_at_timeouts(self.node(server), stalls);
+        self.note_change();
+    }
+
     /// Stops stalling a server's threads. Stalls in progress run to completion.
     pub fn end_stalls(&mut self, server: ServerId) {
         if std::mem::replace(&mut self.servers[server].has_stalls, false) {

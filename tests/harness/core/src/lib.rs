@@ -2,7 +2,7 @@
 //!
 //! A test body runs in a [`Context`]. It starts calls as [`Task`]s, drives clients with a [`Workload`], and injects
 //! faults through a [`FaultControl`], singly or at random with the [`nemesis`]. A lab supplies its operations (a
-//! [`Generator`]), its servers (a [`SystemUnderTest`]) and its checks, which report a [`Violation`].
+//! [`Generator`], usually built on the seed's [`Profile`]), its servers (a [`SystemUnderTest`]) and its checks, which report a [`Violation`].
 //!
 //! The groups of modules below are layers: each uses only those before it.
 
@@ -20,6 +20,8 @@ mod context;
 mod deadline;
 mod fault_selection;
 mod observers;
+mod probes;
+mod profile;
 mod recorder;
 mod task;
 mod workload;
@@ -46,6 +48,7 @@ pub use self::fault_control::{FaultControl, Protocol, sent_opaque};
 pub use self::fault_free::{FaultFreePeriod, Strictness, has_visible_fault};
 pub use self::nodes::{Incarnation, Nodes, ServerId, majority, names, node_of, server_of};
 pub use self::observers::Observers;
+pub use self::profile::{Profile, Step};
 pub use self::recorder::{Decoder, OpenTrace, ReplyOutline};
 pub use self::system::SystemUnderTest;
 pub use self::task::Task;

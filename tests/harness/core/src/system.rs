@@ -4,6 +4,8 @@ use labrpc::InFlight;
 
 use crate::fault_control::FaultControl;
 use crate::nodes::ServerId;
+use crate::profile::Step;
+use crate::workload::OperationKind;
 
 /// The trait that a lab's cluster implements to support crashes, restarts and the [nemesis](crate::nemesis).
 pub trait SystemUnderTest {
@@ -31,8 +33,16 @@ pub trait SystemUnderTest {
         true
     }
 
-    /// Submits a command without waiting, for systems that have no clients. A storm calls this at a random pace.
+    /// Submits a command without waiting, for systems that have no clients.
     fn submit(&mut self) {}
+
+    /// Starts one step of a storm's workload without waiting, for systems that have no clients. By default, a write
+    /// of any size [submits](SystemUnderTest::submit) a command, and a read does nothing.
+    fn submit_step(&mut self, step: Step) {
+        if step.kind != OperationKind::Get {
+            self.submit();
+        }
+    }
 
     /// Sets the log size in bytes at which a server takes a snapshot, effective from its next start. `None` disables
     /// snapshots.

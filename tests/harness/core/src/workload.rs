@@ -23,6 +23,11 @@ pub trait Generator {
 
     /// The mean pause between two operations, in virtual time.
     fn think_time(&self) -> Duration;
+
+    /// Generates the pause before the next operation.
+    fn pause(&mut self, random: &mut Stream) -> Duration {
+        random.duration(&(Duration::ZERO..self.think_time() * 2))
+    }
 }
 
 /// A running workload. Each client's task returns a `T`, and is described by a `C`.
@@ -72,7 +77,7 @@ impl Driver {
             let operation = generator.next(&mut self.random);
             let output = perform(&operation);
             generator.completed(operation, output);
-            thread::sleep(self.random.duration(&(Duration::ZERO..generator.think_time() * 2)));
+            thread::sleep(generator.pause(&mut self.random));
         }
     }
 }

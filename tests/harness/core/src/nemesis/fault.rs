@@ -51,10 +51,19 @@ pub(super) enum Impairment {
     Late(Duration),
     /// Each save takes up to this long.
     SlowDisk(Duration),
-    /// At each stall point, a thread stalls with probability 1/n, for up to the given time.
-    Stalls(u32, Duration),
+    /// The server's threads stall for up to this long.
+    Stalls(StallPoints, Duration),
     /// The server's clock runs fast by this many parts per million, or slow if negative.
     Drifts(i64),
+}
+
+/// Where threads stall.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum StallPoints {
+    /// At one in this many stall points.
+    OneIn(u32),
+    /// Just after a timed wait has expired.
+    Timeouts,
 }
 
 /// The servers that a fault affects. They are resolved when the fault begins.
@@ -138,7 +147,10 @@ impl Impairment {
             Impairment::Paused => format!("{target} is paused"),
             Impairment::Late(most) => format!("{target}'s threads wake up to {} late", short(*most)),
             Impairment::SlowDisk(most) => format!("{target}'s disk takes up to {} per save", short(*most)),
-            Impairment::Stalls(_, most) => {
+            Impairment::Stalls(StallPoints::Timeouts, most) => {
+                format!("{target}'s threads stall when a timeout fires, for up to {}", short(*most))
+            }
+            Impairment::Stalls(StallPoints::OneIn(_), most) => {
                 format!("{target}'s threads stall at random, for up to {}", short(*most))
             }
             Impairment::Drifts(drift) => {

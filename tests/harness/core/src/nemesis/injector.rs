@@ -10,14 +10,21 @@ use labrpc::{
     long_reordering, thread, unreliable,
 };
 
-use super::fault::{Impairment, Kind, Target};
+use super::fault::{Impairment, Kind, StallPoints, Target};
+use super::storm::Storm;
 use super::targeted_stalls::{StallTarget, TargetedStalls};
 use crate::fault_control::FaultControl;
 use crate::nodes::{Nodes, ServerId};
+use crate::profile::Profile;
 use crate::system::SystemUnderTest;
+use crate::workload::{Generator, Load};
 
 /// The minimum duration of a thread stall.
 const STALL_LEAST: Duration = Duration::from_micros(100);
+
+/// Stalls aimed at timeouts hit a thread once per this many milliseconds of expired waits, on average. A wait of twice
+/// this length is always hit.
+const MILLISECONDS_PER_TIMEOUT_STALL: u32 = 250;
 
 /// How to undo an active fault.
 pub(super) enum Undo {
@@ -30,31 +37,16 @@ pub(super) enum Undo {
     Nothing,
 }
 
-/// How commands arrive during a storm.
-#[derive(Clone, Copy, Debug)]
-struct Pace {
-    /// The mean time between two bursts.
-    interval: Duration,
-    /// The number of commands in each burst.
-    burst: usize,
-}
-
-impl Pace {
-    /// Picks a random pace: one to thirty commands per second, singly or in bursts of up to thirty.
-    fn draw(random: &mut Stream) -> Pace {
-        let mean = Duration::from_millis(32 << random.below(6));
-        let burst = if random.chance(0.7) { 1 } else { 1 << random.range(1..6) };
-        Pace { interval: mean * burst, burst: burst as usize }
-    }
-}
-
 /// A storm in progress. Clients are numbered after the servers.
 pub(super) struct Injector<'a> {
     system: &'a mut dyn SystemUnderTest,
     nodes: Nodes,
     clients: usize,
-    pace: Pace,
-    /// Generates the pauses between commands.
+    /// The workload that the storm itself submits; `None` if it has clients.
+    workload: Option<Profile>,
+    /// When the workload's next step is due.
+    next_step: Duration,
+    /// Generates the workload's steps and pauses.
     random: Stream,
     targeted_stalls: Rc<TargetedStalls>,
     /// The number of active faults that cut each link.
@@ -64,28 +56,36 @@ pub(super) struct Injector<'a> {
 }
 
 impl Injector<'_> {
-    pub(super) fn new(system: &mut dyn SystemUnderTest, clients: usize, mut random: Stream) -> Injector<'_> {
+    pub(super) fn new(system: &mut dyn SystemUnderTest, storm: Storm, mut random: Stream) -> Injector<'_> {
         let control = system.control();
         let (world, nodes) = (control.world(), control.context.nodes());
         let targeted_stalls = Rc::new(TargetedStalls::new(world.clone(), world.stream(Purpose::Faults, 2)));
         control.observers.add(targeted_stalls.clone());
-        let (pace, cuts, impairments) = (Pace::draw(&mut random), BTreeMap::new(), Vec::new());
-        Injector { system, nodes, clients, pace, random, targeted_stalls, cuts, impairments }
+        let workload = (storm.clients == 0).then(|| {
+            // One to thirty commands per second.
+            let rest = Duration::from_millis(32 << random.below(6));
+            let load = Load { keys: 1, gets: 0.0, puts: 0.0, rest };
+            Profile::draw(&control.context, &mut random, load, storm.span)
+        });
+        let (clients, next_step) = (storm.clients, world.now());
+        let (cuts, impairments) = (BTreeMap::new(), Vec::new());
+        Injector { system, nodes, clients, workload, next_step, random, targeted_stalls, cuts, impairments }
     }
 
-    /// Submits commands until the time `end`.
+    /// Submits the workload until the time `end`.
     pub(super) fn submit_until(&mut self, end: Duration) {
-        loop {
-            let left = end.saturating_sub(self.system.control().world().now());
-            if left.is_zero() {
-                return;
+        let world = self.system.control().world().clone();
+        let sleep_until = |time: Duration| {
+            if time > world.now() {
+                thread::sleep(time - world.now());
             }
-            let pause = self.random.duration(&(Duration::ZERO..self.pace.interval * 2));
-            thread::sleep(pause.min(left));
-            if pause <= left {
-                (0..self.pace.burst).for_each(|_| self.system.submit());
-            }
+        };
+        while let Some(workload) = self.workload.as_mut().filter(|_| self.next_step < end) {
+            sleep_until(self.next_step);
+            self.system.submit_step(workload.next(&mut self.random));
+            self.next_step = world.now() + workload.pause(&mut self.random);
         }
+        sleep_until(end);
     }
 
     pub(super) fn begin(&mut self, kind: &Kind) -> Undo {
@@ -291,7 +291,11 @@ impl Impairment {
             Impairment::Paused => control.pause(server),
             Impairment::Late(most) => control.slow(server, Duration::ZERO..*most),
             Impairment::SlowDisk(most) => control.slow_disk(server, Duration::ZERO..*most),
-            Impairment::Stalls(one_in, most) => {
+            Impairment::Stalls(StallPoints::Timeouts, most) => {
+                let stalls = Stalls { one_in: MILLISECONDS_PER_TIMEOUT_STALL, span: *most / 4..*most };
+                control.stall_at_timeouts(server, stalls);
+            }
+            Impairment::Stalls(StallPoints::OneIn(one_in), most) => {
                 control.stall(server, Stalls { one_in: *one_in, span: STALL_LEAST..*most });
             }
             Impairment::Drifts(drift) => control.drift(server, *drift),

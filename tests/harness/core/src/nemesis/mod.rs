@@ -3,9 +3,12 @@
 //! Each fault has a start, a duration and a target, and none depends on another. A plan can therefore be replayed
 //! with some faults removed, without changing the rest.
 
+mod category;
 mod fault;
 mod injector;
 mod plan;
+mod scaled_stalls;
+mod storm;
 mod targeted_stalls;
 
 use std::time::Duration;
@@ -13,8 +16,10 @@ use std::time::Duration;
 use labrpc::Purpose;
 
 use self::injector::{Injector, Undo};
-use self::plan::{Fault, FaultConfig, Plan};
-pub use self::plan::{Mix, Storm};
+use self::plan::{Fault, Plan};
+pub use self::scaled_stalls::scaled_stalls;
+use self::storm::FaultConfig;
+pub use self::storm::{Mix, Storm};
 pub use self::targeted_stalls::{StallTarget, TargetedStalls};
 use crate::nodes::ServerId;
 use crate::system::SystemUnderTest;
@@ -55,16 +60,18 @@ pub fn run(system: &mut dyn SystemUnderTest, storm: Storm) -> Vec<ServerId> {
     edges.sort();
 
     let begun = world.now();
-    let mut injector = Injector::new(system, storm.clients, world.stream(Purpose::Workload, stream));
+    let mut injector = Injector::new(system, storm, world.stream(Purpose::Workload, stream));
     let mut undo: Vec<Option<Undo>> = faults.iter().map(|_| None).collect();
     for (at, edge, index) in edges {
         injector.submit_until(begun + at);
         let (number, fault) = &faults[index];
         if edge == Edge::Begin {
             world.note(&format!("fault {number} begins: {}", named(fault.kind.describe())));
+            context.outputs.probes.begin_fault(fault.category);
             undo[index] = Some(injector.begin(&fault.kind));
         } else if let Some(undo) = undo[index].take() {
             world.note(&format!("fault {number} ends"));
+            context.outputs.probes.end_fault(fault.category);
             injector.end(undo);
         }
     }

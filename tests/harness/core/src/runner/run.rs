@@ -102,7 +102,8 @@ fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>) -> SeedRun
     }));
     let found = outputs.violation.lock().take();
     let warnings = outputs.warnings.take();
-    let metrics = mem::take(&mut *outputs.metrics.lock());
+    let mut metrics = mem::take(&mut *outputs.metrics.lock());
+    metrics.extend(outputs.probes.take());
     let faults = mem::take(&mut *outputs.faults.listed.lock());
     let trace = mem::take(&mut *outputs.trace.lock());
     match report {
