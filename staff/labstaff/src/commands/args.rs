@@ -11,6 +11,7 @@ use lablauncher::WhichCode;
 use super::bugs::{self, BugsArguments};
 use super::code_args::WhichRun;
 use super::collect::{self, CollectArguments};
+use super::coverage::{self, CoverageArguments};
 use super::export::{self, ExportArguments};
 use super::grade::{self, GradeArguments};
 use super::refresh::{self, RefreshArguments};
@@ -115,6 +116,9 @@ pub(crate) enum StaffCommand {
     /// Grade every bug in the collection and every correct variant, and record which tests catch which bugs.
     #[command(long_about = bugs::HELP)]
     Bugs(BugsArguments),
+    /// Report how often the tests reach the situations that each stage declares.
+    #[command(long_about = coverage::HELP)]
+    Coverage(CoverageArguments),
     /// Regenerate the generated parts of the book: outputs, limits, hints and recorded runs.
     #[command(long_about = refresh::HELP)]
     Refresh(RefreshArguments),

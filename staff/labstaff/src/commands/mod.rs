@@ -4,6 +4,7 @@ pub(crate) mod args;
 mod bugs;
 mod code_args;
 mod collect;
+mod coverage;
 mod export;
 mod grade;
 mod refresh;
@@ -84,6 +85,9 @@ fn staff(catalog: &Catalog, kit: &Kit, command: &StaffCommand) -> Result<u8, Err
         StaffCommand::Release(arguments) => release::run(catalog, kit, arguments).map(|()| PASSED),
         StaffCommand::Bugs(arguments) => {
             Ok(if bugs::run(catalog, kit, arguments)? { PASSED } else { FAILED })
+        }
+        StaffCommand::Coverage(arguments) => {
+            Ok(if coverage::run(catalog, kit, arguments)? { PASSED } else { FAILED })
         }
         StaffCommand::Refresh(arguments) => refresh::run(catalog, kit, arguments).map(|()| PASSED),
     }

@@ -1,5 +1,7 @@
 //! The grade of a test, and the order in which failures are reported.
 
+use std::collections::BTreeMap;
+
 use labgrading::{Class, Evidence, FIRST_WAIT, FailureReport, OWN_MESSAGES, Outcome, SeedRange, Test};
 use serde::{Deserialize, Serialize};
 
@@ -63,6 +65,11 @@ impl Grade {
     /// True if the test also checks metrics over all its seeds.
     pub fn has_measures(&self) -> bool {
         self.run.seeds.iter().flat_map(|run| run.measures.keys()).any(|name| name != OWN_MESSAGES)
+    }
+
+    /// The metrics of each seed that has run.
+    pub fn metrics(&self) -> impl Iterator<Item = (u64, &BTreeMap<String, f64>)> {
+        self.run.seeds.iter().map(|run| (run.seed, &run.measures))
     }
 
     /// The trace of the failing run, if any.

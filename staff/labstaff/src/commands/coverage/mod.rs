@@ -1,0 +1,117 @@
+//! `cargo lab coverage`: runs the reference with coverage probes, and compares the hits with what each stage declares.
+
+mod declared;
+mod hits;
+mod table;
+
+use std::fs;
+
+use clap::Args;
+use lab::kit::Kit;
+use lab::os::disk;
+use lab::run::runner;
+use lab::terminal::put;
+use lab::{Error, build};
+use labgrading::{Catalog, PROBES_VARIABLE, SeedRange, Test};
+use lablauncher::code::SOLUTION;
+
+use self::declared::{DECLARATIONS, Declarations, Declared};
+use self::hits::Hits;
+
+/// The text of `cargo lab coverage --help`.
+pub(crate) const HELP: &str = "\
+Report how often the tests reach the situations that each stage declares in staff/bugs/coverage.toml: each operation \
+during each fault, each size class, and each boundary value.
+
+The reference runs on seeds 1 to 20 with coverage probes enabled. Without arguments, the command runs every stage and \
+rewrites staff/bugs/COVERAGE.md. With stages, it prints their tables instead.
+
+Exit codes: 0 every situation was reached; 1 some were not, or --check failed; 2 usage error; 3 the reference failed a test, or the kit \
+itself failed; 4 interrupted.";
+
+/// The seeds of a default `cargo lab test`.
+const SEEDS: SeedRange = SeedRange { first: 1, last: 20 };
+
+/// The report's path within the kit.
+const REPORT: &str = "staff/bugs/COVERAGE.md";
+
+#[derive(Args, Debug)]
+pub(crate) struct CoverageArguments {
+    /// Stages, such as 3a; all of them by default.
+    #[arg(value_name = "STAGE")]
+    stages: Vec<String>,
+    /// Fail if the report is out of date, instead of rewriting it.
+    #[arg(long, conflicts_with = "stages")]
+    check: bool,
+}
+
+/// Returns true if every declared situation was reached, and the report is up to date.
+pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &CoverageArguments) -> Result<bool, Error> {
+    let declarations = Declarations::read(kit)?;
+    let named = catalog.select(&arguments.stages)?;
+    let is_named = |id: &str| arguments.stages.is_empty() || named.iter().any(|test| test.stage() == id);
+    let ids = catalog.stages.iter().map(|stage| stage.id.as_str()).filter(|id| is_named(id));
+    let stages = ids.map(|id| declarations.of(id)).collect::<Result<Vec<Declared>, Error>>()?;
+    let tests: Vec<&Test> = catalog.tests.iter().filter(|test| is_named(test.stage())).collect();
+    let binaries = build::stages(catalog, kit, &tests, SOLUTION, None)?.with_variable(PROBES_VARIABLE, "1");
+    let grades = runner::all(&tests, &binaries, |_| SEEDS, |_| {})?;
+    if let Some(grade) = grades.0.iter().find(|grade| grade.failure().is_some()) {
+        let id = &grade.test.id;
+        return Err(Error::Kit(format!("the reference fails {id}; run `cargo lab test {id} --solution`")));
+    }
+    let measure = |stage: Declared| {
+        let grades = grades.0.iter().filter(|grade| grade.test.stage() == stage.id);
+        let hits = Hits::of(grades.flat_map(|grade| grade.metrics()));
+        (stage, hits)
+    };
+    let measured: Vec<(Declared, Hits)> = stages.into_iter().map(measure).collect();
+    let (path, report) = (kit.root().join(REPORT), table::report(&measured));
+    let is_outdated = arguments.check && fs::read_to_string(&path).ok().as_ref() != Some(&report);
+    if arguments.check {
+        put(format_args!("{}", table::summary(&measured)));
+    } else if arguments.stages.is_empty() {
+        disk::write(&path, report)?;
+        put(format_args!("{}\nwrote {REPORT}\n", table::summary(&measured)));
+    } else {
+        measured.iter().for_each(|(stage, hits)| put(format_args!("{}\n", table::section(stage, hits))));
+    }
+    let missed = missed(&measured);
+    if !missed.is_empty() {
+        eprintln!("never reached on seeds {} to {}:\n  {}", SEEDS.first, SEEDS.last, missed.join("\n  "));
+        eprintln!("Make a test reach them, or correct {DECLARATIONS}.");
+    }
+    if is_outdated {
+        eprintln!("{REPORT} is out of date; run `cargo lab coverage`");
+    }
+    Ok(missed.is_empty() && !is_outdated)
+}
+
+/// The declared situations that no run reached, each with its stage.
+fn missed(measured: &[(Declared, Hits)]) -> Vec<String> {
+    let of_stage = |(stage, hits): &(Declared, Hits)| {
+        let missed = stage.all().into_iter().filter(|situation| hits.seeds(situation) == 0);
+        Vec::from_iter(missed.map(|situation| format!("{}: {situation}", stage.id)))
+    };
+    measured.iter().flat_map(of_stage).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use labgrading::PROBE_PREFIX;
+
+    use super::*;
+
+    #[test]
+    fn an_operation_that_never_meets_a_fault_is_missed() {
+        let text =
+            "[lists]\nfaults = ['crash', 'pause']\n[stages.9a]\noperations = ['get']\nfaults = ['@faults']";
+        let stage = Declarations::parse(text).unwrap().of("9a").unwrap();
+        let reached = ["crash", "pause", "get during crash"];
+        let metrics = BTreeMap::from(reached.map(|situation| (format!("{PROBE_PREFIX}{situation}"), 2.0)));
+        let hits = Hits::of([(1, &metrics), (1, &metrics), (4, &metrics)].into_iter());
+        assert_eq!((hits.seeds("crash"), hits.total("crash")), (2, 6));
+        assert_eq!(missed(&[(stage, hits)]), ["9a: get during pause"]);
+    }
+}
