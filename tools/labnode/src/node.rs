@@ -14,6 +14,7 @@ use labkv::{ApplyMsg, KvServer, KvService, Peer, Persister, Raft, RaftServer};
 use labraft::{Index, RaftHandlers, Term};
 use labrpc::channel::{self, Receiver, Sender};
 use labrpc::{Handlers, Transport};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::clients::Clients;
@@ -73,9 +74,17 @@ pub(crate) struct NodeArguments {
     pub(crate) supervised: bool,
 }
 
+impl NodeArguments {
+    /// The server's network. Outgoing messages wait for `durable`.
+    pub(crate) fn network(&self, durable: Durable) -> Result<Arc<Network>, Error> {
+        let secret = self.secret.as_deref().map(Secret::read).transpose()?;
+        let cut = Mutex::new(self.cut.iter().copied().collect());
+        Ok(Arc::new(Network { secret, cut, durable, ..Network::new(&self.cluster, self.id) }))
+    }
+}
+
 /// A running server, as its clients and its supervisor see it.
 pub(crate) struct Node {
-    pub(crate) id: usize,
     raft: Arc<Raft>,
     persister: Persister,
     pub(crate) network: Arc<Network>,
@@ -104,15 +113,8 @@ pub(crate) fn start(
     durable: Durable,
     snapshots: Snapshots,
 ) -> Result<(Node, Arc<Handlers>), Error> {
-    let NodeArguments { id, peers, cluster, snapshot_at, full_at, .. } = arguments;
-    let network = Arc::new(Network {
-        cluster: cluster.clone(),
-        me: *id,
-        secret: arguments.secret.as_deref().map(Secret::read).transpose()?,
-        cut: arguments.cut.iter().copied().collect::<std::collections::BTreeSet<_>>().into(),
-        commit: AtomicUsize::new(0),
-        durable,
-    });
+    let NodeArguments { id, peers, snapshot_at, full_at, .. } = arguments;
+    let network = arguments.network(durable)?;
     let remote = |(server, address): (usize, &SocketAddr)| -> Arc<dyn Transport> {
         Arc::new(Remote::new(network.clone(), server, *address))
     };
@@ -135,7 +137,7 @@ pub(crate) fn start(
     let servers = optional_ops::peers(ways);
     let size_limit = SizeLimit::new(*full_at, servers.clone(), snapshots, *snapshot_at);
     let clients = Clients::new(servers);
-    Ok((Node { id: *id, raft, persister, network, clients, applied: last_applied, size_limit }, handlers))
+    Ok((Node { raft, persister, network, clients, applied: last_applied, size_limit }, handlers))
 }
 
 /// Forwards committed entries to the service, and tracks the last applied index.

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use labkv::Persister;
 use labrpc::ClockStop;
-use parking_lot::Mutex;
 use signal_hook::consts::TERM_SIGNALS;
 use signal_hook::iterator::Signals;
 
@@ -16,7 +15,6 @@ use crate::disk::{self, Durable, Evidence, Owner};
 use crate::error::{Error, PASSED};
 use crate::node::{NodeArguments, start};
 use crate::print::put;
-use crate::rpc::{Network, Secret};
 use crate::suggest::set_folder;
 use crate::{fatal, redis, rpc, supervision};
 
@@ -63,14 +61,7 @@ pub(crate) fn serve(arguments: &NodeArguments) -> Result<u8, Error> {
 
 /// Collects what is known about this server from outside its store.
 fn gather_evidence(arguments: &NodeArguments) -> Result<Evidence, Error> {
-    let network = Arc::new(Network {
-        cluster: arguments.cluster.clone(),
-        me: arguments.id,
-        secret: arguments.secret.as_deref().map(Secret::read).transpose()?,
-        cut: Mutex::new(arguments.cut.iter().copied().collect()),
-        commit: Default::default(),
-        durable: Durable::at_once(),
-    });
+    let network = arguments.network(Durable::at_once())?;
     let file = match arguments.data.parent().filter(|_| arguments.supervised) {
         Some(cluster) => witness_file(cluster, arguments.id),
         // A server without a supervisor owns nothing outside its folder.

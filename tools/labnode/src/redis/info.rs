@@ -28,7 +28,7 @@ pub(super) fn info(node: &Node, permit: &Permit, names: &[&str]) -> Reply {
 /// takes precedence in programs that merge all lines into one map.
 fn sections(node: &Node, permit: &Permit) -> [(&'static str, String); 6] {
     let NodeStatus { term, leads, last, commit, applied, operations, .. } = node.status();
-    let (id, role) = (node.id, if leads { "leader" } else { "follower" });
+    let (id, role) = (node.network.me, if leads { "leader" } else { "follower" });
     let (version, process) = (env!("CARGO_PKG_VERSION"), std::process::id());
     let most = node.clients.budget.connections;
     let (connected, accepted) = (permit.open_connections(), permit.accepted_connections());

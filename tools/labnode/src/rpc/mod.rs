@@ -62,6 +62,12 @@ pub(crate) struct Network {
 pub(crate) struct Secret([u8; 32]);
 
 impl Network {
+    /// The network of a process that has no secret, no partitions and no saves to wait for.
+    pub(crate) fn new(cluster: &str, me: usize) -> Network {
+        let (cut, commit) = Default::default();
+        Network { cluster: cluster.into(), me, secret: None, cut, commit, durable: Durable::at_once() }
+    }
+
     fn greeting(&self, to: usize) -> Greeting {
         Greeting { version: VERSION, cluster: self.cluster.clone(), from: self.me, to }
     }

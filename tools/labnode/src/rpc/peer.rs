@@ -252,12 +252,10 @@ mod tests {
     use serde::{Deserialize, Serialize};
 
     use super::*;
-    use crate::disk::Durable;
     use crate::rpc::{CLOCK, listen};
 
     fn network(me: usize) -> Arc<Network> {
-        let (cut, commit) = Default::default();
-        Arc::new(Network { cluster: "a".into(), me, secret: None, cut, commit, durable: Durable::at_once() })
+        Arc::new(Network::new("a", me))
     }
 
     fn listener() -> (TcpListener, SocketAddr) {

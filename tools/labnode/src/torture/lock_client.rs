@@ -14,7 +14,6 @@ use labrpc::{ClockStop, Transport, rng, thread};
 use serde::{Deserialize, Serialize};
 
 use super::resource::Numbers;
-use crate::disk::Durable;
 use crate::error::{Error, PASSED};
 use crate::optional_ops::{self, Swaps, Unimplemented};
 use crate::print::put;
@@ -70,15 +69,8 @@ pub(crate) fn run(arguments: &HolderArguments) -> Result<u8, Error> {
     // A lease is measured on its holder's clock, which must therefore never stop.
     ClockStop::allow(false);
     let peers = &arguments.peers;
-    let network = Arc::new(Network {
-        cluster: arguments.cluster.clone(),
-        // No server has this ID, so partitions never affect this client.
-        me: peers.len(),
-        secret: None,
-        cut: Default::default(),
-        commit: Default::default(),
-        durable: Durable::at_once(),
-    });
+    // No server has this ID, so partitions never affect this client.
+    let network = Arc::new(Network::new(&arguments.cluster, peers.len()));
     let way = |(server, address): (usize, &SocketAddr)| -> Arc<dyn Transport> {
         Arc::new(Remote::new(network.clone(), server, *address))
     };
