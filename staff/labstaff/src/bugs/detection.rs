@@ -1,5 +1,7 @@
 //! Grades a bug like a submission, and determines which tests detect it.
 
+use std::collections::BTreeSet;
+
 use lab::Error;
 use lab::build::Binaries;
 use lab::run::grade::{Grade, Grades};
@@ -17,6 +19,8 @@ pub(super) struct Failure {
     pub(super) test: String,
     pub(super) class: Class,
     pub(super) report: String,
+    /// True if a checkpoint failed on seed 1.
+    is_first_run_of_checkpoint: bool,
 }
 
 impl Failure {
@@ -24,11 +28,20 @@ impl Failure {
         let failure = grade.failure()?;
         let seeds = grade.failed_seed().unwrap_or(grade.last_seed());
         let (test, report) = (grade.test.id.clone(), failure.report.clone());
+        let is_first_run_of_checkpoint = grade.test.is_checkpoint && grade.failed_seed() == Some(1);
         // A test that does not apply to a design has not caught anything.
-        (failure.class != Class::NotJudged).then_some(Failure { seeds, test, class: failure.class, report })
+        let failure = Failure { seeds, test, class: failure.class, report, is_first_run_of_checkpoint };
+        (failure.class != Class::NotJudged).then_some(failure)
     }
 
-    fn summary(&self) -> String {
+    /// The violated rule, from the report's `checked` line and its continuations.
+    fn rule(&self) -> Option<String> {
+        const CONTINUED: &str = "\n            ";
+        let (_, rest) = self.report.split_once("\n  checked ")?;
+        Some(Vec::from_iter(rest.replace(CONTINUED, " ").lines().next()?.split_whitespace()).join(" "))
+    }
+
+    pub(super) fn summary(&self) -> String {
         format!("{} in {} by {}", self.class, counted(self.seeds, "seed"), self.test)
     }
 }
@@ -43,6 +56,8 @@ pub(super) struct Detection {
     pub(super) tests: Vec<String>,
     /// The report from the test named in the bug's header, if that test failed.
     pub(super) example: Option<String>,
+    /// The rules cited by `first`, by `example`, and by the checkpoints that failed on seed 1.
+    pub(super) rules: BTreeSet<String>,
 }
 
 impl Detection {
@@ -56,6 +71,8 @@ impl Detection {
         let tests = failures.iter().map(|failure| failure.test.clone()).collect();
         let named = failures.iter().find(|failure| bug.report.as_ref() == Some(&failure.test));
         let example = named.map(|failure| failure.report.clone());
+        let checkpoints = failures.iter().filter(|failure| failure.is_first_run_of_checkpoint);
+        let mut rules: BTreeSet<String> = checkpoints.chain(named).filter_map(Failure::rule).collect();
         let (expected, others): (Vec<_>, Vec<_>) =
             failures.into_iter().partition(|failure| failure.class == bug.class);
         let first_of = |failures: Vec<Failure>| failures.into_iter().min_by_key(|failure| failure.seeds);
@@ -66,7 +83,8 @@ impl Detection {
             }
             (None, other) => (other?, None),
         };
-        Some(Detection { first, earlier, tests, example })
+        rules.extend(first.rule());
+        Some(Detection { first, earlier, tests, example, rules })
     }
 
     /// The reports for an explicitly named bug: the failure that a student would see first, then the expected one.
@@ -109,11 +127,8 @@ pub(super) fn quick_outcome(
     seeds: SeedRange,
 ) -> Result<Outcome, Error> {
     let binaries = verdicts_only(binaries);
-    if let Some(test) = tests.iter().find(|test| Some(&*test.id) == recorded) {
-        let failure = runner::failure_of(test, &binaries, seeds)?.as_ref().and_then(Failure::of);
-        if let Some(failure) = failure.filter(|failure| failure.class == bug.class) {
-            return Ok(Outcome::new(true, failure.summary()));
-        }
+    if let Some(failure) = recorded_failure(bug, &binaries, tests, recorded, seeds)? {
+        return Ok(Outcome::new(true, failure.summary()));
     }
     let detection = Detection::of(bug, &runner::all(tests, &binaries, |_| seeds, |_| {})?);
     let mut outcome = outcome(bug, detection.as_ref(), std::slice::from_ref(&bug.stage), seeds.last);
@@ -123,10 +138,70 @@ pub(super) fn quick_outcome(
     Ok(outcome)
 }
 
+/// Runs the `recorded` test, if it is among `tests`. Returns its failure if it has the bug's class.
+fn recorded_failure(
+    bug: &Bug,
+    binaries: &Binaries,
+    tests: &[&Test],
+    recorded: Option<&str>,
+    seeds: SeedRange,
+) -> Result<Option<Failure>, Error> {
+    let Some(test) = tests.iter().find(|test| Some(&*test.id) == recorded) else { return Ok(None) };
+    let failure = runner::failure_of(test, binaries, seeds)?.as_ref().and_then(Failure::of);
+    Ok(failure.filter(|failure| failure.class == bug.class))
+}
+
+/// Runs only what a bug's entries in the table and the reports need. The `recorded` test stays in the table for as
+/// long as it catches the bug; otherwise all `tests` run.
+pub(super) fn for_table(
+    bug: &Bug,
+    binaries: &Binaries,
+    tests: &[&Test],
+    recorded: Option<&str>,
+    seeds: SeedRange,
+) -> Result<Option<Detection>, Error> {
+    let terse = verdicts_only(binaries);
+    let run = |tests: &[&Test], binaries, seeds| {
+        Ok(Detection::of(bug, &runner::all(tests, binaries, |_| seeds, |_| {})?))
+    };
+    let Some(first) = recorded_failure(bug, &terse, tests, recorded, seeds)? else {
+        return run(tests, binaries, seeds);
+    };
+    let select = |is_wanted: &dyn Fn(&Test) -> bool| {
+        Vec::from_iter(tests.iter().copied().filter(|test| is_wanted(test)))
+    };
+    let reported = run(&select(&|test| bug.report.as_ref() == Some(&test.id)), binaries, seeds)?;
+    if bug.report.is_some() && reported.is_none() {
+        // The example must come from another test.
+        return run(tests, binaries, seeds);
+    }
+    let checkpoints = runner::all(
+        &select(&|test| test.is_checkpoint),
+        &terse,
+        |_| SeedRange { first: 1, last: 1 },
+        |_| {},
+    )?;
+    let failures =
+        checkpoints.0.iter().filter_map(Failure::of).filter(|failure| failure.is_first_run_of_checkpoint);
+    let mut rules: BTreeSet<String> =
+        failures.filter_map(|failure| failure.rule()).chain(first.rule()).collect();
+    let example = reported.and_then(|reported| {
+        rules.extend(reported.rules);
+        reported.example
+    });
+    Ok(Some(Detection { tests: vec![first.test.clone()], first, earlier: None, example, rules }))
+}
+
 /// A failure for tests.
 #[cfg(test)]
 pub(super) fn failure(seeds: u64, test: &str, class: Class) -> Failure {
-    Failure { seeds, test: test.into(), class, report: format!("of {test}\n") }
+    Failure {
+        seeds,
+        test: test.into(),
+        class,
+        report: format!("of {test}\n"),
+        is_first_run_of_checkpoint: false,
+    }
 }
 
 #[cfg(test)]
@@ -151,6 +226,19 @@ mod tests {
         assert_eq!(detection.reports(), "of 2a::early\n\nof 2a::late\n  failed    2a::late, 2a::early\n\n");
         let same_seed = with(failure(7, "2a::same", Class::Liveness));
         assert_eq!(summary(same_seed.as_ref()), (true, "safety in 7 seeds by 2a::late; 2 tests fail".into()));
+    }
+
+    #[test]
+    fn the_rules_are_those_of_the_first_failure_and_of_checkpoints_that_fail_on_seed_1() {
+        let citing = |seeds, rule: &str, is_first_run_of_checkpoint| Failure {
+            report: format!("FAIL\n  checked   {rule}\n  expected  more\n            lines\n"),
+            is_first_run_of_checkpoint,
+            ..failure(seeds, "2a::a", Class::Safety)
+        };
+        let failures =
+            vec![citing(1, "a long\n            rule", false), citing(1, "b", true), citing(2, "c", false)];
+        let detection = Detection::from_failures(&example_bug(), failures).unwrap();
+        assert_eq!(Vec::from_iter(detection.rules), ["a long rule", "b"]);
     }
 
     #[test]

@@ -30,8 +30,10 @@ pub(crate) struct Options {
     pub(crate) stages: Option<Vec<String>>,
     pub(crate) ranges: Option<u64>,
     pub(crate) traces: Option<PathBuf>,
-    /// Whether to run each bug's recorded test first. By default, this applies to all bugs not named explicitly.
-    pub(crate) quick: Option<bool>,
+    /// Whether to run the recorded test first even for bugs that are named explicitly.
+    pub(crate) quick: bool,
+    /// Whether to run only what `TABLE.md` and `REPORTS.md` need.
+    pub(crate) table: bool,
     /// Whether to run only the test whose report appears in `REPORTS.md`.
     pub(crate) reports_only: bool,
 }
@@ -60,9 +62,9 @@ impl Grader<'_> {
     }
 
     fn is_quick(&self, bug: &Bug) -> bool {
-        let Options { stages, ranges, traces, quick, .. } = self.options;
+        let Options { stages, ranges, traces, quick, table, .. } = self.options;
         let needs_all_tests = stages.is_some() || ranges.is_some() || traces.is_some();
-        !needs_all_tests && quick.unwrap_or(!self.selection.has_name(&bug.id))
+        !needs_all_tests && (*quick || *table || !self.selection.has_name(&bug.id))
     }
 
     /// All inputs that affect a subject's outcome, other than the kit's code.
@@ -136,8 +138,16 @@ impl Grader<'_> {
         if let Some(ranges) = self.options.ranges {
             return ranges::outcome(bug, &binaries, &tests, seeds.last, ranges);
         }
+        let recorded = self.recorded.get(&bug.id).map(String::as_str);
+        if self.options.table {
+            let detection = detection::for_table(bug, &binaries, &tests, recorded, seeds)?;
+            let mut outcome = detection::outcome(bug, detection.as_ref(), stages, seeds.last);
+            if let Some(detection) = detection.as_ref().filter(|_| outcome.is_expected) {
+                outcome.summary = detection.first.summary();
+            }
+            return Ok(Outcome { entry: Some(table::entry(bug, detection.as_ref())), ..outcome });
+        }
         if self.is_quick(bug) {
-            let recorded = self.recorded.get(&bug.id).map(String::as_str);
             return detection::quick_outcome(bug, &binaries, &tests, recorded, seeds);
         }
         let grades = runner::all(&tests, &binaries, |_| seeds, |_| {})?;

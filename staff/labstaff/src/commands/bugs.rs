@@ -23,7 +23,7 @@ and the reference itself, must pass the stages that use its files. A step (staff
 to what a student has written so far: it must pass the checkpoints up to its task, and no others.
 
 Each bug is run against the test that staff/bugs/TABLE.md records for it, and against its whole stage only if that test misses \
-it. With --table, every bug is run against its whole stage, and TABLE.md and REPORTS.md are rewritten.
+it. --table also runs the stage's checkpoints on seed 1, and rewrites TABLE.md and REPORTS.md.
   cargo lab bugs bugs steps
   cargo lab bugs bugs --table --resume
   cargo lab bugs variants --seeds 1000 --shard 3/12 --resume
@@ -79,7 +79,7 @@ pub(crate) struct BugsArguments {
     /// Write the traces of the runs that caught bugs into this folder, for testing diagrams.
     #[arg(long, group = "grading", value_name = "FOLDER")]
     traces: Option<PathBuf>,
-    /// Run the whole stage of every bug, and rewrite TABLE.md and REPORTS.md.
+    /// Also record the rules that each bug violates, and rewrite TABLE.md and REPORTS.md.
     #[arg(long, group = "grading", conflicts_with_all = ["seeds", "stage", "ranges"])]
     table: bool,
     /// Run the recorded test first and write no report, even for bugs that you name.
@@ -150,13 +150,13 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
         _ if *check => bugs::check(catalog, kit, &selection).map(|()| true),
         _ => {
             let stages = stage.as_ref().map(|names| stage_ids(catalog, names)).transpose()?;
-            let quick = (*quick || *table).then_some(*quick);
             let options = Options {
                 seeds: *seeds,
                 stages,
                 ranges: *ranges,
                 traces: traces.clone(),
-                quick,
+                quick: *quick,
+                table: *table && traces.is_none(),
                 reports_only: *reports,
             };
             bugs::run(catalog, kit, &selection, &options, *resume)

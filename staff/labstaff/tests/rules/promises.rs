@@ -15,16 +15,17 @@ const SOURCE: &str = "staff/bugs/promises.toml";
 const TABLE: &str = "staff/bugs/PROMISES.md";
 const UPDATE: &str = "UPDATE_PROMISES=1 cargo test -p labstaff --test rules";
 
+/// The number of bugs that a row lists at most.
+const BUGS_LISTED: usize = 5;
+
 const HEAD: &str = "\
 # Which rule checks which promise
 
 Generated from [promises.toml](promises.toml), the contracts and the chapters' tables of rules;
 [test-strength.md](../../docs/test-strength.md#promises) explains how to update it.
 
-*Bugs* lists bugs whose report in [REPORTS.md](REPORTS.md) cites one of the promise's rules. Only some bugs have a
-report there, so a chapter's row also lists the other bugs that its tests caught first, according to
-[TABLE.md](TABLE.md). That is weaker evidence, because the test may have failed on another rule. A promise is *checked*
-if a rule covers it and no gap is known.
+*Bugs* lists up to five bugs that violate one of the promise's rules, according to [TABLE.md](TABLE.md). A promise is
+*checked* if a rule covers it and no gap is known.
 ";
 
 /// The entries for each item of a contract or each chapter, keyed by sentence or by the first words of a row.
@@ -60,8 +61,6 @@ struct Promise {
     section: String,
     text: String,
     trace: Trace,
-    /// The other bugs that the tests named in a chapter's row caught first.
-    test_bugs: String,
 }
 
 impl Promise {
@@ -90,7 +89,7 @@ impl Tracer<'_> {
             Some(Entry::NoPromise(NoPromise::Definition | NoPromise::Kit | NoPromise::Permission)) => {}
             Some(Entry::Promise(trace)) => {
                 let text = format!("`{item}`: {text}");
-                self.add(Promise { section: file.into(), text, trace, test_bugs: String::new() });
+                self.add(Promise { section: file.into(), text, trace });
             }
         }
     }
@@ -103,17 +102,11 @@ impl Tracer<'_> {
             Some(Entry::Promise(trace)) => trace,
             _ => Trace::default(),
         };
-        let marked = row.rules();
-        trace.rules = joined(marked.iter().copied().chain(trace.rules.split_whitespace()));
-        let mut bugs = self.evidence.caught_by_rules(&marked);
-        bugs.extend(trace.bugs.split_whitespace());
-        let tests: Vec<&str> = row.text.split('`').skip(1).step_by(2).collect();
-        let test_bugs = joined(&self.evidence.caught_by_tests(&tests) - &bugs);
-        trace.bugs = joined(bugs);
-        self.add(Promise { section: chapter.into(), text, trace, test_bugs });
+        trace.rules = joined(row.rules().into_iter().chain(trace.rules.split_whitespace()));
+        self.add(Promise { section: chapter.into(), text, trace });
     }
 
-    fn add(&mut self, promise: Promise) {
+    fn add(&mut self, mut promise: Promise) {
         let Promise { section, text, trace, .. } = &promise;
         let mut fail = |what: String| self.errors.push(format!("{what}, in {section}: {text}"));
         let rules: Vec<&str> = trace.rules.split_whitespace().collect();
@@ -125,12 +118,16 @@ impl Tracer<'_> {
         }
         let caught = self.evidence.caught_by_rules(&rules);
         for bug in trace.bugs.split_whitespace() {
-            if !self.evidence.first_tests.contains_key(bug) {
+            if !self.evidence.bugs.contains_key(bug) {
                 fail(format!("there is no bug {bug}"));
             } else if !caught.contains(bug) {
-                fail(format!("REPORTS.md does not show that one of {rules:?} catches {bug}"));
+                fail(format!("TABLE.md does not show that one of {rules:?} catches {bug}"));
             }
         }
+        // The bugs that the source names come first, because they break this very promise.
+        let named = Vec::from_iter(trace.bugs.split_whitespace());
+        let others = caught.into_iter().filter(|bug| !named.contains(bug));
+        promise.trace.bugs = joined(named.iter().copied().chain(others).take(BUGS_LISTED));
         self.promises.push(promise);
     }
 }
@@ -182,11 +179,11 @@ fn render(promises: &[Promise], evidence: &Evidence) -> String {
     lines.push(render_rules(evidence));
     for section in promises.chunk_by(|one, other| one.section == other.section) {
         lines.push(format!("\n## {}\n", section[0].section));
-        lines.push("| promise | status | rules | bugs | caught by its tests |\n|---|---|---|---|---|".into());
+        lines.push("| promise | status | rules | bugs |\n|---|---|---|---|".into());
         for promise in section {
-            let Promise { text, trace: Trace { rules, bugs, .. }, test_bugs, .. } = promise;
+            let Promise { text, trace: Trace { rules, bugs, .. }, .. } = promise;
             let bugs = if bugs.is_empty() { "none" } else { bugs };
-            lines.push(format!("| {text} | {} | {rules} | {bugs} | {test_bugs} |", promise.status()));
+            lines.push(format!("| {text} | {} | {rules} | {bugs} |", promise.status()));
         }
     }
     lines.join("\n") + "\n"
@@ -198,7 +195,7 @@ fn render_rules(evidence: &Evidence) -> String {
     let (count, all) = (names.len(), evidence.caught.len());
     let lines: Vec<String> = Vec::from_iter(names).chunks(4).map(|names| names.join(", ")).collect();
     format!(
-        "\n## Rules without a bug\n\nNo recorded report cites these {count} of the {all} rules:\n\n{}.",
+        "\n## Rules without a bug\n\nNo bug in the table violates these {count} of the {all} rules:\n\n{}.",
         lines.join(",\n")
     )
 }
