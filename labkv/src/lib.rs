@@ -142,6 +142,7 @@ pub trait KvLock: Send + Sync + Sized + 'static {
     fn acquire(self: &Arc<Self>) -> Token;
 
     /// True if, by this machine's clock, no other client can hold the lock now. Clocks run up to 20 % fast or slow.
+    /// Must not block.
     fn is_held(&self) -> bool;
 
     /// Releases the lock. Does nothing if the lock is already lost.

@@ -18,7 +18,7 @@ mod lock;
 
 pub use self::cluster::{Client, KvCluster, Pending, Use};
 pub use self::history::{ClientLoad, History, Invocation};
-pub use self::lock::{Doing, LEASE, Program, Programs, Refused, Turn};
+pub use self::lock::{Doing, Interruption, LEASE, Program, Programs, Refused, Turn};
 pub use self::script::{
     Answer, ClientScript, Sent, ServiceScript, Tried, append_of, get_of, put_of, swap_of,
 };

@@ -89,6 +89,11 @@ pub const HELD_BY_ONE: Rule =
     safety("`is_held` returns true only while no other client can hold the lock", "contract of `is_held`");
 pub const HOLDER_KNOWS: Rule =
     liveness("`is_held` returns true while the client holds the lock", "contract of `is_held`");
+pub const IS_HELD_RETURNS: Rule =
+    liveness("`is_held` returns immediately, even if the store is unreachable", "contract of `is_held`");
+pub const STORED_UNDER_ITS_NAME: Rule =
+    super::contract("a lock's state is stored under the key `name`", "contract of `make`")
+        .owned_by(&["3e::takes_turns"]);
 pub const ONE_HOLDER: Rule = safety("a lock has one holder at a time", "contract of `acquire`");
 pub const ACQUIRES_IN_TIME: Rule =
     safety("`acquire` does not return a lock whose lease may already have expired", "contract of `acquire`");

@@ -4,6 +4,7 @@
 //! call is compared only with calls that completed before it was invoked, never with concurrent ones.
 
 use std::collections::BTreeMap;
+use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,8 +28,13 @@ pub(super) struct LockHistory {
 struct State {
     lease: Duration,
     programs: Vec<Entry>,
-    /// Which client acquired each token, and when.
-    tokens: BTreeMap<Token, (usize, Duration)>,
+    /// True if every client polls `is_held`. This also enables the checks of takeovers, which the checkpoints of the
+    /// first tasks make for themselves.
+    is_observed: bool,
+    tokens: BTreeMap<Token, Tenure>,
+    /// The last call of `is_held` that returned true during an `acquire`: its client, and when it was invoked.
+    claim: Option<(usize, Duration)>,
+    lapses: Vec<Lapse>,
     /// What each `acquire` read before it returned its token. Empty unless the run is recorded.
     waits: BTreeMap<Token, String>,
     /// When the lock last changed hands or was released.
@@ -39,9 +45,44 @@ struct State {
     lines: Vec<(usize, Line)>,
 }
 
+/// One client's time as the holder of the lock.
+#[derive(Clone, Copy)]
+struct Tenure {
+    program: usize,
+    /// When `acquire` was invoked. The lease cannot have started earlier.
+    requested: Duration,
+    /// When `acquire` returned.
+    at: Duration,
+    /// When `is_held` last returned true.
+    confirmed: Option<Duration>,
+    /// True once the client has called `release`, or `acquire` again.
+    is_given_up: bool,
+    has_lapsed: bool,
+}
+
+/// A healthy client's loss of the lock. It is a violation if the store has been healthy too, ever since `since`.
+struct Lapse {
+    since: Duration,
+    rule: Rule,
+    expected: String,
+    seen: String,
+}
+
+/// What a client is doing with the lock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Activity {
+    Acquiring,
+    Holding,
+    Releasing,
+}
+
 #[derive(Clone, Copy)]
 struct Entry {
     phase: Phase,
+    /// The number of its calls to `acquire`.
+    acquires: u64,
+    /// When one of its faults last began or ended.
+    disturbed: Duration,
     /// True if the client is down, paused, or disconnected from the store.
     is_silent: bool,
 }
@@ -52,13 +93,16 @@ enum Phase {
     Rests { since: Duration },
     Waits { since: Duration },
     Holds { token: Token },
-    Releases { since: Duration },
+    Releases { since: Duration, token: Option<Token> },
 }
 
 /// The state at the time a client invoked a lock method.
 #[derive(Clone, Copy)]
 pub(super) struct Before {
+    at: Duration,
     phase: Phase,
+    acquires: u64,
+    claim: Option<(usize, Duration)>,
     /// The highest token that any `acquire` call has returned.
     highest: Option<Token>,
 }
@@ -66,17 +110,30 @@ pub(super) struct Before {
 impl LockHistory {
     pub(super) fn new(context: &Context, programs: usize, lease: Duration) -> LockHistory {
         let since = context.world().now();
-        let program = Entry { phase: Phase::Rests { since }, is_silent: false };
+        let program =
+            Entry { phase: Phase::Rests { since }, acquires: 0, disturbed: Duration::ZERO, is_silent: false };
         let entries = State {
             lease,
             programs: vec![program; programs],
+            is_observed: false,
             tokens: BTreeMap::new(),
+            claim: None,
+            lapses: Vec::new(),
             waits: BTreeMap::new(),
             changed: since,
             faults: Vec::new(),
             lines: Vec::new(),
         };
         LockHistory { context: context.clone(), entries: Arc::new(Mutex::new(entries)) }
+    }
+
+    /// Records that every client polls `is_held` from now on.
+    pub(super) fn set_observed(&self) {
+        self.entries.lock().is_observed = true;
+    }
+
+    pub(super) fn is_observed(&self) -> bool {
+        self.entries.lock().is_observed
     }
 
     /// Records a client's action, for traces and reports.
@@ -111,11 +168,16 @@ impl LockHistory {
     pub(super) fn before(&self, program: usize) -> Before {
         let entries = self.entries.lock();
         let highest = entries.tokens.last_key_value().map(|(&token, _)| token);
-        Before { phase: entries.programs[program].phase, highest }
+        let Entry { phase, acquires, .. } = entries.programs[program];
+        Before { at: self.context.world().now(), phase, acquires, claim: entries.claim, highest }
     }
 
     /// Records that a client is about to call `acquire`.
     pub(super) fn acquires(&self, program: usize) -> Before {
+        if self.give_up(program).is_some() {
+            self.context.probe("acquire after a lost lock, without a release");
+        }
+        self.entries.lock().programs[program].acquires += 1;
         self.enter(program, Phase::Waits { since: self.context.world().now() });
         self.before(program)
     }
@@ -125,7 +187,7 @@ impl LockHistory {
         let now = self.context.world().now();
         let earlier = self.entries.lock().tokens.get(&token).copied();
         let expected = "a fencing token higher than all previous tokens";
-        if let Some((other, at)) = earlier {
+        if let Some(Tenure { program: other, at, .. }) = earlier {
             let seen = format!(
                 "two holders have the same token\nC{program}'s `acquire` returned {}, which C{other} \
                  received at {:.3} s",
@@ -142,10 +204,58 @@ impl LockHistory {
             );
             self.fail(rule::TOKENS_GROW, expected, seen);
         }
-        let mut entries = self.entries.lock();
-        entries.tokens.insert(token, (program, now));
+        let (requested, mut entries) = (before.at, self.entries.lock());
+        let previous = entries.tokens.last_key_value().filter(|(latest, _)| **latest < token);
+        let previous = previous.map(|(&token, &tenure)| (token, tenure)).filter(|_| entries.is_observed);
+        let tenure =
+            Tenure { program, requested, at: now, confirmed: None, is_given_up: false, has_lapsed: false };
+        entries.tokens.insert(token, tenure);
         entries.programs[program].phase = Phase::Holds { token };
         entries.changed = now;
+        if entries.tokens.len() == 257 {
+            self.context.probe("more than 256 acquisitions");
+        }
+        drop(entries);
+        match previous {
+            Some((lost, tenure)) if !tenure.is_given_up => self.check_takeover(program, token, lost, tenure),
+            Some((_, tenure)) if tenure.program == program => {
+                self.context.probe("same holder twice in a row")
+            }
+            _ => {}
+        }
+    }
+
+    /// Checks that `program` was entitled to take the lock from the holder of `lost`, which has not released it.
+    fn check_takeover(&self, program: usize, token: Token, lost: Token, tenure: Tenure) {
+        self.context.probe("takeover");
+        let (holder, lease) = (tenure.program, self.entries.lock().lease);
+        let after = self.context.world().now() - tenure.requested;
+        let seen = |summary: &str, state: &str| {
+            format!(
+                "{summary}\nC{program} acquired it with token {}, {:.3} s after C{holder} had requested it. \
+                 C{holder} {state} not released it. The lease is {} s.{}",
+                token.0,
+                after.as_secs_f64(),
+                lease.as_secs_f64(),
+                self.wait_before(token)
+            )
+        };
+        // By the fastest clock, a lease ends after five sixths of its length.
+        if after < lease * 4 / 5 {
+            let expected = format!("C{program} waits until C{holder}'s lease has expired");
+            self.fail(rule::EACH_HOLDER_COUNTS, expected, seen("the lock was taken over too early", "has"));
+        }
+        let expected = format!("C{program} waits until C{holder} releases the lock");
+        let seen = seen("two clients hold the lock", "is healthy and has");
+        self.entries.lock().note_lapse(lost, rule::LOCK_IS_KEPT, expected, seen);
+    }
+
+    /// Ends a client's tenure, if it has one, and returns its token.
+    fn give_up(&self, program: usize) -> Option<Token> {
+        let mut entries = self.entries.lock();
+        let Phase::Holds { token } = entries.programs[program].phase else { return None };
+        entries.tokens.entry(token).and_modify(|tenure| tenure.is_given_up = true);
+        Some(token)
     }
 
     /// Records what an `acquire` read before it returned `token`.
@@ -160,7 +270,11 @@ impl LockHistory {
 
     /// Records that a client is about to call `release`.
     pub(super) fn releases(&self, program: usize) {
-        self.enter(program, Phase::Releases { since: self.context.world().now() });
+        let token = self.give_up(program);
+        if token < self.latest().map(|(_, latest, _)| latest) {
+            self.context.probe("release of a lost lock");
+        }
+        self.enter(program, Phase::Releases { since: self.context.world().now(), token });
     }
 
     /// Records that `release` returned.
@@ -172,32 +286,79 @@ impl LockHistory {
 
     /// Checks the result of `is_held`.
     pub(super) fn is_held_returned(&self, program: usize, before: Before, is_held: bool) {
-        // If the client changed phase during the call, the result may refer to the new phase.
-        if !is_held || self.entries.lock().programs[program].phase != before.phase {
+        let (now, mut entries) = (self.context.world().now(), self.entries.lock());
+        let entry = entries.programs[program];
+        // If the client called `acquire` during the call, the result may refer to the new acquisition.
+        if entry.acquires != before.acquires {
             return;
         }
-        let expected = format!("C{program}'s `is_held` returns false");
-        match (before.phase, before.highest) {
-            (Phase::Holds { token }, Some(highest)) if token < highest => {
-                let (other, at) = self.entries.lock().tokens[&highest];
-                let seen = format!(
-                    "C{program}'s `is_held` returned true, but another client holds the lock\nC{program} \
-                     has token {}, and C{other} acquired the lock at {:.3} s with token {}.{}",
-                    token.0,
-                    at.as_secs_f64(),
-                    highest.0,
-                    self.wait_before(highest)
-                );
-                // Either client may be at fault.
-                let expected = format!("{expected}, or C{other} waits until C{program}'s lease has expired");
-                self.fail(rule::HELD_BY_ONE, expected, seen);
-            }
-            (Phase::Rests { .. }, _) => {
-                let seen =
-                    format!("C{program}'s `is_held` returned true, but C{program} does not hold the lock");
-                self.fail(rule::HELD_BY_ONE, expected, seen);
+        match before.phase {
+            Phase::Waits { .. } if is_held => entries.claim = Some((program, before.at)),
+            Phase::Holds { token } if entry.phase == before.phase => entries.note_result(token, is_held, now),
+            Phase::Releases { token: Some(token), .. } if Some(token) < before.highest => {
+                self.context.probe("is_held during a release, after the next acquisition");
             }
             _ => {}
+        }
+        drop(entries);
+        if is_held {
+            self.check_exclusive(program, before);
+        }
+    }
+
+    /// Checks that no other client can have held the lock during a call of `is_held` that returned true.
+    fn check_exclusive(&self, program: usize, before: Before) {
+        let expected = || format!("C{program}'s `is_held` returns false");
+        let (token, is_releasing) = match before.phase {
+            Phase::Holds { token } => (token, false),
+            Phase::Releases { token: Some(token), .. } => (token, true),
+            Phase::Waits { .. } => return,
+            Phase::Rests { .. } | Phase::Releases { .. } => {
+                let seen =
+                    format!("C{program}'s `is_held` returned true, but C{program} does not hold the lock");
+                self.fail(rule::HELD_BY_ONE, expected(), seen);
+            }
+        };
+        if let Some(highest) = before.highest.filter(|&highest| token < highest) {
+            let Tenure { program: other, at, .. } = self.entries.lock().tokens[&highest];
+            let (expected, detail) = match is_releasing {
+                true => {
+                    (expected(), format!(" C{program}'s `release` had been called, but had not returned."))
+                }
+                // Either client may be at fault.
+                false => (
+                    format!("{}, or C{other} waits until C{program}'s lease has expired", expected()),
+                    self.wait_before(highest),
+                ),
+            };
+            let seen = format!(
+                "C{program}'s `is_held` returned true, but another client holds the lock\nC{program} has token \
+                 {}, and C{other} acquired the lock at {:.3} s with token {}.{detail}",
+                token.0,
+                at.as_secs_f64(),
+                highest.0
+            );
+            self.fail(rule::HELD_BY_ONE, expected, seen);
+        }
+        let acquired = self.entries.lock().tokens[&token].at;
+        if let Some((other, at)) = before.claim.filter(|&(other, at)| other != program && at > acquired) {
+            let seen = format!(
+                "`is_held` returned true for two clients\nIt did for C{other} at {:.3} s, during C{other}'s \
+                 `acquire`. C{program} had acquired the lock at {:.3} s, and its `is_held` still returns true.",
+                at.as_secs_f64(),
+                acquired.as_secs_f64()
+            );
+            self.fail(rule::HELD_BY_ONE, format!("`is_held` returns false for C{other} or C{program}"), seen);
+        }
+    }
+
+    /// What a client is doing with the lock, if anything.
+    pub(super) fn activity(&self, program: usize) -> Option<Activity> {
+        match self.entries.lock().programs[program].phase {
+            Phase::Rests { .. } => None,
+            Phase::Waits { .. } => Some(Activity::Acquiring),
+            Phase::Holds { .. } => Some(Activity::Holding),
+            Phase::Releases { .. } => Some(Activity::Releasing),
         }
     }
 
@@ -206,6 +367,7 @@ impl LockHistory {
         let now = self.context.world().now();
         let mut entries = self.entries.lock();
         entries.programs[program].is_silent = is_silent;
+        entries.programs[program].disturbed = now;
         if is_silent {
             entries.faults.push(now);
         }
@@ -219,7 +381,7 @@ impl LockHistory {
 
     /// The most recent lock holder, its token, and the time of acquisition.
     pub(super) fn latest(&self) -> Option<(usize, Token, Duration)> {
-        self.entries.lock().tokens.last_key_value().map(|(&token, &(program, at))| (program, token, at))
+        self.entries.lock().tokens.last_key_value().map(|(&token, tenure)| (tenure.program, token, tenure.at))
     }
 
     /// The number of acquisitions so far.
@@ -227,9 +389,14 @@ impl LockHistory {
         self.entries.lock().tokens.len()
     }
 
-    /// Checks that the lock changes hands within the time limit. The store has been healthy since `healthy`.
-    pub(super) fn check_progress(&self, healthy: Duration) {
+    /// Checks that a healthy holder keeps the lock, and that the lock changes hands within the time limit. The store
+    /// has been healthy since `healthy`. `other_lock` describes a second lock, for the report.
+    pub(super) fn check_progress(&self, healthy: Duration, other_lock: impl FnOnce() -> String) {
         let now = self.context.world().now();
+        let lapses = mem::take(&mut self.entries.lock().lapses);
+        if let Some(lapse) = lapses.into_iter().find(|lapse| lapse.since >= healthy) {
+            self.fail(lapse.rule, lapse.expected, lapse.seen);
+        }
         let stuck = self.entries.lock().releasing(healthy, now);
         if let Some((program, waited)) = stuck {
             self.fail(
@@ -251,8 +418,9 @@ impl LockHistory {
             format!("C{program}'s `acquire` returns within {:.1} s", limit.as_secs_f64()),
             format!(
                 "no client acquired the lock, although {why}\nC{program} has waited for {:.1} s, and the \
-                 store is healthy",
-                waited.as_secs_f64()
+                 store is healthy{}",
+                waited.as_secs_f64(),
+                other_lock()
             ),
         );
     }
@@ -272,11 +440,36 @@ struct Late {
 }
 
 impl State {
+    /// Records the result of `is_held` for the holder of `token`. It must be true at first, and then at least once per
+    /// lease: a slow renewal may make it false for a while.
+    fn note_result(&mut self, token: Token, is_held: bool, now: Duration) {
+        let Some(tenure) = self.tokens.get_mut(&token) else { return };
+        let (holder, lease) = (tenure.program, self.lease.as_secs_f64());
+        let what = match tenure.confirmed {
+            _ if is_held => return tenure.confirmed = Some(now),
+            _ if tenure.has_lapsed => return,
+            None => "returned false right after `acquire`".to_owned(),
+            Some(at) if now - at > self.lease => format!("has returned false for {lease} s"),
+            Some(_) => return,
+        };
+        let seen = format!("C{holder} holds the lock, but its `is_held` {what}");
+        self.note_lapse(token, rule::HOLDER_KNOWS, format!("C{holder}'s `is_held` returns true"), seen);
+    }
+
+    /// Records the first lapse of the holder of `token`, unless one of its own faults explains it.
+    fn note_lapse(&mut self, token: Token, rule: Rule, expected: String, seen: String) {
+        let Some(tenure) = self.tokens.get_mut(&token) else { return };
+        let (holder, since) = (self.programs[tenure.program], tenure.requested);
+        if !mem::replace(&mut tenure.has_lapsed, true) && !holder.is_silent && holder.disturbed < since {
+            self.lapses.push(Lapse { since, rule, expected, seen });
+        }
+    }
+
     /// A client whose `release` is taking much longer than a few store operations.
     fn releasing(&self, healthy: Duration, now: Duration) -> Option<(usize, Duration)> {
         let healthy = healthy.max(self.faults.last().copied().unwrap_or_default());
         let mut waits = self.programs.iter().enumerate().filter_map(|(program, entry)| match entry.phase {
-            Phase::Releases { since } if !entry.is_silent => {
+            Phase::Releases { since, .. } if !entry.is_silent => {
                 Some((program, now.saturating_sub(since.max(healthy))))
             }
             _ => None,

@@ -5,9 +5,12 @@
 //! (`history.rs`), so a test only has to set up the contention.
 
 mod history;
+mod interruption;
 mod nemesis;
+mod nonblocking;
 mod program;
 mod resource;
+mod settings;
 mod workload;
 
 use std::rc::Rc;
@@ -18,10 +21,15 @@ use labkv::Token;
 use labrpc::channel::RecvTimeoutError;
 use labrpc::{Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, NodeId};
 
-use self::history::LockHistory;
-pub use self::program::{Doing, LEASE, Program};
+use self::history::{Activity, LockHistory};
+pub use self::interruption::Interruption;
+use self::nonblocking::NonBlockingCalls;
+use self::program::Trigger;
+pub use self::program::{Doing, Program};
 pub use self::resource::Refused;
 use self::resource::start_resource;
+pub use self::settings::LEASE;
+use self::settings::Settings;
 pub use self::workload::Turn;
 use crate::cluster::{Client, KvCluster};
 
@@ -37,7 +45,11 @@ pub struct Programs<'a> {
     pub kv: &'a mut KvCluster,
     clients: Vec<Client>,
     all: Vec<Program>,
+    /// The history of the main lock.
     history: LockHistory,
+    /// The history of the second lock, if any client uses it.
+    second_history: Option<LockHistory>,
+    settings: Settings,
     begun: Duration,
     /// The start of the fault-free period in which the clients were started.
     fault_free_since: Option<Duration>,
@@ -45,36 +57,85 @@ pub struct Programs<'a> {
 
 impl Programs<'_> {
     /// Starts `count` clients, and a resource that uses the student's fencing check. Each client creates its lock
-    /// handle on first use.
+    /// handle on first use, with a lease of [`LEASE`].
     pub fn new(kv: &mut KvCluster, count: usize) -> Programs<'_> {
-        Programs::start(kv, count, true)
+        Programs::start(kv, [count, 0], Settings::FIXED, true)
     }
 
     /// Like [`Programs::new`], but without a fencing check: only the lock protects the resource.
     pub fn without_guard(kv: &mut KvCluster, count: usize) -> Programs<'_> {
-        Programs::start(kv, count, false)
+        Programs::start(kv, [count, 0], Settings::FIXED, false)
     }
 
-    fn start(kv: &mut KvCluster, count: usize, is_guarded: bool) -> Programs<'_> {
+    /// Like [`Programs::new`], but the seed chooses the [lease](Programs::lease) and the lock's name, and all clients
+    /// [poll `is_held`](Programs::ask_all_the_time). Another `others` clients, which are numbered last, share a second
+    /// lock with a similar name, and a resource of their own.
+    pub fn drawn(kv: &mut KvCluster, count: usize, others: usize) -> Programs<'_> {
+        Programs::draw(kv, [count, others], true)
+    }
+
+    /// Like [`Programs::drawn`], but without a fencing check.
+    pub fn drawn_without_guard(kv: &mut KvCluster, count: usize, others: usize) -> Programs<'_> {
+        Programs::draw(kv, [count, others], false)
+    }
+
+    fn draw(kv: &mut KvCluster, counts: [usize; 2], is_guarded: bool) -> Programs<'_> {
+        let settings = Settings::draw(kv.servers.context());
+        let mut programs = Programs::start(kv, counts, settings, is_guarded);
+        programs.ask_all_the_time();
+        programs
+    }
+
+    /// Starts `count` clients of the main lock, and `others` of the second.
+    fn start(
+        kv: &mut KvCluster,
+        [count, others]: [usize; 2],
+        settings: Settings,
+        is_guarded: bool,
+    ) -> Programs<'_> {
         kv.servers.check_settled();
-        let clients = kv.new_clients(count);
-        let world = kv.servers.world().clone();
-        let history = LockHistory::new(kv.servers.context(), count, LEASE);
-        let resource = start_resource(&world, &history, is_guarded);
-        let program = |(number, &client): (usize, &Client)| Program {
-            number,
-            node: kv.node(client),
-            resource,
-            world: world.clone(),
-            history: history.clone(),
-            calls: kv.calls.clone(),
-            servers: kv.servers.len(),
-            asks_all_the_time: Rc::default(),
-            lock: Rc::default(),
+        let clients = kv.new_clients(count + others);
+        let (context, world) = (kv.servers.context().clone(), kv.servers.world().clone());
+        let start_lock = |name, resource| {
+            let history = LockHistory::new(&context, clients.len(), settings.lease);
+            (name, start_resource(&world, resource, &history, is_guarded), history)
+        };
+        let main = start_lock(settings.names[0], "resource");
+        let second = (others > 0).then(|| start_lock(settings.names[1], "resource2"));
+        let trigger = Trigger::default();
+        let program = |(number, &client): (usize, &Client)| {
+            let (name, resource, history) =
+                second.as_ref().filter(|_| number >= count).unwrap_or(&main).clone();
+            let node = kv.node(client);
+            Program {
+                number,
+                node,
+                resource,
+                world: world.clone(),
+                context: context.clone(),
+                name,
+                lease: settings.lease,
+                nonblocking: Rc::new(NonBlockingCalls::new(world.clone(), history.clone(), number, node)),
+                history,
+                calls: kv.calls.clone(),
+                servers: kv.servers.len(),
+                trigger: trigger.clone(),
+                first_call_as_holder: Rc::default(),
+                lock: Rc::default(),
+            }
         };
         let all = clients.iter().enumerate().map(program).collect();
+        let (history, second_history) = (main.2, second.map(|(.., history)| history));
+        if others > 0 {
+            context.probe("two locks");
+        }
         let (begun, fault_free_since) = (kv.servers.now(), kv.servers.fault_free_since());
-        Programs { kv, clients, all, history, begun, fault_free_since }
+        Programs { kv, clients, all, history, second_history, settings, begun, fault_free_since }
+    }
+
+    /// The lease duration of every lock.
+    pub fn lease(&self) -> Duration {
+        self.settings.lease
     }
 
     /// The number of clients.
@@ -87,9 +148,10 @@ impl Programs<'_> {
         self.all.is_empty()
     }
 
-    /// Makes every client poll `is_held` continuously once it has a lock handle.
+    /// Makes every client poll `is_held` on a separate thread once it has a lock handle. From then on, every takeover
+    /// is checked as well.
     pub fn ask_all_the_time(&mut self) {
-        self.all.iter().for_each(|program| program.asks_all_the_time.set(true));
+        self.all.iter().for_each(|program| program.history.set_observed());
     }
 
     /// Sleeps for `span` of virtual time.
@@ -121,7 +183,7 @@ impl Programs<'_> {
     /// [`Cluster::release`]: harness_raft::Cluster::release
     pub fn begin_acquire_unanswered(&mut self, program: usize) -> Option<Doing<Token>> {
         // The client may still be finishing its last release.
-        self.sleep(LEASE / 10);
+        self.sleep(self.lease() / 10);
         let rule = self.kv.servers.add_rule(LinkRule {
             links: Links::To(self.node(program)),
             kinds: Kinds::Only("Swap"),
@@ -220,7 +282,7 @@ impl Programs<'_> {
                     "two clients hold the lock\nC{other} acquired it with token {}, {after:.3} s after \
                      C{holder}, which is healthy and has not released it. The lease is {} s.{}",
                     token.0,
-                    LEASE.as_secs(),
+                    self.lease().as_secs_f64(),
                     self.history.wait_before(token)
                 ),
             );
@@ -251,13 +313,13 @@ impl Programs<'_> {
     pub fn check_knows(&mut self, holder: usize) {
         let begun = self.kv.servers.now();
         while !self.is_held(holder) {
-            if self.kv.servers.now() - begun > LEASE {
+            if self.kv.servers.now() - begun > self.lease() {
                 self.history.fail(
                     rule::HOLDER_KNOWS,
                     format!("C{holder}'s `is_held` returns true"),
                     format!(
                         "C{holder} holds the lock, but its `is_held` has returned false for {} s",
-                        LEASE.as_secs()
+                        self.lease().as_secs_f64()
                     ),
                 );
             }
@@ -265,12 +327,39 @@ impl Programs<'_> {
         }
     }
 
-    /// Fails the run if a client is still waiting for the lock after a correct implementation would have granted it.
+    /// Checks that the key with the lock's name has a value while a client holds the lock.
+    pub fn check_stored(&mut self, holder: usize) {
+        let reading = self.begin(holder, Program::stored_value);
+        let (value, name) = (self.wait(&reading), self.all[holder].name);
+        self.kv.servers.context().expect(
+            rule::STORED_UNDER_ITS_NAME,
+            format_args!("the key {name:?} has a value"),
+            !value.is_empty(),
+            format_args!("the lock is not stored under its name\nC{holder} holds the lock {name:?}, but that key is empty"),
+        );
+    }
+
+    /// Fails the run if a call is still blocked after a correct implementation would have returned, or if a holder has
+    /// lost the lock for no reason.
     fn check_progress(&mut self) {
+        self.all.iter().for_each(|program| program.nonblocking.check());
         let Some(fair) = self.kv.servers.fault_free_since() else { return };
         let recovers =
             if self.fault_free_since == Some(fair) { Duration::ZERO } else { STORE_RECOVERS_WITHIN };
-        self.history.check_progress(fair + recovers);
+        let [main, second] = self.settings.names;
+        self.history.check_progress(fair + recovers, || self.describe_holder(second));
+        if let Some(history) = &self.second_history {
+            history.check_progress(fair + recovers, || self.describe_holder(main));
+        }
+    }
+
+    /// The end of a report on the other lock, if a client holds the lock `name`; otherwise empty.
+    fn describe_holder(&self, name: &str) -> String {
+        let holds =
+            |by: &&Program| by.name == name && by.history.activity(by.number) == Some(Activity::Holding);
+        let describe =
+            |by: &Program| format!(".\nC{} holds a different lock, whose `name` is {name:?}.", by.number);
+        self.all.iter().find(holds).map(describe).unwrap_or_default()
     }
 }
 
@@ -312,7 +401,7 @@ impl Programs<'_> {
     pub fn cut_off(&mut self, program: usize) {
         self.all[program].note("is disconnected from the store");
         self.kv.connect_client(self.clients[program], &[]);
-        self.history.set_unreachable(program, true);
+        self.all[program].history.set_unreachable(program, true);
     }
 
     /// Reconnects a client to the store.
@@ -320,7 +409,7 @@ impl Programs<'_> {
         let servers: Vec<usize> = (0..self.kv.servers.len()).collect();
         self.kv.connect_client(self.clients[program], &servers);
         self.all[program].note("is reconnected to the store");
-        self.history.set_unreachable(program, false);
+        self.all[program].history.set_unreachable(program, false);
     }
 
     /// Makes a client's clock run `percent` per cent fast, or slow if negative.

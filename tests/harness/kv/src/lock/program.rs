@@ -5,23 +5,29 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use harness_core::limits::ANSWER_WITHIN;
-use harness_core::{Task, node_of};
-use labkv::{GetArgs, KvLock, Lock, Token};
+use harness_core::{Context, Task, node_of, rule};
+use labkv::{GetArgs, KvClient, KvLock, Lock, SwapArgs, Token};
+use labrpc::channel::Sender;
 use labrpc::sync::Arc;
 use labrpc::{Handlers, NodeId, Peer, Request, World, thread};
 
-use super::history::LockHistory;
+use super::history::{Activity, LockHistory};
+use super::nonblocking::NonBlockingCalls;
 use super::resource::{Access, Refused};
 use crate::cluster::{Outcome, RequestLog, SentRequest};
 
-/// The name of the lock, which is its key in the store.
-const NAME: &str = "lock";
-
-/// The interval between calls to `is_held`, and between attempts to reach the resource.
+/// The interval between attempts to reach the resource.
 const PAUSE: Duration = Duration::from_millis(10);
 
-/// The lease duration of every lock: hundreds of times the latency of a store operation.
-pub const LEASE: Duration = Duration::from_secs(2);
+/// How many times per lease the observer calls `is_held` after a result of true. It takes only one call to expose a
+/// true that lasts too long, but that call must come in time.
+const CALLS_WHILE_HELD: u32 = 100;
+
+/// The same after a result of false.
+const CALLS_OTHERWISE: u32 = 15;
+
+/// A request for the index of the next client that begins an activity. All clients share it.
+pub(super) type Trigger = Rc<Cell<Option<(Activity, Sender<usize>)>>>;
 
 /// A lock client on its own node.
 #[derive(Clone)]
@@ -30,12 +36,18 @@ pub struct Program {
     pub(super) node: NodeId,
     pub(super) resource: NodeId,
     pub(super) world: World,
+    pub(super) context: Context,
+    /// The name of its lock, which is a key in the store.
+    pub(super) name: &'static str,
+    pub(super) lease: Duration,
     pub(super) history: LockHistory,
     pub(super) calls: Rc<RequestLog>,
     /// The number of servers in the store.
     pub(super) servers: usize,
-    /// True if a background thread polls `is_held` continuously.
-    pub(super) asks_all_the_time: Rc<Cell<bool>>,
+    pub(super) nonblocking: Rc<NonBlockingCalls>,
+    pub(super) trigger: Trigger,
+    /// The ID of the first RPC after its last `acquire` returned.
+    pub(super) first_call_as_holder: Rc<Cell<u64>>,
     /// The student's lock; `None` until the client first uses it.
     pub(super) lock: Rc<RefCell<Option<Arc<Lock>>>>,
 }
@@ -55,20 +67,40 @@ impl Program {
         if let Some(lock) = &*self.lock.borrow() {
             return lock.clone();
         }
-        let servers = (0..self.servers).map(|server| Peer::simulated(node_of(server))).collect();
-        let lock = Lock::make(servers, NAME, LEASE);
+        let make = || Lock::make(self.peers(), self.name, self.lease);
+        let lock = self.nonblocking.time("make", rule::MAKE_RETURNS, make);
         *self.lock.borrow_mut() = Some(lock.clone());
-        if self.asks_all_the_time.get() {
+        if self.history.is_observed() {
             let by = self.clone();
-            self.world.spawn_on(self.node, "onlooker", move || by.keep_asking());
+            self.world.spawn_on(self.node, "observer", move || by.observe());
         }
         lock
+    }
+
+    fn peers(&self) -> Vec<Peer> {
+        (0..self.servers).map(|server| Peer::simulated(node_of(server))).collect()
+    }
+
+    /// Reads the lock's key from the store.
+    pub(super) fn stored_value(&self) -> String {
+        labkv::Client::make(self.peers()).get(self.name)
+    }
+
+    /// Tells the nemesis that this client is beginning `activity`, if it is waiting for that.
+    fn announce(&self, activity: Activity) {
+        match self.trigger.take() {
+            // The nemesis may have stopped waiting.
+            Some((awaited, nemesis)) if awaited == activity => _ = nemesis.send(self.number),
+            other => self.trigger.set(other),
+        }
     }
 
     /// Acquires the lock.
     pub fn acquire(&self) -> Token {
         self.note("requests the lock");
         let before = self.history.acquires(self.number);
+        self.context.probe_operation("acquire");
+        self.announce(Activity::Acquiring);
         let first_call = self.world.calls_made() + 1;
         let token = self.lock().acquire();
         if self.world.is_recording()
@@ -78,6 +110,11 @@ impl Program {
         }
         self.note(format!("acquires the lock with token {}", token.0));
         self.history.acquired(self.number, before, token);
+        self.first_call_as_holder.set(self.world.calls_made() + 1);
+        self.announce(Activity::Holding);
+        if self.history.is_observed() {
+            self.is_held();
+        }
         token
     }
 
@@ -99,7 +136,7 @@ impl Program {
              time; a lease lasts {} s by its own clock. The first of those gets took {:.3} s.",
             self.number,
             (self.world.now() - at).as_secs_f64(),
-            LEASE.as_secs(),
+            self.lease.as_secs_f64(),
             (at - sent).as_secs_f64()
         ))
     }
@@ -108,16 +145,50 @@ impl Program {
     pub fn release(&self) {
         self.history.releases(self.number);
         self.note("releases the lock");
+        self.context.probe_operation("release");
+        if self.context.is_probing() {
+            self.probe_renewal();
+        }
+        self.announce(Activity::Releasing);
         self.lock().release();
         self.history.released(self.number);
+        if self.history.is_observed() {
+            self.is_held();
+        }
+    }
+
+    /// Notes for coverage whether a renewal is in flight as `release` is called.
+    fn probe_renewal(&self) {
+        let mut swaps = self.calls.of_client(self.node, self.first_call_as_holder.get()..u64::MAX);
+        swaps.retain(|request| request.kind == SwapArgs::KIND);
+        if swaps.last().is_some_and(|swap| swap.end == Outcome::Open) {
+            self.context.probe("release during a renewal");
+            if swaps.iter().filter(|swap| matches!(swap.end, Outcome::Ok { .. })).count() == 9 {
+                self.context.probe("release during the tenth renewal");
+            }
+        }
     }
 
     /// Calls the lock's `is_held` and checks the result.
     pub fn is_held(&self) -> bool {
+        let lock = self.lock();
+        if self.context.is_probing() {
+            self.probe_calls();
+        }
         let before = self.history.before(self.number);
-        let is_held = self.lock().is_held();
+        let is_held = self.nonblocking.time("is_held", rule::IS_HELD_RETURNS, || lock.is_held());
         self.history.is_held_returned(self.number, before, is_held);
         is_held
+    }
+
+    /// Notes a call of `is_held` for coverage, and any other call in progress, which a fault may have hit since it began.
+    fn probe_calls(&self) {
+        self.context.probe_operation("is_held");
+        match self.history.activity(self.number) {
+            Some(Activity::Acquiring) => self.context.probe_operation("acquire"),
+            Some(Activity::Releasing) => self.context.probe_operation("release"),
+            Some(Activity::Holding) | None => {}
+        }
     }
 
     /// Reads the resource's counter.
@@ -151,11 +222,10 @@ impl Program {
         }
     }
 
-    /// Polls `is_held` forever.
-    pub(super) fn keep_asking(&self) {
+    /// Polls `is_held` forever, whatever the client's other threads are doing.
+    fn observe(&self) {
         loop {
-            self.is_held();
-            thread::sleep(PAUSE);
+            thread::sleep(self.lease / if self.is_held() { CALLS_WHILE_HELD } else { CALLS_OTHERWISE });
         }
     }
 
@@ -179,6 +249,7 @@ impl Program {
     pub(super) fn crash(&self) {
         self.history.record(self.number, "crashes", || self.world.crash(self.node));
         self.lock.take();
+        self.nonblocking.clear();
         self.history.set_unreachable(self.number, true);
     }
 

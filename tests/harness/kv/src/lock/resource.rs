@@ -53,8 +53,8 @@ struct Resource {
 }
 
 /// Starts a resource on its own node.
-pub(super) fn start_resource(world: &World, history: &LockHistory, is_guarded: bool) -> NodeId {
-    let node = world.add_node("resource");
+pub(super) fn start_resource(world: &World, name: &str, history: &LockHistory, is_guarded: bool) -> NodeId {
+    let node = world.add_node(name);
     let history = history.clone();
     let started = world.start(node, ANSWER_WITHIN, move || {
         // Until `Guard` is implemented, the resource accepts every token; the paused-writer test shows the

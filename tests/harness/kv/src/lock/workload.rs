@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use harness_core::rule;
+use harness_core::{Generator, Load, OperationKind, Profile, Workload, rule};
 use labkv::Token;
-use labrpc::{Purpose, Stream, thread};
+use labrpc::{Purpose, Stream, World, thread};
 
 use super::Programs;
-use super::program::{Doing, LEASE, Program};
+use super::program::{Doing, Program};
 use super::resource::Refused;
 
 /// The maximum number of swaps per handover, excluding renewals. Clients that read before they swap need at most 4.
@@ -24,6 +24,69 @@ pub struct Turn {
     token: Token,
     /// The value read, unless the resource rejected the read.
     read: Result<u64, Refused>,
+}
+
+/// Generates one client's turns from the seed's [`Profile`]. A get stands for a turn that takes no time, an append for
+/// a short one, and a put for one that lasts for several leases.
+#[derive(Clone)]
+pub(super) struct Turns {
+    profile: Profile,
+    world: World,
+    lease: Duration,
+    /// When the workload ends. Later turns take no time, so that the remaining waiters finish quickly.
+    end: Duration,
+}
+
+/// How a client spends a turn.
+pub(super) struct TurnPlan {
+    hold: Duration,
+    /// True if the client does not call `release` if it has lost the lock.
+    skips_release: bool,
+}
+
+impl Generator for Turns {
+    type Operation = TurnPlan;
+    type Output = ();
+
+    fn next(&mut self, random: &mut Stream) -> TurnPlan {
+        let lease = self.lease;
+        let hold = match self.profile.next(random).kind {
+            OperationKind::Get => Duration::ZERO,
+            // The release then tends to race with the first renewal.
+            OperationKind::Append if random.chance(0.2) => {
+                random.duration(&(lease / 3 - lease / 200..lease / 3 + lease / 200))
+            }
+            OperationKind::Append => random.duration(&(Duration::ZERO..lease / 16)),
+            OperationKind::Put => random.duration(&(lease / 2..lease * 3)),
+        };
+        TurnPlan { hold, skips_release: random.chance(0.5) }
+    }
+
+    fn think_time(&self) -> Duration {
+        self.profile.think_time()
+    }
+
+    fn pause(&mut self, random: &mut Stream) -> Duration {
+        self.profile.pause(random)
+    }
+}
+
+impl Turns {
+    /// Starts the workload on all of `programs`.
+    pub(super) fn start(&self, programs: &[Program]) -> Workload<(), usize> {
+        let mut workload = Workload::default();
+        workload.clients = programs.iter().map(|program| self.start_client(&workload, program)).collect();
+        workload
+    }
+
+    /// Starts the share of `workload` that falls to a client's current incarnation.
+    pub(super) fn start_client(&self, workload: &Workload<(), usize>, program: &Program) -> Doing<()> {
+        let incarnation = u64::from(self.world.incarnation(program.node));
+        let random =
+            self.world.stream(Purpose::Workload, 1 << 40 | incarnation << 16 | program.number as u64);
+        let (driver, turns, end) = (workload.driver(random), self.clone(), self.end);
+        program.begin(move |program| driver.run(turns, |plan| program.follow(plan, end)))
+    }
 }
 
 impl Program {
@@ -45,6 +108,31 @@ impl Program {
         let turn = self.begin_turn();
         thread::sleep(span);
         self.end_turn(turn)
+    }
+
+    /// Takes a full turn, and does not write before the time `end`.
+    pub(super) fn hold_until(&self, end: Duration) -> bool {
+        let turn = self.begin_turn();
+        thread::sleep(end.saturating_sub(self.world.now()));
+        self.end_turn(turn)
+    }
+
+    /// Takes a turn as planned, but cuts it short at the time `end`.
+    fn follow(&self, plan: &TurnPlan, end: Duration) {
+        let turn = self.begin_turn();
+        let hold = plan.hold.min(end.saturating_sub(self.world.now()));
+        thread::sleep(hold);
+        if hold.is_zero() || hold > 2 * self.lease {
+            self.context.probe(if hold.is_zero() { "turn of no length" } else { "turn of several leases" });
+        }
+        if !(plan.skips_release && self.has_lost(turn)) {
+            self.end_turn(turn);
+        }
+    }
+
+    /// True if another client has acquired the lock since `turn` began.
+    pub(super) fn has_lost(&self, turn: Turn) -> bool {
+        self.history.latest().is_some_and(|(_, latest, _)| latest > turn.token)
     }
 
     /// Takes a full turn, with a random sleep of up to `rest` before the write and another afterwards.
@@ -95,6 +183,29 @@ impl Programs<'_> {
         working.iter().for_each(|working| _ = self.wait(working));
     }
 
+    /// Draws a workload that starts now and lasts for `span`.
+    pub(super) fn draw_turns(&mut self, span: Duration) -> Turns {
+        let (context, lease) = (self.kv.servers.context().clone(), self.lease());
+        let load = Load { keys: 1, gets: 0.4, puts: 0.05, rest: lease / 4 };
+        let profile = Profile::draw(&context, self.kv.servers.faults(), load, span);
+        let world = context.world().clone();
+        Turns { profile, lease, end: world.now() + span, world }
+    }
+
+    /// Makes all clients take turns for `span`, as the seed's profile dictates. They carry on until
+    /// [`Programs::finish_work`].
+    pub fn work_for(&mut self, span: Duration) -> Workload<(), usize> {
+        let workload = self.draw_turns(span).start(&self.all);
+        self.sleep(span);
+        workload
+    }
+
+    /// Stops a workload, and waits for each client to finish its turn.
+    pub fn finish_work(&mut self, workload: &Workload<(), usize>) {
+        workload.stop();
+        workload.clients.iter().for_each(|turns| self.wait(turns));
+    }
+
     /// The number of Swap requests that a client has sent.
     fn swaps_of(&self, program: usize) -> usize {
         self.kv.requests_of(self.clients[program], "Swap")
@@ -102,7 +213,7 @@ impl Programs<'_> {
 
     /// Releases the lock right after its holder sends a renewal swap, or after one lease if it sends none.
     pub fn release_in_renewal(&mut self, holder: usize) {
-        let (before, end) = (self.swaps_of(holder), self.kv.servers.now() + LEASE);
+        let (before, end) = (self.swaps_of(holder), self.kv.servers.now() + self.lease());
         while self.swaps_of(holder) == before && self.kv.servers.now() < end {
             self.kv.servers.sleep(Duration::from_millis(1));
         }
@@ -115,7 +226,7 @@ impl Programs<'_> {
         /// Some designs renew ten times per lease period.
         const RENEWALS_MAX: usize = 20 * LEASES as usize;
         let before = self.swaps_of(holder);
-        self.check_keeps(holder, LEASES * LEASE, rule::LOCK_IS_KEPT);
+        self.check_keeps(holder, LEASES * self.lease(), rule::LOCK_IS_KEPT);
         let renewals = self.swaps_of(holder) - before;
         if renewals > RENEWALS_MAX {
             self.history.fail(
@@ -134,7 +245,7 @@ impl Programs<'_> {
     pub fn check_swaps(&self) {
         let swaps: usize = (0..self.len()).map(|program| self.swaps_of(program)).sum();
         let time = self.kv.servers.now() - self.begun;
-        let renewals = (self.len() as f64 * RENEWALS * time.div_duration_f64(LEASE)) as usize;
+        let renewals = (self.len() as f64 * RENEWALS * time.div_duration_f64(self.lease())) as usize;
         let each = swaps.saturating_sub(renewals) / self.history.holders().max(1);
         if each > SWAPS_MAX {
             self.history.fail(
