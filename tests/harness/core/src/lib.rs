@@ -7,6 +7,7 @@
 //! The groups of modules below are layers: each uses only those before it.
 
 // Rules, limits, and the names of nodes and threads.
+mod abbreviation;
 mod fact;
 pub mod limits;
 mod nodes;
@@ -40,6 +41,7 @@ pub mod runner;
 
 pub use labgrading::Scope;
 
+pub use self::abbreviation::abbreviated;
 pub use self::basic_cluster::BasicCluster;
 pub use self::context::Context;
 pub use self::deadline::Deadline;

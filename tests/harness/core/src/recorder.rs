@@ -1,5 +1,6 @@
 //! Records a run: translates simulator events into trace events, from which reports and diagrams are built.
 
+use std::borrow::Cow;
 use std::cell::RefCell;
 use std::fmt::Write as _;
 use std::rc::Rc;
@@ -9,6 +10,7 @@ use labrpc::{Acted, Body, Event, Leg, Message, NodeId, Observer, What, World};
 use labtrace::{Direction, EventKind, Message as TracedMessage, Outline, Payload, Saved, Stall, Writer};
 use parking_lot::Mutex;
 
+use crate::abbreviation::abbreviated;
 use crate::fact::Fact;
 
 /// A trace that is being written. It outlives the run.
@@ -83,7 +85,12 @@ impl Observer for Recorder {
 /// Adds an event to a trace. `text` is an empty buffer for its description.
 fn enter(trace: &mut Writer, decoder: &Decoder, event: &Event<'_>, text: &mut String) {
     let at = event.at;
-    let mut say = |body: &dyn Body| write!(text, "{body:?}").expect("writing to a String cannot fail");
+    let mut say = |body: &dyn Body| {
+        write!(text, "{body:?}").expect("writing to a String cannot fail");
+        if let Cow::Owned(short) = abbreviated(text) {
+            *text = short;
+        }
+    };
     match *event.what {
         What::Sent(message) => {
             message.body.into_iter().for_each(&mut say);

@@ -6,6 +6,7 @@ use std::time::Duration;
 use labgrading::{Class, Evidence, Test, Warning};
 use labrpc::Stuck;
 
+use crate::abbreviation::abbreviated;
 use crate::nodes::{Nodes, ServerId};
 use crate::rule::Rule;
 
@@ -58,8 +59,8 @@ impl Violation {
     pub fn new(rule: Rule, expected: impl Display, seen: impl Display) -> Violation {
         Violation {
             rule,
-            expected: expected.to_string(),
-            seen: seen.to_string(),
+            expected: abbreviated(&expected.to_string()).into(),
+            seen: abbreviated(&seen.to_string()).into(),
             at: Duration::ZERO,
             details: Box::default(),
         }
