@@ -12,7 +12,8 @@ mod rules;
 
 use std::time::Duration;
 
-use harness::{Client, Graded, KvCluster, Load, Use};
+use harness::nemesis::scaled_stalls;
+use harness::{Client, Graded, KvCluster, LEADER_WITHIN, Load, POLL_INTERVAL, Use};
 use labrpc::{Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, Stalls};
 
 // The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
@@ -23,9 +24,13 @@ fn basic(test: Graded) {
     test.with_service(5, None, |kv| kv.use_service(Use { clients: 1, ..Use::default() }));
 }
 
-/// A single client completes many operations between two heartbeats.
+/// A single client completes many operations between two heartbeats. No request is forgotten, even if it arrives while
+/// the handler of another one stalls.
 fn speed(test: Graded) {
-    test.with_service(3, None, KvCluster::measure_speed);
+    test.with_service(3, None, |kv| {
+        kv.measure_speed();
+        kv.time_bursts();
+    });
 }
 
 /// Five clients use the service concurrently.
@@ -50,7 +55,7 @@ fn unreliable_one_key(test: Graded) {
 
 /// The leader and one follower are partitioned from the rest. Clients connected to the majority make progress.
 /// Clients connected only to the minority block until the partition heals, even for a get, and even if the leader
-/// receives delayed replies that the majority sent before the partition.
+/// receives delayed replies that the majority sent before the partition while an earlier get was pending.
 fn one_partition(test: Graded) {
     test.with_service(5, None, |kv| {
         let [first, of_majority, reader, writer] = [(); 4].map(|()| kv.new_client());
@@ -61,6 +66,8 @@ fn one_partition(test: Graded) {
         let links = Links::To(harness::node_of(leader));
         let (kinds, leg) = (kv.servers.kinds("AppendEntries"), kv.servers.leg(Leg::Reply));
         let held = kv.servers.add_rule(LinkRule { links, kinds, leg, effect: Effect::Hold });
+        // This get may succeed, but a later one must not share its confirmation.
+        let early = kv.begin_get(first, "1");
         kv.servers.sleep(Duration::from_millis(150));
         kv.servers.partition(&[&minority, &majority]);
         kv.servers.remove_rule(held);
@@ -88,6 +95,7 @@ fn one_partition(test: Graded) {
         kv.check_not_over(&read);
 
         kv.heal();
+        kv.wait(&early);
         kv.wait(&read);
         kv.wait(&write);
     });
@@ -107,9 +115,17 @@ fn many_partitions_many_clients(test: Graded) {
     });
 }
 
-/// All servers crash and restart, with one client.
+/// All servers crash and restart, with one client. The seed determines the number of servers, from one to seven.
 fn persist_one_client(test: Graded) {
-    test.with_service(5, None, |kv| {
+    test.with_service_of_any_size(None, |kv| {
+        if kv.servers.len() == 1 {
+            let is_leader = || matches!(kv.servers.get_state(0), Some((_, true)));
+            // Lab 2 already deducts points from a Raft that cannot win an election alone.
+            if !kv.servers.context().wait_until(LEADER_WITHIN, POLL_INTERVAL, is_leader) {
+                return;
+            }
+            kv.servers.context().probe("service on a single server");
+        }
         kv.use_service(Use { clients: 1, crashes: true, ..Use::default() });
     });
 }
@@ -215,7 +231,7 @@ fn late_duplicates(test: Graded) {
             kv.servers.add_rule(LinkRule { links: Links::All, kinds, leg: Some(Leg::Request), effect });
         }
         let clients = kv.new_clients(3);
-        let busy = kv.work(&clients, Load { keys: 2, ..Load::default() });
+        let busy = kv.work_for(&clients, Load { keys: 2, ..Load::default() }, Duration::from_secs(4));
         for _ in 0..3 {
             let leader = kv.servers.check_one_leader();
             kv.servers.sleep_some(300..900);
@@ -368,13 +384,14 @@ fn new_leader_reads(test: Graded) {
 const STALLS: Stalls = Stalls { one_in: 60, span: Duration::from_millis(1)..Duration::from_millis(60) };
 
 /// Server threads stall at random while a client waits for one operation. The stalls then end, and no further
-/// operations arrive.
+/// operations arrive. In the last rounds, the seed determines the length of the stalls.
 fn stalled_handlers(test: Graded) {
     test.with_service(3, None, |kv| {
         let client = kv.new_client();
         kv.append(client, "0");
-        for _ in 0..12 {
-            kv.servers.stall_all(&STALLS);
+        let scaled = scaled_stalls(kv.servers.context(), 15, Duration::from_millis(4));
+        for round in 0..12 {
+            kv.servers.stall_all(if round < 9 { &STALLS } else { &scaled });
             let write = kv.begin_append(client, "0");
             kv.servers.sleep_some(20..150);
             kv.servers.end_stalls();

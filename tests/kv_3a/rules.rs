@@ -30,10 +30,12 @@ pub(super) fn client_finds_leader(test: Graded) {
 }
 
 /// Every retry of an operation has the same client ID and sequence number, and no other operation shares them.
+/// The sequence numbers increase.
 pub(super) fn requests_keep_their_number(test: Graded) {
     test.with_client_script(3, |script| {
         let clients = [script.new_client(), script.new_client()];
         let mut known: BTreeMap<_, String> = BTreeMap::new();
+        let mut latest = BTreeMap::new();
         for step in 0..8 {
             script.answer_from_one();
             let client = clients[step % 2];
@@ -50,6 +52,17 @@ pub(super) fn requests_keep_their_number(test: Graded) {
                     format_args!(
                         "{earlier} and {operation} both have sequence number {} and client ID {:?}",
                         first.number, first.client
+                    ),
+                );
+            }
+            if let Some(before) = latest.insert(first.client, first.number) {
+                script.expect(
+                    rule::NUMBERS_INCREASE,
+                    "a higher sequence number for each new write, so that servers can recognise late duplicates",
+                    first.number > before,
+                    format_args!(
+                        "{operation} has sequence number {}, but the client's previous write had {before}",
+                        first.number
                     ),
                 );
             }
@@ -104,8 +117,8 @@ pub(super) fn answers_after_commit(test: Graded) {
     test.with_service_script(3, None, log::answers_after_commit);
 }
 
-/// A get reflects all earlier writes. A leader that cannot reach a majority cannot guarantee that, so it must not
-/// serve gets.
+/// A get reflects all earlier writes, whatever their keys and values. A leader that cannot reach a majority cannot
+/// guarantee that, so it must not serve gets.
 pub(super) fn reads_need_majority(test: Graded) {
     test.with_service_script(3, None, log::reads_need_majority);
 }
@@ -116,7 +129,8 @@ pub(super) fn answers_for_its_own(test: Graded) {
     test.with_service_script(3, None, log::answers_for_its_own);
 }
 
-/// An isolated leader fails pending requests. It may serve reads for a while if it has a lease.
+/// An isolated leader fails pending requests. It may serve reads for a while if it has a lease. The server keeps
+/// working if an entry commits just as its handler times out.
 pub(super) fn lone_leader_lets_go(test: Graded) {
     test.with_service_script(3, None, |script| {
         script.raft.elect();
@@ -128,10 +142,17 @@ pub(super) fn lone_leader_lets_go(test: Graded) {
         let read = script.send(&get_of(0xc2, 1, "k"));
         check_refused(script, "put", script.wait_let_go(&write, why).is_ok(), why);
         check_refused(script, "get", script.wait_let_go(&read, why).is_ok(), why);
+        script.raft.end_rules();
+        script.ask(&put_of(0xc1, 2, "k", "b"));
+        if script.raft.world().seed().is_multiple_of(3) {
+            script.commit_at_timeout(&get_of(0xc2, 2, "k"), &get_of(0xc2, 3, "k"));
+        } else {
+            script.commit_at_timeout(&put_of(0xc1, 3, "k", "c"), &put_of(0xc1, 4, "k", "d"));
+        }
     });
 }
 
-/// A duplicate append has no effect, even after a later operation from the same client or many operations from other
+/// A duplicate write has no effect, even after a later operation from the same client or many operations from other
 /// clients. A new client's first write is not a duplicate.
 pub(super) fn repeated_request_once(test: Graded) {
     const OTHER_CLIENTS: u64 = 300;
@@ -146,6 +167,20 @@ pub(super) fn repeated_request_once(test: Graded) {
         let late = script.send(&first);
         script.raft.wait_until(Duration::from_secs(2), Duration::from_millis(10), || late.is_over());
         check_value(script, 2, "ab", "a duplicate append(\"k\", \"a\") arrived after append(\"k\", \"b\")");
+        let old = put_of(0xc4, 1, "p", "old");
+        script.ask(&old);
+        script.ask(&put_of(0xc5, 1, "p", "new"));
+        script.ask(&old);
+        let value = script.ask(&get_of(0xc5, 2, "p"));
+        script.raft.expect(
+            rule::EXECUTED_ONCE,
+            "get(\"p\") returns \"new\"",
+            value == "new",
+            format_args!(
+                "put(\"p\", \"old\") was retried after another client's put(\"p\", \"new\"); now get(\"p\") \
+                 returns {value:?}"
+            ),
+        );
         // A client that was partitioned for a while still needs its session.
         for other in 0..OTHER_CLIENTS {
             script.ask(&put_of(0x1000 + other, 1, "other", "x"));

@@ -11,6 +11,7 @@ mod rules;
 
 use std::time::Duration;
 
+use harness::nemesis::scaled_stalls;
 use harness::{Graded, KvCluster, Load, Use, node_of, rule};
 use labrpc::{Effect, Kinds, Leg, LinkRule, Links, Stalls};
 
@@ -23,13 +24,16 @@ const LIMIT: Option<usize> = Some(1_000);
 /// The maximum size in bytes of a snapshot with two short values, as in the classic test.
 const SNAPSHOT_BYTES_MAX: usize = 500;
 
-/// A server that was partitioned receives a snapshot, and then forms a majority with one other server.
+/// A server that was partitioned receives a snapshot, and then forms a majority with one other server. Finally it
+/// serves reads, including one of a key that was emptied during the partition.
 fn snapshot_rpc(test: Graded) {
     test.with_service(3, LIMIT, |kv| {
         let client = kv.new_client();
+        kv.put(client, "emptied");
         kv.put(client, "a");
         kv.servers.partition(&[&[0, 1], &[2]]);
         kv.connect_client(client, &[0, 1]);
+        kv.clear(client, "emptied");
         for _ in 0..50 {
             kv.put(client, "a");
         }
@@ -45,9 +49,7 @@ fn snapshot_rpc(test: Graded) {
         kv.servers.partition(&[&[0, 1, 2]]);
         kv.connect_client(client, &[0, 1, 2]);
         kv.put(client, "e");
-        for key in ["a", "c", "e"] {
-            kv.get(client, key);
-        }
+        kv.read_from_each([2]);
         kv.check_log_sizes();
     });
 }
@@ -232,14 +234,15 @@ fn stalled_snapshots(test: Graded) {
         let clients = kv.new_clients(4);
         // A put would mask an append that is missing from a snapshot.
         let load = Load { keys: 8, gets: 0.1, puts: 0.0, ..DENSE };
-        for round in 1..=16 {
-            kv.servers.stall_all(&STALLS);
+        let scaled = scaled_stalls(kv.servers.context(), 20, Duration::from_millis(4));
+        for round in 1..=14 {
+            kv.servers.stall_all(if round <= 11 { &STALLS } else { &scaled });
             let busy = kv.work(&clients, load);
             kv.servers.sleep(Duration::from_millis(200));
             (0..3).for_each(|server| kv.servers.crash1(server));
             kv.heal();
             kv.stop_work(&busy);
-            if round % 4 == 0 {
+            if round % 5 == 4 {
                 kv.read_from_each(0..3);
             }
         }

@@ -9,47 +9,61 @@ use labraft::{InstallSnapshotArgs, Term};
 /// The client whose operation is covered by a snapshot.
 const EARLY: u64 = 0xc1;
 
-/// The client that writes until a snapshot is taken.
+/// The clients that write until the first and the second snapshot is taken.
 const BUSY: u64 = 0xc2;
+const BUSY_AGAIN: u64 = 0xc3;
 
-/// A server takes a snapshot when its log reaches the limit.
+/// A server takes a snapshot when its log reaches the limit, even if the entries change nothing.
 pub(super) fn snapshot_at_limit(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         script.raft.elect();
         script.make_snapshot(BUSY);
+        if script.raft.world().seed() % 2 == 1 {
+            script.check_log_stays_short("gets", |number, key| get_of(EARLY, number, key));
+        } else {
+            script.check_log_stays_short("duplicate writes", |_, key| append_of(EARLY, 1, key, ""));
+        }
     });
 }
 
 /// After a restart, the service restores its state from its snapshot.
 pub(super) fn starts_from_snapshot(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
-        restart_from_snapshot(script);
-        check_early(script, rule::STARTS_FROM_SNAPSHOT, "S0 took a snapshot and restarted");
+        restart_from_snapshot(script, ServiceScript::write_samples);
+        let story = "S0 took a snapshot and restarted";
+        check_early(script, rule::STARTS_FROM_SNAPSHOT, story);
+        script.check_samples(rule::STARTS_FROM_SNAPSHOT, story);
     });
 }
 
 /// After a restart, a client retries the last append covered by the snapshot.
 pub(super) fn sessions_survive_restart(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
-        restart_from_snapshot(script);
+        restart_from_snapshot(script, |_| ());
         script.ask(&append_of(EARLY, 2, "early", "b"));
         let story = "S0 took a snapshot and restarted, and append(\"early\", \"b\") was retried";
         check_early(script, rule::SESSIONS_IN_SNAPSHOT, story);
     });
 }
 
-/// The service replaces its state with a snapshot received from another server.
+/// The service replaces its state with a snapshot received from another server. Its own next snapshot preserves that
+/// state.
 pub(super) fn snapshot_becomes_state(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
-        receive_snapshot(script);
+        let term = receive_snapshot(script, ServiceScript::write_samples);
         check_early(script, rule::SNAPSHOT_BECOMES_STATE, "S0 started empty and received a snapshot");
+        script.make_snapshot(BUSY_AGAIN);
+        script.raft.restart();
+        script.raft.elect_after(term);
+        let story = "S0 started empty, received a snapshot, took one of its own and restarted";
+        script.check_samples(rule::SNAPSHOT_BECOMES_STATE, story);
     });
 }
 
 /// A client retries the last append covered by another server's snapshot.
 pub(super) fn sessions_arrive_with_snapshot(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
-        receive_snapshot(script);
+        receive_snapshot(script, |_| ());
         script.ask(&append_of(EARLY, 2, "early", "b"));
         let story = "S0 started empty and received a snapshot, and append(\"early\", \"b\") was retried";
         check_early(script, rule::SESSIONS_IN_SNAPSHOT, story);
@@ -58,8 +72,8 @@ pub(super) fn sessions_arrive_with_snapshot(test: Graded) {
 
 /// As leader, S0 executes two appends and takes a snapshot. It then restarts, possibly without a limit, and is
 /// re-elected.
-fn restart_from_snapshot(script: &mut ServiceScript) {
-    let term = lead_with_snapshot(script);
+fn restart_from_snapshot(script: &mut ServiceScript, write: fn(&ServiceScript)) {
+    let term = lead_with_snapshot(script, write);
     if script.raft.random().chance(0.5) {
         script.limit.set(None);
     }
@@ -67,10 +81,10 @@ fn restart_from_snapshot(script: &mut ServiceScript) {
     script.raft.elect_after(term);
 }
 
-/// S0 starts empty, receives a snapshot that covers two appends, and is elected.
-fn receive_snapshot(script: &mut ServiceScript) {
+/// S0 starts empty, receives a snapshot that covers two appends, and is elected. Returns its term.
+fn receive_snapshot(script: &mut ServiceScript, write: fn(&ServiceScript)) -> Term {
     // Only the student's service knows its snapshot format, so an earlier incarnation of S0 takes the snapshot.
-    let led = lead_with_snapshot(script);
+    let led = lead_with_snapshot(script, write);
     script.raft.crash();
     let (last, snapshot) = (script.raft.disk().last_included, script.raft.disk_snapshot());
     script.replace();
@@ -79,12 +93,13 @@ fn receive_snapshot(script: &mut ServiceScript) {
     let (last_included_index, last_included_term) = (last.index, last.term);
     let args = InstallSnapshotArgs { term, leader_id: 1, last_included_index, last_included_term, snapshot };
     script.raft.install_snapshot(1, args);
-    script.raft.elect_after(term);
+    script.raft.elect_after(term)
 }
 
-/// S0 is elected, executes two appends and takes a snapshot that covers them. Returns its term.
-fn lead_with_snapshot(script: &mut ServiceScript) -> Term {
+/// S0 is elected, executes `write` and two appends, and takes a snapshot that covers them. Returns its term.
+fn lead_with_snapshot(script: &mut ServiceScript, write: fn(&ServiceScript)) -> Term {
     let term = script.raft.elect();
+    write(script);
     script.ask(&append_of(EARLY, 1, "early", "a"));
     script.ask(&append_of(EARLY, 2, "early", "b"));
     script.make_snapshot(BUSY);

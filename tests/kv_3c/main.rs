@@ -8,6 +8,7 @@ mod rules;
 
 use std::time::Duration;
 
+use harness::nemesis::scaled_stalls;
 use harness::{Graded, Load, node_of};
 use labrpc::{Effect, Leg, LinkRule, Links, Stalls};
 
@@ -31,13 +32,16 @@ fn reads_after_restart(test: Graded) {
     test.with_service(3, None, |kv| {
         let load = Load { gets: GETS, rest: Duration::from_millis(5), ..Load::default() };
         let (writer, clients) = (kv.new_client(), kv.new_clients(8));
-        for _ in 0..5 {
+        let scaled = scaled_stalls(kv.servers.context(), 25, Duration::from_millis(10));
+        for round in 0..4 {
             (0..10).for_each(|write| kv.append(writer, &format!("k{}", write % load.keys)));
             (0..3).for_each(|server| kv.servers.crash1(server));
             (0..3).for_each(|server| kv.servers.start1(server));
-            kv.servers.stall_all(&STALLS);
+            // Shorter stalls let the servers recover sooner.
+            let (stalls, seconds) = if round < 3 { (&STALLS, 2) } else { (&scaled, 1) };
+            kv.servers.stall_all(stalls);
             let busy = kv.work(&clients, load);
-            kv.servers.sleep(Duration::from_secs(2));
+            kv.servers.sleep(Duration::from_secs(seconds));
             kv.heal();
             kv.stop_work(&busy);
         }

@@ -4,7 +4,9 @@
 
 use std::time::Duration;
 
-use harness::{Graded, ServiceScript, get_of, put_of, rule};
+use harness::{Graded, ServiceScript, get_of, node_of, put_of, rule};
+use labkv::GetArgs;
+use labrpc::Request;
 
 /// A leader whose peers all respond serves a get without appending a log entry.
 pub(super) fn gets_leave_no_entry(test: Graded) {
@@ -29,14 +31,53 @@ pub(super) fn gets_leave_no_entry(test: Graded) {
     });
 }
 
-/// A new leader has no read index until it commits an entry in its own term. The get itself can be that entry.
+/// A new leader has no read index until it commits an entry in its own term. The get itself can be that entry. An
+/// isolated leader has none either, even if an earlier get is still about to obtain one.
 pub(super) fn falls_back_to_log(test: Graded) {
     test.with_service_script(3, None, |script| {
         script.raft.elect();
         check_value(script, 1, "", "S0 was just elected");
         script.ask(&put_of(1, 1, "k", "a"));
         check_value(script, 2, "a", "put(\"k\", \"a\") completed");
+        overlap_gets(script);
     });
+}
+
+/// S0's peers confirm its leadership for one get, and then become unreachable. That get is still pending when a second
+/// one arrives, because its confirmations are held or because its handler stalls.
+fn overlap_gets(script: &ServiceScript) {
+    /// Longer than any lease.
+    const ISOLATED: Duration = Duration::from_secs(3);
+    /// Longer than a round trip.
+    const MOMENT: Duration = Duration::from_millis(30);
+    [1, 2].into_iter().for_each(|peer| script.raft.hold_replies(peer));
+    let first = script.send(&get_of(3, 1, "k"));
+    script.raft.sleep(MOMENT);
+    script.raft.lose_requests();
+    if !script.raft.world().seed().is_multiple_of(3) {
+        script.raft.world().stall_handlers(node_of(0), GetArgs::KIND, ISOLATED + 2 * MOMENT);
+        script.raft.release_held();
+    }
+    script.raft.sleep(ISOLATED);
+    if !first.is_over() {
+        script.probe("get beside a confirmed get at an isolated leader");
+    }
+    let second = script.send(&get_of(4, 1, "k"));
+    script.raft.sleep(MOMENT);
+    script.raft.release_held();
+    script.raft.sleep(10 * MOMENT);
+    if let Some(Ok(value)) = second.answer() {
+        script.raft.fail(
+            rule::OPERATION_NEEDS_MAJORITY,
+            "S0 does not reply Ok to the second get: the other servers may have a new leader and newer values by now",
+            format_args!(
+                "S0 replied {value:?} to a get that arrived after S0 had been isolated for {} s.\nIts peers had \
+                 confirmed its leadership only for an earlier get. A get cannot share a `read_index` call that \
+                 began before it arrived.",
+                ISOLATED.as_secs()
+            ),
+        );
+    }
 }
 
 /// S0 has restarted, and its service has not yet received the entries that Raft has committed.

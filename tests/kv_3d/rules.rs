@@ -22,15 +22,22 @@ pub(super) fn swap_table(test: Graded) {
             ("", "b", "c", ""),
         ];
         for (number, (before, expected, new, after)) in (1..).zip(rows) {
-            check_swap(script, number, (before, expected, new, after));
+            check_swap(script, number, "k", (before, expected, new, after));
         }
         script.ask(&put_of(2, 1, "k", "ab"));
-        check_swap(script, 7, ("ab", "a", "c", "ab"));
+        check_swap(script, 7, "k", ("ab", "a", "c", "ab"));
+        let ([key, _], value) = script.sample();
+        // The two values differ only in their last byte.
+        let similar = format!("{}!", &value[..value.len() - 1]);
+        check_swap(script, 8, &key, ("", "", &value, &value));
+        check_swap(script, 9, &key, (&value, &similar, "c", &value));
+        check_swap(script, 10, &key, (&value, &value, &value, &value));
+        check_swap(script, 11, &key, (&value, &value, "c", "c"));
     });
 }
 
 /// Swaps are retried after other clients have changed the value, and after a restart from a snapshot. Each retry gets
-/// the original reply and has no effect.
+/// the original reply and has no effect. Swaps that fail still lead to snapshots.
 pub(super) fn repeated_swap(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         let term = script.raft.elect();
@@ -45,6 +52,7 @@ pub(super) fn repeated_swap(test: Graded) {
         script.raft.restart();
         script.raft.elect_after(term);
         check_repeated(script, &swaps, 3, "", "in between, S0 took a snapshot and restarted");
+        script.check_log_stays_short("failed swaps", |number, key| swap_of(9, number, key, "a", "b"));
     });
 }
 
@@ -97,17 +105,17 @@ pub(super) fn client_swaps(test: Graded) {
     });
 }
 
-/// Swaps `k` as client 1 with sequence number `number`, and checks the reply and the resulting value.
-fn check_swap(script: &ServiceScript, number: u64, (before, expected, new, after): Row<'_>) {
-    let found = script.ask(&swap_of(1, number, "k", expected, new));
-    let call = format!("swap(\"k\", {expected:?}, {new:?})");
+/// Swaps `key` as client 1 with sequence number `number`, and checks the reply and the resulting value.
+fn check_swap(script: &ServiceScript, number: u64, key: &str, (before, expected, new, after): Row<'_>) {
+    let found = script.ask(&swap_of(1, number, key, expected, new));
+    let call = format!("swap({key:?}, {expected:?}, {new:?})");
     script.raft.expect(
         rule::SWAPS_THE_EXPECTED,
         format_args!("{call} returns {before:?}, the previous value"),
         found == before,
         format_args!("the value was {before:?}, but {call} returned {found:?}"),
     );
-    let value = script.ask(&get_of(3, number, "k"));
+    let value = script.ask(&get_of(3, number, key));
     script.raft.expect(
         rule::SWAPS_THE_EXPECTED,
         format_args!("the value after {call} is {after:?}"),

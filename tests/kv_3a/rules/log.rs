@@ -43,6 +43,8 @@ pub(super) fn reads_need_majority(script: &mut ServiceScript) {
             format_args!("put(\"k\", {value:?}) completed; now get(\"k\") returns {read:?}"),
         );
     }
+    script.write_samples();
+    script.check_samples(rule::READS_WHAT_IS_WRITTEN, "all writes completed");
     script.raft.lose_requests();
     script.raft.sleep(LEASE_IS_OVER);
     let read = script.send(&get_of(0xc2, 3, "k"));

@@ -104,6 +104,14 @@ pub const OPERATION_TIME: &str = "operation_s";
 /// heartbeat takes three times as long. Applies to the median over the seeds.
 pub const OPERATION_TIME_MAX: Duration = Duration::from_millis(33);
 
+/// The running time within which a stable leader replies to every single request of a client. A design that replicates
+/// only with its heartbeats needs 110 ms. A handler that misses its wake-up waits for its timeout, usually 500 ms.
+pub const HANDLER_WITHIN: Duration = Duration::from_millis(200);
+
+/// The running time within which a service's `make` returns. It takes microseconds, or a few ticks if it calls a Raft
+/// that polls. One that waits for an election takes 150 ms or more.
+pub const SERVICE_MAKE_WITHIN: Duration = Duration::from_millis(100);
+
 /// The metric limited by [`READ_WITHIN`]: a leader's `read_index` latency between two heartbeats, in seconds.
 pub const READ_TIME: &str = "read_s";
 

@@ -1,8 +1,8 @@
 //! The history of a run: the operations of all clients, and what they returned.
 //!
 //! Events are recorded in the order in which the simulation runs them, so two events at the same virtual time
-//! are still ordered. Every written value is unique in the run, so the checker can tell from a read's result which
-//! writes preceded it.
+//! are still ordered. Every written value except the empty one is unique in the run, so the checker can tell from a
+//! read's result which writes preceded it.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,18 +12,16 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use harness_core::rule::{self, Rule};
-use harness_core::{
-    Context, Details, Fact, Generator, Load, OpenTrace, Operation, OperationKind, Timeline, Violation,
-};
+use harness_core::{Context, Details, Fact, OpenTrace, OperationKind, Step, Timeline, Violation};
 use labcheck::{
     Anomaly, Background, Explained, KvHistory, KvInput, KvOperation, KvVerdict, KvWitness, OpId, Verdict,
     check_kv, explain_kv,
 };
 use labgrading::Class;
-use labrpc::{NodeId, Stream, World};
+use labrpc::{NodeId, World};
 
 use crate::report::report;
-use crate::values::value_of;
+use crate::values::{padded, value_of};
 
 /// An operation for a client to run.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,6 +37,16 @@ pub struct Invocation {
 }
 
 impl Invocation {
+    /// The name of the client's method, such as `get`.
+    pub fn name(&self) -> &'static str {
+        match (&self.input, &self.expected) {
+            (KvInput::Get, _) => "get",
+            (KvInput::Put(_), Some(_)) => "swap",
+            (KvInput::Put(_), None) => "put",
+            (KvInput::Append(_), _) => "append",
+        }
+    }
+
     /// The call formatted as source code, without the receiver: `get("k1")`.
     pub fn call(&self) -> String {
         let Invocation { key, input, expected, .. } = self;
@@ -50,13 +58,18 @@ impl Invocation {
         }
     }
 
-    /// The value to write, which identifies the operation's command; `None` for a get or a swap.
+    /// The value to write, which identifies the operation's command; `None` for a get, a swap or an empty value.
     pub fn value(&self) -> Option<&String> {
         match &self.input {
             KvInput::Get => None,
             _ if self.expected.is_some() => None,
-            KvInput::Put(value) | KvInput::Append(value) => Some(value),
+            KvInput::Put(value) | KvInput::Append(value) => Some(value).filter(|value| !value.is_empty()),
         }
+    }
+
+    /// True for an append of the empty string. It changes nothing, so it needs no log entry.
+    pub fn is_empty_append(&self) -> bool {
+        matches!(&self.input, KvInput::Append(value) if value.is_empty())
     }
 }
 
@@ -114,6 +127,21 @@ impl History {
             KvInput::Append(()) => KvInput::Append(self.new_value(client)),
         };
         Invocation { client, key: key.into(), input, expected: None }
+    }
+
+    /// Creates the operation of a profile's step, on `key`.
+    pub fn new_step(&mut self, client: usize, key: &str, step: Step) -> Invocation {
+        let input = match step.kind {
+            OperationKind::Get => KvInput::Get,
+            OperationKind::Put => KvInput::Put(()),
+            OperationKind::Append => KvInput::Append(()),
+        };
+        let mut operation = self.new_operation(client, key, input);
+        if let (KvInput::Put(value) | KvInput::Append(value), Some(size)) = (&mut operation.input, step.size)
+        {
+            *value = if size == 0 { String::new() } else { padded(value, size) };
+        }
+        operation
     }
 
     /// Creates a swap for a client.
@@ -297,35 +325,6 @@ impl History {
             [low, _, _, .., high] => format!("{id} ({} sequence numbers, {low} to {high})", numbers.len()),
             _ => format!("{id} (seq {}{})", numbers.join(" and "), first.unwrap_or_default()),
         }
-    }
-}
-
-/// Generates one client's operations from a [`Load`], with values that are unique in the history.
-pub struct ClientLoad {
-    /// The client's index.
-    pub client: usize,
-    /// The mix of operations.
-    pub load: Load,
-    /// The history of the run.
-    pub history: Rc<RefCell<History>>,
-}
-
-impl Generator for ClientLoad {
-    type Operation = Invocation;
-    type Output = Option<String>;
-
-    fn next(&mut self, random: &mut Stream) -> Invocation {
-        let Operation { kind, key } = self.load.next(random);
-        let input = match kind {
-            OperationKind::Get => KvInput::Get,
-            OperationKind::Put => KvInput::Put(()),
-            OperationKind::Append => KvInput::Append(()),
-        };
-        self.history.borrow_mut().new_operation(self.client, &format!("k{key}"), input)
-    }
-
-    fn think_time(&self) -> Duration {
-        self.load.rest
     }
 }
 

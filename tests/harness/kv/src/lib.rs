@@ -4,7 +4,9 @@
 //! depends only on the ones listed before it.
 
 // Shared by every lab that runs a service on Raft.
+mod generators;
 mod history;
+mod keys;
 mod report;
 mod service;
 mod values;
@@ -17,7 +19,8 @@ mod script;
 mod lock;
 
 pub use self::cluster::{Client, KvCluster, Pending, Use};
-pub use self::history::{ClientLoad, History, Invocation};
+pub use self::generators::{ClientLoad, ClientProfile};
+pub use self::history::{History, Invocation};
 pub use self::lock::{Doing, Interruption, LEASE, Program, Programs, Refused, Turn};
 pub use self::script::{
     Answer, ClientScript, Sent, ServiceScript, Tried, append_of, get_of, put_of, swap_of,

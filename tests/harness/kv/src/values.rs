@@ -1,4 +1,4 @@
-//! Finds written values in commands, snapshots and shard data.
+//! Generates values, and finds them in commands, snapshots and shard data.
 //!
 //! Only the student's service can decode these, but the usual encodings store a string verbatim, and each generated
 //! value is unique in the run.
@@ -8,9 +8,18 @@ pub(crate) fn value_of(client: usize, count: u64) -> String {
     format!("x {client} {count} y")
 }
 
-/// True if `bytes` contain `value`, which must not be empty.
+/// The end of a padded value: characters that a careless encoding would mishandle.
+const ODD_END: &str = "\0\"é\",=\\\n ";
+
+/// Extends `value` with odd characters, and pads it to `size` bytes. Reports abbreviate the padding.
+pub(crate) fn padded(value: &str, size: usize) -> String {
+    let padding = size.saturating_sub(value.len() + ODD_END.len());
+    [value, &"v".repeat(padding), ODD_END].concat()
+}
+
+/// True if `bytes` contain `value`.
 pub fn has_value(bytes: &[u8], value: &str) -> bool {
-    bytes.windows(value.len()).any(|window| window == value.as_bytes())
+    value.is_empty() || bytes.windows(value.len()).any(|window| window == value.as_bytes())
 }
 
 /// True if `bytes` contain any generated value. A value's absence proves nothing unless other values are visible.
@@ -33,6 +42,13 @@ fn values_in(bytes: &[u8]) -> impl Iterator<Item = &str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_padded_value_has_its_size_and_can_be_found() {
+        let value = padded(&value_of(0, 12), 5_000);
+        assert_eq!(value.len(), 5_000);
+        assert_eq!(Vec::from_iter(values_in(value.as_bytes())), ["x 0 12 y"]);
+    }
 
     #[test]
     fn only_complete_values_are_found() {

@@ -1,6 +1,6 @@
 //! The rules of lab 3.
 
-use super::{Rule, liveness, performance, safety};
+use super::{Rule, contract, liveness, performance, safety};
 
 // The key-value service.
 pub const LINEARIZABLE: Rule =
@@ -21,6 +21,12 @@ pub const OPERATION_RETURNS: Rule =
 pub const OPERATION_RETURNS_SOON: Rule =
     performance("an operation does not wait for the next heartbeat", "median over all seeds")
         .owned_by(&["3a::speed", "4a::speed"]);
+pub const EACH_REQUEST_ANSWERED_SOON: Rule =
+    performance("under a stable leader, no request waits for a timeout or for the next request", "")
+        .owned_by(&["3a::speed", "4a::speed"]);
+pub const SERVICE_MAKE_DOES_NOT_WAIT: Rule =
+    performance("a service's `make` waits for neither an election nor a commit", "contract of `make`")
+        .owned_by(&["3a::persist_one_client", "4a::unreliable"]);
 pub const FAST_WITH_SNAPSHOTS: Rule =
     performance("operations stay fast while servers take snapshots", "median over all seeds")
         .owned_by(&["3b::speed"]);
@@ -36,6 +42,9 @@ pub const REPEATED_WITH_ITS_NUMBER: Rule =
     safety("every retry of an operation has the same client ID and sequence number", "Raft 8");
 pub const OWN_NUMBER: Rule =
     safety("no two operations have the same client ID and sequence number", "Raft 8");
+pub const NUMBERS_INCREASE: Rule =
+    contract("a client's sequence numbers increase with each write", "Raft 8; contract of `number`")
+        .owned_by(&["3a::requests_keep_their_number", "4a::number_goes_along"]);
 pub const LEADER_REMEMBERED: Rule = performance("a client tries the last known leader first", "Raft 8")
     .owned_by(&["3a::client_remembers_leader"]);
 pub const OPERATION_IS_LOGGED: Rule =
@@ -71,6 +80,9 @@ pub const SNAPSHOT_AT_LIMIT: Rule =
 pub const SNAPSHOT_NOT_BEFORE_LIMIT: Rule =
     performance("a server does not take a snapshot before its log reaches the limit", "")
         .owned_by(&["3b::snapshot_size", "4c::content_deleted"]);
+pub const SNAPSHOT_FREES_LOG: Rule =
+    performance("a snapshot frees enough log to be worth its cost", "Raft 7")
+        .owned_by(&["3b::snapshot_size", "4c::content_deleted"]);
 pub const NO_SNAPSHOT_WITHOUT_LIMIT: Rule =
     performance("a server whose `limit` is `None` never takes a snapshot", "")
         .owned_by(&["3a::basic", "4a::unreliable"]);
@@ -92,7 +104,7 @@ pub const HOLDER_KNOWS: Rule =
 pub const IS_HELD_RETURNS: Rule =
     liveness("`is_held` returns immediately, even if the store is unreachable", "contract of `is_held`");
 pub const STORED_UNDER_ITS_NAME: Rule =
-    super::contract("a lock's state is stored under the key `name`", "contract of `make`")
+    contract("a lock's state is stored under the key `name`", "contract of `make`")
         .owned_by(&["3e::takes_turns"]);
 pub const ONE_HOLDER: Rule = safety("a lock has one holder at a time", "contract of `acquire`");
 pub const ACQUIRES_IN_TIME: Rule =

@@ -72,6 +72,7 @@ impl ClientNode {
         let begun = self.checks.invoked(self.node);
         let called = world.now();
         let id = history.borrow_mut().invoked(operation, self.node, called);
+        self.context.probe_operation(operation.name());
         let value = match (&operation.input, &operation.expected) {
             (KvInput::Get, _) => Some(code.get(&operation.key)),
             (KvInput::Put(new), Some(expected)) => Some(code.swap(&operation.key, expected, new)),
@@ -89,7 +90,7 @@ impl ClientNode {
             self.context.end_run(violation);
         }
         // A swap whose comparison failed wrote nothing.
-        let is_write = value == operation.expected;
+        let is_write = value == operation.expected && !operation.is_empty_append();
         self.checks.returned(self.node, called, is_write);
         if is_write {
             self.checks.check_replicated(self.node, begun, operation);

@@ -6,6 +6,7 @@
 
 mod causal_path;
 mod client;
+mod coverage;
 mod diagnosis;
 mod request_log;
 mod swaps;
@@ -19,7 +20,9 @@ use std::time::Duration;
 
 use harness_core::limits::{OPERATION_WITHIN, POLL_INTERVAL};
 use harness_core::thread_dump::{Awaits, Thread};
-use harness_core::{Context, Details, SystemUnderTest, Task, Violation, blocking_line, node_of, rule};
+use harness_core::{
+    Context, Details, OperationKind, Step, SystemUnderTest, Task, Violation, blocking_line, node_of, rule,
+};
 use harness_raft::{Cluster, Monitor};
 use labcheck::{KvInput, OpId};
 use labkv::PutAppendArgs;
@@ -31,6 +34,7 @@ use self::causal_path::causal_path;
 use self::client::ClientNode;
 pub use self::client::{Client, Pending};
 pub(crate) use self::client::{Slot, start_client};
+use self::coverage::RequestProbes;
 use self::diagnosis::Evidence;
 use self::request_log::tally;
 pub(crate) use self::request_log::{Outcome, RequestLog, SentRequest};
@@ -60,7 +64,10 @@ impl KvCluster {
     pub fn run(context: &Context, limit: Option<usize>, body: fn(&mut KvCluster)) {
         let (monitor, calls) = (Monitor::install(context), RequestLog::new(context.nodes().servers));
         monitor.observe_before(calls.clone());
-        let (servers, checks) = KV_SERVICE.start(monitor, limit);
+        let (servers, checks) = KV_SERVICE.start(monitor.clone(), limit);
+        if context.is_probing() {
+            monitor.observe_after(Rc::new(RequestProbes::new(context, calls.clone(), &checks)));
+        }
         let (clients, history) = (Vec::new(), History::new(context));
         let mut kv =
             KvCluster { servers, clients, history, calls, checks, explanation: "".into(), workloads: 0 };
@@ -100,7 +107,7 @@ impl KvCluster {
         self.checks.check_log_sizes();
     }
 
-    /// Checks that no server repeatedly takes snapshots while its log is short.
+    /// Checks that no server repeatedly takes snapshots while its log is short, or ones that free little of it.
     pub fn check_snapshots_needed(&self) {
         self.checks.check_snapshots_needed();
     }
@@ -201,6 +208,14 @@ impl KvCluster {
         self.wait(&pending);
     }
 
+    /// Puts the empty string through `client`, and waits for the put to return.
+    pub fn clear(&mut self, client: Client, key: &str) {
+        let step = Step { kind: OperationKind::Put, key: 0, size: Some(0) };
+        let operation = self.history.borrow_mut().new_step(client.0, key, step);
+        let pending = self.begin_operation(client, operation);
+        self.wait(&pending);
+    }
+
     /// Appends a unique value through `client`, and waits for the append to return.
     pub fn append(&mut self, client: Client, key: &str) {
         let pending = self.begin_append(client, key);
@@ -255,7 +270,7 @@ impl KvCluster {
         /// Long enough to start an operation, and much shorter than a handler's timeout.
         const BEGUN: Duration = Duration::from_millis(30);
         let from = self.servers.now();
-        while !self.calls.is_handling(server) && self.servers.now() - from < COMES_WITHIN {
+        while self.calls.handling(server) == 0 && self.servers.now() - from < COMES_WITHIN {
             self.servers.sleep(Duration::from_millis(1));
         }
         self.servers.sleep(BEGUN);

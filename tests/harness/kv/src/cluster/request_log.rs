@@ -151,9 +151,9 @@ impl RequestLog {
         Some((place, seen.in_progress.iter().filter(of_kind).count()))
     }
 
-    /// True while the server is handling a client's request.
-    pub(crate) fn is_handling(&self, server: ServerId) -> bool {
-        self.seen.borrow().in_progress.iter().any(|work| work.server == server)
+    /// The number of client requests that the server is handling.
+    pub(crate) fn handling(&self, server: ServerId) -> usize {
+        self.seen.borrow().in_progress.iter().filter(|work| work.server == server).count()
     }
 
     fn is_server(&self, node: NodeId) -> bool {

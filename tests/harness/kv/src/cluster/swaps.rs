@@ -7,20 +7,20 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use harness_core::Generator;
+use harness_core::{Generator, Load, OperationKind, Profile};
 use labcheck::KvInput;
 use labkv::SwapArgs;
 use labrpc::{Request, Stream};
 
 use super::{Client, KvCluster, Pending};
 use crate::history::{History, Invocation};
+use crate::keys::draw_keys;
 
 /// The counter's key.
 const COUNTER: &str = "count";
 
-/// The number of keys that the workload swaps, and the number of keys that it only reads and appends to.
-const SWAPPED: u64 = 2;
-const WRITTEN: u64 = 2;
+/// The number of keys that the workload swaps. It only reads and appends to as many others.
+const KEYS: u64 = 2;
 
 /// Repeatedly increments a counter: reads it, then tries to swap in the next value until a swap succeeds.
 struct Increments {
@@ -63,13 +63,18 @@ fn count_in(value: &str) -> u64 {
     value.split(' ').next().and_then(|count| count.parse().ok()).unwrap_or_default()
 }
 
-/// Swaps some keys as if acquiring and releasing locks, and appends to others.
+/// Follows a profile, but turns most of its puts into swaps, as if acquiring and releasing locks. Appends have their own
+/// keys.
 struct Swaps {
     client: usize,
+    profile: Profile,
+    /// The keys that are swapped, followed by the key for unusual sizes.
+    keys: Rc<[String]>,
     history: Rc<RefCell<History>>,
     /// The last value that the client saw for each key.
     known: BTreeMap<String, String>,
-    rest: Duration,
+    /// The last value that any client saw for the key for unusual sizes, which a single client rarely uses twice.
+    known_sized: Rc<RefCell<String>>,
 }
 
 impl Generator for Swaps {
@@ -77,20 +82,24 @@ impl Generator for Swaps {
     type Output = Option<String>;
 
     fn next(&mut self, random: &mut Stream) -> Invocation {
-        let (client, mut history) = (self.client, self.history.borrow_mut());
-        if random.chance(0.2) {
-            let input = if random.chance(0.5) { KvInput::Get } else { KvInput::Append(()) };
-            return history.new_operation(client, &format!("k{}", random.below(WRITTEN)), input);
-        }
-        let key = format!("s{}", random.below(SWAPPED));
-        match random.below(10) {
-            0 | 1 => history.new_operation(client, &key, KvInput::Get),
-            2 => history.new_operation(client, &key, KvInput::Put(())),
-            _ => {
-                let known = self.known.get(&key).map_or("", String::as_str);
+        let (client, step) = (self.client, self.profile.next(random));
+        let (key, mut history) = (&self.keys[step.key as usize], self.history.borrow_mut());
+        match step.kind {
+            OperationKind::Put if step.key == KEYS && step.size.is_some() => {
+                let expected = Some(self.known_sized.borrow().clone());
+                Invocation { expected, ..history.new_step(client, key, step) }
+            }
+            _ if step.key == KEYS => history.new_step(client, key, step),
+            OperationKind::Put if random.chance(0.875) => {
+                let known = self.known.get(key).map_or("", String::as_str);
                 // The empty value keeps recurring, so a swap that is executed late can still match it.
                 let new = if known.is_empty() { history.new_value(client) } else { String::new() };
-                history.new_swap(client, &key, known, &new)
+                history.new_swap(client, key, known, &new)
+            }
+            OperationKind::Put => history.new_step(client, key, step),
+            OperationKind::Get if random.chance(0.6) => history.new_step(client, key, step),
+            OperationKind::Get | OperationKind::Append => {
+                history.new_step(client, &format!("a{}", step.key), step)
             }
         }
     }
@@ -101,11 +110,19 @@ impl Generator for Swaps {
             KvInput::Put(new) if value == expected => new,
             _ => value.unwrap_or_default(),
         };
-        self.known.insert(key, value);
+        if key == self.keys[KEYS as usize] {
+            self.known_sized.replace(value);
+        } else {
+            self.known.insert(key, value);
+        }
     }
 
     fn think_time(&self) -> Duration {
-        self.rest
+        self.profile.think_time()
+    }
+
+    fn pause(&mut self, random: &mut Stream) -> Duration {
+        self.profile.pause(random)
     }
 }
 
@@ -141,7 +158,16 @@ impl KvCluster {
         let random = self.servers.faults();
         let clients = random.range(1..6) as usize;
         let rest = Duration::from_millis(12 << random.below(4)) * clients as u32;
-        let swaps = |client, history| Swaps { client, history, known: BTreeMap::new(), rest };
+        let profile = self.draw_profile(Load { keys: KEYS, gets: 0.25, puts: 0.87, rest }, span);
+        let (keys, known_sized) = (draw_keys(self.context(), KEYS), Rc::<RefCell<String>>::default());
+        let swaps = |client, history| Swaps {
+            client,
+            profile: profile.clone(),
+            keys: keys.clone(),
+            history,
+            known: BTreeMap::new(),
+            known_sized: known_sized.clone(),
+        };
         self.storm_under((span, count), clients, SwapArgs::KIND, swaps);
     }
 

@@ -5,14 +5,16 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use harness_core::limits::{OPERATION_TIME, POLL_INTERVAL};
-use harness_core::nemesis::{Mix, Storm};
-use harness_core::{Generator, Load, Task, Workload, node_of, rule};
+use harness_core::nemesis::{Mix, Storm, scaled_stalls};
+use harness_core::{Generator, Load, Profile, Task, Workload, node_of, rule};
 use labkv::{GetArgs, PutAppendArgs};
 use labraft::{Persister, ServerId};
 use labrpc::{Disk, Purpose, Request};
 
 use super::{Client, KvCluster};
-use crate::history::{ClientLoad, History, Invocation};
+use crate::generators::{ClientLoad, ClientProfile};
+use crate::history::{History, Invocation};
+use crate::keys::draw_keys;
 
 /// The request kinds targeted by a storm's faults.
 pub(crate) const REQUESTS: [&str; 2] = [PutAppendArgs::KIND, GetArgs::KIND];
@@ -46,10 +48,36 @@ const ROUNDS: usize = 3;
 /// The minimum duration of a round, in virtual time.
 const ROUND: Duration = Duration::from_millis(600);
 
+/// About how long [`KvCluster::use_service`] runs, including the elections between its rounds.
+const ROUNDS_SPAN: Duration = Duration::from_millis(2_400);
+
 impl KvCluster {
-    /// Starts a workload in which each client runs operations sequentially until [`KvCluster::stop_work`].
+    /// Starts a workload in which each client runs operations sequentially until [`KvCluster::stop_work`]. The mix is
+    /// exactly that of `load`, on the keys `k0`, `k1` and so on.
     pub fn work(&mut self, clients: &[Client], load: Load) -> Workload {
         self.work_with(clients, |client, history| ClientLoad { client, load, history })
+    }
+
+    /// Like [`KvCluster::work`], but the seed varies the mix, the pace, the keys and the sizes over about `span`.
+    pub fn work_for(&mut self, clients: &[Client], load: Load, span: Duration) -> Workload {
+        let generator = self.draw_generator(load, span);
+        self.work_with(clients, generator)
+    }
+
+    /// Draws the profile of a workload that starts now and runs for about `span`.
+    pub(super) fn draw_profile(&mut self, load: Load, span: Duration) -> Profile {
+        let context = self.context().clone();
+        Profile::draw(&context, self.servers.faults(), load, span)
+    }
+
+    /// Draws a profile and its keys. Returns a function that creates each client's generator.
+    fn draw_generator(
+        &mut self,
+        load: Load,
+        span: Duration,
+    ) -> impl Fn(usize, Rc<RefCell<History>>) -> ClientProfile + use<> {
+        let (profile, keys) = (self.draw_profile(load, span), draw_keys(self.context(), load.keys));
+        move |client, history| ClientProfile { client, profile: profile.clone(), keys: keys.clone(), history }
     }
 
     /// Like [`KvCluster::work`], with a generator for each client.
@@ -81,15 +109,16 @@ impl KvCluster {
         }
     }
 
-    /// Runs a workload in rounds, under the faults specified by `how`. After each round all faults end, and every
-    /// operation must return.
+    /// Runs a workload that the seed varies, in rounds, under the faults specified by `how`. After each round all
+    /// faults end, and every operation must return.
     pub fn use_service(&mut self, how: Use) {
         let clients = self.new_clients(how.clients);
+        let generator = self.draw_generator(how.load, ROUNDS_SPAN);
         for _ in 0..ROUNDS {
             if how.unreliable {
                 self.servers.make_unreliable();
             }
-            let workload = self.work(&clients, how.load);
+            let workload = self.work_with(&clients, &generator);
             let end = self.servers.now() + ROUND;
             while how.partitions && self.servers.now() < end {
                 self.divide();
@@ -97,14 +126,52 @@ impl KvCluster {
             }
             self.servers.sleep(end.saturating_sub(self.servers.now()));
             if how.crashes {
-                let all = 0..self.servers.len();
-                all.for_each(|server| self.servers.crash1(server));
-                self.servers.sleep_some(1..300);
+                self.crash_all();
             }
             self.heal();
             self.stop_work(&workload);
         }
         self.check_log_sizes();
+    }
+
+    /// Crashes all servers. Sometimes they restart and crash again before they have recovered.
+    fn crash_all(&mut self) {
+        let all = 0..self.servers.len();
+        all.clone().for_each(|server| self.servers.crash1(server));
+        self.servers.sleep_some(1..300);
+        while self.servers.faults().chance(0.2) {
+            self.context().probe("second crash of all servers");
+            all.clone().for_each(|server| self.servers.start1(server));
+            let span = Duration::from_millis(1 << self.servers.faults().below(10));
+            self.servers.sleep(span);
+            all.clone().for_each(|server| self.servers.crash1(server));
+        }
+    }
+
+    /// Runs bursts of concurrent operations while the leader's threads stall briefly, and times each request. The
+    /// clients are silent after each burst, so no later request can rescue one that the leader has forgotten.
+    pub fn time_bursts(&mut self) {
+        const BURSTS: usize = 12;
+        /// About the time between the arrivals of two requests of a burst.
+        const SPACING: Duration = Duration::from_millis(1);
+        let clients = self.new_clients(3);
+        clients.iter().for_each(|&client| self.put(client, "0"));
+        let leader = self.servers.check_settled();
+        let stalls = scaled_stalls(self.context(), 6, SPACING);
+        self.servers.stall(leader, stalls);
+        self.checks.time_each_request(true);
+        for _ in 0..BURSTS {
+            let random = self.servers.faults();
+            let (count, gets) = (random.range(2..4) as usize, random.below(3) as f64 / 2.0);
+            let begin = |&client: &Client| match self.servers.faults().chance(gets) {
+                true => self.begin_get(client, "0"),
+                false => self.begin_append(client, "0"),
+            };
+            let burst: Vec<_> = clients[..count].iter().map(begin).collect();
+            burst.iter().for_each(|operation| _ = self.wait(operation));
+        }
+        self.checks.time_each_request(false);
+        self.servers.end_stalls();
     }
 
     /// Measures the mean latency of sequential operations from one client.
@@ -114,10 +181,12 @@ impl KvCluster {
         // After this put, a leader has been elected and the client has found it.
         self.put(client, "0");
         let begun = self.servers.now();
+        self.checks.time_each_request(true);
         for _ in 0..OPERATIONS / 2 {
             self.put(client, "0");
             self.get(client, "0");
         }
+        self.checks.time_each_request(false);
         let each = (self.servers.now() - begun) / OPERATIONS;
         self.servers.measure(OPERATION_TIME, each.as_secs_f64());
     }
@@ -164,22 +233,15 @@ impl KvCluster {
     /// recovered from a fault is made leader in turn and every key is read from it.
     pub fn storm_under_load(&mut self, span: Duration, count: usize) {
         let (clients, load) = Load::draw(self.servers.faults());
-        self.storm_under((span, count), clients, PutAppendArgs::KIND, |client, history| ClientLoad {
-            client,
-            load,
-            history,
-        });
+        let generator = self.draw_generator(load, span);
+        self.storm_under((span, count), clients, PutAppendArgs::KIND, generator);
     }
 
     /// Like [`KvCluster::storm_under_load`], but `gets` sets the fraction of operations that are gets.
     pub fn storm_over_reads(&mut self, span: Duration, count: usize, gets: f64) {
         let (clients, load) = Load::draw(self.servers.faults());
-        let load = Load { gets, ..load };
-        self.storm_under((span, count), clients, PutAppendArgs::KIND, |client, history| ClientLoad {
-            client,
-            load,
-            history,
-        });
+        let generator = self.draw_generator(Load { gets, ..load }, span);
+        self.storm_under((span, count), clients, PutAppendArgs::KIND, generator);
     }
 
     /// Runs a storm under a workload. A quarter of the clients crash after sending a random number of requests of
@@ -198,7 +260,8 @@ impl KvCluster {
         }
         let workload = self.work_with(&clients, generator);
         let (clients, has_limits) = (clients.len(), self.checks.limit().is_some());
-        let storm = Storm { span, count, mix: Mix::Service, clients, has_limits, requests: REQUESTS };
+        let requests = [writes, GetArgs::KIND];
+        let storm = Storm { span, count, mix: Mix::Service, clients, has_limits, requests };
         let recovered = self.servers.run_nemesis(storm);
         self.heal();
         self.stop_work(&workload);

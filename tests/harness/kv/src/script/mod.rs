@@ -6,7 +6,9 @@
 mod client;
 mod entries;
 mod gate;
+mod samples;
 mod server;
+mod timeouts;
 
 pub use self::client::{Answer, ClientScript, Tried};
 pub use self::server::{Sent, ServiceScript, append_of, get_of, put_of, swap_of};

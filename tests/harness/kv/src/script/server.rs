@@ -26,6 +26,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(20);
 pub struct ServiceScript {
     /// S0's Raft instance and its peers.
     pub raft: Script,
+    pub(super) context: Context,
     /// The node that all scripted clients share.
     clients: NodeId,
     /// The log size at which S0 takes a snapshot. A change takes effect at the next restart.
@@ -61,7 +62,12 @@ impl ServiceScript {
         let clients = raft.world().add_node("clients");
         let started = raft.world().start(clients, ANSWER_WITHIN, Handlers::new);
         assert_eq!(started, Ok(()), "a node without a server starts immediately");
-        ServiceScript { raft, clients, limit, gate }
+        ServiceScript { raft, context: context.clone(), clients, limit, gate }
+    }
+
+    /// Notes that the run has reached `situation`: see [`Context::probe`].
+    pub fn probe(&self, situation: &str) {
+        self.context.probe(situation);
     }
 
     /// Sends `args` to S0 once, without waiting.
@@ -152,14 +158,15 @@ impl ServiceScript {
         self.gate.borrow().iter().for_each(Gate::open);
     }
 
-    /// Writes as `client` until S0 takes a snapshot. The limit must be 1,000 bytes.
+    /// Writes as `client` until S0 takes a snapshot that covers all earlier writes. The limit must be 1,000 bytes.
     pub fn make_snapshot(&self, client: u64) {
         /// These writes add up to more than eight times the limit.
         const WRITES: u64 = 50;
-        let value = "x".repeat(200);
+        let (value, saved) = ("x".repeat(200), self.raft.disk());
+        let end = saved.last_included.index + saved.log.len();
         for number in 1..=WRITES {
             self.ask(&put_of(client, number, "busy", &value));
-            if !self.raft.disk_snapshot().is_empty() {
+            if self.raft.disk().last_included.index > end && !self.raft.disk_snapshot().is_empty() {
                 return;
             }
         }
@@ -168,6 +175,29 @@ impl ServiceScript {
             "S0 takes a snapshot once `log_bytes()` reaches `limit`, 1,000 bytes",
             format_args!(
                 "S0 has not taken a snapshot, although its log is {} bytes and the limit is 1,000",
+                self.log_bytes()
+            ),
+        );
+    }
+
+    /// Checks that requests which change nothing do not make the log grow without bound. `request` builds one from a
+    /// sequence number and a long key, and `what` names them. The limit must be 1,000 bytes.
+    pub fn check_log_stays_short<T: Clone + 'static, R>(&self, what: &str, request: impl Fn(u64, &str) -> R)
+    where
+        R: Request<Reply = Result<T, WrongLeader>> + Clone + Debug,
+    {
+        /// With this key, the requests add up to more than eight times the limit.
+        const REQUESTS: u64 = 20;
+        let key = "k".repeat(500);
+        self.context.probe(format_args!("log filled by {what}"));
+        (1..=REQUESTS).for_each(|number| _ = self.ask(&request(number, &key)));
+        self.raft.expect(
+            rule::SNAPSHOT_AT_LIMIT,
+            "S0 takes a snapshot once `log_bytes()` reaches `limit`, 1,000 bytes, whatever its entries do",
+            self.raft.wait_until(Duration::from_secs(2), POLL_INTERVAL, || self.log_bytes() <= 8_000),
+            format_args!(
+                "log size too large: S0 has {} bytes of log on disk after {REQUESTS} {what}.\nTheir entries change \
+                 no value, but they still take up space.",
                 self.log_bytes()
             ),
         );

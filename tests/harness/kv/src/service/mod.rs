@@ -1,5 +1,6 @@
 //! A student's service on a Raft cluster, and the checks that apply to such a service in any lab.
 
+mod handler_latency;
 mod refusals;
 mod snapshot_history;
 mod snapshots;
@@ -11,20 +12,25 @@ use std::fmt::Display;
 use std::rc::Rc;
 use std::time::Duration;
 
-use harness_core::limits::WRITE_SPREAD;
+use harness_core::limits::{SERVICE_MAKE_WITHIN, WRITE_SPREAD};
 use harness_core::thread_dump::APPLY_CHANNEL;
-use harness_core::{Fact, Incarnation};
+use harness_core::{Fact, Incarnation, Violation, rule};
 use harness_raft::{Cluster, Monitor, Stamp};
 use labkv::{KvServer, KvService, PutAppendArgs, PutAppendReply};
-use labraft::{ApplyMsg, Persister, Raft};
+use labraft::{ApplyMsg, Index, Persister, Raft, ServerId};
 use labrpc::channel::{self, Receiver};
 use labrpc::sync::Arc;
 use labrpc::{Handlers, NodeId};
 
+use self::handler_latency::HandlerLatency;
 use self::refusals::Refusals;
 pub use self::snapshot_history::SnapshotHistory;
 use self::snapshots::Snapshots;
 use self::write_latency::WriteLatency;
+
+/// A request that arrives within this time of a leader taking over may have been sent under the previous leader, or
+/// have to wait for a follower that is catching up.
+const STABLE_FOR: Duration = Duration::from_secs(1);
 
 /// Creates a student's server on top of a Raft instance, and returns its handlers.
 pub type MakeService = fn(Arc<Raft>, Receiver<ApplyMsg>, Persister, Option<usize>) -> Handlers;
@@ -51,6 +57,7 @@ pub const KV_SERVICE: Service = Service {
 pub struct ServiceChecks {
     monitor: Rc<Monitor>,
     snapshots: Rc<Snapshots>,
+    handlers: Rc<HandlerLatency>,
     writes: RefCell<WriteLatency>,
 }
 
@@ -60,17 +67,45 @@ impl Service {
         let snapshots = Rc::new(Snapshots::new(monitor.context(), limit));
         monitor.observe_before(snapshots.clone());
         monitor.observe_after(Rc::new(Refusals::new(&monitor, self)));
-        let checks =
-            Rc::new(ServiceChecks { monitor: monitor.clone(), snapshots, writes: RefCell::default() });
+        let handlers = Rc::new(HandlerLatency::new(&monitor));
+        monitor.observe_after(handlers.clone());
+        let checks = Rc::new(ServiceChecks {
+            monitor: monitor.clone(),
+            snapshots,
+            handlers,
+            writes: RefCell::default(),
+        });
         let of_server = checks.clone();
-        let serve = move |incarnation, raft: &Arc<Raft>, messages, persister, limit| {
-            (self.make)(raft.clone(), of_server.intercept(incarnation, messages), persister, limit)
+        let serve = move |incarnation: Incarnation, raft: &Arc<Raft>, messages, persister, limit| {
+            of_server.snapshots.started(incarnation.server, limit);
+            let applied = of_server.intercept(incarnation, messages);
+            of_server.time_make(incarnation.server, || (self.make)(raft.clone(), applied, persister, limit))
         };
         (Cluster::new(monitor, Some(Rc::new(serve)), limit), checks)
     }
 }
 
 impl ServiceChecks {
+    /// Calls a service's `make`, and checks that it does not block.
+    fn time_make(&self, server: ServerId, make: impl FnOnce() -> Handlers) -> Handlers {
+        let (context, node) = (self.monitor.context(), self.monitor.nodes().of(server));
+        let begun = context.world().running_time(node);
+        let handlers = make();
+        let took = context.world().running_time(node) - begun;
+        if took > SERVICE_MAKE_WITHIN {
+            context.report(Violation::new(
+                rule::SERVICE_MAKE_DOES_NOT_WAIT,
+                format!("the `make` of S{server}'s service returns within {} ms", SERVICE_MAKE_WITHIN.as_millis()),
+                format!(
+                    "the service's `make` blocked for {} ms on S{server}.\nThe server handles no message until \
+                     `make` returns, not even Raft's.",
+                    took.as_millis()
+                ),
+            ));
+        }
+        handlers
+    }
+
     /// Routes a server's apply channel through a harness thread, so that the checks can observe it.
     fn intercept(self: &Rc<Self>, server: Incarnation, messages: Receiver<ApplyMsg>) -> Receiver<ApplyMsg> {
         let ((forward, applied), checks) = (channel::bounded(0), self.clone());
@@ -78,9 +113,7 @@ impl ServiceChecks {
         self.monitor.context().world().spawn_on(node, APPLY_CHANNEL, move || {
             for message in messages.iter() {
                 checks.monitor.applied(server, &message);
-                if matches!(message, ApplyMsg::Snapshot { .. }) {
-                    checks.snapshots.installed(server.server);
-                }
+                checks.snapshots.applied(server.server, &message);
                 if forward.send(message).is_err() {
                     return;
                 }
@@ -119,6 +152,17 @@ impl ServiceChecks {
         }
     }
 
+    /// Starts or stops timing every request until the next election, even while threads stall. Otherwise, requests are
+    /// timed only after a second without faults. There must be a leader, and no faults except stalls on that leader.
+    pub fn time_each_request(&self, is_on: bool) {
+        self.handlers.watch(is_on);
+    }
+
+    /// The last index that a server has delivered to its service.
+    pub(crate) fn last_applied(&self, server: ServerId) -> Index {
+        self.snapshots.last_applied(server)
+    }
+
     /// True if any log is currently too long. Its server may be about to take a snapshot.
     pub fn has_long_log(&self) -> bool {
         self.snapshots.has_long_log()
@@ -129,7 +173,7 @@ impl ServiceChecks {
         self.snapshots.check_log_sizes();
     }
 
-    /// Checks that no server repeatedly takes snapshots while its log is short.
+    /// Checks that no server repeatedly takes snapshots while its log is short, or ones that free little of it.
     pub fn check_snapshots_needed(&self) {
         self.snapshots.check_needed();
     }
@@ -142,6 +186,7 @@ impl ServiceChecks {
     /// Runs the final checks, and records the metrics of the service and its underlying `cluster`.
     pub fn finish(&self, cluster: &Cluster) {
         self.snapshots.check_none_without_limit();
+        self.snapshots.check_none_overdue();
         cluster.record_metrics();
         self.monitor.context().add_metrics(self.writes.borrow().metrics());
     }

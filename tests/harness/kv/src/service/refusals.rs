@@ -11,10 +11,7 @@ use harness_raft::Monitor;
 use labraft::ServerId;
 use labrpc::{Event, Leg, Message, Observer, What};
 
-use super::Service;
-
-/// A write that arrives within this time of a leader taking over may have been sent under the previous leader.
-const STABLE_FOR: Duration = Duration::from_secs(1);
+use super::{STABLE_FOR, Service};
 
 /// The rejections in one cluster.
 pub(super) struct Refusals {

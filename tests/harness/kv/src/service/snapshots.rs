@@ -4,12 +4,15 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use harness_core::{Context, rule};
-use labraft::{Index, PersistentState, ServerId};
+use harness_core::{Context, Violation, rule};
+use labraft::{ApplyMsg, Index, PersistentState, Persister, ServerId};
 use labrpc::{Disk, Event, Observer, What, thread};
 
 /// The time within which every server applies all committed entries, given that heartbeats carry the commit index.
 const SETTLED_AFTER: Duration = Duration::from_secs(2);
+
+/// The running time within which a service takes a snapshot that is due. It may check the size on a timer.
+const SNAPSHOT_WITHIN: Duration = Duration::from_secs(2);
 
 /// The maximum log size, as a multiple of the snapshot limit. The classic tests use the same factor.
 const LOG_FACTOR_MAX: usize = 8;
@@ -17,6 +20,10 @@ const LOG_FACTOR_MAX: usize = 8;
 /// A server that takes this many consecutive snapshots while its log stays below half the limit is ignoring the
 /// limit. A correct server may lag, or request a few more snapshots before the first is persisted.
 const NEEDLESS_MAX: usize = 20;
+
+/// The average snapshot must free at least the limit divided by this number. Most designs free the whole limit, and
+/// one that requests a second snapshot before the first is persisted frees half.
+const FREED_DIVISOR: usize = 8;
 
 /// Observes the snapshots that the servers of a cluster take.
 pub(super) struct Snapshots {
@@ -30,6 +37,12 @@ pub(super) struct Snapshots {
 
 #[derive(Clone, Default)]
 struct Counted {
+    /// The limit with which the service last started.
+    limit: Option<usize>,
+    /// The last index that was delivered to the service.
+    last_applied: Index,
+    backlog: Backlog,
+    work: Work,
     /// The size of the log on disk, in bytes.
     log_bytes: usize,
     /// The last index that the snapshot on disk covers.
@@ -40,16 +53,91 @@ struct Counted {
     most: usize,
 }
 
+/// The commands that a service has received since its last snapshot or restart. Other entries are not its fault.
+#[derive(Clone, Copy, Default)]
+struct Backlog {
+    commands: usize,
+    /// Their size. A command counts as at most the limit, so that no single one makes the log too long.
+    bytes: usize,
+    /// The server's running time when the log became too long.
+    too_long_since: Option<Duration>,
+}
+
+/// A server's snapshots, compared with the log that they have freed.
+#[derive(Clone, Copy, Default)]
+struct Work {
+    /// The snapshots taken while the whole log was applied. A service that is catching up finds the limit exceeded
+    /// after every entry, through no fault of its own.
+    snapshots: usize,
+    /// The sum of the limits at these snapshots.
+    limits: usize,
+    /// The bytes by which the log has shrunk.
+    freed: usize,
+}
+
 impl Snapshots {
     pub(super) fn new(context: &Context, limit: Option<usize>) -> Snapshots {
         let servers = RefCell::new(vec![Counted::default(); context.nodes().servers]);
         Snapshots { context: context.clone(), limit, servers, blobs: RefCell::default() }
     }
 
-    /// Records that a server installed another server's snapshot. An installed snapshot is saved in the same way as a
-    /// local one, but is not counted.
-    pub(super) fn installed(&self, server: ServerId) {
-        self.servers.borrow_mut()[server].in_a_row = 0;
+    /// Records that a server's service is starting with this limit.
+    pub(super) fn started(&self, server: ServerId, limit: Option<usize>) {
+        let counted = &mut self.servers.borrow_mut()[server];
+        (counted.limit, counted.last_applied, counted.backlog) = (limit, counted.covered, Backlog::default());
+    }
+
+    /// Records a message on a server's apply channel, and checks that no snapshot is overdue.
+    pub(super) fn applied(&self, server: ServerId, message: &ApplyMsg) {
+        self.check_not_overdue(server);
+        let counted = &mut self.servers.borrow_mut()[server];
+        match message {
+            // An installed snapshot is saved in the same way as a local one, but is not counted.
+            ApplyMsg::Snapshot { index, .. } => {
+                (counted.last_applied, counted.in_a_row, counted.backlog) = (*index, 0, Backlog::default());
+            }
+            ApplyMsg::Command { index, command } => {
+                counted.last_applied = *index;
+                let Some(limit) = counted.limit else { return };
+                let backlog = &mut counted.backlog;
+                backlog.commands += 1;
+                backlog.bytes += command.0.len().min(limit);
+                if backlog.bytes.min(counted.log_bytes) > LOG_FACTOR_MAX * limit {
+                    backlog.too_long_since.get_or_insert_with(|| self.running_time(server));
+                }
+            }
+        }
+    }
+
+    pub(super) fn last_applied(&self, server: ServerId) -> Index {
+        self.servers.borrow()[server].last_applied
+    }
+
+    fn running_time(&self, server: ServerId) -> Duration {
+        self.context.world().running_time(self.context.nodes().of(server))
+    }
+
+    fn check_not_overdue(&self, server: ServerId) {
+        let Counted { limit, backlog, log_bytes, .. } = self.servers.borrow()[server];
+        if let (Some(limit), Some(since)) = (limit, backlog.too_long_since)
+            && self.running_time(server) - since > SNAPSHOT_WITHIN
+        {
+            self.context.end_run(Violation::new(
+                rule::SNAPSHOT_AT_LIMIT,
+                format!("at most {LOG_FACTOR_MAX} times the limit of {limit} bytes"),
+                format!(
+                    "log size too large: S{server} has {log_bytes} bytes of log on disk.\nIts service has received {} \
+                     commands without taking a snapshot, and the log has been too large for more than {} s.",
+                    backlog.commands,
+                    SNAPSHOT_WITHIN.as_secs()
+                ),
+            ));
+        }
+    }
+
+    pub(super) fn check_none_overdue(&self) {
+        let up = self.context.nodes().all().enumerate().filter(|(_, node)| self.context.world().is_up(*node));
+        up.for_each(|(server, _)| self.check_not_overdue(server));
     }
 
     fn disks(&self) -> impl Iterator<Item = (ServerId, Disk)> {
@@ -70,7 +158,8 @@ impl Snapshots {
             self.context.expect(
                 rule::SNAPSHOT_AT_LIMIT,
                 format_args!("at most {LOG_FACTOR_MAX} times the limit of {limit} bytes"),
-                bytes <= LOG_FACTOR_MAX * limit,
+                bytes <= LOG_FACTOR_MAX * limit
+                    || bytes <= LOG_FACTOR_MAX * limit + oversized_bytes(disk, limit),
                 format_args!("log size too large: S{server} has {bytes} bytes of log on disk"),
             );
         }
@@ -86,6 +175,17 @@ impl Snapshots {
                 format_args!(
                     "too many snapshots: S{server} took {} in a row while its log stayed below half the limit",
                     counted.most
+                ),
+            );
+            let Work { snapshots, limits, freed } = counted.work;
+            self.context.expect(
+                rule::SNAPSHOT_FREES_LOG,
+                format_args!("S{server}'s snapshots free at least 1/{FREED_DIVISOR} of the limit on average"),
+                snapshots < NEEDLESS_MAX || freed >= limits / FREED_DIVISOR,
+                format_args!(
+                    "snapshots free too little: S{server} took {snapshots}, which freed {} bytes of log each, at a \
+                     limit of {limit}.\nDoes a snapshot cover everything that the service has applied?",
+                    freed / snapshots.max(1)
                 ),
             );
         }
@@ -108,6 +208,13 @@ impl Snapshots {
     }
 }
 
+/// The total size of the commands on `disk` that exceed `limit`. After a restart, such a command stays in the log until
+/// the next write commits.
+fn oversized_bytes(disk: Disk, limit: usize) -> usize {
+    let log = Persister::new(disk).load().log;
+    log.iter().map(|entry| entry.command.0.len()).filter(|&bytes| bytes > limit).sum()
+}
+
 impl Observer for Snapshots {
     fn observe(&self, event: &Event<'_>) {
         let What::Saved { node, body, blob, .. } = event.what else { return };
@@ -121,10 +228,20 @@ impl Observer for Snapshots {
         let before = counted.log_bytes;
         counted.log_bytes = Disk::simulated(*node).bytes_without_blob();
         // Saving the same snapshot again is a different cost, which the Raft checks measure.
-        let covered = body.as_any().downcast_ref::<PersistentState>().map(|state| state.last_included.index);
+        let state = body.as_any().downcast_ref::<PersistentState>();
+        let covered = state.map(|state| state.last_included.index);
         let is_new =
             covered.is_none_or(|covered| std::mem::replace(&mut counted.covered, covered) != covered);
-        if before.max(counted.log_bytes) >= self.limit.unwrap_or(0) / 2 {
+        let limit = counted.limit.unwrap_or(0);
+        counted.work.freed += before.saturating_sub(counted.log_bytes);
+        if blob.is_some() && is_new {
+            counted.backlog = Backlog::default();
+            if state.is_some_and(|state| counted.covered + state.log.len() <= counted.last_applied) {
+                counted.work.snapshots += 1;
+                counted.work.limits += limit;
+            }
+        }
+        if before.max(counted.log_bytes) >= limit / 2 {
             counted.in_a_row = 0;
         } else if blob.is_some() && is_new {
             counted.in_a_row += 1;
