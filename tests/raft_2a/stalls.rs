@@ -12,8 +12,8 @@ const STALLS: Stalls = Stalls { one_in: 25, span: Duration::from_millis(1)..Dura
 /// Throughout, the harness polls every server to see whether it claims to be leader.
 pub(crate) fn elections(cluster: &mut Cluster) {
     cluster.check_settled();
-    for _ in 0..4 {
-        cluster.stall_all(&STALLS);
+    for stalls in cluster.stalls_by_round(3, STALLS) {
+        cluster.stall_all(&stalls);
         let asking = cluster.keep_asking();
         for _ in 0..4 {
             let cut_off = cluster.faults().below(3) as usize;

@@ -211,9 +211,12 @@ pub(super) fn commits_with_leader(test: Graded) {
     test.with_script(3, commits::commits_with_leader);
 }
 
-/// Heartbeats carry the commit index to followers, even if no new command arrives.
+/// Heartbeats carry the commit index to followers, even if no new command arrives. That index never decreases.
 pub(super) fn commit_travels(test: Graded) {
-    test.with_script(3, commits::commit_travels);
+    test.with_script(3, |script| {
+        commits::commit_travels(script);
+        commits::commit_index_stays(script);
+    });
 }
 
 /// A leader resends lost entries without waiting for another command.

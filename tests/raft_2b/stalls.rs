@@ -16,12 +16,12 @@ const WHILE_BUSY: Stalls = Stalls { one_in: 40, span: Duration::from_millis(2)..
 /// arrive while the new leader replaces the old leader's log.
 pub(crate) fn starts(cluster: &mut Cluster) {
     cluster.one(3);
-    for _ in 0..4 {
+    for stalls in cluster.stalls_by_round(3, WHILE_DEPOSED) {
         let old = cluster.check_settled();
         cluster.disconnect(old);
         cluster.start_many(old, 8);
         cluster.one(2);
-        cluster.stall(old, WHILE_DEPOSED);
+        cluster.stall(old, stalls);
         for _ in 0..4 {
             let command = cluster.fresh_command();
             cluster.begin_start(old, &command);
@@ -41,8 +41,8 @@ pub(crate) fn starts(cluster: &mut Cluster) {
 /// Commands arrive while threads stall, and then stop arriving. Every committed command must still be applied.
 pub(crate) fn applies(cluster: &mut Cluster) {
     cluster.one(3);
-    for _ in 0..8 {
-        cluster.stall_all(&WHILE_BUSY);
+    for stalls in cluster.stalls_by_round(7, WHILE_BUSY) {
+        cluster.stall_all(&stalls);
         for _ in 0..4 {
             cluster.start_with_leaders(1);
             cluster.sleep_some(1..30);

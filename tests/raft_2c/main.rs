@@ -21,7 +21,8 @@ use labrpc::{Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, long_reorder
 // The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/raft_2c.rs"));
 
-/// All servers crash and restart, individually and together, without losing any data.
+/// All servers crash and restart, individually and together, without losing any data. On some seeds, the log has
+/// binary commands from empty to 100 kB.
 fn persist1(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -43,6 +44,10 @@ fn persist1(test: Graded) {
         cluster.crash1(follower);
         cluster.one(2);
         cluster.start1(follower);
+        if cluster.world().seed() % 3 == 1 {
+            cluster.one_of_each_size(3);
+            (0..3).for_each(|server| cluster.restart(server));
+        }
         cluster.one(3);
     });
 }
@@ -265,11 +270,13 @@ fn stalled_saves(test: Graded) {
     test.with_cluster(3, stalls::saves);
 }
 
-/// Like the storm in 2B, with crashes and slow disks added.
+/// Like the storm in 2B, with crashes and slow disks added. Some seeds have a single server.
 fn fault_storm(test: Graded) {
-    test.with_any_cluster(2, |cluster| {
-        cluster.storm(Duration::from_secs(15), 20, Mix::Crashes);
-        cluster.one(cluster.len());
+    test.with_any_cluster(1, |cluster| {
+        if cluster.can_be_stormed() {
+            cluster.storm(Duration::from_secs(15), 20, Mix::Crashes);
+            cluster.one(cluster.len());
+        }
     });
 }
 

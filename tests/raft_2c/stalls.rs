@@ -11,11 +11,11 @@ const STALLS: Stalls = Stalls { one_in: 40, span: Duration::from_millis(1)..Dura
 /// Threads stall and servers crash while only two of three servers are connected, so the leader's own replica counts.
 pub(crate) fn saves(cluster: &mut Cluster) {
     cluster.one(3);
-    for _ in 0..5 {
+    for stalls in cluster.stalls_by_round(4, STALLS) {
         let leader = cluster.check_settled();
         let away = (leader + 1 + cluster.faults().below(2) as usize) % 3;
         cluster.disconnect(away);
-        cluster.stall_all(&STALLS);
+        cluster.stall_all(&stalls);
         for _ in 0..6 {
             cluster.start_everywhere();
             cluster.sleep_some(5..60);

@@ -4,6 +4,7 @@
 //! the terms of its entries: in [1, 1, 2], entry 3 has term 2.
 
 mod late;
+mod terms;
 
 use std::time::Duration;
 
@@ -249,6 +250,7 @@ pub(super) fn snapshot_overtakes_entries(test: Graded) {
 }
 
 /// A leader that has discarded the entries a follower needs sends its snapshot, followed by the remaining entries.
+/// It steps down if an InstallSnapshot request or reply has a higher term.
 pub(super) fn leader_sends_snapshot(test: Graded) {
     test.with_script(3, |script| {
         // S0 received the covered entries as a follower, so none of its own messages contains them.
@@ -269,6 +271,7 @@ pub(super) fn leader_sends_snapshot(test: Graded) {
             sent.is_some(),
             "S0 sent S1 the snapshot, but no AppendEntries after it",
         );
+        terms::higher_terms(script);
     });
 }
 

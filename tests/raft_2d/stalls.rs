@@ -12,13 +12,13 @@ const STALLS: Stalls = Stalls { one_in: 30, span: Duration::from_millis(5)..Dura
 pub(crate) fn snapshots(cluster: &mut Cluster) {
     cluster.snapshot_every(2);
     cluster.one(3);
-    for _ in 0..5 {
+    for stalls in cluster.stalls_by_round(5, STALLS) {
         let leader = cluster.check_settled();
         let behind = (leader + 1) % 3;
         cluster.disconnect(behind);
         cluster.start_with_leaders(6);
         cluster.one(2);
-        cluster.stall_all(&STALLS);
+        cluster.stall_all(&stalls);
         cluster.connect(behind);
         for _ in 0..12 {
             cluster.start_with_leaders(2);

@@ -194,9 +194,9 @@ fn stalled_reads(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
         cluster.keep_reading();
-        for _ in 0..6 {
+        for stalls in cluster.stalls_by_round(5, STALLS) {
             let leader = cluster.check_one_leader();
-            cluster.stall_all(&STALLS);
+            cluster.stall_all(&stalls);
             cluster.start_with_leaders(2);
             cluster.sleep_some(20..100);
             cluster.disconnect(leader);
@@ -211,12 +211,19 @@ fn stalled_reads(test: Graded) {
     });
 }
 
-/// Like the storm in 2D, with reader threads running continuously on every server.
+/// Like the storm in 2D, with reads in its workload. Most seeds also run reader threads continuously on every server;
+/// the others leave the workload's silences intact.
 fn fault_storm(test: Graded) {
-    test.with_any_cluster(2, |cluster| {
+    test.with_any_cluster(1, |cluster| {
         let commands = 1 << cluster.faults().below(7);
         cluster.snapshot_every(commands);
-        cluster.keep_reading();
+        cluster.read_in_storms();
+        if !cluster.can_be_stormed() {
+            return;
+        }
+        if cluster.faults().chance(0.7) {
+            cluster.keep_reading();
+        }
         cluster.storm(Duration::from_secs(15), 20, Mix::Crashes);
         cluster.check_reads();
     });

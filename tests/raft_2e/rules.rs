@@ -5,8 +5,8 @@
 use std::time::Duration;
 
 use harness::{
-    AGREED_WITHIN, FollowerLog, Graded, NO_ENTRY, READ_CALLS, READ_TIME, RaftRequest, Read, Script, append,
-    command, rule, vote_request,
+    AGREED_WITHIN, EACH_WITHIN, FollowerLog, Graded, NO_ENTRY, READ_CALLS, READ_TIME, RaftRequest, Read,
+    Script, append, command, rule, vote_request,
 };
 use labraft::AppendEntriesReply;
 
@@ -74,13 +74,7 @@ pub(super) fn asks_after_the_call(test: Graded) {
         script.sleep(LEASES_ARE_OVER);
         check_index(script, 1);
         if servers > 1 {
-            script.silence(majority - 1);
-            script.sleep(LEASES_ARE_OVER);
-            let why = format!(
-                "for more than a second, S0 has reached only {} of {servers} servers, including itself",
-                majority - 1
-            );
-            check_unconfirmed(script, script.read_index(), &why);
+            check_asks(script);
         }
     });
 }
@@ -133,6 +127,11 @@ pub(super) fn asks_at_once(test: Graded) {
         check_index(script, 1);
         let took = (script.now() - asked).as_secs_f64();
         script.measure(READ_TIME, took);
+        for _ in 0..12 {
+            let pause = script.random().below(60);
+            script.sleep(Duration::from_millis(pause));
+            check_reads_promptly(script);
+        }
         check_asks(script);
     });
 }
@@ -187,13 +186,41 @@ fn check_uncommitted_entry(script: &mut Script, term: u64, committed: usize) {
     );
 }
 
-/// Checks that S0 returns an error once its peers stop replying. Otherwise S0 could appear fast by skipping the
-/// leadership confirmation.
+/// Checks that S0 returns an error once it reaches one server less than a majority. Otherwise S0 could appear fast by
+/// skipping the leadership confirmation.
 fn check_asks(script: &Script) {
-    (1..3).for_each(|peer| script.silence(peer));
+    let servers = script.servers();
+    let reached = servers / 2;
+    (reached..servers).for_each(|peer| script.silence(peer));
     script.sleep(LEASES_ARE_OVER);
-    let index = script.read_index();
-    check_unconfirmed(script, index, "no other server has replied to S0 for more than a second");
+    let why = format!(
+        "for more than a second, S0 has reached only {reached} of {servers} servers, including itself"
+    );
+    check_unconfirmed(script, script.read_index(), &why);
+}
+
+/// Starts a few reads and commands at random intervals of less than a round trip, so that some reads arrive while a
+/// request is in flight. Checks that all of them return promptly, although no read follows.
+fn check_reads_promptly(script: &mut Script) {
+    let mut reads = Vec::new();
+    for _ in 0..script.random().range(1..5) {
+        if script.random().chance(0.3) {
+            script.start(&command("between reads"));
+        }
+        let pause = script.random().duration(&(Duration::ZERO..Duration::from_millis(3)));
+        script.sleep(pause);
+        reads.push(script.begin_read());
+    }
+    let limit = EACH_WITHIN.as_millis();
+    script.expect(
+        rule::EACH_READ_SOON,
+        format_args!("S0's `read_index` returns within {limit} ms"),
+        script.wait_until(EACH_WITHIN, Duration::from_millis(2), || !reads.iter().any(Read::is_running)),
+        format_args!(
+            "S0's `read_index` is still waiting after {limit} ms, although both followers reply.\nDoes a read wait \
+             for the next heartbeat, for example if it arrives while a request is in flight?"
+        ),
+    );
 }
 
 /// Checks that S0, which is leader and has committed its whole log, returns the index of its last entry.

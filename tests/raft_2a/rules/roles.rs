@@ -87,6 +87,47 @@ pub(super) fn refused_candidate_adopts(script: &mut Script) {
     );
 }
 
+/// S1's denial arrives promptly in one election, and shortly before S0's timer is likely to expire in the next. If it
+/// does not affect the timer, the 16 shortest elections are all of the first kind in one run out of three million,
+/// whatever S0's timeouts are. S2 never replies, because a candidate may give up once a majority has denied it.
+pub(super) fn denials_keep_timer(script: &mut Script) {
+    const PAIRS: usize = 24;
+    const SHORTEST: usize = 16;
+    const PROMPT: Duration = Duration::from_millis(5);
+    script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
+    let led = script.lead(1);
+    script.hold_replies(1);
+    script.cut_replies(2);
+    let (mut stood, mut term) = stands_after(script, led);
+    let mut election = |delay: Duration| {
+        script.sleep((stood + delay).saturating_sub(script.now()));
+        script.release_held();
+        let begun = stood;
+        (stood, term) = stands_after(script, term);
+        stood.saturating_sub(begun)
+    };
+    // An election shorter than `cutoff` may have ended before a late denial, so it counts for neither kind.
+    let cutoff = [PROMPT; 8].map(&mut election).into_iter().fold(Duration::MAX, Duration::min);
+    let (mut prompt, mut late) = (Vec::new(), Vec::new());
+    for _ in 0..PAIRS {
+        prompt.extend(Some(election(PROMPT)).filter(|&lasted| lasted > cutoff));
+        late.extend(Some(election(cutoff * 9 / 10)).filter(|&lasted| lasted > cutoff));
+    }
+    prompt.sort_unstable();
+    let (Some(prompt), Some(late)) = (prompt.get(SHORTEST - 1), late.iter().min()) else { return };
+    script.expect(
+        rule::REPLY_KEEPS_TIMER,
+        "S0's elections last equally long whether a denial arrives early or late",
+        late <= prompt,
+        format_args!(
+            "a late denial postpones S0's next election: elections that lasted long enough to receive one took at \
+             least {} ms, but {SHORTEST} of {PAIRS} with a prompt denial took at most {} ms",
+            late.as_millis(),
+            prompt.as_millis()
+        ),
+    );
+}
+
 /// The votes for S0 arrive in time, but the threads that count them stall while S2 wins a higher term. A
 /// stall occurs between any two given steps in about one round out of eight.
 pub(super) fn stalled_votes(script: &mut Script) {

@@ -96,6 +96,38 @@ pub(super) fn commit_travels(script: &mut Script) {
     );
 }
 
+/// S0 has committed entry 1 as leader. As a follower, it commits entries 2 to 4, and then receives a request that could
+/// lower its commit index. Its requests reveal that index when it is leader again.
+pub(super) fn commit_index_stays(script: &mut Script) {
+    let first = script.get_state().0;
+    let term = first + 10;
+    script.append_entries(1, append(term, 1, NO_ENTRY, &[first, term, term, term], 4));
+    script.wait_applied(4);
+    let log = FollowerLog::new(&[first, term, term, term]);
+    script.answer_appends_truthfully(&[log.clone(), log]);
+    // An older commit index, a newer one in a request that ends early, and an older one in a rejected request.
+    let rows = [(entry_id(4, term), 1), (entry_id(2, term), 6), (entry_id(6, term), 1)];
+    let (previous, leader_commit) = rows[script.world().seed() as usize % rows.len()];
+    let term = script.append_as_leader(1, append(term, 1, previous, &[], leader_commit)).term;
+    let led = script.elect_after(term);
+    script.sleep(Duration::from_millis(250));
+    for arrived in script.arrived() {
+        let RaftRequest::Append(args) = &arrived.request else { continue };
+        // A leader may limit the index to the entries that this request covers.
+        let is_limited = args.leader_commit >= args.prev_log_index + args.entries.len();
+        script.expect(
+            rule::LEADER_COMMIT_NEVER_FALLS,
+            "S0, which has applied entry 4, sends leader_commit 4",
+            args.term < led || args.leader_commit >= 4 || is_limited,
+            format_args!(
+                "S0 has applied entry 4, but sent leader_commit {}: its commit index has decreased.\nBefore its \
+                 election, it received a heartbeat with prev_log_index {} and leader_commit {leader_commit}",
+                args.leader_commit, previous.index
+            ),
+        );
+    }
+}
+
 pub(super) fn figure_8_rule(script: &mut Script) {
     // (a) S0 has [1, 2, 2]: entries 2 and 3 came from S1, the leader of term 2.
     script.append_entries(1, append(2, 1, NO_ENTRY, &[1, 2, 2], 1));

@@ -151,4 +151,17 @@ fn check_hint(script: &Script, theirs: &[Term], previous: EntryId, hint: Conflic
         (1..=index).contains(&hint.index),
         format_args!("S0's conflict hint has index {}", hint.index),
     );
+    // Any index in range is safe to retry from, so a hint may skip more or fewer entries than it should. With a wrong
+    // term, the leader looks up the wrong entries in its own log.
+    if let Some(term) = hint.term {
+        script.expect(
+            rule::HINT_MATCHES_LOG,
+            format_args!("the conflict hint names one of S0's entries, which have terms {theirs:?}"),
+            hint.index.checked_sub(1).and_then(|place| theirs.get(place)) == Some(&term),
+            format_args!(
+                "S0's conflict hint names entry {} of term {term}, which S0 does not have",
+                hint.index
+            ),
+        );
+    }
 }

@@ -29,6 +29,19 @@ pub const COMMIT_TIME: &str = "commit_s";
 /// delays (3 to 6 ms). One that waits for a tick takes 50 ms or more. Applies to the median over the seeds.
 pub const COMMIT_WITHIN: Duration = Duration::from_millis(25);
 
+/// Applies to every single command and read under a stable leader. One that arrives while a request is in flight needs
+/// two round trips, or 8 ms, and a design that polls every 10 ms needs up to 40 ms. One that is forgotten until the next
+/// heartbeat takes up to 100 ms.
+pub const EACH_WITHIN: Duration = Duration::from_millis(60);
+
+/// The longest time, in its own running time, for which a leader may send nothing to a reachable follower. This is more
+/// than three heartbeat intervals at the slowest rate in use, and longer than most election timeouts.
+pub const HEARTBEAT_GAP_MAX: Duration = Duration::from_millis(600);
+
+/// The running time within which a Raft server's `make`, `start`, `get_state` and `snapshot` return. They take
+/// microseconds, or one tick if they hand the call to an event loop that polls.
+pub const RAFT_CALL_WITHIN: Duration = Duration::from_millis(50);
+
 /// The metric limited by [`BACKUP_WITHIN`]: the time a follower with forty conflicting entries takes to catch up, in
 /// seconds.
 pub const BACKUP_TIME: &str = "backup_s";

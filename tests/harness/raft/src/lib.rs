@@ -13,6 +13,7 @@ mod checks;
 mod monitor;
 
 // A student's Raft on its node, run either in a cluster or against scripted peers.
+mod call_timer;
 mod cluster;
 mod script;
 mod server;

@@ -9,7 +9,8 @@ use labraft::{ApplyMsg, Bytes, Command, EntryId, Index, PersistentState, ServerI
 use labrpc::{Body, Event, Leg, Message, NodeId, Observer, What, World};
 
 use crate::checks::{
-    Checks, Costs, ElectionHistory, HintInRange, InformationFlow, RaftEvent, Stamp, place_of,
+    Checks, Costs, ElectionHistory, Heartbeats, HintInRange, InformationFlow, RaftEvent, Situations, Stamp,
+    place_of,
 };
 use crate::decoder::RaftFact;
 use crate::message::{RaftReply, RaftRequest};
@@ -42,17 +43,22 @@ struct Checkers {
     information_flow: InformationFlow,
     /// `None` before the stage that introduces logs.
     hints: Option<HintInRange>,
+    /// `None` for servers with custom messages.
+    heartbeats: Option<Heartbeats>,
     elections: ElectionHistory,
+    situations: Option<Situations>,
 }
 
 impl Checkers {
     fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         self.elections.on_event(self.world.now(), seen);
+        self.situations.iter_mut().for_each(|situations| situations.on_event(seen));
         // `checks` run first, because their violations are more informative.
         self.checks.on_event(seen)?;
         self.information_flow.on_event(seen)?;
-        // Last, because the run continues after a bad hint, and the other checks must have seen the event.
-        self.hints.as_mut().map_or(Ok(()), |hints| hints.on_event(seen))
+        // Last, because the run continues after these violations, and every check must have seen the event.
+        let hint = self.hints.as_mut().map_or(Ok(()), |hints| hints.on_event(seen));
+        self.heartbeats.as_mut().map_or(Ok(()), |heartbeats| heartbeats.on_event(seen)).and(hint)
     }
 }
 
@@ -65,7 +71,9 @@ impl Monitor {
             checks: Checks::new(nodes.servers, scope),
             information_flow: InformationFlow::new(nodes, scope),
             hints: (scope >= Scope::Logs).then(|| HintInRange::new(nodes.servers)),
+            heartbeats: Some(Heartbeats::new(world.clone(), nodes, scope)),
             elections: ElectionHistory::default(),
+            situations: Situations::new(context),
         };
         let costs = RefCell::new(Costs::new(world.clone(), nodes, scope));
         Rc::new(Monitor {
@@ -116,8 +124,9 @@ impl Monitor {
     /// Adapts the checks to servers with custom messages. Called before any message is sent.
     pub(crate) fn cannot_read_messages(&self) {
         if self.is_readable.replace(false) {
-            self.inner.borrow_mut().checkers.checks =
-                Checks::opaque(self.nodes().servers, self.context.scope());
+            let checkers = &mut self.inner.borrow_mut().checkers;
+            checkers.checks = Checks::opaque(self.nodes().servers, self.context.scope());
+            checkers.heartbeats = None;
         }
     }
 
@@ -139,6 +148,11 @@ impl Monitor {
     /// The last committed entry, if the leader of `term` committed it.
     pub(crate) fn last_committed_in(&self, term: Term) -> Option<Index> {
         self.inner.borrow().checkers.checks.last_committed_in(term)
+    }
+
+    /// The last index that the snapshot on a server's disk covers; `None` if the checks are disabled.
+    pub(crate) fn saved_snapshot(&self, server: ServerId) -> Option<Index> {
+        self.is_on.get().then(|| self.inner.borrow().checkers.checks.saved_snapshot(server))
     }
 
     /// Checks the result of `get_state`, which was called at `asked`.
@@ -237,12 +251,17 @@ impl Monitor {
 
     /// Records that a fault has begun or ended, and whether a fault that the simulator does not report is active.
     pub(crate) fn note_change(&self, is_degraded: bool) {
-        self.costs.borrow_mut().note_fault(Some(is_degraded));
+        self.note_fault(Some(is_degraded));
     }
 
     /// Records a network change, which may have been made by another cluster in the simulation.
     pub fn note_network(&self) {
-        self.costs.borrow_mut().note_fault(None);
+        self.note_fault(None);
+    }
+
+    fn note_fault(&self, is_degraded: Option<bool>) {
+        self.costs.borrow_mut().note_fault(is_degraded);
+        self.inner.borrow_mut().checkers.heartbeats.iter_mut().for_each(Heartbeats::note_fault);
     }
 
     /// The run's costs, as metrics.
@@ -269,8 +288,9 @@ impl Monitor {
                     self.note_snapshot(args.last_included_index, &args.snapshot);
                 }
                 *place_of(&mut self.inner.borrow_mut().requests, message.call as usize - 1) = request;
+                let to = self.nodes().server_on(message.to);
                 self.check_call(message.call, |checkers, request| {
-                    checkers.on_event(&RaftEvent::RequestLeft { from, request })
+                    checkers.on_event(&RaftEvent::RequestLeft { from, to, request })
                 });
             }
             Leg::Reply => {

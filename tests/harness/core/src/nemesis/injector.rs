@@ -88,6 +88,13 @@ impl Injector<'_> {
         sleep_until(end);
     }
 
+    /// Submits an extra step of the workload immediately.
+    pub(super) fn submit_now(&mut self) {
+        if let Some(workload) = &mut self.workload {
+            self.system.submit_step(workload.next(&mut self.random));
+        }
+    }
+
     pub(super) fn begin(&mut self, kind: &Kind) -> Undo {
         let servers = self.nodes.servers;
         match kind {

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use labrpc::Purpose;
 
+use self::category::Category;
 use self::injector::{Injector, Undo};
 use self::plan::{Fault, Plan};
 pub use self::scaled_stalls::scaled_stalls;
@@ -69,6 +70,10 @@ pub fn run(system: &mut dyn SystemUnderTest, storm: Storm) -> Vec<ServerId> {
             world.note(&format!("fault {number} begins: {}", named(fault.kind.describe())));
             context.outputs.probes.begin_fault(fault.category);
             undo[index] = Some(injector.begin(&fault.kind));
+            // These crashes last only milliseconds, so the workload would rarely meet them by chance.
+            if fault.category == Category::Restarts.name() {
+                injector.submit_now();
+            }
         } else if let Some(undo) = undo[index].take() {
             world.note(&format!("fault {number} ends"));
             context.outputs.probes.end_fault(fault.category);

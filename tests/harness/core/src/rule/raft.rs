@@ -95,6 +95,14 @@ pub const GRANT_RESETS_TIMER: Rule =
     liveness("granting a vote resets the election timer", "Raft 5.2, Figure 2");
 pub const REFUSAL_KEEPS_TIMER: Rule =
     liveness("denying a vote does not reset the election timer", "Raft 5.2, Figure 2");
+pub const REPLY_KEEPS_TIMER: Rule = contract(
+    "a reply that denies a vote does not reset the candidate's election timer",
+    "Raft 5.2, Figure 2",
+)
+.owned_by(&["2a::refused_candidate_adopts"]);
+pub const HEARTBEATS_GO_ON: Rule =
+    performance("a leader keeps sending heartbeats to a follower that has not replied", "Raft 5.2")
+        .owned_by(&["2b::dead_peers"]);
 pub const HEARTBEATS_FOR_ALL: Rule = liveness("a leader sends heartbeats to every other server", "Raft 5.2");
 pub const FIRST_HEARTBEAT_AT_ONCE: Rule =
     performance("a new leader sends heartbeats immediately", "Raft 5.2; median over all seeds")
@@ -106,6 +114,11 @@ pub const FEW_MESSAGES: Rule =
 // Submitting commands.
 pub const ONLY_LEADER_STARTS: Rule = safety("only a leader accepts commands", "Raft 5.3");
 pub const LEADER_STARTS: Rule = liveness("`start` on a leader appends the command to its log", "Raft 5.3");
+pub const CALLS_DO_NOT_WAIT: Rule = performance(
+    "`make`, `start` and `get_state` wait for neither a peer nor a timer",
+    "contract of `RaftServer`",
+)
+.owned_by(&["2b::follower_failure"]);
 pub const START_TELLS_PLACE: Rule =
     safety("`start` returns the index and term of the command's entry", "Raft 5.3");
 pub const INDEX_AFTER_LAST: Rule = safety("a leader appends directly after its last entry", "Raft 5.3");
@@ -133,6 +146,9 @@ pub const ONLY_CONFLICTS_GO: Rule = safety(
 );
 pub const HINT_IN_RANGE: Rule =
     contract("the index in a conflict hint is between 1 and the index of the mismatch", "end of Raft 5.3")
+        .owned_by(&["2b::hints_are_in_range"]);
+pub const HINT_MATCHES_LOG: Rule =
+    contract("a conflict hint with a term names an entry in the follower's log", "end of Raft 5.3")
         .owned_by(&["2b::hints_are_in_range"]);
 pub const LEADER_BACKS_UP: Rule = liveness("a leader backtracks until the two logs match", "Raft 5.3");
 pub const LEADER_BACKS_UP_SOON: Rule =
@@ -212,6 +228,11 @@ pub const COMMIT_INDEX_NEVER_FALLS: Rule = safety(
     "`commit_index` never decreases",
     "Raft Figure 2, AppendEntries 5: only if leaderCommit > commitIndex",
 );
+pub const LEADER_COMMIT_NEVER_FALLS: Rule = contract(
+    "a server's commit index never decreases, so `leader_commit` covers what it has applied",
+    "Raft Figure 2",
+)
+.owned_by(&["2b::commit_travels"]);
 pub const COMMITTED_STAYS: Rule =
     safety("a committed entry stays in the log of every later leader", "Raft 5.4, Leader Completeness");
 pub const LEADER_COMPLETENESS: Rule = safety(
@@ -228,6 +249,9 @@ pub const COMMITTED_SOON: Rule = performance(
     "Raft 5.3; median over all seeds",
 )
 .owned_by(&["2b::commit_time"]);
+pub const EACH_COMMITTED_SOON: Rule =
+    performance("under a stable leader, no command waits for the next heartbeat", "Raft 5.3")
+        .owned_by(&["2b::commit_time"]);
 
 // Applying entries.
 pub const APPLIED_IN_ORDER: Rule =
@@ -274,6 +298,22 @@ pub const SNAPSHOT_SENT_WHOLE: Rule = safety(
     "a leader sends its whole snapshot, with the index and term of its last entry",
     "Raft 7, Figure 13",
 );
+pub const HEARTBEATS_DURING_SNAPSHOT: Rule = performance(
+    "a leader keeps sending heartbeats to a follower while a snapshot is in flight",
+    "Raft 5.2, 7",
+)
+.owned_by(&["2d::snapshot_install_crash"]);
+pub const SNAPSHOT_DOES_NOT_WAIT: Rule =
+    performance("`snapshot` waits for neither a peer nor a timer", "Raft 7")
+        .owned_by(&["2d::snapshot_install"]);
+pub const LEADER_NAMES_ITSELF: Rule =
+    contract("`leader_id` is the ID of the server that sends the request", "Raft Figures 2 and 13")
+        .owned_by(&["2d::snapshot_install"]);
+pub const SNAPSHOT_REPLY_CARRIES_TERM: Rule = contract(
+    "a reply to InstallSnapshot carries the server's term after it has adopted the leader's",
+    "Raft 5.1, Figure 13",
+)
+.owned_by(&["2d::leader_sends_snapshot"]);
 pub const SENT_AFTER_SNAPSHOT: Rule =
     liveness("after sending its snapshot, a leader sends the entries that follow it", "Raft 7");
 pub const OLD_TERMS_SNAPSHOT_REJECTED: Rule =
@@ -331,6 +371,9 @@ pub const READ_ASKS_AT_ONCE: Rule = performance(
     "median over all seeds",
 )
 .owned_by(&["2e::asks_at_once"]);
+pub const EACH_READ_SOON: Rule =
+    performance("under a stable leader, no read waits for the next heartbeat", "Raft 8")
+        .owned_by(&["2e::asks_at_once"]);
 pub const READS_SHARE_MESSAGES: Rule =
     performance("concurrent reads share the same messages", "median over all seeds")
         .owned_by(&["2e::reads_share"]);

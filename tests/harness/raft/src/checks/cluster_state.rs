@@ -167,10 +167,10 @@ impl ClusterState {
             return self.on_opaque_event(seen);
         }
         match *seen {
-            RaftEvent::RequestLeft { from, request: RaftRequest::Snapshot(args) } => {
+            RaftEvent::RequestLeft { from, request: RaftRequest::Snapshot(args), .. } => {
                 self.observed.note_leader(args.term, from.server)
             }
-            RaftEvent::RequestLeft { from, request: RaftRequest::Append(args) } => {
+            RaftEvent::RequestLeft { from, request: RaftRequest::Append(args), .. } => {
                 self.entries_left(from, args)?;
                 self.check_leaders_commit(from.server, args)
             }

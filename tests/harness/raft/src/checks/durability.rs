@@ -179,7 +179,9 @@ impl TrueMatch {
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
         match *seen {
-            RaftEvent::RequestLeft { from, request: RaftRequest::Append(args) } => self.carry_all(from, args),
+            RaftEvent::RequestLeft { from, request: RaftRequest::Append(args), .. } => {
+                self.carry_all(from, args)
+            }
             RaftEvent::Started { of, started, .. } => {
                 self.carry(of, started.index, [started.term].into_iter());
             }

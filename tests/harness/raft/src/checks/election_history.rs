@@ -25,7 +25,7 @@ pub(crate) struct ElectionHistory {
 impl ElectionHistory {
     #[inline]
     pub(crate) fn on_event(&mut self, at: Duration, seen: &RaftEvent<'_>) {
-        let RaftEvent::RequestLeft { from, request } = *seen else { return };
+        let RaftEvent::RequestLeft { from, request, .. } = *seen else { return };
         *place_of(&mut self.last_sign, from.server) = at;
         match request {
             RaftRequest::Vote(args) => {

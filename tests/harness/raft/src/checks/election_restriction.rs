@@ -69,7 +69,7 @@ impl ElectionRestriction {
                     self.show(from.server, args.term, last_sent_entry(args));
                 }
             }
-            RaftEvent::RequestLeft { from, request: RaftRequest::Append(args) } => {
+            RaftEvent::RequestLeft { from, request: RaftRequest::Append(args), .. } => {
                 self.show(from.server, args.term, last_sent_entry(args));
             }
             RaftEvent::Crashed { incarnation } => {

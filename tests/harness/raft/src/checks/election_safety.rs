@@ -21,7 +21,9 @@ impl OneLeader {
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         let (server, term) = match *seen {
-            RaftEvent::RequestLeft { from, request } if request.is_leaders() => (from.server, request.term()),
+            RaftEvent::RequestLeft { from, request, .. } if request.is_leaders() => {
+                (from.server, request.term())
+            }
             RaftEvent::State { of, term, is_leader: true } => (of.server, term),
             RaftEvent::Claimed { of, term } => (of.server, term),
             RaftEvent::Started { of, started, .. } => (of.server, started.term),
@@ -77,7 +79,7 @@ impl JustifiedWin {
                 *self.saved.get_or_insert_with((state.current_term, by.server), || false) |= votes_for_itself;
                 Ok(())
             }
-            RaftEvent::RequestLeft { from, request } if request.is_leaders() => {
+            RaftEvent::RequestLeft { from, request, .. } if request.is_leaders() => {
                 let term = request.term();
                 if !self.judged.add((term, from)) {
                     return Ok(());

@@ -5,7 +5,7 @@
 //! survives a crash.
 
 use std::collections::{BTreeMap, HashMap};
-use std::hash::{BuildHasherDefault, DefaultHasher};
+use std::hash::{BuildHasherDefault, DefaultHasher, Hash, Hasher};
 
 use harness_core::{Incarnation, Nodes, Scope, Violation, majority, names, rule};
 use labraft::{ApplyMsg, Bytes, Command, Index, ServerId, Term};
@@ -21,12 +21,22 @@ pub(crate) struct InformationFlow {
     scope: Scope,
     clocks: VectorClocks,
     /// The moments at which each command was submitted to a server. The order of the commands does not matter.
-    offered: HashMap<Bytes, Few<Stamp>, BuildHasherDefault<DefaultHasher>>,
+    offered: HashMap<ByPrefix, Few<Stamp>, BuildHasherDefault<DefaultHasher>>,
     /// The moments at which services took each snapshot.
     made: BTreeMap<(Index, Bytes), Vec<Stamp>>,
     /// For each server and term, the last known moment after which the server was still in that term.
     was_in: BTreeMap<(ServerId, Term), Stamp>,
     judged: Recent<(Term, Incarnation)>,
+}
+
+/// A command as a key. Only its first bytes are hashed, because it may have 100 kB.
+#[derive(PartialEq, Eq)]
+struct ByPrefix(Bytes);
+
+impl Hash for ByPrefix {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        hasher.write(&self.0[..self.0.len().min(32)]);
+    }
 }
 
 impl InformationFlow {
@@ -62,7 +72,7 @@ impl InformationFlow {
     /// Records that a command is about to be submitted to a server, and returns that moment.
     pub(crate) fn offered(&mut self, to: ServerId, command: &Command) -> Option<Stamp> {
         let moment = self.clocks.moment_of(self.nodes.of(to))?;
-        self.offered.entry(command.0.clone()).or_default().add(moment);
+        self.offered.entry(ByPrefix(command.0.clone())).or_default().add(moment);
         Some(moment)
     }
 
@@ -134,7 +144,8 @@ impl InformationFlow {
 
     /// Checks that a server applies a command only after receiving it and learning that a majority has stored it.
     fn check_command(&self, server: ServerId, index: Index, command: &Command) -> Result<(), Violation> {
-        let origins = || self.offered.get(&command.0).into_iter().flat_map(Few::iter);
+        let offered = self.offered.get(&ByPrefix(command.0.clone()));
+        let origins = || offered.into_iter().flat_map(Few::iter);
         let node = self.nodes.of(server);
         if !origins().any(|origin| self.clocks.has_message_from(node, *origin)) {
             return Err(Violation::new(

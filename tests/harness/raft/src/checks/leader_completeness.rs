@@ -73,7 +73,7 @@ impl LeaderCompleteness {
     /// Checks an event against the preceding state.
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
-        let RaftEvent::RequestLeft { from, request } = *seen else { return Ok(()) };
+        let RaftEvent::RequestLeft { from, request, .. } = *seen else { return Ok(()) };
         if let RaftRequest::Vote(args) = request {
             self.claims.insert((args.term, from.server), last_log_entry(args));
             return Ok(());

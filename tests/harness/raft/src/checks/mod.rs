@@ -16,11 +16,13 @@ mod durability;
 mod election_history;
 mod election_restriction;
 mod election_safety;
+mod heartbeats;
 mod information_flow;
 mod leader_completeness;
 mod log_matching;
 mod raft_event;
 mod read_index;
+mod situations;
 mod snapshots;
 mod stale_appends;
 mod terms;
@@ -28,7 +30,7 @@ mod vector_clocks;
 mod votes;
 
 use harness_core::{Scope, Violation};
-use labraft::{Index, Term};
+use labraft::{Index, ServerId, Term};
 
 use self::apply_order::ApplyOrder;
 use self::cluster_state::ClusterState;
@@ -39,9 +41,11 @@ use self::durability::{Durability, TrueMatch};
 pub(crate) use self::election_history::ElectionHistory;
 use self::election_restriction::ElectionRestriction;
 use self::election_safety::{JustifiedWin, OneLeader};
+pub(crate) use self::heartbeats::Heartbeats;
 pub(crate) use self::information_flow::InformationFlow;
 use self::leader_completeness::LeaderCompleteness;
 pub(crate) use self::raft_event::RaftEvent;
+pub(crate) use self::situations::Situations;
 use self::snapshots::SnapshotConsistency;
 use self::stale_appends::NoStaleAppends;
 use self::terms::MonotonicTerms;
@@ -113,6 +117,11 @@ impl Checks {
     pub(crate) fn last_committed_in(&self, term: Term) -> Option<Index> {
         let last = self.cluster.commits.last();
         self.cluster.commits.at(last).filter(|committed| committed.in_term == Some(term)).map(|_| last)
+    }
+
+    /// The last index that the snapshot on a server's disk covers.
+    pub(crate) fn saved_snapshot(&self, server: ServerId) -> Index {
+        self.cluster.disks[server].state.last_included.index
     }
 
     pub(crate) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {

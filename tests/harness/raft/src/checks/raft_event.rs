@@ -10,6 +10,8 @@ use crate::message::{RaftReply, RaftRequest};
 pub(crate) enum RaftEvent<'a> {
     RequestLeft {
         from: Incarnation,
+        /// `None` if the receiver is not a server of this cluster.
+        to: Option<ServerId>,
         request: &'a RaftRequest,
     },
     RequestDelivered {

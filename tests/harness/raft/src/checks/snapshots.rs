@@ -82,7 +82,7 @@ impl SnapshotConsistency {
             RaftEvent::Applied { by, message: ApplyMsg::Snapshot { index, term, .. } } => {
                 check_term(by.server, "delivered", entry_id(*index, *term), cluster)
             }
-            RaftEvent::RequestLeft { from, request: RaftRequest::Snapshot(args) } => {
+            RaftEvent::RequestLeft { from, request: RaftRequest::Snapshot(args), .. } => {
                 check_sent(from.server, args.last_included_index, &args.snapshot, cluster)?;
                 let last = entry_id(args.last_included_index, args.last_included_term);
                 check_term(from.server, "sent", last, cluster)

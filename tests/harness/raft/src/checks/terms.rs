@@ -29,8 +29,10 @@ impl MonotonicTerms {
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
         match *seen {
-            RaftEvent::RequestLeft { from, request: RaftRequest::Vote(args) } => self.speak(from, args.term),
-            RaftEvent::RequestLeft { from, request } => self.promise(from.server, request.term()),
+            RaftEvent::RequestLeft { from, request: RaftRequest::Vote(args), .. } => {
+                self.speak(from, args.term)
+            }
+            RaftEvent::RequestLeft { from, request, .. } => self.promise(from.server, request.term()),
             RaftEvent::RequestDelivered { to, delivery, .. } => {
                 *place_of(&mut self.floors, delivery as usize) = self.floor(to);
             }

@@ -27,11 +27,11 @@ impl OneVote {
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         match *seen {
-            RaftEvent::RequestLeft { from, request } if request.is_leaders() => {
+            RaftEvent::RequestLeft { from, request, .. } if request.is_leaders() => {
                 self.led.add((request.term(), from.server));
                 self.check_own(from, request)
             }
-            RaftEvent::RequestLeft { from, request: request @ RaftRequest::Vote(args) } => {
+            RaftEvent::RequestLeft { from, request: request @ RaftRequest::Vote(args), .. } => {
                 self.stood.add((args.term, from));
                 if self.heard_leader.contains((args.term, from)) {
                     return Ok(());

@@ -29,22 +29,6 @@ pub struct Everywhere {
 }
 
 impl Cluster {
-    /// A command that is unique in the run.
-    pub fn fresh_command(&mut self) -> Command {
-        self.sized_command(0)
-    }
-
-    /// A command that is unique in the run and at least `bytes` bytes long.
-    pub fn sized_command(&mut self, bytes: usize) -> Command {
-        self.commands += 1;
-        let number = self.commands.to_string();
-        let mut text = Vec::with_capacity(bytes.max(number.len() + 1));
-        text.push(b'x');
-        text.extend_from_slice(number.as_bytes());
-        text.resize(bytes.max(text.len()), b'.');
-        Command(text.into())
-    }
-
     /// Submits `command` to a server. Returns `None` if the server is down or reports that it is not the leader.
     pub fn start(&mut self, server: ServerId, command: &Command) -> Option<EntryId> {
         let of = self.incarnation(server);
@@ -159,13 +143,19 @@ impl Cluster {
 
     /// Like [`Cluster::one`], with a command of at least `bytes` bytes.
     pub fn one_of_size(&mut self, servers: usize, bytes: usize) -> Index {
+        self.commit(servers, |cluster| cluster.sized_command(bytes))
+    }
+
+    /// Like [`Cluster::one`], with the commands that `make` returns.
+    pub(super) fn commit(&mut self, servers: usize, make: impl Fn(&mut Cluster) -> Command) -> Index {
         let deadline = self.deadline(AGREED_AT_LAST);
         loop {
-            let command = self.sized_command(bytes);
+            let (command, snapshots) = (make(self), self.services.snapshotted());
             if let Some((leader, started)) = self.start_with_a_leader(&command) {
                 if self.wait_applied(leader, started, &command, servers) == Waited::Applied {
                     self.context()
                         .note_checked(format_args!("{servers} servers have applied entry {started}"));
+                    self.check_compacted(&snapshots, started.index);
                     return started.index;
                 }
             } else {
@@ -269,8 +259,10 @@ impl Cluster {
                     return Waited::Lost;
                 }
             }
-            let what =
-                || format!("S{leader} accepted the command and has remained leader in term {}", started.term);
+            let what = || {
+                let (command, term) = (describe(command), started.term);
+                format!("S{leader} accepted {command} and has remained leader in term {term}")
+            };
             self.check_in_time(begun, started.index, servers, what);
             self.sleep(AGREED_POLL);
         }
@@ -369,5 +361,14 @@ impl Everywhere {
                  entry {last}"
             ),
         );
+    }
+}
+
+/// Names a command in a report, with its size if that is unusual.
+fn describe(command: &Command) -> String {
+    match command.0.len() {
+        0 => "an empty command".into(),
+        1..1_000 => "the command".into(),
+        bytes => format!("a command of {bytes} bytes"),
     }
 }

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use harness_core::limits::POLL_INTERVAL;
+use harness_core::limits::{EACH_WITHIN, HEARTBEAT_GAP_MAX, POLL_INTERVAL};
 use harness_core::rule;
+use labraft::ServerId;
 
 use super::Cluster;
 
@@ -51,5 +52,47 @@ impl Cluster {
             self.sleep(Duration::from_micros(500));
         }
         self.now() - begun
+    }
+
+    /// Submits a few commands at random intervals of less than a round trip, so that some arrive while a request is in
+    /// flight. Checks that the last one commits promptly, although no command follows it. There must be no faults.
+    pub fn check_commits_promptly(&mut self) {
+        let leader = self.check_one_leader();
+        let commands = self.faults.range(1..5);
+        let mut last = None;
+        for _ in 0..commands {
+            let pause = self.faults.duration(&(Duration::ZERO..Duration::from_millis(3)));
+            self.sleep(pause);
+            last = self.start_many(leader, 1);
+        }
+        let Some(last) = last else { return };
+        let is_applied = self
+            .context()
+            .wait_until(EACH_WITHIN, Duration::from_millis(2), || self.applied(leader) >= last.index);
+        self.expect(
+            rule::EACH_COMMITTED_SOON,
+            format_args!("S{leader} applies entry {} within {} ms", last.index, EACH_WITHIN.as_millis()),
+            is_applied || self.get_state(leader) != Some((last.term, true)),
+            format_args!(
+                "S{leader} has not applied entry {} after {} ms, although there were no failures.\nDoes a command \
+                 wait for the next heartbeat, for example if it arrives while a request is in flight?",
+                last.index,
+                EACH_WITHIN.as_millis()
+            ),
+        );
+    }
+
+    /// Keeps the other servers from deposing `leader` for long enough that the checks notice any follower to which it
+    /// sends nothing. Does nothing if the servers use custom messages.
+    pub fn watch_heartbeats(&mut self, leader: ServerId) {
+        if !self.is_readable() {
+            return;
+        }
+        let rules = self.favour(&[leader]);
+        let end = self.now() + 2 * HEARTBEAT_GAP_MAX;
+        while self.now() < end && matches!(self.get_state(leader), Some((_, true))) {
+            self.sleep(2 * POLL_INTERVAL);
+        }
+        rules.into_iter().for_each(|rule| self.remove_rule(rule));
     }
 }

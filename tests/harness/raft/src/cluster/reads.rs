@@ -67,6 +67,11 @@ impl Cluster {
         (0..self.len()).filter(|&server| self.is_up(server)).for_each(|server| self.start_readers(server));
     }
 
+    /// Makes the workload of a storm include reads.
+    pub fn read_in_storms(&mut self) {
+        self.storm_reads = true;
+    }
+
     pub(super) fn start_readers(&self, server: ServerId) {
         let of = self.incarnation(server);
         for reader in 0..READERS {

@@ -5,12 +5,18 @@
 
 use std::cell::Cell;
 use std::rc::Rc;
+use std::time::Duration;
 
 use harness_core::limits::{AGREED_AT_LAST, AGREED_POLL, APPLIED_WITHIN};
+use harness_core::nemesis::scaled_stalls;
 use harness_core::{Violation, rule};
 use labraft::{Command, ServerId};
+use labrpc::Stalls;
 
 use super::Cluster;
+
+/// The longest round trip without faults. An election, a commit and a read each take one.
+const ROUND_TRIP: Duration = Duration::from_millis(4);
 
 /// Keeps polling the servers until dropped: see [`Cluster::keep_asking`].
 pub struct Asking(Rc<Cell<bool>>);
@@ -22,6 +28,14 @@ impl Drop for Asking {
 }
 
 impl Cluster {
+    /// The stalls for each round of a test: `usual` in the first `rounds`, and then one round of frequent stalls whose
+    /// length the seed chooses relative to a round trip.
+    pub fn stalls_by_round(&self, rounds: usize, usual: Stalls) -> Vec<Stalls> {
+        let mut stalls = vec![usual; rounds];
+        stalls.push(scaled_stalls(self.context(), 8, ROUND_TRIP));
+        stalls
+    }
+
     /// Calls `get_state` on every server repeatedly, until the returned value is dropped. No two servers may ever
     /// claim to be leader in the same term.
     pub fn keep_asking(&mut self) -> Asking {

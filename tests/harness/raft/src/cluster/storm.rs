@@ -3,7 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
-use harness_core::limits::{BURST_TIME, POLL_INTERVAL};
+use harness_core::limits::{AGREED_WITHIN, BURST_TIME, POLL_INTERVAL, SILENCE_MAX};
 use harness_core::nemesis::{self, Mix, Storm};
 use labraft::ServerId;
 
@@ -31,7 +31,24 @@ impl Cluster {
     /// Then ends all faults, and checks that the cluster recovers.
     pub fn storm(&mut self, span: Duration, count: usize, mix: Mix) {
         let recovered = self.run_nemesis(Storm::new(span, count, mix));
+        // Few seeds have a single server, so its recovery from disk is not left to chance.
+        if self.len() == 1 && mix >= Mix::Crashes {
+            self.restart(0);
+        }
         self.check_recovery(&recovered);
+    }
+
+    /// False for a single server that cannot elect itself, commit a command or, if the storm reads, confirm a read.
+    /// Checkpoints charge for that, so a storm does not run such a server.
+    pub fn can_be_stormed(&mut self) -> bool {
+        if self.len() > 1 {
+            return true;
+        }
+        let context = self.context().clone();
+        context.wait_until(SILENCE_MAX, POLL_INTERVAL, || self.start_many(0, 1).is_some())
+            && context.wait_until(AGREED_WITHIN, POLL_INTERVAL, || self.applied(0) > 0)
+            && (!self.storm_reads
+                || context.wait_until(AGREED_WITHIN, POLL_INTERVAL, || self.read_index(0).is_some()))
     }
 
     /// Runs a storm without the checks that follow it: see [`nemesis::run`].

@@ -8,12 +8,13 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use harness_core::thread_dump::SERVICE;
-use harness_core::{Incarnation, node_of};
+use harness_core::{Incarnation, node_of, rule};
 use labraft::{ApplyMsg, Bytes, Command, Index, Raft, RaftServer, ServerId};
 use labrpc::channel::Receiver;
 use labrpc::sync::Arc;
 use labrpc::{Disk, World};
 
+use crate::call_timer::CallTimer;
 use crate::monitor::Monitor;
 
 /// The services of a cluster: the messages that they have received, and when they take snapshots.
@@ -21,6 +22,8 @@ use crate::monitor::Monitor;
 pub(crate) struct Services {
     /// For each server, the last index that its service has received.
     applied: RefCell<Vec<Index>>,
+    /// See [`Services::snapshotted`].
+    snapshotted: RefCell<Vec<Index>>,
     commands: RefCell<BTreeMap<Index, Command>>,
     /// The number of commands between snapshots; 0 disables snapshots.
     snapshot_every: Cell<usize>,
@@ -37,6 +40,7 @@ impl Services {
     pub(crate) fn new(servers: usize) -> Services {
         Services {
             applied: RefCell::new(vec![0; servers]),
+            snapshotted: RefCell::new(vec![0; servers]),
             commands: RefCell::default(),
             snapshot_every: Cell::new(0),
             snapshot_on: Cell::new(None),
@@ -58,6 +62,11 @@ impl Services {
         self.applied.borrow()[server]
     }
 
+    /// For each server, the index of the last snapshot that its service has passed to it since it started.
+    pub(crate) fn snapshotted(&self) -> Vec<Index> {
+        self.snapshotted.borrow().clone()
+    }
+
     /// The command that services have received at `index`.
     pub(crate) fn command(&self, index: Index) -> Option<Command> {
         self.commands.borrow().get(&index).cloned()
@@ -77,6 +86,7 @@ impl Services {
     pub(crate) fn boot(&self, incarnation: Incarnation) {
         let snapshot = Disk::simulated(node_of(incarnation.server)).read_blob();
         self.applied.borrow_mut()[incarnation.server] = index_of(&snapshot).unwrap_or(0);
+        self.snapshotted.borrow_mut()[incarnation.server] = 0;
     }
 
     /// Receives messages until the server crashes.
@@ -105,7 +115,10 @@ impl Services {
             if every > 0 && is_meant && index.is_multiple_of(every) {
                 let snapshot = snapshot_of(index);
                 monitor.snapshotted(Some(incarnation), index, &snapshot);
+                let timer = CallTimer::start(monitor.context(), incarnation.server);
                 raft.snapshot(index, snapshot);
+                timer.check(rule::SNAPSHOT_DOES_NOT_WAIT, "snapshot");
+                self.snapshotted.borrow_mut()[incarnation.server] = index;
             }
         }
     }

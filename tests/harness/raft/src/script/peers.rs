@@ -36,6 +36,8 @@ pub(super) struct Peers {
     pub(super) arrived: Vec<Arrived>,
     pub(super) vote: Box<AnswerVote>,
     pub(super) append: Box<AnswerAppend>,
+    /// By how much the term in a reply to InstallSnapshot exceeds that of the request.
+    pub(super) snapshot_terms_ahead: Term,
 }
 
 type AnswerVote = dyn Fn(ServerId, &RequestVoteArgs) -> RequestVoteReply + Send;
@@ -48,6 +50,7 @@ impl Default for Peers {
             arrived: Vec::new(),
             vote: Box::new(|_, args| RequestVoteReply { term: args.term, vote_granted: false }),
             append: Box::new(|_, args| AppendEntriesReply { term: args.term, success: true, conflict: None }),
+            snapshot_terms_ahead: 0,
         }
     }
 }
@@ -74,7 +77,7 @@ pub(super) fn start_peer(world: &World, peer: ServerId, peers: &Arc<Mutex<Peers>
                 let mut peers = snapshots.lock();
                 let request = RaftRequest::Snapshot(args.clone());
                 peers.arrived.push(Arrived { at: too.now(), peer, request });
-                InstallSnapshotReply { term: args.term }
+                InstallSnapshotReply { term: args.term.saturating_add(peers.snapshot_terms_ahead) }
             })
     });
     assert_eq!(started, Ok(()), "a scripted peer starts immediately");

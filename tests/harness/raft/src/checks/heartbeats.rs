@@ -1,0 +1,160 @@
+//! A leader keeps in touch with every reachable follower (Raft 5.2), and names itself in its requests.
+//!
+//! A follower that hears nothing starts an election. Only sending counts, because the network may drop any message.
+//! A server counts as leader while it sends a leader's requests or claims to be one, until a higher term reaches it.
+
+use std::time::Duration;
+
+use harness_core::limits::HEARTBEAT_GAP_MAX;
+use harness_core::{Nodes, Scope, Violation, rule};
+use labraft::{ServerId, Term};
+use labrpc::World;
+
+use super::raft_event::RaftEvent;
+use crate::message::RaftRequest;
+
+/// Checks the gaps between a leader's requests to each follower.
+pub(crate) struct Heartbeats {
+    world: World,
+    nodes: Nodes,
+    scope: Scope,
+    servers: Vec<Sender>,
+}
+
+#[derive(Clone, Default)]
+struct Sender {
+    /// The highest term that has reached the server, or that it has revealed.
+    term: Term,
+    /// The server's latest request to each peer. Empty unless it acts as the leader of `term`.
+    latest: Vec<Request>,
+}
+
+#[derive(Clone, Copy)]
+struct Request {
+    /// The leader's running time; `Duration::MAX` from a change of faults until the leader next acts.
+    at: Duration,
+    is_snapshot: bool,
+}
+
+impl Heartbeats {
+    pub(crate) fn new(world: World, nodes: Nodes, scope: Scope) -> Heartbeats {
+        Heartbeats { world, nodes, scope, servers: vec![Sender::default(); nodes.servers] }
+    }
+
+    /// Restarts all gaps, because a follower may just have become reachable.
+    pub(crate) fn note_fault(&mut self) {
+        self.servers
+            .iter_mut()
+            .flat_map(|server| &mut server.latest)
+            .for_each(|latest| latest.at = Duration::MAX);
+    }
+
+    /// Checks an event against the preceding state.
+    #[inline(always)]
+    pub(crate) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
+        match *seen {
+            RaftEvent::RequestLeft { from, to, request } if request.is_leaders() => {
+                let is_snapshot = matches!(request, RaftRequest::Snapshot(_));
+                let verdict = self.leads(from.server, request.term(), to.map(|to| (to, is_snapshot)));
+                return self.check_name(from.server, request).and(verdict);
+            }
+            RaftEvent::State { of, term, is_leader: true } => return self.leads(of.server, term, None),
+            RaftEvent::State { of, .. } => self.servers[of.server].latest.clear(),
+            RaftEvent::RequestDelivered { to, request, .. } => self.servers[to.server].sees(request.term()),
+            RaftEvent::ReplyDelivered { to, reply, .. } => self.servers[to.server].sees(reply.term()),
+            RaftEvent::Booted { incarnation } => {
+                self.servers[incarnation.server] = Sender::default();
+                self.note_fault();
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Records that `leader` acts as the leader of `term`. `sends` is the receiver of its request, if it sends one, and
+    /// whether that is a snapshot.
+    fn leads(
+        &mut self,
+        leader: ServerId,
+        term: Term,
+        sends: Option<(ServerId, bool)>,
+    ) -> Result<(), Violation> {
+        let Heartbeats { world, nodes, servers, .. } = self;
+        let sender = &mut servers[leader];
+        sender.sees(term);
+        if term < sender.term {
+            return Ok(());
+        }
+        let (node, mut verdict) = (nodes.of(leader), Ok(()));
+        let now = world.running_time(node);
+        sender.latest.resize(nodes.servers, Request { at: now, is_snapshot: false });
+        for (follower, latest) in sender.latest.iter_mut().enumerate() {
+            latest.at = latest.at.min(now);
+            if follower != leader && now - latest.at > HEARTBEAT_GAP_MAX {
+                let peer = nodes.of(follower);
+                if world.is_up(peer) && !world.is_cut(node, peer) && !world.is_cut(peer, node) {
+                    verdict = Err(silent(leader, term, follower, now - latest.at, latest.is_snapshot));
+                }
+                latest.at = now;
+            }
+        }
+        if let Some((follower, is_snapshot)) = sends {
+            sender.latest[follower] = Request { at: now, is_snapshot };
+        }
+        verdict
+    }
+
+    fn check_name(&self, leader: ServerId, request: &RaftRequest) -> Result<(), Violation> {
+        let named = match request {
+            RaftRequest::Append(args) => args.leader_id,
+            RaftRequest::Snapshot(args) => args.leader_id,
+            RaftRequest::Vote(_) => leader,
+        };
+        if named == leader || self.scope < Scope::Snapshots {
+            return Ok(());
+        }
+        Err(Violation::new(
+            rule::LEADER_NAMES_ITSELF,
+            format!("S{leader} sends its requests with leader_id {leader}"),
+            format!("S{leader} sent {} with leader_id {named}", request.kind()),
+        ))
+    }
+}
+
+impl Sender {
+    #[inline]
+    fn sees(&mut self, term: Term) {
+        if term > self.term {
+            self.term = term;
+            self.latest.clear();
+        }
+    }
+}
+
+#[cold]
+fn silent(
+    leader: ServerId,
+    term: Term,
+    follower: ServerId,
+    gap: Duration,
+    after_snapshot: bool,
+) -> Violation {
+    let (rule, question) = match after_snapshot {
+        true => (
+            rule::HEARTBEATS_DURING_SNAPSHOT,
+            "Its last request was InstallSnapshot: do heartbeats wait for the reply?",
+        ),
+        false => (
+            rule::HEARTBEATS_GO_ON,
+            "Do heartbeats wait for an earlier call to return, or stop after a call has failed?",
+        ),
+    };
+    Violation::new(
+        rule,
+        format!("S{leader} sends S{follower} a request at least every {} ms", HEARTBEAT_GAP_MAX.as_millis()),
+        format!(
+            "S{leader}, leader of term {term}, has sent nothing to reachable follower S{follower} for {} ms.\n{question}",
+            gap.as_millis()
+        ),
+    )
+}

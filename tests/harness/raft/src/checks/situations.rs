@@ -1,0 +1,79 @@
+//! Coverage probes for the races and boundary values that a cluster reaches: see `staff/bugs/coverage.toml`.
+
+use harness_core::Context;
+use labraft::{ApplyMsg, Index, Term};
+
+use super::raft_event::RaftEvent;
+use crate::message::RaftRequest;
+
+/// A command of at least this many bytes counts as large.
+const LARGE: usize = 50_000;
+
+/// Reports situations as they occur. It checks nothing.
+pub(crate) struct Situations {
+    context: Context,
+    /// For each server, the highest term in a request that its current incarnation has received.
+    heard: Vec<Term>,
+    /// For each server, the last index that its saved snapshot covers.
+    covered: Vec<Index>,
+}
+
+impl Situations {
+    /// `None` unless coverage is being measured.
+    pub(crate) fn new(context: &Context) -> Option<Situations> {
+        let servers = context.nodes().servers;
+        context.is_probing().then(|| Situations {
+            context: context.clone(),
+            heard: vec![0; servers],
+            covered: vec![0; servers],
+        })
+    }
+
+    pub(crate) fn on_event(&mut self, seen: &RaftEvent<'_>) {
+        let Situations { context, heard, covered } = self;
+        let probe_if = |is_reached: bool, situation: &str| {
+            if is_reached {
+                context.probe(situation);
+            }
+        };
+        match *seen {
+            RaftEvent::RequestDelivered { to, request, .. } => {
+                let is_stalled = context.world().stalled_threads(context.nodes().of(to.server)) > 0;
+                let (term, is_snapshot) = (request.term(), matches!(request, RaftRequest::Snapshot(_)));
+                probe_if(is_stalled, &format!("{} while a thread is stalled", request.kind()));
+                probe_if(term < heard[to.server], &format!("{} with a stale term", request.kind()));
+                probe_if(
+                    is_snapshot && term > heard[to.server],
+                    "InstallSnapshot as the first request of a term",
+                );
+                heard[to.server] = term.max(heard[to.server]);
+            }
+            RaftEvent::ReplyDelivered { request, reply, .. } => {
+                probe_if(
+                    reply.term() > request.term(),
+                    &format!("higher term in a reply to {}", request.kind()),
+                );
+            }
+            RaftEvent::Applied { by, message: ApplyMsg::Command { command, .. } } => {
+                let when = if by.number > 1 { " after a restart" } else { "" };
+                probe_if(heard.len() == 1, &format!("command applied by a single server{when}"));
+                probe_if(command.0.is_empty(), &format!("empty command applied{when}"));
+                probe_if(command.0.len() >= LARGE, &format!("large command applied{when}"));
+            }
+            RaftEvent::Saved { by, state, .. } => covered[by.server] = state.last_included.index,
+            RaftEvent::RequestLeft { from, request: RaftRequest::Vote(args), .. } => {
+                let last = args.last_log_index;
+                probe_if(last > 0 && last == covered[from.server], "candidate with a fully compacted log");
+            }
+            RaftEvent::ReadIndex { of, index, .. } => {
+                probe_if(index == covered[of.server], "read index at the end of the snapshot");
+                probe_if(heard.len() == 1 && of.number > 1, "read index from a restarted single server");
+            }
+            RaftEvent::Crashed { incarnation } => {
+                let has_heard = std::mem::take(&mut heard[incarnation.server]) > 0;
+                probe_if(incarnation.number > 1 && !has_heard, "second crash before any request");
+            }
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,42 @@
+//! The part of a stage 2D checkpoint about higher terms in InstallSnapshot and in its reply.
+
+use harness::{DEPOSED_WITHIN, POLL_INTERVAL, Script, entry_id, rule, snapshot};
+use labraft::Term;
+
+/// More terms than S0 could advance on its own.
+const AHEAD: Term = 1_000;
+
+/// S0 is leader, with six entries of term 2 and a snapshot up to entry 4. S1's log is empty.
+pub(super) fn higher_terms(script: &mut Script) {
+    // The term counts whether or not the snapshot is new.
+    let later = script.get_state().0 + AHEAD;
+    let last = if script.world().seed().is_multiple_of(2) { entry_id(4, 2) } else { entry_id(10, later) };
+    let reply = script.install_snapshot(2, snapshot(later, 2, last));
+    let (term, is_leader) = script.get_state();
+    script.expect(
+        rule::LATER_TERM_FOLLOWED,
+        format_args!("S0 becomes a follower in term {later}, the term of S2's InstallSnapshot"),
+        term > later || (term == later && !is_leader),
+        format_args!("S0 reports term {term}, leader: {is_leader}"),
+    );
+    script.expect(
+        rule::SNAPSHOT_REPLY_CARRIES_TERM,
+        format_args!("S0 replies to InstallSnapshot with term {later} or higher"),
+        reply.term >= later,
+        format_args!("S0 replied with term {}", reply.term),
+    );
+
+    script.answer_snapshots_ahead(AHEAD);
+    let led = script.elect_after(later);
+    let later = led + AHEAD;
+    script.expect(
+        rule::LATER_TERM_IN_REPLY_ADOPTED,
+        format_args!(
+            "S0, leader of term {led}, sends its snapshot to S1, and adopts term {later} from the reply"
+        ),
+        script.wait_until(DEPOSED_WITHIN, POLL_INTERVAL, || script.get_state().0 >= later),
+        format_args!(
+            "S0 has not moved to term {later}: does it ignore the term in replies to InstallSnapshot?"
+        ),
+    );
+}
