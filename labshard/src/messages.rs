@@ -43,7 +43,7 @@ pub enum Outcome {
 
 /// A shard's data and sessions, in an encoding of your choice. It is empty for a new shard.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Content(pub Bytes);
+pub struct Content(#[serde(with = "as_command")] pub Bytes);
 
 /// The first step of a migration: the old group stops serving a shard, and returns its data.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -92,6 +92,20 @@ impl Request for InstallArgs {
 impl Request for DeleteArgs {
     type Reply = Result<(), WrongLeader>;
     const KIND: &'static str = "DeleteShard";
+}
+
+// Serde's default handles one byte at a time, which is slow for a large shard. `Command` copies them all at once.
+mod as_command {
+    use labraft::{Bytes, Command};
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    pub(super) fn serialize<S: Serializer>(bytes: &Bytes, serializer: S) -> Result<S::Ok, S::Error> {
+        Command(bytes.clone()).serialize(serializer)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Bytes, D::Error> {
+        Command::deserialize(deserializer).map(|command| command.0)
+    }
 }
 
 // The formats below appear in traces and reports.
