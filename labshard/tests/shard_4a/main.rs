@@ -23,9 +23,10 @@ const THREE: Setup = Setup::of(&[X, Y, Z]);
 /// Two clients get, put and append on several keys per shard, starting before the first configuration exists.
 fn three_groups(test: Graded) {
     test.with_groups(THREE, |store| {
-        let busy = store.work_with(&store.new_clients(2), Load { keys: 16, puts: 0.3, ..Load::default() });
+        let load = Load { keys: 16, puts: 0.3, ..Load::default() };
+        let busy = store.work_for(&store.new_clients(2), load, Duration::from_millis(1_000));
         store.open(&[X, Y, Z]);
-        store.sleep_ms(800);
+        store.sleep_ms(400);
         store.stop_work(busy);
     });
 }
@@ -51,8 +52,8 @@ fn unreliable(test: Graded) {
     test.with_groups(TWO, |store| {
         store.make_unreliable();
         store.open(&[X, Y]);
-        let busy = store.work(&store.new_clients(4));
-        store.sleep_ms(1_500);
+        let busy = store.work_for(&store.new_clients(4), store.usual_load(), Duration::from_millis(1_100));
+        store.sleep_ms(1_100);
         store.heal();
         store.stop_work(busy);
     });
@@ -66,7 +67,7 @@ fn leaders_change(test: Graded) {
         for group in [X, Y] {
             let leader = store.group(group).check_one_leader();
             let busy = store.work(&clients);
-            store.sleep_ms(200);
+            store.sleep_ms(120);
             store.group(group).disconnect(leader);
             store.sleep_ms(500);
             store.stop_work(busy);
@@ -83,7 +84,7 @@ fn late_duplicates(test: Graded) {
         store.affect::<ExecuteArgs>(Leg::Request, again);
         store.open(&[X, Y]);
         let busy = store.work(&store.new_clients(3));
-        store.sleep_ms(700);
+        store.sleep_ms(550);
         store.stop_work(busy);
         store.sleep_ms(1_000);
     });
@@ -111,10 +112,11 @@ fn list_read_seldom(test: Graded) {
     });
 }
 
-/// An operation takes no longer than in lab 3.
+/// An operation takes no longer than in lab 3, and no request is forgotten while the handler of another one stalls.
 fn speed(test: Graded) {
     test.with_groups(TWO, |store| {
-        store.open(&[X, Y]);
+        let owners = store.change(&store.new_controller(), &[X, Y]).owners;
         store.measure_speed(&store.new_client(), &Vec::from_iter(0..SHARDS));
+        store.time_bursts(owners[0], 0);
     });
 }

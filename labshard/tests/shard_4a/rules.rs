@@ -6,51 +6,68 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use harness::shard::{GroupScript, Setup, ShardCluster, X, Y, Z, append_to};
+use harness::shard::{GroupScript, Setup, ShardCluster, X, Y, Z, append_to, put_to};
 use harness::{Graded, rule};
-use labrpc::{Effect, Leg};
+use labrpc::{Effect, Kinds, Leg, LinkRule, Links};
 use labshard::{Config, Content, ExecuteArgs, GroupId, InstallArgs, SHARDS, ShardId};
 
 /// Every group gets shards, and the shard counts differ by at most one.
 pub(super) fn divides_evenly(test: Graded) {
-    test.with_groups(Setup::PLAYED, |store| divide_often(store, |_, _, _| ()));
+    test.with_groups(Setup::PLAYED, |store| _ = divide_often(store));
 }
 
 /// Rebalancing moves as few shards as possible.
 pub(super) fn moves_few(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
-        divide_often(store, |last, _, next| store.check_few_moves(last, next))
+        for (last, _, next) in divide_often(store) {
+            let Some(last) = last else { continue };
+            store.check_few_moves(last, next);
+        }
     });
 }
 
-/// The same arguments produce the same assignment.
+/// The same arguments produce the same assignment, whichever calls came in between.
 pub(super) fn same_division_again(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
-        divide_often(store, |last, among, next| {
-            let again = store.divide(Some(last), among);
+        for (last, among, next) in divide_often(store) {
+            let again = store.divide(last, &among);
+            let last = last.map_or("None".into(), |last| format!("`{last}`"));
             store.expect(
                 rule::SAME_DIVISION,
                 "the same result; the iteration order of a `HashMap` or `HashSet` is not deterministic",
                 again == next,
-                format_args!("divide(`{last}`, {among:?}) returned `{next}`, and then `{again}`"),
+                format_args!("divide({last}, {among:?}) returned `{next}`, and then `{again}`"),
             );
-        });
+        }
     });
 }
 
-/// Repeatedly rebalances the shards across random groups, and passes the arguments and the result to `check`.
-fn divide_often(store: &ShardCluster, check: impl Fn(Config, &BTreeSet<GroupId>, Config)) {
-    let mut last = store.divide(None, &[X, Y].into());
-    for round in 0..20 {
-        // Small cases come first, because they are easier to read.
-        let mut groups = Vec::from_iter(('R'..='Z').rev().take(3 + round / 2).map(GroupId));
+/// Repeatedly rebalances the shards across random groups, and then creates a first configuration for a number of groups
+/// that rotates with the seed. Returns the arguments and the result of each call.
+fn divide_often(store: &ShardCluster) -> Vec<(Option<Config>, BTreeSet<GroupId>, Config)> {
+    let draw = |pool: usize, count: usize| {
+        let mut groups = Vec::from_iter(('N'..='Z').rev().take(pool).map(GroupId));
         store.random().shuffle(&mut groups);
-        let count = 1 + store.random().below(groups.len().min(SHARDS) as u64) as usize;
-        let among = groups.into_iter().take(count).collect();
-        let next = store.divide(Some(last), &among);
-        check(last, &among, next);
-        last = next;
+        groups.into_iter().take(count).collect()
+    };
+    let mut calls = Vec::new();
+    let mut divide = |last, among: BTreeSet<GroupId>| {
+        let next = store.divide(last, &among);
+        calls.push((last, among, next));
+        next
+    };
+    let mut last = divide(None, [X, Y].into());
+    for round in 0..16 {
+        // Small cases come first, because they are easier to read.
+        let pool = 3 + round / 2;
+        let count = 1 + store.random().below(pool.min(SHARDS) as u64) as usize;
+        last = divide(Some(last), draw(pool, count));
     }
+    let mut first = divide(None, draw(SHARDS, 1 + store.seed() as usize % SHARDS));
+    // Another controller may assign the shards to the same groups differently.
+    store.random().shuffle(&mut first.owners);
+    divide(Some(first), first.owners.into());
+    calls
 }
 
 /// An Install is acknowledged once a majority has stored it, and not before.
@@ -84,10 +101,11 @@ pub(super) fn answers_for_its_own(test: Graded) {
     });
 }
 
-/// An isolated leader fails pending requests.
+/// An isolated leader fails pending requests. It keeps working if an entry commits just as its handler times out.
 pub(super) fn lone_leader_lets_go(test: Graded) {
     test.with_group_script(None, |script| {
         let group = GroupScript::serving(script, &[1]);
+        group.commit_at_timeout(&new_shard(3), &new_shard(4));
         group.raft.lose_requests();
         let answer = group.wait_let_go(&group.send(&new_shard(2)), "S0 cannot reach any other server");
         group.raft.expect(
@@ -115,8 +133,18 @@ pub(super) fn installed_shard_serves(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = GroupScript::serving(script, &[1]);
         group.check_value(1, "", rule::READS_WHAT_IS_WRITTEN, "shard 1 was installed");
-        group.execute(&append_to(1, "a", 0xc1, 1));
-        group.check_value(1, "a", rule::READS_WHAT_IS_WRITTEN, "\"a\" was appended");
+        let (append, put) = (append_to(1, "a", 0xc1, 1), put_to(1, "b", 0xc1, 2));
+        for (write, value, story) in [(append, "a", "\"a\" was appended"), (put, "b", "\"b\" was put")] {
+            let reply = group.execute(&write);
+            let seen = format!("S0 replied `Executed({reply:?})` to {write:?}");
+            group.raft.expect(
+                rule::WRITE_REPLY_IS_EMPTY,
+                "the reply `Executed(\"\")`",
+                reply.is_empty(),
+                seen,
+            );
+            group.check_value(1, value, rule::READS_WHAT_IS_WRITTEN, story);
+        }
         group.check_not_here(2, rule::ONE_OWNER, "only shard 1 has been installed");
     });
 }
@@ -125,16 +153,23 @@ pub(super) fn installed_shard_serves(test: Graded) {
 pub(super) fn repeated_write_once(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = GroupScript::serving(script, &[1]);
-        let (first, second) = (append_to(1, "a", 0xc1, 1), append_to(1, "b", 0xc1, 2));
+        // Any four consecutive seeds cover each pair of kinds.
+        let seed = group.raft.world().seed() as usize;
+        let [kind, next] = [seed + 1, seed / 2].map(|turn| ["append", "put"][turn % 2]);
+        let write = |kind, value, number| match kind {
+            "put" => put_to(1, value, 0xc1, number),
+            _ => append_to(1, value, 0xc1, number),
+        };
+        let (first, second) = (write(kind, "a", 1), write(next, "b", 2));
         [&first, &first, &second].into_iter().for_each(|write| _ = group.execute(write));
         // No client is waiting for the reply to this duplicate.
         let late = group.send(&first);
         group.raft.wait_until(Duration::from_secs(2), Duration::from_millis(10), || late.is_over());
         group.check_value(
             1,
-            "ab",
+            if next == "put" { "b" } else { "ab" },
             rule::EXECUTED_ONCE,
-            "the append of \"a\" arrived twice before the append of \"b\", and once after it",
+            &format!("the {kind} of \"a\" arrived twice before the {next} of \"b\", and once after it"),
         );
     });
 }
@@ -202,10 +237,14 @@ pub(super) fn returns_when_installed(test: Graded) {
     });
 }
 
-/// A client waits for the first configuration, and finds the leader of each key's group.
+/// A client is created without the network, waits for the first configuration, and finds the leader of each key's
+/// group.
 pub(super) fn client_finds_group(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
-        let (early, client) = (store.begin_append(&store.new_client(), 0), store.new_client());
+        store.add_rule(LinkRule { links: Links::All, kinds: Kinds::All, leg: None, effect: Effect::Hold });
+        let client = store.new_client();
+        store.heal();
+        let early = store.begin_append(&store.new_client(), 0);
         store.sleep_ms(200);
         store.configure("1 ZYXZYXZY");
         store.wait(early);
@@ -213,7 +252,8 @@ pub(super) fn client_finds_group(test: Graded) {
     });
 }
 
-/// After `NotHere`, a client rereads the configuration log. It waits for a shard that is still migrating.
+/// After `NotHere`, a client rereads the configuration log. It waits for a shard that is still migrating, but not for
+/// the other shards.
 pub(super) fn client_looks_again(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.configure("1 XXXXXXXX");
@@ -223,18 +263,21 @@ pub(super) fn client_looks_again(test: Graded) {
         store.take_steps(1);
         let write = store.begin_append(&client, 0);
         store.sleep_ms(1_000);
-        store.take_over();
+        store.take_steps(2);
         store.wait(write);
+        store.check_progress(&client);
+        store.take_over();
     });
 }
 
 /// A write is executed, but the reply is lost and the shard moves. The retry to the new group keeps its sequence
-/// number.
+/// number, and later writes to any shard have higher ones.
 pub(super) fn number_goes_along(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.configure("1 XXXXXXXX");
         store.affect::<ExecuteArgs>(Leg::Reply, Effect::Lose(1.0));
-        let write = store.begin_append(&store.new_client(), 0);
+        let client = store.new_client();
+        let write = store.begin_append(&client, 0);
         store.sleep_ms(300);
         store.add_line("2 YYYYXXXX");
         store.take_steps(1);
@@ -242,6 +285,7 @@ pub(super) fn number_goes_along(test: Graded) {
         store.sleep_ms(300);
         store.take_over();
         store.wait(write);
+        store.append(&client, [0, 4, 1, 4]);
     });
 }
 

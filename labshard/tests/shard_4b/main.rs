@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use harness::shard::{Setup, ShardCluster, X, Y, Z};
 use harness::{Graded, Load, MOVE_PAUSE};
-use labrpc::{Effect, InFlight, Leg, Moment, Request, Stalls};
+use labrpc::{Effect, InFlight, Leg, Moment, Request};
 use labshard::{DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, SHARDS};
 
 // The `#[test]` functions, one for each of the stage's entries in `catalog.toml`.
@@ -54,7 +54,7 @@ fn there_and_back(test: Graded) {
 
 /// Six configuration changes under load from five clients.
 fn under_load(test: Graded) {
-    test.with_groups(THREE, |store| change_under_load(store, 6));
+    test.with_groups(THREE, |store| change_under_load(store, 6, 5));
 }
 
 /// Configuration changes under load, while the network drops 10% of all messages and half of the replies to clients.
@@ -62,33 +62,36 @@ fn unreliable(test: Graded) {
     test.with_groups(THREE, |store| {
         store.make_unreliable();
         store.affect::<ExecuteArgs>(Leg::Reply, Effect::Lose(0.5));
-        change_under_load(store, 2);
+        change_under_load(store, 2, 4);
     });
 }
 
-fn change_under_load(store: &mut ShardCluster, changes: usize) {
+fn change_under_load(store: &mut ShardCluster, changes: usize, clients: usize) {
     let controller = store.open(&[X, Y, Z]);
-    let busy = store.work(&store.new_clients(5));
+    let busy = store.work(&store.new_clients(clients));
     for _ in 0..changes {
-        store.sleep_ms(50);
+        store.sleep_ms(30);
         store.change(&controller, &store.other_groups());
     }
     store.heal();
     store.stop_work(busy);
 }
 
-/// A change is blocked because the new group is down. Shards that do not move are served at full speed.
+/// A change is blocked because the new group is down. Shards that do not move are served at full speed. Then the change
+/// is blocked at a Delete, and a shard that has arrived is served too.
 fn others_go_on(test: Graded) {
     test.with_groups(TWO, |store| {
         store.switch_off(Y);
         let change = store.begin_change(&store.open(&[X]), &[X, Y]);
         let owners = store.wait_listed(&change, 2).owners;
         store.sleep_ms(200);
-        store.measure_speed(
-            &store.new_client(),
-            &Vec::from_iter((0..SHARDS).filter(|&shard| owners[shard] == X)),
-        );
+        let client = store.new_client();
+        store.measure_speed(&client, &Vec::from_iter((0..SHARDS).filter(|&shard| owners[shard] == X)));
+        store.affect::<DeleteArgs>(Leg::Request, Effect::Lose(1.0));
         store.switch_on(Y);
+        store.wait_arrived(&change);
+        store.check_progress(&client);
+        store.heal();
         store.wait(change);
     });
 }
@@ -138,9 +141,9 @@ fn leaders_crash(test: Graded) {
 fn write_meets_freeze(test: Graded) {
     test.with_groups(TWO, |store| {
         let controller = store.open(&[X, Y]);
-        let stalls = Stalls { one_in: 60, span: Duration::from_micros(200)..Duration::from_millis(8) };
-        [X, Y].into_iter().for_each(|group| store.group(group).stall_all(&stalls));
-        let busy = store.work_with(&store.new_clients(4), Load { keys: 3, ..EAGER });
+        store.stall(60);
+        let load = Load { keys: 3, rest: EAGER.rest * 2, ..store.usual_load() };
+        let busy = store.work_for(&store.new_clients(3), load, Duration::from_millis(400));
         store.change(&controller, &[X]);
         store.change(&controller, &[Y]);
         store.stop_work(busy);
@@ -151,7 +154,10 @@ fn write_meets_freeze(test: Graded) {
 fn pause(test: Graded) {
     test.with_groups(TWO, |store| {
         let (controller, clients) = (store.open(&[X, Y]), store.new_clients(3));
-        clients.iter().for_each(|client| _ = store.append(client, 0..SHARDS));
+        // Each client finds both leaders first.
+        let owners = store.listed().expect("the change has returned").owners;
+        let shards = [X, Y].map(|group| owners.iter().position(|&owner| owner == group));
+        clients.iter().for_each(|client| _ = store.append(client, shards.into_iter().flatten()));
         let busy = store.work_with(&clients, EAGER);
         store.change(&controller, &[Y]);
         let longest = store.stop_work(busy);

@@ -6,9 +6,8 @@ mod rules;
 
 use std::time::Duration;
 
-use harness::shard::{LIST, Setup, X, Y, Z};
+use harness::shard::{LIST, Setup, ShardCluster, X, Y, Z};
 use harness::{Graded, rule};
-use labrpc::Stalls;
 use labshard::SHARDS;
 
 // The `#[test]` functions, one for each of the stage's entries in `catalog.toml`.
@@ -131,26 +130,28 @@ fn content_deleted(test: Graded) {
         }
         if kept.iter().any(|shard| store.snapshot_with(X, &format!("x 0 {} y", shard + 1)).is_none()) {
             // The value is either lost or encoded in an unusual way. The final reads after a restart show which.
-            store.switch_off(X);
-            store.switch_on(X);
+            store.restart(&[X]);
         }
-        // Write enough that a log that is never compacted fails the final size check.
-        store.append(&client, kept.iter().copied().cycle().take(200));
+        store.fill_log(&client, kept[0]);
     });
 }
 
-/// All servers crash in the middle of each change and restart from their snapshots. Then old migration steps are
-/// resent.
+/// All servers crash in the middle of each change and restart from their snapshots. On odd seeds, they crash again
+/// before they have recovered. Then old migration steps are resent.
 fn all_restart(test: Graded) {
     test.with_groups(TWO, |store| {
         let controller = store.open(&[X, Y]);
-        let busy = store.work(&store.new_clients(3));
+        let busy = store.work_for(&store.new_clients(3), store.usual_load(), Duration::from_secs(2));
         for among in [&[X][..], &[X, Y]] {
-            store.sleep_ms(400);
+            store.sleep_ms(300);
             let (change, after) = (store.begin_change(&controller, among), store.random().range(5..70));
             store.sleep_ms(after);
-            [X, Y].into_iter().for_each(|group| store.switch_off(group));
-            [X, Y].into_iter().for_each(|group| store.switch_on(group));
+            store.restart(&[X, Y]);
+            if store.seed() % 2 == 1 {
+                let up = 1 << store.random().below(9);
+                store.sleep_ms(up);
+                store.restart(&[X, Y]);
+            }
             store.wait(change);
             store.repeat_steps(10);
         }
@@ -158,18 +159,22 @@ fn all_restart(test: Graded) {
     });
 }
 
-/// Threads stall while two controllers compete, and one follower in each group is down throughout. Then that follower
-/// becomes leader.
+/// Threads stall while two controllers compete, and one follower in each group is down or isolated throughout. Then that follower
+/// becomes leader, and a client with the first configuration looks for a shard that has moved away.
 fn stalled(test: Graded) {
     test.with_groups(TWO, |store| {
+        let owners = |store: &ShardCluster| store.listed().expect("a change has returned").owners;
         let controllers = [store.open(&[X, Y]), store.new_controller()];
+        let (stale, first) = (store.new_client(), owners(store));
+        store.append(&stale, [0]);
         let sleepers = [X, Y].map(|group| (group, (store.group(group).check_one_leader() + 1) % 3));
+        store.stall(60);
         for (group, sleeper) in sleepers {
-            store.group(group).stall_all(&Stalls {
-                one_in: 100,
-                span: Duration::from_micros(200)..Duration::from_millis(30),
-            });
-            store.group(group).crash1(sleeper);
+            // An isolated follower keeps the state that a snapshot must replace.
+            match store.seed() % 2 {
+                0 => store.group(group).crash1(sleeper),
+                _ => store.group(group).disconnect(sleeper),
+            }
         }
         let busy = store.work(&store.new_clients(3));
         let changes = [store.begin_change(&controllers[0], &[X]), store.begin_change(&controllers[1], &[Y])];
@@ -177,6 +182,8 @@ fn stalled(test: Graded) {
         store.heal();
         store.stop_work(busy);
         sleepers.into_iter().for_each(|(group, sleeper)| store.group(group).have_lead(sleeper));
+        let now = owners(store);
+        store.append(&stale, (0..SHARDS).find(|&shard| first[shard] != now[shard]));
         store.change(&controllers[0], &[X, Y]);
     });
 }

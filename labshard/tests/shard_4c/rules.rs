@@ -3,7 +3,7 @@
 //! The harness acts as the other controller, and its `migrations.rs` checks how the student's controller reacts.
 
 use harness::shard::{GroupScript, Setup, ShardCluster, X, Y, Z, append_to};
-use harness::{Graded, rule};
+use harness::{Graded, ServiceScript, rule};
 use labshard::Content;
 
 use super::LIMIT;
@@ -17,6 +17,7 @@ fn abandon_change(store: &ShardCluster) {
 }
 
 /// `finish` completes whatever another controller left unfinished: nothing, the first configuration, or a later one.
+/// It does not repeat a configuration that is done.
 pub(super) fn finishes_any_step(test: Graded) {
     test.with_groups(Setup::PLAYED, |store| {
         store.finish();
@@ -25,6 +26,15 @@ pub(super) fn finishes_any_step(test: Graded) {
         store.finish();
         abandon_change(store);
         store.finish();
+        let late = store.new_controller();
+        store.wait(store.begin_finish(&late));
+        let steps = store.steps_sent(&late);
+        store.expect(
+            rule::DONE_IS_NOT_REPEATED,
+            "`finish` only reads the configuration log",
+            steps == 0,
+            format_args!("configuration 2 was already done, but `finish` sent {steps} migration steps"),
+        );
     });
 }
 
@@ -92,37 +102,42 @@ pub(super) fn looks_again_when_silent(test: Graded) {
     });
 }
 
-/// After a restart from a snapshot, a frozen shard is still frozen, and an active shard still has its sessions.
+/// After a restart from a snapshot, a frozen shard is still frozen, and an active shard still has its sessions. No
+/// write falls between the snapshot and the log.
 pub(super) fn frozen_after_restart(test: Graded) {
     test.with_group_script(LIMIT, |script| {
-        check_snapshot(
-            GroupScript::serving(script, &[1, 2]),
-            GroupScript::restart,
-            "S0 restarted from a snapshot",
-        );
+        let story = "S0 restarted from a snapshot";
+        check_snapshot(script, GroupScript::restart, story).check_filling(rule::SHARDS_IN_SNAPSHOT, story);
     });
 }
 
-/// Frozen shards and sessions also survive when a server installs another server's snapshot.
+/// Another server's snapshot replaces the whole state of a server that has fallen behind.
 pub(super) fn snapshot_arrives(test: Graded) {
     test.with_group_script(LIMIT, |script| {
-        check_snapshot(
-            GroupScript::serving(script, &[1, 2]),
-            GroupScript::next_server,
-            "S0 started empty and received a snapshot",
-        );
+        check_snapshot(script, GroupScript::next_server, "S0 fell behind and received a snapshot");
     });
 }
 
-fn check_snapshot<'a>(mut group: GroupScript<'a>, recover: fn(&mut GroupScript<'a>), story: &str) {
+/// Takes a snapshot in which shard 1 is frozen, shard 2 is served and shard 3 has moved away. Checks all three after
+/// `recover`.
+fn check_snapshot<'a>(
+    script: &'a mut ServiceScript,
+    recover: fn(&mut GroupScript<'a>),
+    story: &str,
+) -> GroupScript<'a> {
+    let mut group = GroupScript::serving(script, &[1, 2, 3]);
     let write = append_to(2, "b", 0xc2, 1);
     group.execute(&append_to(1, "a", 0xc1, 1));
     group.execute(&write);
+    let sampled = 1 + group.raft.world().seed() as usize % 2;
+    group.write_samples(sampled);
     group.freeze(1, 2);
+    group.give_away(3, 2);
     group.make_snapshot();
     recover(&mut group);
     group.check_value(2, "b", rule::SHARDS_IN_SNAPSHOT, story);
     group.check_not_here(1, rule::SHARDS_IN_SNAPSHOT, &format!("{story} taken while shard 1 was frozen"));
+    group.check_not_here(3, rule::SHARDS_IN_SNAPSHOT, &format!("{story} taken after shard 3 had moved away"));
     group.execute(&write);
     group.check_value(
         2,
@@ -131,10 +146,14 @@ fn check_snapshot<'a>(mut group: GroupScript<'a>, recover: fn(&mut GroupScript<'
         &format!("{story}, and the append of \"b\" was retried"),
     );
     group.install(1, 3, &group.give_away(1, 2));
-    group.check_value(1, "a", rule::SHARDS_IN_SNAPSHOT, &format!("{story}, and the frozen shard moved"));
+    let story = format!("{story}, and the frozen shard moved");
+    group.check_value(1, "a", rule::SHARDS_IN_SNAPSHOT, &story);
+    group.check_samples(sampled, rule::SHARDS_IN_SNAPSHOT, &story);
+    group
 }
 
-/// A snapshot keeps the configuration numbers of shards that have moved away.
+/// A snapshot keeps the configuration numbers of shards that have moved away. Requests that change nothing still lead to
+/// snapshots.
 pub(super) fn numbers_after_restart(test: Graded) {
     test.with_group_script(LIMIT, |script| {
         let mut group = GroupScript::serving(script, &[1]);
@@ -145,6 +164,8 @@ pub(super) fn numbers_after_restart(test: Graded) {
         let story =
             "shard 1 moved away in config 2, S0 restarted from a snapshot, and a stale Install for config 1 arrived";
         group.check_not_here(1, rule::SHARDS_IN_SNAPSHOT, story);
+        group.install(2, 1, &Content::default());
+        group.check_idle_requests(2, 1);
     });
 }
 

@@ -3,19 +3,21 @@
 use std::any::Any;
 use std::cell::{Ref, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 use std::time::Duration;
 
-use harness_core::{Context, Nodes, Violation, rule};
+use harness_core::{Context, Nodes, Violation, abbreviated, rule};
 use labkv::{GetArgs, GetReply, SwapArgs};
 use labrpc::{Event, Leg, Message, NodeId, Observer, What};
 use labshard::{
-    Action, CONFIGURATIONS, ClientId, Content, DeleteArgs, ExecuteArgs, FreezeArgs, GroupId, InstallArgs,
-    Line, Outcome, ShardId, Write, WrongLeader, shard_of,
+    Action, CONFIGURATIONS, Content, DeleteArgs, ExecuteArgs, FreezeArgs, GroupId, InstallArgs, Line,
+    Outcome, ShardId, Write, WrongLeader, shard_of,
 };
 use labtrace::{ShardChange, ShardEvent};
 
 use crate::fake_servers::FakeServers;
 use crate::migrations::{Migrations, MoveRequest, Step};
+use crate::sequence_numbers::SequenceNumbers;
 use crate::{CONFIG_NODE, LIST};
 
 /// All requests from clients and controllers, with their replies.
@@ -31,6 +33,7 @@ pub(super) struct CallLog {
     pub(super) calls: RefCell<BTreeMap<u64, Call>>,
     /// The latest operation of each client.
     operations: RefCell<BTreeMap<NodeId, Operation>>,
+    sequence_numbers: RefCell<SequenceNumbers>,
     /// The clients that have received `Executed` since their last operation returned.
     confirmed: RefCell<BTreeSet<NodeId>>,
     /// Empty unless the run is recorded.
@@ -61,13 +64,14 @@ pub(super) struct Call {
 pub(super) enum Asked {
     /// A request that returns the configuration log: a get, or the given swap.
     List(Option<SwapArgs>),
-    Operation(ExecuteArgs),
+    /// Retries share their arguments, which may be large.
+    Operation(Rc<ExecuteArgs>),
     MoveRequest(MoveRequest),
 }
 
 /// An operation, tracked from its first request.
 struct Operation {
-    args: ExecuteArgs,
+    args: Rc<ExecuteArgs>,
     /// The latest Freeze for the operation's shard that was acknowledged before the operation began.
     frozen: Option<MoveRequest>,
     /// The groups to which the operation was sent.
@@ -110,6 +114,7 @@ impl CallLog {
             list,
             calls,
             operations,
+            sequence_numbers: RefCell::default(),
             confirmed,
             notes,
             steps,
@@ -164,7 +169,7 @@ impl CallLog {
                 Topic::List(_) => CONFIG_NODE.into(),
                 _ => format!("{} -> {}", self.name(node), self.name(message.to)),
             };
-            self.notes.borrow_mut().push(Note { at, node, topic, who, what: what() });
+            self.notes.borrow_mut().push(Note { at, node, topic, who, what: abbreviated(&what()).into() });
         }
     }
 
@@ -192,15 +197,14 @@ impl CallLog {
         let (by, to) = (message.from.node, message.to);
         let group = self.group_of(to);
         let asked = if let Some((args, group)) = body.downcast_ref::<ExecuteArgs>().zip(group) {
-            self.operation_sent(by, group, args)
-                .unwrap_or_else(|violation| self.fail(violation, Some(shard_of(&args.key))));
-            Asked::Operation(args.clone())
+            Asked::Operation(self.operation_sent(by, group, args))
         } else if let Some((request, content)) = group.and_then(|group| move_request_in(body, group)) {
             let verdict = self.migrations.borrow_mut().send(&self.actor(by), request, content);
             if let Err(violation) = verdict {
                 self.note(message, Topic::Move(request.shard), || format!("sends {request}"));
                 self.fail(violation, Some(request.shard));
             }
+            self.context.probe_operation(request.step.name());
             Asked::MoveRequest(request)
         } else {
             let swap = body.downcast_ref::<SwapArgs>();
@@ -213,40 +217,26 @@ impl CallLog {
         self.calls.borrow_mut().insert(message.call, Call { by, to, asked, answer: None });
     }
 
-    /// Checks that retries of a write keep their client ID and sequence number, and that client IDs are unique.
-    fn operation_sent(&self, by: NodeId, group: GroupId, args: &ExecuteArgs) -> Result<(), Violation> {
-        let mut operations = self.operations.borrow_mut();
-        let named = |args: &ExecuteArgs| -> (ClientId, u64) { (args.client, args.number) };
-        for (&other, known) in operations.iter_mut() {
-            if other == by && known.args == *args {
-                known.groups.insert(group);
-                return Ok(());
+    /// Checks and records a client's request, and returns a shared copy of it.
+    fn operation_sent(&self, by: NodeId, group: GroupId, args: &ExecuteArgs) -> Rc<ExecuteArgs> {
+        if let Some(known) = self.operations.borrow_mut().get_mut(&by).filter(|known| *known.args == *args) {
+            if known.groups.insert(group) {
+                self.context.probe(format_args!("{} retried at another group", kind_of(args)));
             }
-            let (rule, expected) = match (&known.args.action, &args.action) {
-                // Written values are unique within a run.
-                (old, new @ Action::Write(_)) if old == new => {
-                    (rule::REPEATED_WITH_ITS_NUMBER, "the same sequence number in every retry, to any group")
-                }
-                (Action::Write(_), Action::Write(_)) if named(&known.args) == named(args) => (
-                    rule::OWN_NUMBER,
-                    "a unique ID for each client, and a new sequence number for each operation",
-                ),
-                _ => continue,
-            };
-            let seen = format!(
-                "{} sent {:?},\nand then {} sent {args:?}",
-                self.name(other),
-                known.args,
-                self.name(by)
-            );
-            return Err(Violation::new(rule, expected, seen));
+            return known.args.clone();
         }
+        let (args, shard) = (Rc::new(args.clone()), shard_of(&args.key));
+        let verdict = self.sequence_numbers.borrow_mut().sent(by, &args, |node| self.name(node));
+        verdict
+            .or_else(|violation| self.context.tolerate(violation))
+            .unwrap_or_else(|violation| self.fail(violation, Some(shard)));
+        let mut operations = self.operations.borrow_mut();
         // A delayed thread may still send an earlier operation.
         if operations.get(&by).is_none_or(|known| known.args.number <= args.number) {
-            let frozen = self.migrations().last_answered(Step::Freeze, shard_of(&args.key));
+            let frozen = self.migrations().last_answered(Step::Freeze, shard);
             operations.insert(by, Operation { args: args.clone(), frozen, groups: [group].into() });
         }
-        Ok(())
+        args
     }
 
     fn reply(&self, message: &Message<'_>, body: &dyn Any) {
@@ -297,9 +287,12 @@ impl CallLog {
         }
         self.confirmed.borrow_mut().insert(message.to);
         let shard = shard_of(&args.key);
+        if self.context.is_probing() {
+            self.probe_executed(message, args);
+        }
         let is_impossible = |known: &&Operation| {
             let frozen = known.frozen.map_or(0, |request| request.number);
-            known.args == *args
+            *known.args == *args
                 && !known.groups.iter().any(|&group| self.migrations().may_serve(group, shard, frozen))
         };
         let impossible =
@@ -332,6 +325,9 @@ impl CallLog {
         content: Option<&Content>,
     ) -> &'static str {
         let is_repeated = self.migrations().answered.contains(&request);
+        if self.context.is_probing() {
+            self.probe_step(request, content);
+        }
         let topic =
             if is_repeated && request.step == Step::Install { Topic::InstalledAgain } else { Topic::Move };
         self.note(message, topic(request.shard), || {
@@ -386,6 +382,9 @@ impl CallLog {
             self.note(message, Topic::List(number), || {
                 format!("{by} appends `{}`{late}", written.trim_end())
             });
+            if self.context.is_probing() {
+                self.probe_line(line, counts);
+            }
             if !counts {
                 continue;
             }
@@ -420,6 +419,15 @@ impl Observer for CallLog {
             }
             _ => {}
         }
+    }
+}
+
+/// The kind of an operation, for coverage probes.
+pub(super) fn kind_of(args: &ExecuteArgs) -> &'static str {
+    match args.action {
+        Action::Get => "get",
+        Action::Write(Write::Put(_)) => "put",
+        Action::Write(Write::Append(_)) => "append",
     }
 }
 

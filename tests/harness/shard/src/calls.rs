@@ -97,6 +97,12 @@ impl ShardCluster {
         let what = open.map_or(job.call.what.clone(), |(_, operation, _)| operation.to_string());
         drop(history);
         let (attempts, shard) = self.call_log.attempts(job.node, calls);
+        let is_blocked =
+            job.call.rule == rule::CLIENT_FINDS_GROUP && self.call_log.migrations().settled().is_none();
+        let served = shard.filter(|_| is_blocked).and_then(|shard| self.served_by(shard));
+        let served = served.map_or(String::new(), |(group, _)| {
+            format!("\nThe operation needs only {group}, and need not wait for the rest of the change.")
+        });
         let off: String = self.switched_off.iter().map(|group| format!("\n{group} is shut down.")).collect();
         let mut stuck = Vec::from_iter(self.servers().flat_map(|node| self.world.waiting_threads(node)));
         stuck.retain(|one| {
@@ -105,7 +111,8 @@ impl ShardCluster {
         stuck.extend(self.world.waiting_threads(job.node));
         stuck.retain(|one| self.world.now() - one.since > limit / 2);
         let threads: String = stuck.iter().take(4).map(|one| format!("\n  {one}")).collect();
-        let seen = format!("{what} has not returned after {} s.{attempts}{off}{threads}", limit.as_secs());
+        let seen =
+            format!("{what} has not returned after {} s.{attempts}{served}{off}{threads}", limit.as_secs());
         self.call_log.fail(
             Violation::new(job.call.rule, format!("{what} returns"), seen).at_line(blocking_line(&stuck)),
             shard,

@@ -6,35 +6,33 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use harness_core::limits::OPERATION_TIME;
-use harness_core::{Load, Violation, Workload, rule};
-use harness_kv::{ClientLoad, History, Invocation, ServiceChecks};
+use harness_core::{Violation, rule};
+use harness_kv::{History, Invocation, ServiceChecks};
 use labcheck::KvInput;
-use labrpc::{NodeId, Purpose};
-use labshard::{GroupId, SHARDS, ShardClient, ShardId, shard_of};
+use labrpc::NodeId;
+use labshard::{GroupId, ShardClient, ShardId, shard_of};
 
 use crate::call_log::{Asked, CallLog};
-use crate::{Description, Job, ShardCluster};
+use crate::{Job, ShardCluster};
 
 /// A client, on its own node.
 #[derive(Clone)]
 pub struct Client {
     /// Its node.
     pub node: NodeId,
-    number: usize,
+    pub(super) number: usize,
     code: Rc<labshard::Client>,
     history: Rc<RefCell<History>>,
     call_log: Rc<CallLog>,
     checks: Rc<BTreeMap<GroupId, Rc<ServiceChecks>>>,
 }
 
-/// A running workload: see [`ShardCluster::work`]. Each client returns its maximum latency.
-pub type Busy = Workload<Duration, Description>;
-
 impl Client {
     /// Runs an operation on the current thread and records it. Returns its value and latency.
-    fn perform(&self, operation: &Invocation) -> (Option<String>, Duration) {
+    pub(super) fn perform(&self, operation: &Invocation) -> (Option<String>, Duration) {
         let (world, key) = (self.call_log.context.world(), &operation.key);
         let begun = world.now();
+        self.call_log.context.probe_operation(operation.name());
         let id = self.history.borrow_mut().invoked(operation, self.node, begun);
         let invoked: BTreeMap<GroupId, _> =
             self.checks.iter().map(|(&group, checks)| (group, checks.invoked(self.node))).collect();
@@ -62,7 +60,7 @@ impl Client {
         if let Some(group) = asked.first().filter(|first| asked.iter().all(|group| group == *first))
             && let Some(checks) = self.checks.get(group)
         {
-            let is_write = value.is_none();
+            let is_write = value.is_none() && !operation.is_empty_append();
             let is_undisturbed =
                 asked.len() == 1 && settled.is_some() && settled == self.call_log.migrations().settled();
             checks.returned(self.node, begun, is_write && is_undisturbed);
@@ -118,38 +116,14 @@ impl ShardCluster {
         self.measure(OPERATION_TIME, took / WRITES as u32);
     }
 
-    /// Runs gets and appends on all shards from each client until [`ShardCluster::stop_work`]. A put would mask a
-    /// write that a migration lost or duplicated.
-    pub fn work(&self, clients: &[Client]) -> Busy {
-        self.work_with(
-            clients,
-            Load { keys: SHARDS as u64, gets: 0.3, puts: 0.0, rest: Duration::from_millis(50) },
-        )
-    }
-
-    /// Like [`ShardCluster::work`], with a custom load.
-    pub fn work_with(&self, clients: &[Client], load: Load) -> Busy {
-        let mut workload = Workload::default();
-        for client in clients.iter().cloned() {
-            let driver = workload.driver(self.world.stream(Purpose::Workload, self.random().next_u64()));
-            let generator = ClientLoad { client: client.number, load, history: client.history.clone() };
-            workload.clients.push(self.begin(client.node, "work", rule::CLIENT_FINDS_GROUP, move || {
-                let mut longest = Duration::ZERO;
-                driver.run(generator, |operation| {
-                    let (value, took) = client.perform(operation);
-                    longest = longest.max(took);
-                    value
-                });
-                longest
-            }));
-        }
-        workload
-    }
-
-    /// Waits for each client to finish its current operation. Returns the maximum latency of the workload.
-    pub fn stop_work(&self, workload: Busy) -> Duration {
-        workload.stop();
-        workload.clients.into_iter().filter_map(|job| self.wait_or_crash(job)).max().unwrap_or_default()
+    /// Runs one kind of operation on a shard until the entries add up to more than eight times a limit of 1,000 bytes.
+    /// The kind rotates with the seed. The key is long, so that gets fill the log as quickly as writes.
+    pub fn fill_log(&self, client: &Client, shard: ShardId) {
+        let kinds = [("gets", KvInput::Get), ("puts", KvInput::Put(())), ("appends", KvInput::Append(()))];
+        let (name, input) = &kinds[self.seed() as usize % kinds.len()];
+        self.call_log.context.probe(format_args!("log filled by {name}"));
+        let key = format!("{}{shard}", "k".repeat(400));
+        (0..25).for_each(|_| _ = self.wait(self.begin_operation(client, &key, input.clone())));
     }
 
     /// Uses a new client to read every key used in the run.
@@ -165,7 +139,7 @@ impl ShardCluster {
         }
     }
 
-    fn begin_operation(&self, client: &Client, key: &str, input: KvInput<()>) -> Job<Duration> {
+    pub(super) fn begin_operation(&self, client: &Client, key: &str, input: KvInput<()>) -> Job<Duration> {
         let operation = self.history.borrow_mut().new_operation(client.number, key, input);
         let client = client.clone();
         self.begin(client.node, &operation.call(), rule::CLIENT_FINDS_GROUP, move || {

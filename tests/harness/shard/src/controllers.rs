@@ -13,7 +13,7 @@ use labshard::{
 };
 
 use crate::balance::{check_even, check_few_moves, check_groups, check_number};
-use crate::call_log::CallLog;
+use crate::call_log::{Asked, CallLog};
 use crate::migrations::{MoveRequest, Step};
 use crate::{Job, LIST, ShardCluster};
 
@@ -47,6 +47,8 @@ impl ShardCluster {
         let next = self.wait(self.begin(self.kit, &what, rule::CONTROLLER_RETURNS, move || {
             labshard::Controller::divide(last, &groups)
         }));
+        let which = if last.is_none() { "first" } else { "later" };
+        self.call_log.context.probe(format_args!("{which} division among {}", among.len()));
         check_groups(&what, among, next)
             .and(check_number(last, next))
             .and(check_even(next))
@@ -78,6 +80,9 @@ impl ShardCluster {
         let call = format!("{} {what}", self.call_log.name(controller.node));
         let (code, call_log) = (controller.code.clone(), self.call_log.clone());
         let before = self.listed().map_or(0, |config| config.number);
+        if self.listed().is_some_and(|config| BTreeSet::from(config.owners) == among) {
+            self.call_log.context.probe("change to the same groups");
+        }
         self.begin(controller.node, &what, rule::CONTROLLER_RETURNS, move || {
             let config = code.change(&among);
             check_groups(&call, &among, config).unwrap_or_else(|violation| call_log.fail(violation, None));
@@ -106,7 +111,15 @@ impl ShardCluster {
 
     /// Calls `finish` on a new controller and waits for it to return.
     pub fn finish(&self) {
+        self.check_progress_if_blocked();
         self.wait(self.begin_finish(&self.new_controller()));
+    }
+
+    /// The number of migration steps that a controller has sent.
+    pub fn steps_sent(&self, controller: &Controller) -> usize {
+        let calls = self.call_log.calls.borrow();
+        let own = calls.values().filter(|call| call.by == controller.node);
+        own.filter(|call| matches!(call.asked, Asked::MoveRequest(_))).count()
     }
 
     /// Waits until a change has appended configuration `number`, and returns that configuration.

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use harness_core::Timeline;
 use harness_kv::{History, ServiceChecks, SnapshotHistory, has_value, shows_values};
-use labcheck::{Background, KvWitness, OpId};
+use labcheck::{Background, KvOutcome, KvWitness, OpId};
 use labrpc::NodeId;
-use labshard::{GroupId, ShardId, shard_of};
+use labshard::{Action, ExecuteArgs, GroupId, ShardId, Write, shard_of};
 
-use crate::call_log::{Acknowledged, Asked, CallLog, Topic};
+use crate::call_log::{Acknowledged, Asked, CallLog, Topic, call_of};
 use crate::migrations::Step;
 
 /// The maximum number of operations to describe.
@@ -82,6 +82,7 @@ impl CallLog {
                 facts.push(format!("{label} was acknowledged by {}.", servers.join(", then by ")));
             }
         }
+        facts.extend(witness.operations.iter().rev().find_map(|&get| self.late_put(history, get)));
         let begun = confirmations.first().map_or(end, |first| first.at);
         facts.extend(self.moves_between(shard, begun, end));
         for one in confirmations {
@@ -89,6 +90,35 @@ impl CallLog {
             facts.extend(restored);
         }
         facts
+    }
+
+    /// Describes the put whose value `get` observed, if a duplicate of it was acknowledged after another write.
+    fn late_put(&self, history: &History, get: OpId) -> Option<String> {
+        let (operation, invoked) = (history.operations().get(get)?, history.invoked_at(get));
+        let KvOutcome::Ok(Some(read)) = &operation.outcome else { return None };
+        let (notes, calls) = (self.notes.borrow(), self.calls.borrow());
+        let writes = Vec::from_iter(notes.iter().filter(|note| note.at <= invoked).filter_map(|note| {
+            let Topic::Answer(_, call) = note.topic else { return None };
+            let Asked::Operation(args) = &calls.get(&call)?.asked else { return None };
+            (args.key == operation.key && args.action != Action::Get).then_some((note, &**args))
+        }));
+        let is_observed = |args: &ExecuteArgs| match &args.action {
+            Action::Write(Write::Put(value)) => !value.is_empty() && read.starts_with(value),
+            _ => false,
+        };
+        let first = writes.iter().position(|(_, args)| is_observed(args))?;
+        let last = writes.iter().rposition(|(_, args)| is_observed(args))?;
+        let (again, put) = writes[last];
+        writes[first..last].iter().any(|(_, args)| !is_observed(args)).then(|| {
+            format!(
+                "{get} observed the value of {}, which was acknowledged at {:.3} s.\n\
+                 After other writes, {} acknowledged a duplicate of that put at {:.3} s.",
+                call_of(put),
+                writes[first].0.at.as_secs_f64(),
+                self.name(again.node),
+                again.at.as_secs_f64()
+            )
+        })
     }
 
     /// Follows a confirmed write from group to group, and describes the first snapshot or shard data that lacks it.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use harness_core::Load;
-use harness_core::nemesis::{Mix, Storm};
+use harness_core::nemesis::{Mix, Storm, scaled_stalls};
 use labkv::{PutAppendArgs, SwapArgs};
 use labrpc::{
     Disk, Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, NodeId, Request, channel, unreliable,
@@ -15,6 +15,12 @@ use crate::{Controller, Job, SERVERS, ShardCluster};
 /// The maximum number of faults per group in a storm. With more, some group would always lack a majority, and few
 /// shards would move.
 const FAULTS: usize = 10;
+
+/// About how long an operation takes without faults.
+const OPERATION: Duration = Duration::from_millis(5);
+
+/// About how long one shard's migration takes without faults.
+const MIGRATION: Duration = Duration::from_millis(15);
 
 impl ShardCluster {
     /// Crashes all servers in a group. They stay down until [`ShardCluster::switch_on`].
@@ -28,6 +34,19 @@ impl ShardCluster {
 
     /// Starts any servers in a group that are down.
     pub fn switch_on(&mut self, group: GroupId) {
+        if self.switched_off.contains(&group) {
+            self.check_progress_if_blocked();
+        }
+        self.start_servers(group);
+    }
+
+    /// Crashes the servers of all these groups at once, and restarts them.
+    pub fn restart(&mut self, groups: &[GroupId]) {
+        groups.iter().for_each(|&group| self.switch_off(group));
+        groups.iter().for_each(|&group| self.start_servers(group));
+    }
+
+    fn start_servers(&mut self, group: GroupId) {
         self.switched_off.remove(&group);
         let leader = self.random().below(SERVERS as u64) as usize;
         for (server, node) in self.nodes[&group].all().enumerate() {
@@ -42,6 +61,7 @@ impl ShardCluster {
     /// Ends all network and server faults. Groups that were shut down stay down.
     pub fn heal(&mut self) {
         self.world.clear_rules();
+        self.step_stalls.span.set(None);
         self.world.release(|_| true);
         self.clusters.values().for_each(|cluster| cluster.borrow_mut().heal());
         let on =
@@ -63,6 +83,19 @@ impl ShardCluster {
     /// Applies `effect` to the requests of one kind, or to their replies.
     pub fn affect<R: Request>(&self, leg: Leg, effect: Effect) {
         self.add_rule(LinkRule { links: Links::All, kinds: Kinds::Only(R::KIND), leg: Some(leg), effect });
+    }
+
+    /// Stalls the servers' threads until [`ShardCluster::heal`]. Random stalls hit at most one in `one_in` stall points,
+    /// and scale with an operation or with a migration, depending on the seed. In addition, handlers that a migration
+    /// step overtakes stall until that migration is over.
+    pub fn stall(&mut self, one_in: u32) {
+        let context = &self.call_log.context;
+        let stalls = match self.seed() / 3 % 2 {
+            0 => scaled_stalls(context, one_in, OPERATION),
+            _ => scaled_stalls(context, one_in * 2, MIGRATION),
+        };
+        self.clusters.values().for_each(|cluster| cluster.borrow_mut().stall_all(&stalls));
+        self.step_stalls.span.set(Some(MIGRATION * 4));
     }
 
     /// Starts a change, and appends `line` just before the controller's own line arrives.
@@ -92,6 +125,7 @@ impl ShardCluster {
     /// Suspends a controller while `meanwhile` runs.
     pub fn pause(&mut self, controller: &Controller, meanwhile: impl FnOnce(&mut ShardCluster)) {
         self.world.pause(controller.node);
+        self.check_progress_if_blocked();
         meanwhile(self);
         self.world.resume(controller.node);
     }
@@ -115,8 +149,8 @@ impl ShardCluster {
         let count = self.random().range(1..7) as usize;
         let clients = self.new_clients(count);
         self.open(&self.other_groups());
-        let (keys, rest) = (2 << self.random().below(3), Duration::from_millis(30) * count as u32);
-        let busy = self.work_with(&clients, Load { keys, gets: 0.3, puts: 0.0, rest });
+        let (keys, rest) = (2 << self.random().below(3), Duration::from_millis(45) * count as u32);
+        let busy = self.work_for(&clients, Load { keys, rest, ..self.usual_load() }, span);
         let has_limits = self.checks.values().any(|checks| checks.limit().is_some());
         self.limits_vary = has_limits;
         let (ended, ends) = channel::unbounded();
@@ -158,10 +192,17 @@ impl ShardCluster {
         if fate == 0 {
             self.crash_after(&controller, nth);
         }
-        let change = self.begin_change(&controller, &self.other_groups());
+        let among = match self.listed() {
+            Some(config) if self.random().chance(0.1) => config.owners.into(),
+            _ => self.other_groups(),
+        };
+        let change = self.begin_change(&controller, &among);
         self.sleep_ms(before);
         if fate == 1 {
-            self.pause(&controller, |store| store.keep_changing(changes));
+            // `pause` would check progress, which a storm does not guarantee.
+            self.world.pause(controller.node);
+            self.keep_changing(changes);
+            self.world.resume(controller.node);
         } else {
             self.sleep_ms(rest);
         }

@@ -1,24 +1,31 @@
 //! The lab 4 harness: a store sharded across several groups, with its configuration log, clients and controllers.
 //!
 //! Each group is a [`Cluster`], subject to the Raft checks from lab 2 and the service checks from lab 3. The client
-//! history is checked as in lab 3. `migrations.rs` contains the checks that lab 4 adds to every run.
+//! history is checked as in lab 3. `migrations.rs`, `sequence_numbers.rs` and `progress.rs` contain the checks that
+//! lab 4 adds to every run.
 
 // Observing, checking and reporting messages.
 mod balance;
 mod call_log;
+mod coverage;
 mod diagnosis;
 mod migrations;
+mod sequence_numbers;
 mod timeline;
 
-// Fake servers and scripted peers.
+// Fake servers, scripted peers and generated inputs.
 mod fake_servers;
+mod keys;
 mod script;
+mod step_stalls;
 
 // The API for tests.
 mod calls;
 mod clients;
 mod controllers;
 mod faults;
+mod progress;
+mod workload;
 
 use std::any::Any;
 use std::cell::{Cell, RefCell, RefMut};
@@ -40,10 +47,12 @@ use labshard::{
 
 use self::call_log::CallLog;
 pub use self::calls::{Description, Job};
-pub use self::clients::{Busy, Client};
+pub use self::clients::Client;
 pub use self::controllers::Controller;
 use self::fake_servers::FakeServers;
-pub use self::script::{GroupScript, append_to};
+pub use self::script::{GroupScript, append_to, put_to};
+use self::step_stalls::StepStalls;
+pub use self::workload::Busy;
 
 /// The first group.
 pub const X: GroupId = GroupId('X');
@@ -123,6 +132,7 @@ pub struct ShardCluster {
     kit: NodeId,
     fakes: FakeServers,
     call_log: Rc<CallLog>,
+    step_stalls: Rc<StepStalls>,
     history: Rc<RefCell<History>>,
     /// Counts of the clients and controllers created so far.
     clients: Cell<usize>,
@@ -144,7 +154,12 @@ impl ShardCluster {
         let call_log = Rc::new(CallLog::new(context, nodes.clone(), fakes.clone()));
         let monitor = |(_, nodes)| Monitor::new(&context.for_cluster(nodes));
         let monitors: Vec<Rc<Monitor>> = setup.nodes().filter(|_| !setup.is_played).map(monitor).collect();
-        context.observe(Rc::new(Dispatcher { monitors: monitors.clone(), call_log: call_log.clone() }));
+        let step_stalls = Rc::new(StepStalls::new(&world));
+        context.observe(Rc::new(Dispatcher {
+            monitors: monitors.clone(),
+            call_log: call_log.clone(),
+            step_stalls: step_stalls.clone(),
+        }));
         let (mut clusters, mut checks) = (BTreeMap::new(), BTreeMap::new());
         for (&group, monitor) in setup.groups.iter().zip(monitors) {
             let service = if group == LIST { KV_SERVICE } else { SHARD_SERVICE };
@@ -162,6 +177,7 @@ impl ShardCluster {
             kit: world.add_node(CONFIG_NODE),
             fakes,
             call_log,
+            step_stalls,
             history: History::new(context),
             clients: Cell::default(),
             controllers: Cell::default(),
@@ -210,7 +226,7 @@ impl ShardCluster {
         self.call_log.context.measure(name, time.as_secs_f64());
     }
 
-    /// Checks that no server repeatedly takes snapshots while its log is short.
+    /// Checks that no server repeatedly takes snapshots while its log is short, or ones that free little of it.
     pub fn check_snapshots_needed(&self) {
         self.checks.values().for_each(|checks| checks.check_snapshots_needed());
     }
@@ -252,6 +268,7 @@ impl ShardCluster {
 struct Dispatcher {
     monitors: Vec<Rc<Monitor>>,
     call_log: Rc<CallLog>,
+    step_stalls: Rc<StepStalls>,
 }
 
 impl Observer for Dispatcher {
@@ -277,5 +294,6 @@ impl Observer for Dispatcher {
             _ => {}
         }
         self.call_log.observe(event);
+        self.step_stalls.observe(event);
     }
 }

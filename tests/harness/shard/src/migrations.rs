@@ -23,6 +23,17 @@ pub(super) enum Step {
     Delete,
 }
 
+impl Step {
+    /// Its name in coverage reports.
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Step::Freeze => "Freeze",
+            Step::Install => "Install",
+            Step::Delete => "Delete",
+        }
+    }
+}
+
 /// A controller's request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct MoveRequest {

@@ -3,20 +3,28 @@
 use std::ops::{Deref, DerefMut};
 use std::time::Duration;
 
+use harness_core::limits::{OPERATION_WITHIN, SCRIPT_POLL};
+use harness_core::node_of;
 use harness_core::rule::{self, Rule};
 use harness_kv::ServiceScript;
 use harness_raft::heartbeat;
-use labraft::{InstallSnapshotArgs, Term};
+use labraft::{AppendEntriesArgs, InstallSnapshotArgs, PersistentState, Term};
+use labrpc::Stalls;
 use labshard::{
     Action, ClientId, Content, DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, Outcome, SHARDS, ShardId,
     Write,
 };
 
 use crate::call_log::call_of;
+use crate::keys::ODD_KEYS;
 
-/// The IDs of the client that reads and the client that fills the log.
+/// The IDs of the clients that write samples and read, and of the first client that fills the log.
+const SAMPLER: u64 = 0xcd;
 const READER: u64 = 0xce;
 const FILLER: u64 = 0xcf;
+
+/// The shard whose writes fill the log.
+const FILLED: ShardId = SHARDS - 1;
 
 /// The number of attempts per operation. A server may reject a request without going through the log, so spurious
 /// rejections are possible while it catches up.
@@ -31,6 +39,10 @@ pub struct GroupScript<'a> {
     number: u64,
     /// The role that S0 has had since its disk was wiped; `None` if the disk was never wiped.
     role: Option<&'static str>,
+    /// S0's disk just after its first shards were installed.
+    first_state: PersistentState,
+    /// What [`GroupScript::make_snapshot`] has appended.
+    filling: String,
 }
 
 /// A client's append to a shard's key, such as `k3`.
@@ -39,11 +51,29 @@ pub fn append_to(shard: ShardId, value: &str, client: u64, number: u64) -> Execu
     ExecuteArgs { key: format!("k{shard}"), action, client: ClientId(client), number }
 }
 
+/// A client's put to a shard's key, such as `k3`.
+pub fn put_to(shard: ShardId, value: &str, client: u64, number: u64) -> ExecuteArgs {
+    ExecuteArgs { action: Action::Write(Write::Put(value.into())), ..append_to(shard, "", client, number) }
+}
+
+/// Keys of a shard, with values that a careless encoding would mishandle. The last one's size rotates with the seed.
+fn samples(shard: ShardId, seed: u64) -> [(String, String); 3] {
+    let size = [130, 300, 1_100, 100_000, 200, 5_000, 600][seed as usize % 7];
+    [
+        (ODD_KEYS[shard].into(), " a=\"b\",\n\0é ".into()),
+        (format!("empty{shard}"), String::new()),
+        (format!("sized{shard}"), "v".repeat(size)),
+    ]
+}
+
 impl GroupScript<'_> {
     /// Makes S0 the leader, and installs these new shards for configuration 1.
     pub fn serving<'a>(script: &'a mut ServiceScript, shards: &[ShardId]) -> GroupScript<'a> {
-        let group = GroupScript { term: script.raft.elect(), script, number: 0, role: None };
+        let (term, first_state) = (script.raft.elect(), PersistentState::default());
+        let mut group =
+            GroupScript { term, script, number: 0, role: None, first_state, filling: String::new() };
         shards.iter().for_each(|&shard| group.install(shard, 1, &Content::default()));
+        group.first_state = group.raft.disk();
         group
     }
 
@@ -93,10 +123,30 @@ impl GroupScript<'_> {
 
     /// Checks the value of a shard's key. `story` describes the preceding events.
     pub fn check_value(&mut self, shard: ShardId, expected: &str, rule: Rule, story: &str) {
-        let get = self.get(shard);
+        self.check_key(format!("k{shard}"), expected, rule, story);
+    }
+
+    fn check_key(&mut self, key: String, expected: &str, rule: Rule, story: &str) {
+        let get = ExecuteArgs { key, ..self.get(0) };
         let (value, call) = (self.execute_after(story, &get), call_of(&get));
         let seen = self.with_role(format!("{story}; now {call} returns {value:?}"));
         self.raft.expect(rule, format!("{call} returns {expected:?}"), value == expected, seen);
+    }
+
+    /// Writes an odd key, and empty, odd and large values to a shard.
+    pub fn write_samples(&mut self, shard: ShardId) {
+        for (key, value) in samples(shard, self.raft.world().seed()) {
+            let put = ExecuteArgs { key, ..put_to(shard, &value, SAMPLER, self.next_number()) };
+            self.execute(&put);
+        }
+    }
+
+    /// Checks the values that [`GroupScript::write_samples`] wrote. `story` describes the events since then.
+    pub fn check_samples(&mut self, shard: ShardId, rule: Rule, story: &str) {
+        for (key, value) in samples(shard, self.raft.world().seed()) {
+            let story = format!("{value:?} was written to {key:?}; {story}");
+            self.check_key(key, &value, rule, &story);
+        }
     }
 
     /// Checks that S0 rejects both reads and writes of a shard. `story` explains why it must.
@@ -113,18 +163,27 @@ impl GroupScript<'_> {
         }
     }
 
-    /// Writes to the last shard until a snapshot covers all earlier entries. The limit must be 1,000 bytes.
+    /// Appends to the last shard until a snapshot covers all earlier entries. The appends arrive in bursts while S0's
+    /// threads stall briefly, so that they race with the snapshot. The limit must be 1,000 bytes.
     pub fn make_snapshot(&mut self) {
-        const SHARD: ShardId = SHARDS - 1;
-        self.install(SHARD, 1, &Content::default());
-        let saved = self.raft.disk();
+        const STALLS: Stalls =
+            Stalls { one_in: 4, span: Duration::from_micros(200)..Duration::from_millis(4) };
+        self.install(FILLED, 1, &Content::default());
+        let (saved, value) = (self.raft.disk(), "x".repeat(300));
         let end = saved.last_included.index + saved.log.len();
-        for _ in 0..50 {
-            let action = Action::Write(Write::Put("x".repeat(200)));
-            let put = ExecuteArgs { action, ..append_to(SHARD, "", FILLER, self.next_number()) };
-            self.execute(&put);
+        self.raft.world().stall(node_of(0), Some(STALLS));
+        for _ in 0..12 {
+            let writes =
+                [0, 1, 2].map(|client| append_to(FILLED, &value, FILLER + client, self.next_number()));
+            for (write, sent) in writes.each_ref().map(|write| (write, self.send(write))) {
+                self.raft.wait_until(OPERATION_WITHIN, SCRIPT_POLL, || sent.is_over());
+                if !matches!(sent.answer(), Some(Ok(Outcome::Executed(_)))) {
+                    self.execute(write);
+                }
+                self.filling += &value;
+            }
             if self.raft.disk().last_included.index > end {
-                return;
+                return self.raft.world().stall(node_of(0), None);
             }
         }
         let seen = format!("S0 has not taken a snapshot, although its log is {} bytes", self.log_bytes());
@@ -133,6 +192,31 @@ impl GroupScript<'_> {
             "a snapshot once `log_bytes()` reaches `limit`, 1,000 bytes",
             seen,
         );
+    }
+
+    /// Checks that each append of [`GroupScript::make_snapshot`] has taken effect once. `story` describes the events
+    /// since then.
+    pub fn check_filling(&mut self, rule: Rule, story: &str) {
+        let story = format!("appends raced with a snapshot while threads stalled; {story}");
+        self.check_value(FILLED, &self.filling.clone(), rule, &story);
+    }
+
+    /// Checks that requests which change nothing do not make the log grow without bound. Their kind rotates with the
+    /// seed. The limit must be 1,000 bytes.
+    pub fn check_idle_requests(&mut self, served: ShardId, absent: ShardId) {
+        let (get, put) = (self.get(served), put_to(served, "a", FILLER, self.next_number()));
+        let on = |shard, key: &str, args: &ExecuteArgs| ExecuteArgs {
+            key: format!("{key}{shard}"),
+            ..args.clone()
+        };
+        match self.raft.world().seed() % 3 {
+            0 => self.check_log_stays_short("duplicate writes", |_, key| on(served, key, &put)),
+            1 => self.check_log_stays_short("rejected writes", |_, key| on(absent, key, &put)),
+            _ => self.check_log_stays_short("gets", |more, key| ExecuteArgs {
+                number: get.number + more,
+                ..on(served, key, &get)
+            }),
+        }
     }
 
     /// Restarts S0, and makes it the leader again.
@@ -147,11 +231,18 @@ impl GroupScript<'_> {
         self.term = self.script.raft.elect_after(self.term);
     }
 
-    /// Replaces S0 with a new server in the same group, which receives S0's snapshot and then becomes leader.
+    /// Replaces S0 with a lagging server in the same group, which has applied only the first Installs. It receives S0's
+    /// snapshot and then becomes leader.
     pub fn next_server(&mut self) {
         self.raft.crash();
         let (last, snapshot) = (self.raft.disk().last_included, self.raft.disk_snapshot());
         self.start_anew("another server in the same group");
+        if self.first_state.last_included.index == 0 {
+            let (entries, leader_commit) = (self.first_state.log.clone(), self.first_state.log.len());
+            self.raft
+                .append_entries(1, AppendEntriesArgs { entries, leader_commit, ..heartbeat(self.term, 1) });
+            self.raft.sleep(Duration::from_millis(50));
+        }
         self.raft.install_snapshot(
             1,
             InstallSnapshotArgs { snapshot, ..harness_raft::snapshot(self.term, 1, last) },

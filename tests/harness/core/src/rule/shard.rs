@@ -28,8 +28,16 @@ pub const OWNER_SERVES: Rule =
     liveness("a group serves a shard from Install until the next Freeze", "contract of `ShardService`");
 pub const REFUSAL_HAS_NO_EFFECT: Rule =
     safety("a request rejected with `NotHere` has no effect, not even on the session", "handout 4A");
+pub const WRITE_REPLY_IS_EMPTY: Rule =
+    contract("the reply to a write carries an empty string", "contract of `Outcome`")
+        .owned_by(&["4a::installed_shard_serves"]);
 pub const OLD_NUMBER_IGNORED: Rule =
     safety("a stale or duplicate migration step has no effect", "contract of `ShardService`");
+pub const MISMATCHED_STEP_IGNORED: Rule = contract(
+    "a Freeze or Delete that does not match the shard's status and configuration number has no effect",
+    "contract of `freeze` and `delete`",
+)
+.owned_by(&["4b::old_delete_ignored"]);
 pub const CONTENT_KEPT: Rule =
     safety("a group returns a frozen shard's data until that migration's Delete", "contract of `freeze`");
 pub const CONTENT_IS_WHOLE: Rule =
@@ -64,6 +72,9 @@ pub const RETURNS_WHEN_DONE: Rule = safety(
     "a controller returns only after the configuration is marked done in the configuration log",
     "contract of `change` and `finish`",
 );
+pub const DONE_IS_NOT_REPEATED: Rule =
+    performance("a controller does not repeat a configuration that is already done", "contract of `finish`")
+        .owned_by(&["4c::finishes_any_step"]);
 pub const CONTROLLER_RETURNS: Rule = liveness(
     "a controller returns if the groups that it still needs are available",
     "contract of `ShardController`",

@@ -1,0 +1,57 @@
+//! Checks the client IDs and sequence numbers of the writes that clients send.
+//!
+//! Gets are exempt, because they need no deduplication.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use harness_core::{Violation, rule};
+use labrpc::NodeId;
+use labshard::{Action, ClientId, ExecuteArgs, Write};
+
+/// The first request of a write, and its sender.
+type FirstRequest = (NodeId, Rc<ExecuteArgs>);
+
+/// The writes that clients have sent.
+#[derive(Default)]
+pub(super) struct SequenceNumbers {
+    writes: BTreeMap<(ClientId, u64), FirstRequest>,
+    /// The latest write from each node.
+    latest: BTreeMap<NodeId, Rc<ExecuteArgs>>,
+}
+
+impl SequenceNumbers {
+    /// Checks and records a request. `name` gives a node's name.
+    pub(super) fn sent(
+        &mut self,
+        by: NodeId,
+        args: &Rc<ExecuteArgs>,
+        name: impl Fn(NodeId) -> String,
+    ) -> Result<(), Violation> {
+        let Action::Write(Write::Put(value) | Write::Append(value)) = &args.action else { return Ok(()) };
+        let broken = |rule, expected: &str, other: NodeId, earlier: &ExecuteArgs| {
+            let seen = format!("{} sent {earlier:?},\nand then {} sent {args:?}", name(other), name(by));
+            Err(Violation::new(rule, expected, seen))
+        };
+        if let Some((other, first)) = self.writes.get(&(args.client, args.number)) {
+            if (*other, first) == (by, args) {
+                return Ok(());
+            }
+            let expected = "a unique ID for each client, and a new sequence number for each operation";
+            return broken(rule::OWN_NUMBER, expected, *other, first);
+        }
+        self.writes.insert((args.client, args.number), (by, args.clone()));
+        match self.latest.insert(by, args.clone()) {
+            // Written values are unique within a run, except for the empty one.
+            Some(last) if last.action == args.action && !value.is_empty() => {
+                let expected = "the same sequence number in every retry, to any group";
+                broken(rule::REPEATED_WITH_ITS_NUMBER, expected, by, &last)
+            }
+            Some(last) if last.client == args.client && last.number > args.number => {
+                let expected = "a higher sequence number for each new operation, whatever its shard";
+                broken(rule::NUMBERS_INCREASE, expected, by, &last)
+            }
+            _ => Ok(()),
+        }
+    }
+}
