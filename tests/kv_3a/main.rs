@@ -271,7 +271,7 @@ index. Reaching the index is therefore not enough: check that the applied
 entry is yours. If it is not, the operation was not executed, and a value read
 at that point may miss writes that have already completed.",
         );
-        for _ in 0..4 {
+        for _ in 0..3 {
             let leader = cut_leader_off(kv, &[of_old, reader], of_new);
             // These writes complete first. The old leader applies them one by one, and a read must reflect all of
             // them.

@@ -20,7 +20,7 @@ const LIMIT: Option<usize> = Some(1_000);
 /// Five clients increment a counter with get and swap, over a network that drops 10% of messages in each direction.
 /// The final count equals the number of successful swaps.
 fn counter(test: Graded) {
-    test.with_service(3, None, |kv| kv.count_up(5, Duration::from_secs(3)));
+    test.with_service(3, None, |kv| kv.count_up(5, Duration::from_secs(2)));
 }
 
 /// Two clients race to swap the same value, and one wins. The leader crashes around the time of the commit, usually

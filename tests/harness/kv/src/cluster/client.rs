@@ -72,7 +72,6 @@ impl ClientNode {
         let begun = self.checks.invoked(self.node);
         let called = world.now();
         let id = history.borrow_mut().invoked(operation, self.node, called);
-        self.context.probe_operation(operation.name());
         let value = match (&operation.input, &operation.expected) {
             (KvInput::Get, _) => Some(code.get(&operation.key)),
             (KvInput::Put(new), Some(expected)) => Some(code.swap(&operation.key, expected, new)),

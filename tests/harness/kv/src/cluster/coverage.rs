@@ -14,7 +14,7 @@ use super::request_log::RequestLog;
 use crate::service::ServiceChecks;
 use crate::values::has_value;
 
-/// Probes each request that reaches a server.
+/// Probes each request of a client.
 pub(super) struct RequestProbes {
     context: Context,
     calls: Rc<RequestLog>,
@@ -75,23 +75,30 @@ impl RequestProbes {
 
 impl Observer for RequestProbes {
     fn observe(&self, event: &Event<'_>) {
-        let What::Delivered(message) = event.what else { return };
+        let (What::Sent(message) | What::Delivered(message)) = event.what else { return };
         let (Leg::Request, Some(body), Some(server)) =
             (message.leg, message.body, self.context.nodes().server_on(message.to))
         else {
             return;
         };
         let body = body.as_any();
-        if body.is::<GetArgs>() {
-            self.probe_get(server, event.at);
+        let (kind, write) = if body.is::<GetArgs>() {
+            ("get", None)
         } else if let Some(PutAppendArgs { write, client, number, .. }) = body.downcast_ref() {
-            let (kind, value) = match write {
-                Write::Put(value) => ("put", value),
-                Write::Append(value) => ("append", value),
-            };
-            self.probe_write(server, event.at, kind, (*client, *number), value);
+            match write {
+                Write::Put(value) => ("put", Some(((*client, *number), value))),
+                Write::Append(value) => ("append", Some(((*client, *number), value))),
+            }
         } else if let Some(SwapArgs { new, client, number, .. }) = body.downcast_ref() {
-            self.probe_write(server, event.at, "swap", (*client, *number), new);
+            ("swap", Some(((*client, *number), new)))
+        } else {
+            return;
+        };
+        match (event.what, write) {
+            // Every attempt counts. A fault that blocks all clients sees only retries.
+            (What::Sent(_), _) => self.context.probe_operation(kind),
+            (_, None) => self.probe_get(server, event.at),
+            (_, Some((name, value))) => self.probe_write(server, event.at, kind, name, value),
         }
     }
 }

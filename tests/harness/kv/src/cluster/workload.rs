@@ -12,7 +12,7 @@ use labraft::{Persister, ServerId};
 use labrpc::{Disk, Purpose, Request};
 
 use super::{Client, KvCluster};
-use crate::generators::{ClientLoad, ClientProfile};
+use crate::generators::{ClientLoad, ClientProfile, ConfinedPuts};
 use crate::history::{History, Invocation};
 use crate::keys::draw_keys;
 
@@ -233,15 +233,26 @@ impl KvCluster {
     /// recovered from a fault is made leader in turn and every key is read from it.
     pub fn storm_under_load(&mut self, span: Duration, count: usize) {
         let (clients, load) = Load::draw(self.servers.faults());
-        let generator = self.draw_generator(load, span);
-        self.storm_under((span, count), clients, PutAppendArgs::KIND, generator);
+        self.storm_under_profile((span, count), clients, load);
     }
 
     /// Like [`KvCluster::storm_under_load`], but `gets` sets the fraction of operations that are gets.
     pub fn storm_over_reads(&mut self, span: Duration, count: usize, gets: f64) {
         let (clients, load) = Load::draw(self.servers.faults());
-        let generator = self.draw_generator(Load { gets, ..load }, span);
-        self.storm_under((span, count), clients, PutAppendArgs::KIND, generator);
+        self.storm_under_profile((span, count), clients, Load { gets, ..load });
+    }
+
+    /// Runs a storm under a profile of `load`. Every fault should also meet puts, so a load without any gets some, on a
+    /// single key.
+    fn storm_under_profile(&mut self, (span, count): (Duration, usize), clients: usize, load: Load) {
+        const PUTS_MIN: f64 = 0.3;
+        let generator = self.draw_generator(Load { puts: load.puts.max(PUTS_MIN), ..load }, span);
+        if load.puts == 0.0 {
+            let confined = |client, history| ConfinedPuts(generator(client, history));
+            self.storm_under((span, count), clients, PutAppendArgs::KIND, confined);
+        } else {
+            self.storm_under((span, count), clients, PutAppendArgs::KIND, generator);
+        }
     }
 
     /// Runs a storm under a workload. A quarter of the clients crash after sending a random number of requests of
