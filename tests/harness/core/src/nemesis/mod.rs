@@ -63,6 +63,7 @@ pub fn run(system: &mut dyn SystemUnderTest, storm: Storm) -> Vec<ServerId> {
     let begun = world.now();
     let mut injector = Injector::new(system, storm, world.stream(Purpose::Workload, stream));
     let mut undo: Vec<Option<Undo>> = faults.iter().map(|_| None).collect();
+    let mut ended: Vec<&Fault> = Vec::new();
     for (at, edge, index) in edges {
         injector.submit_until(begun + at);
         let (number, fault) = &faults[index];
@@ -76,9 +77,11 @@ pub fn run(system: &mut dyn SystemUnderTest, storm: Storm) -> Vec<ServerId> {
             }
         } else if let Some(undo) = undo[index].take() {
             world.note(&format!("fault {number} ends"));
-            context.outputs.probes.end_fault(fault.category);
+            ended.push(fault);
             injector.end(undo);
         }
+        let over = ended.extract_if(.., |fault| fault.all_end <= at);
+        over.for_each(|fault| context.outputs.probes.end_fault(fault.category));
     }
     injector.submit_until(begun + plan.span);
     let recovered = system.recovered();

@@ -27,6 +27,8 @@ pub(super) struct Fault {
     pub(super) kind: Kind,
     /// The name of its category, for coverage probes.
     pub(super) category: &'static str,
+    /// When the last of the faults that were drawn together with it ends. Probes count the gaps between them too.
+    pub(super) all_end: Duration,
 }
 
 /// The possible fractions of categories that a run enables. Some runs enable only a few; others enable most.
@@ -80,8 +82,11 @@ impl Plan {
         at: Duration,
         lasts: Duration,
     ) {
-        let place = |(after, span, kind)| Fault { at: at + after, span, kind, category: category.name() };
-        self.faults.extend(category.draw(random, config, lasts).into_iter().map(place));
+        let parts = category.draw(random, config, lasts);
+        let all_end = parts.iter().map(|(after, span, _)| at + *after + *span).max().unwrap_or(at);
+        let place =
+            |(after, span, kind)| Fault { at: at + after, span, kind, category: category.name(), all_end };
+        self.faults.extend(parts.into_iter().map(place));
     }
 
     /// Makes the clocks of some servers drift throughout the storm.
@@ -95,6 +100,7 @@ impl Plan {
                     span: self.span,
                     kind,
                     category: "clock drift",
+                    all_end: self.span,
                 });
             }
         }
