@@ -245,8 +245,9 @@ impl KvCluster {
     /// Runs a storm under a profile of `load`. Every fault should also meet puts, so a load without any gets some, on a
     /// single key.
     fn storm_under_profile(&mut self, (span, count): (Duration, usize), clients: usize, load: Load) {
-        const PUTS_MIN: f64 = 0.3;
-        let generator = self.draw_generator(Load { puts: load.puts.max(PUTS_MIN), ..load }, span);
+        // The fewer writes there are, the more of them must be puts.
+        let puts = load.puts.max(if load.gets > 0.8 { 0.6 } else { 0.3 });
+        let generator = self.draw_generator(Load { puts, ..load }, span);
         if load.puts == 0.0 {
             let confined = |client, history| ConfinedPuts(generator(client, history));
             self.storm_under((span, count), clients, PutAppendArgs::KIND, confined);
