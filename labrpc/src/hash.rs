@@ -27,9 +27,7 @@ impl RunHash {
         for word in &mut words {
             self.mix(u64::from_le_bytes(word.try_into().expect("eight bytes")));
         }
-        let mut rest = [0; 8];
-        rest[..words.remainder().len()].copy_from_slice(words.remainder());
-        self.mix(u64::from_le_bytes(rest));
+        self.mix(words.remainder().iter().rfold(0, |rest, byte| rest << 8 | u64::from(*byte)));
     }
 
     pub(crate) fn get(&self) -> u64 {

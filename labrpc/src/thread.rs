@@ -225,6 +225,7 @@ impl<T> Completion<T> {
         }
     }
 
+    #[inline]
     fn take(&self) -> Progress<T> {
         let mut progress = self.progress.lock();
         match *progress {
@@ -238,6 +239,7 @@ impl<T> Completion<T> {
 struct Finish<T>(Arc<Completion<T>>);
 
 impl<T> Drop for Finish<T> {
+    #[inline]
     fn drop(&mut self) {
         let mut progress = self.0.progress.lock();
         if matches!(*progress, Progress::Running) {

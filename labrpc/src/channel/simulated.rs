@@ -16,6 +16,8 @@ const A_MESSAGE: Waiting = Waiting::Event("a message on a channel");
 /// The state that both ends of a channel share.
 pub(super) struct SimChannel<T> {
     state: parking_lot::Mutex<State<T>>,
+    /// True if the capacity is 0. This never changes, so it can be read without the lock.
+    is_rendezvous: bool,
     /// Threads waiting for capacity, or for their offer to be taken.
     senders: WaitQueue,
     /// Threads waiting for a message.
@@ -27,6 +29,7 @@ struct State<T> {
     capacity: Option<usize>,
     messages: VecDeque<Message<T>>,
     offers_made: u64,
+    /// Counted only on a rendezvous channel.
     receivers_waiting: usize,
     sender_count: usize,
     receiver_count: usize,
@@ -43,10 +46,6 @@ impl<T> State<T> {
         self.capacity.is_none_or(|capacity| self.messages.len() < capacity)
     }
 
-    fn is_rendezvous(&self) -> bool {
-        self.capacity == Some(0)
-    }
-
     /// Returns true if a send would not block.
     fn can_send(&self) -> bool {
         self.receiver_count == 0 || self.has_room() || self.meets_a_receiver()
@@ -54,7 +53,7 @@ impl<T> State<T> {
 
     /// Returns true if this is a rendezvous channel with more waiting receivers than messages.
     fn meets_a_receiver(&self) -> bool {
-        self.is_rendezvous() && self.receivers_waiting > self.messages.len()
+        self.receivers_waiting > self.messages.len()
     }
 
     fn can_receive(&self) -> bool {
@@ -74,6 +73,7 @@ impl<T> SimChannel<T> {
                 sender_count: 1,
                 receiver_count: 1,
             }),
+            is_rendezvous: capacity == Some(0),
             senders: WaitQueue::new(),
             receivers: WaitQueue::new(),
         }
@@ -89,7 +89,7 @@ impl<T> SimChannel<T> {
         if kernel.step(at) == Mode::Unwinding {
             return Err(SendTimeoutError::Disconnected(value));
         }
-        if self.state.lock().is_rendezvous() {
+        if self.is_rendezvous {
             return self.offer(kernel, value, deadline, at);
         }
         loop {
@@ -195,6 +195,7 @@ impl<T> SimChannel<T> {
         self.take(kernel).inspect_err(|_| kernel.fall_behind())
     }
 
+    #[inline]
     fn take(&self, kernel: &Kernel) -> Result<T, TryRecvError> {
         let message = {
             let mut state = self.state.lock();
@@ -234,12 +235,14 @@ impl<T> SimChannel<T> {
         let mut state = self.state.lock();
         state.receiver_count -= 1;
         let last = state.receiver_count == 0;
-        let is_unwanted = |message: &Message<T>| last && message.offer.is_none();
-        let (unwanted, kept) = std::mem::take(&mut state.messages).into_iter().partition(is_unwanted);
-        state.messages = kept;
+        let mut unwanted = VecDeque::new();
+        if last && !state.messages.is_empty() {
+            let messages = std::mem::take(&mut state.messages).into_iter();
+            (unwanted, state.messages) = messages.partition(|message| message.offer.is_none());
+        }
         drop(state);
         wake_if(last, &self.senders);
-        drop::<VecDeque<Message<T>>>(unwanted);
+        drop(unwanted);
     }
 }
 
@@ -284,9 +287,13 @@ struct WaitingReceiver<'a, T> {
 }
 
 impl<'a, T> WaitingReceiver<'a, T> {
-    fn new(channel: &'a SimChannel<T>) -> WaitingReceiver<'a, T> {
-        channel.state.lock().receivers_waiting += 1;
-        WaitingReceiver { channel }
+    /// Returns `None` unless the channel is a rendezvous channel, since no other sender depends on the count.
+    #[inline]
+    fn new(channel: &'a SimChannel<T>) -> Option<WaitingReceiver<'a, T>> {
+        channel.is_rendezvous.then(|| {
+            channel.state.lock().receivers_waiting += 1;
+            WaitingReceiver { channel }
+        })
     }
 }
 
@@ -339,6 +346,6 @@ impl<T> Watchable for ReceiveEnd<'_, T> {
     }
 
     fn expect(&self) -> Option<Box<dyn Token + '_>> {
-        Some(Box::new(WaitingReceiver::new(self.0)))
+        Some(Box::new(WaitingReceiver::new(self.0)?))
     }
 }

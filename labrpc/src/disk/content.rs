@@ -64,10 +64,11 @@ impl Stored {
     pub(crate) fn apply(&mut self, write: DiskWrite) -> usize {
         let Content { header, records, blob } = &mut self.content;
         let kept = write.kept_of(records.len());
-        let dropped: usize = records.drain(..write.drop_front).map(|record| record.len()).sum();
-        let cut: usize = records.drain(kept..).map(|record| record.len()).sum();
+        if kept < records.len() {
+            self.record_bytes -= records.drain(..write.drop_front).map(|record| record.len()).sum::<usize>();
+            self.record_bytes -= records.drain(kept..).map(|record| record.len()).sum::<usize>();
+        }
         self.record_bytes += size_of_all(&write.append);
-        self.record_bytes -= dropped + cut;
         records.extend(write.append);
         *header = write.header;
         if let Some(new) = write.blob {

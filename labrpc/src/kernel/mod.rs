@@ -88,6 +88,8 @@ pub(crate) struct Kernel {
     may_delay: Cell<bool>,
     /// True while a running thread can stall.
     may_stall: Cell<bool>,
+    /// True once any node's clock may differ from the global clock.
+    may_drift: Cell<bool>,
     /// The latest end time of any stall so far.
     stalled_until: Cell<Nanos>,
     /// A task queued by the thread that just yielded. Runs before the next thread.
@@ -150,6 +152,7 @@ impl Kernel {
             node_model: OnceCell::new(),
             may_delay: Cell::new(false),
             may_stall: Cell::new(false),
+            may_drift: Cell::new(false),
             stalled_until: Cell::new(0),
             errand: Cell::new(None),
             termination: Termination::new(settings.allow_unwritten),
@@ -182,6 +185,11 @@ impl Kernel {
         self.may_stall.set(may_stall);
     }
 
+    /// Records that a node's clock may differ from the global clock from now on.
+    pub(crate) fn note_drift(&self) {
+        self.may_drift.set(true);
+    }
+
     /// Returns the virtual time since the simulation began, on the global clock.
     #[inline]
     pub(crate) fn now(&self) -> Nanos {
@@ -190,12 +198,18 @@ impl Kernel {
 
     /// Returns the time on the clock of the running thread's node.
     pub(crate) fn local_now(&self) -> Nanos {
-        self.node_model().local_time(self.my_node(), self.now())
+        if self.may_drift.get() {
+            self.node_model().local_time(self.my_node(), self.now())
+        } else {
+            self.now()
+        }
     }
 
     /// Returns the global time at which the running thread's node clock will have advanced by `span`.
     pub(crate) fn deadline(&self, span: std::time::Duration) -> Nanos {
-        let span = self.node_model().world_span(self.my_node(), crate::units::nanos(span));
+        let span = crate::units::nanos(span);
+        let span =
+            if self.may_drift.get() { self.node_model().world_span(self.my_node(), span) } else { span };
         self.now().saturating_add(span)
     }
 

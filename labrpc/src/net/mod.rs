@@ -8,7 +8,7 @@ mod call_table;
 mod calls;
 mod link_rules;
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, RefCell, RefMut};
 use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
@@ -51,9 +51,8 @@ pub(crate) struct Network {
     record: Rc<Recorder>,
     seed: u64,
     unreachable: Range<Duration>,
-    size: Cell<usize>,
-    /// All `size * size` links, ordered by sender and then by receiver.
-    links: RefCell<Vec<Link>>,
+    /// All links, indexed by sender and then by receiver.
+    links: RefCell<Vec<Vec<Link>>>,
     rules: RefCell<Vec<(LinkRuleId, LinkRule)>>,
     rules_made: Cell<u64>,
     calls: RefCell<CallTable>,
@@ -77,7 +76,6 @@ impl Network {
             record,
             seed,
             unreachable,
-            size: Cell::new(0),
             links: RefCell::default(),
             rules: RefCell::default(),
             rules_made: Cell::new(0),
@@ -91,31 +89,24 @@ impl Network {
 
     /// Grows the network to `nodes` nodes. Existing links keep their state.
     pub(crate) fn make_room(&self, nodes: usize) {
-        let old_size = self.size.replace(nodes);
-        let mut old: Vec<Option<Link>> = self.links.take().into_iter().map(Some).collect();
-        let mut links = Vec::with_capacity(nodes * nodes);
-        for from in 0..nodes {
-            for to in 0..nodes {
-                let known = from < old_size && to < old_size;
-                let link = if known { old[from * old_size + to].take() } else { None };
-                links.push(link.unwrap_or_else(|| Link {
-                    cut: false,
-                    random: Stream::new(self.seed, Purpose::Link, (from as u64) << 28 | to as u64),
-                }));
-            }
+        let mut links = self.links.borrow_mut();
+        links.resize_with(nodes, Vec::new);
+        for (from, outgoing) in links.iter_mut().enumerate() {
+            outgoing.extend((outgoing.len()..nodes).map(|to| Link {
+                cut: false,
+                random: Stream::new(self.seed, Purpose::Link, (from as u64) << 28 | to as u64),
+            }));
         }
-        *self.links.borrow_mut() = links;
         self.traffic.borrow_mut().resize(nodes, Traffic::default());
     }
 
     /// Cuts or restores the link from one node to another.
     pub(crate) fn set_cut(&self, from: NodeId, to: NodeId, cut: bool) {
-        let link = self.index(from, to);
-        self.links.borrow_mut()[link].cut = cut;
+        self.link(from, to).cut = cut;
     }
 
     pub(crate) fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
-        self.links.borrow()[self.index(from, to)].cut
+        self.link(from, to).cut
     }
 
     pub(crate) fn add_rule(&self, rule: LinkRule) -> LinkRuleId {
@@ -198,20 +189,17 @@ impl Network {
         self.record.tell(self.kernel.now(), what);
     }
 
-    fn index(&self, from: NodeId, to: NodeId) -> usize {
-        from.index() * self.size.get() + to.index()
+    fn link(&self, from: NodeId, to: NodeId) -> RefMut<'_, Link> {
+        RefMut::map(self.links.borrow_mut(), |links| &mut links[from.index()][to.index()])
     }
 
     /// Randomly decides the fate of a message that is being sent.
     fn fate(&self, packet: &Packet) -> Fate {
-        let link = self.index(packet.from.node, packet.to);
-        let random = &mut self.links.borrow_mut()[link].random;
-        Fate::decide(&self.rules.borrow(), packet, random)
+        Fate::decide(&self.rules.borrow(), packet, &mut self.link(packet.from.node, packet.to).random)
     }
 
     /// Returns a random delay after which a call to an unreachable server returns.
     fn draw_unreachable(&self, from: NodeId, to: NodeId) -> Duration {
-        let link = self.index(from, to);
-        self.links.borrow_mut()[link].random.duration(&self.unreachable)
+        self.link(from, to).random.duration(&self.unreachable)
     }
 }

@@ -134,6 +134,7 @@ impl Condvar {
         }
     }
 
+    #[inline]
     fn wait_simulated<T: ?Sized>(
         &self,
         kernel: &Kernel,

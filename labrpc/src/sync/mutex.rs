@@ -140,6 +140,7 @@ impl<T: ?Sized> Mutex<T> {
         }
     }
 
+    #[inline]
     fn wake_waiters(&self) {
         if self.waiters.is_occupied()
             && let Some(kernel) = kernel::current()
@@ -151,6 +152,7 @@ impl<T: ?Sized> Mutex<T> {
 
 impl<'a, T: ?Sized> MutexGuard<'a, T> {
     /// Releases the lock during `wait`, which blocks the running simulated thread.
+    #[inline]
     pub(super) fn released(&mut self, kernel: &Kernel, at: CallSite, wait: impl FnOnce()) {
         self.inner = None;
         self.mutex.wake_waiters();
