@@ -53,7 +53,7 @@ pub use self::config::{Config, Recording, Schedule, Stalls, Turn};
 pub use self::disk::{Content, DiskWrite, Sizes};
 pub use self::failure::{Cause, Failure, Stuck};
 pub use self::handlers::{Handlers, Request};
-pub use self::host::{Fatal, on_fatal};
+pub use self::host::{CachingAllocator, Fatal, on_fatal};
 pub use self::ids::{Incarnation, NodeId};
 pub use self::location::Place;
 pub use self::message::{Body, Bytes, Leg, LossReason, Message};

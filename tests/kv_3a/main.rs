@@ -16,6 +16,8 @@ use harness::nemesis::scaled_stalls;
 use harness::{Client, Graded, KvCluster, LEADER_WITHIN, Load, POLL_INTERVAL, Use};
 use labrpc::{Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, Stalls};
 
+harness::use_caching_allocator!();
+
 // The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/kv_3a.rs"));
 

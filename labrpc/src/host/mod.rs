@@ -1,7 +1,9 @@
 //! The real operating system underneath a simulation.
 //!
-//! `interpose.rs` hides it from simulated code. The other files use it to detect and locate stuck threads.
+//! `interpose.rs` hides it from simulated code. `allocator.rs` saves most calls to its allocator. The other files use
+//! it to detect and locate stuck threads.
 
+mod allocator;
 #[cfg(target_os = "linux")]
 mod frames;
 #[cfg(target_os = "linux")]
@@ -12,6 +14,8 @@ mod os_thread;
 mod signals;
 mod watchdog;
 
+pub(crate) use self::allocator::CacheLoan;
+pub use self::allocator::CachingAllocator;
 #[cfg(target_os = "linux")]
 pub(crate) use self::signals::HandlerStack;
 pub(crate) use self::watchdog::Watched;

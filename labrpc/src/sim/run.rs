@@ -11,7 +11,7 @@ use crate::config::{Config, Recording};
 use crate::failure::Failure;
 #[cfg(target_os = "linux")]
 use crate::host::HandlerStack;
-use crate::host::Watched;
+use crate::host::{CacheLoan, Watched};
 use crate::ids::NodeId;
 use crate::kernel::{ThreadName, install_panic_hook};
 use crate::record::Trace;
@@ -66,6 +66,7 @@ fn run_boxed<T: Send + 'static>(config: &Config, test: Box<dyn FnOnce(World) -> 
 }
 
 fn run_here<T: Send + 'static>(config: &Config, test: impl FnOnce(World) -> T + 'static) -> Report<T> {
+    let _cache = CacheLoan::new();
     let sim = Sim::new(config);
     let kernel = &sim.kernel;
     let entered = sim.enter();
