@@ -161,8 +161,8 @@ fn all_restart(test: Graded) {
     });
 }
 
-/// Threads stall while two controllers compete, and one follower in each group is down or isolated throughout. Then that follower
-/// becomes leader, and a client with the first configuration looks for a shard that has moved away.
+/// Threads stall while two controllers compete, and one follower in each group is down or isolated throughout. Then
+/// that follower becomes leader, and a client with the first configuration looks for a shard that has moved away.
 fn stalled(test: Graded) {
     test.with_groups(TWO, |store| {
         let owners = |store: &ShardCluster| store.listed().expect("a change has returned").owners;

@@ -152,8 +152,8 @@ fn check_snapshot<'a>(
     group
 }
 
-/// A snapshot keeps the configuration numbers of shards that have moved away. Requests that change nothing still lead to
-/// snapshots.
+/// A snapshot keeps the configuration numbers of shards that have moved away. Requests that change nothing still lead
+/// to snapshots.
 pub(super) fn numbers_after_restart(test: Graded) {
     test.with_group_script(LIMIT, |script| {
         let mut group = GroupScript::serving(script, &[1]);

@@ -85,9 +85,9 @@ impl ShardCluster {
         self.add_rule(LinkRule { links: Links::All, kinds: Kinds::Only(R::KIND), leg: Some(leg), effect });
     }
 
-    /// Stalls the servers' threads until [`ShardCluster::heal`]. Random stalls hit at most one in `one_in` stall points,
-    /// and scale with an operation or with a migration, depending on the seed. In addition, handlers that a migration
-    /// step overtakes stall until that migration is over.
+    /// Stalls the servers' threads until [`ShardCluster::heal`]. Random stalls hit at most one in `one_in` stall
+    /// points, and scale with an operation or with a migration, depending on the seed. In addition, handlers that a
+    /// migration step overtakes stall until that migration is over.
     pub fn stall(&mut self, one_in: u32) {
         let context = &self.call_log.context;
         let stalls = match self.seed() / 3 % 2 {
