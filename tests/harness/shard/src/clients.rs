@@ -123,7 +123,7 @@ impl ShardCluster {
         let (name, input) = &kinds[self.seed() as usize % kinds.len()];
         self.call_log.context.probe(format_args!("log filled by {name}"));
         let key = format!("{}{shard}", "k".repeat(400));
-        (0..25).for_each(|_| _ = self.wait(self.begin_operation(client, &key, input.clone())));
+        (0..25).for_each(|_| _ = self.wait(self.begin_operation(client, &key, *input)));
     }
 
     /// Uses a new client to read every key used in the run.
