@@ -152,7 +152,7 @@ fn recorded_failure(
 }
 
 /// Runs only what a bug's entries in the table and the reports need. The `recorded` test stays in the table for as
-/// long as it catches the bug; otherwise all `tests` run.
+/// long as it catches the bug. The next candidate is the test in the bug's header; failing that, all `tests` run.
 pub(super) fn for_table(
     bug: &Bug,
     binaries: &Binaries,
@@ -164,8 +164,12 @@ pub(super) fn for_table(
     let run = |tests: &[&Test], binaries, seeds| {
         Ok(Detection::of(bug, &runner::all(tests, binaries, |_| seeds, |_| {})?))
     };
-    let Some(first) = recorded_failure(bug, &terse, tests, recorded, seeds)? else {
-        return run(tests, binaries, seeds);
+    let mut first = recorded_failure(bug, &terse, tests, recorded, seeds)?;
+    if first.is_none() && bug.report.as_deref() != recorded {
+        first = recorded_failure(bug, &terse, tests, bug.report.as_deref(), seeds)?;
+    }
+    let Some(first) = first else {
+        return run(tests, if bug.report.is_some() { binaries } else { &terse }, seeds);
     };
     let select = |is_wanted: &dyn Fn(&Test) -> bool| {
         Vec::from_iter(tests.iter().copied().filter(|test| is_wanted(test)))
