@@ -156,10 +156,7 @@ fn write_meets_freeze(test: Graded) {
 fn pause(test: Graded) {
     test.with_groups(TWO, |store| {
         let (controller, clients) = (store.open(&[X, Y]), store.new_clients(3));
-        // Each client finds both leaders first.
-        let owners = store.listed().expect("the change has returned").owners;
-        let shards = [X, Y].map(|group| owners.iter().position(|&owner| owner == group));
-        clients.iter().for_each(|client| _ = store.append(client, shards.into_iter().flatten()));
+        clients.iter().for_each(|client| _ = store.append(client, 0..SHARDS));
         let busy = store.work_with(&clients, EAGER);
         store.change(&controller, &[Y]);
         let longest = store.stop_work(busy);
