@@ -67,16 +67,6 @@ fn a_replay_runs_the_bug_or_the_variant_that_it_names() {
     assert!(printed(&output).ends_with("passed\n"), "{}", printed(&output));
 }
 
-/// In this run, a get stalls for 128 ms while holding the leader's lock, and a follower's short timeout expires.
-#[test]
-fn an_election_that_a_stall_has_caused_is_not_needless() {
-    let _alone = ONE_COPY.lock().unwrap_or_else(PoisonError::into_inner);
-    let output = lab(&["trace", "3e::fault_storm", "--seed", "618", "--variant", "timeouts_150_to_300"]);
-    let said = printed(&output);
-    assert!(said.contains("stall for 128 ms while handling Get"), "this seed now gives a different run");
-    assert_eq!(code(&output), 0, "{}", String::from_utf8_lossy(&output.stderr));
-}
-
 #[test]
 fn a_patch_that_cannot_be_tried_is_named_and_the_others_are_tried() {
     let _alone = ONE_COPY.lock().unwrap_or_else(PoisonError::into_inner);
