@@ -3,6 +3,8 @@
 //! The student's server runs on a Raft with scripted peers, and the script simulates its clients: see
 //! `ServiceScript`.
 
+use std::time::Duration;
+
 use harness::{Graded, Rule, ServiceScript, append_of, get_of, heartbeat, rule};
 use labraft::{InstallSnapshotArgs, Term};
 
@@ -40,7 +42,7 @@ pub(super) fn starts_from_snapshot(test: Graded) {
 pub(super) fn sessions_survive_restart(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         restart_from_snapshot(script, |_| ());
-        script.ask(&append_of(EARLY, 2, "early", "b"));
+        retry_early(script);
         let story = "S0 took a snapshot and restarted, and append(\"early\", \"b\") was retried";
         check_early(script, rule::SESSIONS_IN_SNAPSHOT, story);
     });
@@ -64,7 +66,7 @@ pub(super) fn snapshot_becomes_state(test: Graded) {
 pub(super) fn sessions_arrive_with_snapshot(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         receive_snapshot(script, |_| ());
-        script.ask(&append_of(EARLY, 2, "early", "b"));
+        retry_early(script);
         let story = "S0 started empty and received a snapshot, and append(\"early\", \"b\") was retried";
         check_early(script, rule::SESSIONS_IN_SNAPSHOT, story);
     });
@@ -98,17 +100,39 @@ fn receive_snapshot(script: &mut ServiceScript, write: fn(&ServiceScript)) -> Te
 
 /// S0 is elected, executes `write` and two appends, and takes a snapshot that covers them. Returns its term.
 fn lead_with_snapshot(script: &mut ServiceScript, write: fn(&ServiceScript)) -> Term {
-    let term = script.raft.elect();
+    let mut term = script.raft.elect();
     write(script);
     script.ask(&append_of(EARLY, 1, "early", "a"));
     script.ask(&append_of(EARLY, 2, "early", "b"));
+    if reads_last(script) {
+        // A new leader has no read index, so this get goes through the log even after stage 3C.
+        script.raft.restart();
+        term = script.raft.elect_after(term);
+        script.ask(&get_of(EARLY, 3, "early"));
+    }
     script.make_snapshot(BUSY);
     term
 }
 
+/// True if the client's last operation before the snapshot is a get, which follows its appends.
+fn reads_last(script: &ServiceScript) -> bool {
+    script.raft.world().seed().is_multiple_of(2)
+}
+
+/// Sends a duplicate of the last append. If its client has moved on, the duplicate needs no particular reply.
+fn retry_early(script: &ServiceScript) {
+    let duplicate = append_of(EARLY, 2, "early", "b");
+    if reads_last(script) {
+        let late = script.send(&duplicate);
+        script.raft.wait_until(Duration::from_secs(2), Duration::from_millis(10), || late.is_over());
+    } else {
+        script.ask(&duplicate);
+    }
+}
+
 /// Checks that each append covered by the snapshot took effect exactly once. `story` describes subsequent events.
 fn check_early(script: &ServiceScript, rule: Rule, story: &str) {
-    let value = script.ask(&get_of(EARLY, 3, "early"));
+    let value = script.ask(&get_of(EARLY, 3 + u64::from(reads_last(script)), "early"));
     script.raft.expect(
         rule,
         "get(\"early\") returns \"ab\": the snapshot covers append(\"early\", \"a\") and append(\"early\", \"b\")",

@@ -8,27 +8,38 @@ use harness::{Graded, ServiceScript, get_of, node_of, put_of, rule};
 use labkv::GetArgs;
 use labrpc::Request;
 
-/// A leader whose peers all respond serves a get without appending a log entry.
+/// The number of gets whose log entries are counted together.
+const GETS: u64 = 20;
+
+/// A leader whose peers all respond serves a get without appending a log entry, even while it commits a write.
 pub(super) fn gets_leave_no_entry(test: Graded) {
     test.with_service_script(3, None, |script| {
-        const GETS: u64 = 20;
         script.raft.elect();
         script.ask(&put_of(1, 1, "k", "a"));
-        let before = script.raft.disk().log.len();
-        for number in 1..=GETS {
-            check_value(script, number, "a", "put(\"k\", \"a\") completed");
-        }
-        let entries = script.raft.disk().log.len() - before;
-        // A leader may occasionally fail to reach a majority in time.
-        script.raft.expect(
-            rule::GETS_LEAVE_NO_ENTRY,
-            format_args!(
-                "S0, whose peers reply immediately, appends few or none of the {GETS} gets to its log"
-            ),
-            entries <= GETS as usize / 4,
-            format_args!("{GETS} gets appended {entries} entries to S0's log"),
-        );
+        check_gets_skip_log(script, 0, false);
+        check_gets_skip_log(script, GETS, true);
     });
+}
+
+/// Runs gets with the sequence numbers after `last`. If `has_puts`, a put to another key arrives just before each.
+fn check_gets_skip_log(script: &ServiceScript, last: u64, has_puts: bool) {
+    let before = script.raft.disk().log.len();
+    for number in last + 1..=last + GETS {
+        let put = has_puts.then(|| script.send(&put_of(1, number, "other", "x")));
+        check_value(script, number, "a", "put(\"k\", \"a\") completed");
+        if let Some(put) = put {
+            _ = script.wait_let_go(&put, "its peers reply");
+        }
+    }
+    let (puts, beside) = if has_puts { (GETS as usize, ", each concurrent with a put,") } else { (0, "") };
+    let entries = (script.raft.disk().log.len() - before).saturating_sub(puts);
+    // A leader may occasionally fail to reach a majority in time.
+    script.raft.expect(
+        rule::GETS_LEAVE_NO_ENTRY,
+        format_args!("S0, whose peers reply immediately, appends few or none of the {GETS} gets to its log"),
+        entries <= GETS as usize / 4,
+        format_args!("{GETS} gets{beside} appended {entries} entries to S0's log"),
+    );
 }
 
 /// A new leader has no read index until it commits an entry in its own term. The get itself can be that entry. An

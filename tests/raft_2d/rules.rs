@@ -253,14 +253,23 @@ pub(super) fn snapshot_overtakes_entries(test: Graded) {
 /// It steps down if an InstallSnapshot request or reply has a higher term.
 pub(super) fn leader_sends_snapshot(test: Graded) {
     test.with_script(3, |script| {
-        // S0 received the covered entries as a follower, so none of its own messages contains them.
-        script.snapshot_at(4);
-        script.append_entries(2, append(2, 2, NO_ENTRY, &[2; 6], 6));
-        script.wait_applied(6);
+        // As a follower, S0 receives either the covered entries or the snapshot. None of its own messages has them.
+        let bytes = if script.world().seed() % 4 < 2 {
+            script.snapshot_at(4);
+            script.append_entries(2, append(2, 2, NO_ENTRY, &[2; 6], 6));
+            script.wait_applied(6);
+            "everything up to 4"
+        } else {
+            script.install_snapshot(2, snapshot(2, 2, entry_id(4, 2)));
+            script.wait_applied(1);
+            script.append_entries(2, append(2, 2, entry_id(4, 2), &[2; 2], 6));
+            script.wait_applied(3);
+            "state at 4"
+        };
         script.wait_for_cut(4);
         script.answer_appends_truthfully(&[FollowerLog::with_hints(&[]), FollowerLog::with_hints(&[2; 6])]);
         let term = script.elect_after(2);
-        check_snapshot_sent(script, "everything up to 4", term);
+        check_snapshot_sent(script, bytes, term);
         let goes_on =
             |request: &RaftRequest| matches!(request, RaftRequest::Append(args) if args.prev_log_index >= 4);
         let sent = script

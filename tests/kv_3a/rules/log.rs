@@ -48,14 +48,19 @@ pub(super) fn reads_need_majority(script: &mut ServiceScript) {
     script.raft.lose_requests();
     script.raft.sleep(LEASE_IS_OVER);
     let read = script.send(&get_of(0xc2, 3, "k"));
+    // Skipping a put that appears to change nothing amounts to a read.
+    let unchanged = script.send(&put_of(0xc1, 3, "k", "b"));
     script.raft.sleep(LEASE_IS_OVER);
-    if let Some(Ok(value)) = read.answer() {
-        script.raft.fail(
-            rule::OPERATION_NEEDS_MAJORITY,
-            "S0 does not reply Ok: the other servers may have a new leader and newer values by now",
-            format_args!("S0 replied {value:?} to get(\"k\"), although it had been isolated for 3 s"),
-        );
-    }
+    let replied = match (read.answer(), unchanged.answer()) {
+        (Some(Ok(value)), _) => format!("{value:?} to get(\"k\")"),
+        (_, Some(Ok(()))) => "Ok to a put of the value that \"k\" already had on S0".into(),
+        _ => return,
+    };
+    script.raft.fail(
+        rule::OPERATION_NEEDS_MAJORITY,
+        "S0 does not reply Ok: the other servers may have a new leader and newer values by now",
+        format_args!("S0 replied {replied}, although it had been isolated for 3 s"),
+    );
 }
 
 pub(super) fn logged_twice_executed_once(script: &mut ServiceScript) {

@@ -226,5 +226,6 @@ pub const HINDERED_CALL_WITHIN: Duration = Duration::from_secs(120);
 /// The metric limited by [`MOVE_PAUSE_MAX`]: the longest operation while four shards migrate without faults.
 pub const MOVE_PAUSE: &str = "move_pause_s";
 
-/// The limit on the median. It allows for all twelve migration steps, and a client that backs off for 200 ms.
-pub const MOVE_PAUSE_MAX: Duration = Duration::from_millis(400);
+/// The limit on the median. It allows for all twelve migration steps, and a client that backs off for 200 ms. It is not
+/// a multiple of the heartbeat interval, or jitter would decide the verdict for a Raft that waits for its heartbeats.
+pub const MOVE_PAUSE_MAX: Duration = Duration::from_millis(450);

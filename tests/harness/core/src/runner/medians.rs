@@ -112,7 +112,7 @@ const MEDIAN_LIMITS: [MedianLimit; 11] = [
         measure: MOVE_PAUSE,
         at_most: MOVE_PAUSE_MAX.as_secs_f64(),
         rules: &[rule::MOVED_SOON],
-        expected: "no operation takes more than 400 ms while four shards migrate",
+        expected: "no operation takes more than 450 ms while four shards migrate",
         seen: "in half of the runs a migration blocked a client for {} s or more.\n\
                Does the controller pause between steps, or does the client back off for too long after `NotHere`?",
     },

@@ -13,6 +13,9 @@ use super::ServiceScript;
 /// A leader sends a new entry immediately, or at the latest within a few heartbeats.
 const LOGGED_WITHIN: Duration = Duration::from_secs(5);
 
+/// Longer than a new leader takes to save and replicate an entry.
+const SETTLED_AFTER: Duration = Duration::from_millis(300);
+
 impl ServiceScript {
     /// Waits until S0 sends its peers an entry after index `known`, and returns it with its index. `what` is the kind
     /// of request that S0 received.
@@ -34,14 +37,25 @@ impl ServiceScript {
 
     /// Elects S0, which executes the request `first`. Then a new leader overwrites the entry for the request
     /// `second`. Returns S0's reply to the second request.
+    ///
+    /// On even seeds, S0 restarts in between, so a counter in memory would give both entries the same identifier.
     pub fn displace<T: Clone + 'static, R>(&mut self, what: &str, first: &R, second: &R) -> R::Reply
     where
         R: Request<Reply = Result<T, WrongLeader>> + Clone,
     {
-        let led = self.raft.elect();
+        let mut led = self.raft.elect();
         // Only the student's server can encode commands, so reuse the first request's command. Duplicates are legal.
         self.ask(first);
-        let (done, Entry { command, .. }) = self.next_logged(what, 0);
+        let (mut done, Entry { command, term: mut prev_log_term }) = self.next_logged(what, 0);
+        if self.raft.world().seed().is_multiple_of(2) {
+            self.raft.restart();
+            led = self.raft.elect_after(led);
+            // A new leader's service may append an entry of its own.
+            self.raft.sleep(SETTLED_AFTER);
+            let saved = self.raft.disk();
+            done = saved.last_included.index + saved.log.len();
+            prev_log_term = saved.log.last().map_or(saved.last_included.term, |entry| entry.term);
+        }
         [1, 2].iter().for_each(|&peer| self.raft.silence(peer));
         let own = self.send(second);
         let (taken, _) = self.next_logged(what, done);
@@ -50,7 +64,7 @@ impl ServiceScript {
         let term = led + 10;
         let committed = AppendEntriesArgs {
             prev_log_index: taken - 1,
-            prev_log_term: led,
+            prev_log_term,
             entries: vec![Entry { term, command }],
             leader_commit: taken,
             ..heartbeat(term, 1)
