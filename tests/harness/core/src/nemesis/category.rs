@@ -139,7 +139,7 @@ impl Category {
                 parts
             }
             Category::Restarts => {
-                // A target is resolved anew for each crash, so after the first one, "the leader" would be another.
+                // A target is resolved again for each crash, so after the first one, "the leader" would be another.
                 let again = if target == Target::Leader { Target::Recovered } else { target };
                 let (mut parts, mut after) = (Vec::new(), now);
                 for target in iter::once(target).chain(iter::repeat_n(again, random.range(1..4) as usize)) {

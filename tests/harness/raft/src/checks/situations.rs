@@ -1,4 +1,4 @@
-//! Coverage probes for the races and boundary values that a cluster reaches: see `staff/bugs/coverage.toml`.
+//! Coverage probes for the races and boundary values that a cluster reaches.
 
 use harness_core::Context;
 use labraft::{ApplyMsg, Index, Term};
