@@ -219,7 +219,7 @@ fn every_promise_is_traced_and_the_table_is_current() {
 
 #[test]
 fn a_wrong_entry_is_reported() {
-    const ENTRY: &str = r#"rules = "START_RETURNS", bugs = "A02""#;
+    const ENTRY: &str = r#"rules = "START_RETURNS CALLS_DO_NOT_WAIT", bugs = "A02 A12""#;
     let (source, evidence) = (source(), Evidence::read());
     let edits = [
         ("\"Returns immediately, before", "\"Returns soon, before", "has no entry for: Returns immediately"),

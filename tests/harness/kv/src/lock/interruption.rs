@@ -46,7 +46,7 @@ impl Programs<'_> {
         let (victim, rival, lease) = (0, 1, self.lease());
         let random = self.kv.servers.faults();
         let spans = if random.chance(0.75) { lease * 13 / 10..lease * 3 / 2 } else { lease / 5..lease };
-        let (lasts, never_releases) = (random.duration(&spans), random.chance(0.5));
+        let (lasts, abandons_lost_lock) = (random.duration(&spans), random.chance(0.5));
         // Both clients carry on for this long after the fault, so that the results of `is_held` can conflict.
         let overlap = lease / 5;
 
@@ -81,7 +81,7 @@ impl Programs<'_> {
         self.end_interruption(victim, fault);
         self.sleep(overlap);
 
-        tasks.extend(turn.map(|turn| match never_releases && self.all[turn.program].has_lost(turn) {
+        tasks.extend(turn.map(|turn| match abandons_lost_lock && self.all[turn.program].has_lost(turn) {
             true => self.begin(turn.program, move |by| by.hold_for(overlap)),
             false => self.begin_end_turn(turn),
         }));

@@ -41,7 +41,7 @@ pub(super) struct Turns {
 pub(super) struct TurnPlan {
     hold: Duration,
     /// True if the client does not call `release` if it has lost the lock.
-    never_releases: bool,
+    abandons_lost_lock: bool,
 }
 
 impl Generator for Turns {
@@ -59,7 +59,7 @@ impl Generator for Turns {
             OperationKind::Append => random.duration(&(Duration::ZERO..lease / 16)),
             OperationKind::Put => random.duration(&(lease / 2..lease * 3)),
         };
-        TurnPlan { hold, never_releases: random.chance(0.5) }
+        TurnPlan { hold, abandons_lost_lock: random.chance(0.5) }
     }
 
     fn think_time(&self) -> Duration {
@@ -125,7 +125,7 @@ impl Program {
         if hold.is_zero() || hold > 2 * self.lease {
             self.context.probe(if hold.is_zero() { "turn of no length" } else { "turn of several leases" });
         }
-        if !(plan.never_releases && self.has_lost(turn)) {
+        if !(plan.abandons_lost_lock && self.has_lost(turn)) {
             self.end_turn(turn);
         }
     }
