@@ -23,6 +23,26 @@ fn students_begin_with_skeletons() {
     assert!(said.starts_with("labkv/src/server.rs may contain answers, because `get`"), "{said}");
 }
 
+#[test]
+fn the_kits_own_tests_are_left_out() {
+    let files = kit();
+    let with_line = |is_meant: fn(&str) -> bool| {
+        let has_it = |path: &&String| String::from_utf8_lossy(&files[*path]).lines().any(is_meant);
+        Vec::from_iter(files.keys().filter(has_it))
+    };
+    // The harness has an empty `main` for `cargo test`, but no tests.
+    assert_eq!(with_line(|line| line.trim() == "#[cfg(test)]"), ["tests/harness/src/lib.rs"]);
+    assert_eq!(
+        with_line(|line| line.ends_with("dev-dependencies]")),
+        ["Cargo.toml", "labshard/Cargo.toml", "tests/labtest/Cargo.toml"]
+    );
+    for path in files.keys() {
+        let is_for_tests =
+            ["/tests/", "/tests.rs", "/benches/", ".snap"].iter().any(|part| path.contains(part));
+        assert_eq!(is_for_tests, path.starts_with("labshard/tests/shard_"), "{path}");
+    }
+}
+
 /// Cargo must not need to change the lock file: `--locked` forbids that, and `cargo lab doctor` reports it.
 #[test]
 fn cargo_accepts_the_lock_file() {
@@ -33,7 +53,7 @@ fn cargo_accepts_the_lock_file() {
     let status = cargo.current_dir(&place).args(["update", "--workspace", "--offline", "--quiet"]).status();
     assert!(status.expect("cargo can be run").success());
     let lock = fs::read_to_string(place.join("Cargo.lock")).expect("it can be read");
-    assert_eq!(lock, String::from_utf8_lossy(&files["Cargo.lock"]), "see `lock.rs`");
+    assert_eq!(lock, String::from_utf8_lossy(&files["Cargo.lock"]), "see `lockfile.rs`");
 }
 
 /// Any other test program would run before or after the grader, whatever the catalogue says.

@@ -96,9 +96,13 @@ fn a_student_kit_has_what_students_need_and_nothing_of_the_staffs() {
     let left =
         files.iter().find(|file| ["staff/", ".ci/", ".git/"].iter().any(|folder| file.starts_with(folder)));
     assert_eq!(left, None);
-    for file in
-        ["labraft/src/raft.rs", "tests/catalog.toml", "Cargo.lock", ".cargo/config.toml", "LICENSE-MIT"]
-    {
+    for file in [
+        "labraft/src/raft.rs",
+        "tests/catalog.toml",
+        "Cargo.lock",
+        ".cargo/config.toml",
+        "licenses/LICENSE-MIT",
+    ] {
         assert!(files.iter().any(|name| name == file), "{file} is missing");
     }
     assert_eq!(

@@ -49,7 +49,6 @@ impl Hints {
     }
 }
 
-// release: omit begin
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
@@ -91,4 +90,3 @@ mod tests {
         }
     }
 }
-// release: omit end

@@ -1,6 +1,8 @@
 //! Reduces `Cargo.lock` to the packages that a student kit needs, so that `cargo build --locked` accepts it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::manifest;
 
 /// The separator between two packages in the file.
 const BETWEEN: &str = "\n[[package]]\n";
@@ -46,12 +48,22 @@ impl<'a> Package<'a> {
     }
 }
 
-/// The subset of `lock` that the workspace `members` depend on, directly or transitively.
-pub(super) fn reduced(lock: &str, members: &BTreeSet<&str>) -> String {
+/// The entry `dependency` without its version.
+fn name_of(dependency: &str) -> &str {
+    dependency.split(' ').next().unwrap_or(dependency)
+}
+
+/// The subset of `lock` that the workspace `members` depend on, directly or transitively. `members` maps each name to
+/// its manifest.
+pub(super) fn reduced(lock: &str, members: &BTreeMap<&str, &str>) -> String {
     let mut parts = lock.split(BETWEEN);
     let start = parts.next().unwrap_or_default();
-    let packages: Vec<Package> = parts.map(Package::read).collect();
-    let is_member = |package: &Package| package.is_local && members.contains(package.name);
+    let mut packages: Vec<Package> = parts.map(Package::read).collect();
+    for package in packages.iter_mut().filter(|package| package.is_local) {
+        let manifest = members.get(package.name).unwrap_or(&"");
+        package.dependencies.retain(|dependency| manifest::depends_on(manifest, name_of(dependency)));
+    }
+    let is_member = |package: &Package| package.is_local && members.contains_key(package.name);
     let find = |dependency: &str| packages.iter().position(|package| package.is(dependency));
     let is_wanted = |&place: &usize| !packages[place].is_local || is_member(&packages[place]);
     let mut wanted = BTreeSet::new();
@@ -72,7 +84,7 @@ pub(super) fn reduced(lock: &str, members: &BTreeSet<&str>) -> String {
         let lines: String = dependencies
             .map(|dependency| {
                 // Cargo includes the version only when the name alone is ambiguous.
-                let name = dependency.split(' ').next().unwrap_or(dependency);
+                let name = name_of(dependency);
                 let is_unique = wanted.iter().filter(|&&place| packages[place].name == name).count() == 1;
                 format!(" \"{}\",\n", if is_unique { name } else { dependency })
             })
@@ -86,8 +98,6 @@ pub(super) fn reduced(lock: &str, members: &BTreeSet<&str>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use super::reduced;
 
     #[test]
@@ -114,7 +124,10 @@ mod tests {
             &package("syn", "2.0.0", false, &["ident"]),
             &package("ident", "1.0.0", false, &[]),
         ];
-        assert_eq!(reduced(&lock.concat(), &BTreeSet::from(["labs"])), expected.concat());
-        assert_eq!(reduced(&lock.concat(), &BTreeSet::from(["labs", "grader"])), lock.concat());
+        let all = "[dependencies]\ngrader = {}\nlabs = {}\nsyn = {}\n";
+        let alone = [start, &package("labs", "0.1.0", true, &[])];
+        assert_eq!(reduced(&lock.concat(), &[("labs", "")].into()), alone.concat());
+        assert_eq!(reduced(&lock.concat(), &[("labs", all)].into()), expected.concat());
+        assert_eq!(reduced(&lock.concat(), &[("labs", all), ("grader", all)].into()), lock.concat());
     }
 }

@@ -1,15 +1,18 @@
-//! The files of a student kit: the staff kit minus `staff/`, staff documents and marked regions (`marks.rs`), plus
-//! a student README (`texts/`).
+//! The files of a student kit: the staff kit minus `staff/`, staff documents, marked regions (`marks.rs`) and the
+//! kit's own tests (`own_tests.rs`), plus a student README (`texts/`).
 //!
 //! The build script of `raftlab` includes this module, so it uses only std.
 
 mod leaks;
 mod lockfile;
+mod manifest;
 mod marks;
+mod own_tests;
 mod stage_tests;
+mod test_items;
 pub mod version;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
@@ -30,19 +33,14 @@ const PARTS: [&str; 10] = [
     "tests",
 ];
 
-/// Excluded from those parts: the book's staff-only content, the built book, and the tests that need the reference,
-/// the untouched skeleton or the standard catalogue. A trailing `*` matches any suffix.
-const LEFT_OUT: [&str; 10] = [
+/// Excluded from those parts: the book's staff-only content, and the built book.
+const LEFT_OUT: &[&str] = &[
     "handouts/book",
     "handouts/runs.toml",
     "handouts/src/instructors.md",
     "handouts/src/zh/instructors.md",
     "handouts/zh/hints.toml",
     "handouts/zh/translated.txt",
-    "tools/lab/tests/cli.rs",
-    "tools/lab/tests/snapshots/cli__*",
-    "tools/lab/tests/support",
-    "tools/labnode/tests",
 ];
 
 /// Licences and the lock file, which the leak check skips because the banned words have other meanings there.
@@ -72,8 +70,15 @@ const START: &str = "{{start}}";
 /// If a file cannot be read, has unbalanced markers, or mentions the reference.
 pub fn files(root: &Path) -> Result<Files, String> {
     let mut files = Files::new();
-    for part in parts(root)? {
-        read(root, &part, &mut files)?;
+    let parts = parts(root)?;
+    for part in &parts {
+        read(root, part, &mut files)?;
+    }
+    let catalog = String::from_utf8_lossy(files.get(CATALOG).ok_or(format!("{CATALOG} is missing"))?);
+    // The strings that matter here are ASCII, so this is enough to read UTF-16.
+    let catalog = catalog.replace('\0', "");
+    for package in parts.iter().filter(|part| !PARTS.contains(&part.as_str())) {
+        own_tests::remove(&mut files, package, &catalog);
     }
     for (path, content) in &files {
         check_leaks(path, content)?;
@@ -83,7 +88,12 @@ pub fn files(root: &Path) -> Result<Files, String> {
     prune_lockfile(&mut files);
     files.extend(OF_STUDENT_KITS.map(|(path, text)| (path.into(), text.into())));
     begin_with(include_str!("texts/start.md"), &mut files);
-    Ok(files)
+    Ok(files.into_iter().map(|(path, content)| (student_path(path), content)).collect())
+}
+
+/// The path of a file in a student kit, where the licences share a folder.
+fn student_path(path: String) -> String {
+    if path.starts_with("LICENSE") { format!("licenses/{path}") } else { path }
 }
 
 /// Replaces the students' files at `to` with the reference in the folder `from`. `to` is a module or a source folder.
@@ -209,10 +219,19 @@ pub fn for_students(content: &[u8]) -> Result<Vec<u8>, String> {
     }
 }
 
+/// Removes the tests from a Rust file or a manifest, as [`files`] does after [`for_students`].
+#[doc(hidden)]
+pub fn without_tests(path: &Path, content: &[u8]) -> Vec<u8> {
+    let text = String::from_utf8_lossy(content);
+    match path.ends_with("Cargo.toml") {
+        true => manifest::without_tests(&text).into_bytes(),
+        false => test_items::remove(&text).0.into_bytes(),
+    }
+}
+
 /// Reads the file at `path` under `root` (or every file in it, if it is a folder) and converts it for students.
 fn read(root: &Path, path: &str, files: &mut Files) -> Result<(), String> {
-    let matches = |name: &&str| name.strip_suffix('*').map_or(*name == path, |start| path.starts_with(start));
-    if LEFT_OUT.iter().any(matches) {
+    if LEFT_OUT.contains(&path) {
         return Ok(());
     }
     let place = root.join(path);
@@ -250,12 +269,8 @@ fn prune_lockfile(files: &mut Files) {
     let text = |path: &str| String::from_utf8_lossy(&files[path]).into_owned();
     let manifests: Vec<String> =
         files.keys().filter(|path| path.ends_with("Cargo.toml")).map(|path| text(path)).collect();
-    let name = |manifest: &'_ String| -> Option<String> {
-        let line = manifest.lines().find_map(|line| line.strip_prefix("name = "))?;
-        Some(line.trim_matches('"').to_owned())
-    };
-    let members: BTreeSet<String> = manifests.iter().filter_map(name).collect();
-    let lock = lockfile::reduced(&text("Cargo.lock"), &members.iter().map(String::as_str).collect());
+    let members = manifests.iter().filter_map(|text| Some((manifest::name(text)?, text.as_str()))).collect();
+    let lock = lockfile::reduced(&text("Cargo.lock"), &members);
     files.insert("Cargo.lock".into(), lock.into_bytes());
 }
 

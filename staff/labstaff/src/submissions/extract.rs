@@ -15,7 +15,7 @@ use lab::kit::identity::IDENTITY;
 use lab::kit::pristine::{MOVED, ORIGINAL};
 use lab::students::{is_further_module, is_of_module, labs, modules};
 use labgrading::text::Encoding;
-use labrelease::student_kit::for_students;
+use labrelease::student_kit::{for_students, without_tests};
 
 use super::files::{GradedFile, Ignored, NOT_GRADED, is_junk};
 use crate::folder::{below, entries, readable};
@@ -33,8 +33,9 @@ const DEPTH_MAX: usize = 16;
 /// Folders that are never searched: build output, Git data, and archiver metadata.
 const SKIPPED: [&str; 3] = ["target", ".git", "__MACOSX"];
 
-/// Files that differ in every copy of the kit.
-const UNREMARKABLE: [&str; 6] = ["Cargo.lock", "README.md", "kit-files.txt", IDENTITY, ORIGINAL, MANIFEST];
+/// Files and folders that a student kit does not share with this one.
+const UNREMARKABLE: [&str; 7] =
+    ["Cargo.lock", "README.md", "kit-files.txt", "licenses", IDENTITY, ORIGINAL, MANIFEST];
 
 /// Reads the submission in a folder. Returns the files to grade and the ignored ones, each sorted by path.
 pub(crate) fn read(kit: &Kit, folder: &Path) -> Result<(Vec<GradedFile>, Vec<Ignored>), Error> {
@@ -270,8 +271,7 @@ pub(crate) fn is_renamed(path: &str, module: &str) -> bool {
 /// True for a file that is identical to its version in this kit or in a student kit.
 fn is_of_the_kit(kit: &Kit, base: &Path, file: &Path) -> Result<bool, Error> {
     let Ok(path) = file.strip_prefix(base) else { return Ok(false) };
-    if UNREMARKABLE.iter().any(|name| path == Path::new(name))
-        || MOVED.iter().any(|old| path.starts_with(old))
+    if UNREMARKABLE.iter().any(|name| path.starts_with(name)) || MOVED.iter().any(|old| path.starts_with(old))
     {
         return Ok(true);
     }
@@ -280,8 +280,10 @@ fn is_of_the_kit(kit: &Kit, base: &Path, file: &Path) -> Result<bool, Error> {
     }
     // An unreadable file is not considered part of the kit.
     let Ok(own) = fs::read(kit.root().join(path)) else { return Ok(false) };
-    Ok(fs::read(file)
-        .is_ok_and(|content| content == own || for_students(&own).is_ok_and(|own| content == own)))
+    let Ok(content) = fs::read(file) else { return Ok(false) };
+    // Earlier student kits included the kit's own tests.
+    Ok(content == own
+        || for_students(&own).is_ok_and(|own| content == own || content == without_tests(path, &own)))
 }
 
 /// The subfolders of these folders, except those that are never searched.

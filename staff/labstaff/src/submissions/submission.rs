@@ -166,7 +166,7 @@ impl Submission {
 
 #[cfg(test)]
 mod tests {
-    use labrelease::student_kit::for_students;
+    use labrelease::student_kit;
 
     use super::super::extract::SIZE_MAX;
     use super::*;
@@ -243,9 +243,15 @@ mod tests {
         for file in ["labraft/src/raft.rs", "labraft/src/messages.rs", ".clippy.toml"] {
             fs::copy(root.join(file), folder.path().join(file)).unwrap();
         }
-        let contract = fs::read(root.join("labraft/src/lib.rs")).unwrap();
-        let contract = for_students(&contract).unwrap();
-        fs::write(folder.path().join("labraft/src/lib.rs"), contract).unwrap();
+        let released = student_kit::files(root).unwrap();
+        for file in [
+            "labraft/src/lib.rs",
+            "labraft/src/configuration.rs",
+            "labrpc/Cargo.toml",
+            "licenses/LICENSE-MIT",
+        ] {
+            lab::os::disk::write(&folder.path().join(file), &released[file]).unwrap();
+        }
         fs::write(folder.path().join("rustfmt.toml"), "max_width = 7\n").unwrap();
         let (files, ignored) = shape(folder.path());
         assert_eq!(files, ["labraft/src/raft.rs"]);

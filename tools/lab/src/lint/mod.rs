@@ -351,7 +351,6 @@ mod tests {
         );
     }
 
-    // release: omit begin
     #[test]
     fn nothing_is_said_of_servers_that_work() {
         let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap();
@@ -369,5 +368,4 @@ mod tests {
         }
         assert!(count > 10, "{count}");
     }
-    // release: omit end
 }
