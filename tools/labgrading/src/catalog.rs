@@ -133,6 +133,16 @@ impl Catalog {
         file::parse(text)
     }
 
+    /// The stages that stay optional in a course that starts at `lab`, according to the catalogue file `text`.
+    ///
+    /// # Errors
+    ///
+    /// If the text does not have the format of a catalogue.
+    #[doc(hidden)]
+    pub fn read_extensions(text: &str, lab: &str) -> Result<Vec<String>, CatalogError> {
+        file::extensions(text, lab)
+    }
+
     /// The test with this id.
     pub fn test(&self, id: &str) -> Option<&Test> {
         self.tests.iter().find(|test| test.id == id)

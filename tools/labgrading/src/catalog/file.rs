@@ -50,6 +50,14 @@ struct File {
     stage: Vec<StageEntry>,
 }
 
+impl File {
+    fn read(text: &str) -> Result<File, CatalogError> {
+        toml::from_str(text).map_err(|error| {
+            CatalogError::at(text, error.span().unwrap_or_default(), error.message().to_owned())
+        })
+    }
+}
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct LabEntry {
@@ -59,10 +67,11 @@ struct LabEntry {
     package: String,
     files: Vec<String>,
     builds_on: Option<Spanned<String>>,
+    extensions: Option<Vec<String>>,
 }
 
 impl From<LabEntry> for Lab {
-    fn from(LabEntry { id, title, package, files, builds_on }: LabEntry) -> Lab {
+    fn from(LabEntry { id, title, package, files, builds_on, .. }: LabEntry) -> Lab {
         let modules = files.iter().map(|file| file.trim_end_matches(".rs").to_owned()).collect();
         Lab { id, title, package, modules, builds_on: builds_on.map(Spanned::into_inner) }
     }
@@ -124,9 +133,7 @@ struct TestEntry {
 /// The first error: the text is not TOML; a field is missing, unknown or of the wrong type; a name is a duplicate or
 /// not a valid function name; a test has no points or no seeds; or tasks and checkpoints do not match.
 pub(super) fn parse(text: &str) -> Result<Catalog, CatalogError> {
-    let file: File = toml::from_str(text).map_err(|error| {
-        CatalogError::at(text, error.span().unwrap_or_default(), error.message().to_owned())
-    })?;
+    let file = File::read(text)?;
     let labs = file.lab.map_or_else(|| Ok(released::labs()), |entries| labs(text, entries))?;
     let mut catalog = Catalog { policy: file.policy, labs, stages: Vec::new(), tests: Vec::new() };
     for StageEntry { id, defaults, checkpoints, tests, .. } in &file.stage {
@@ -151,6 +158,12 @@ pub(super) fn parse(text: &str) -> Result<Catalog, CatalogError> {
         catalog.stages.push(stage);
     }
     Ok(catalog)
+}
+
+/// The `extensions` of a lab. They may name stages that a course has deleted.
+pub(super) fn extensions(text: &str, lab: &str) -> Result<Vec<String>, CatalogError> {
+    let entry = File::read(text)?.lab.into_iter().flatten().find(|entry| entry.id == lab);
+    Ok(entry.and_then(|entry| entry.extensions).unwrap_or_else(|| released::extensions(lab)))
 }
 
 /// Converts the file's lab entries. Each lab may build on an earlier one.
@@ -283,7 +296,6 @@ tests = [
         refused(r#"{ name = "x", title = "", points = "2" }"#, "invalid type: string \"2\", expected u32");
     }
 
-    // release: omit begin
     #[test]
     fn a_catalogue_without_labs_has_those_of_the_kits_it_was_written_for() {
         let catalog = parse(&format!("{STAGE}]\n")).unwrap();
@@ -294,7 +306,6 @@ tests = [
         assert_eq!(catalog.stages[0].package, "harness");
         assert!(!catalog.stages[0].is_further);
     }
-    // release: omit end
 
     #[test]
     fn a_lab_and_its_stages_find_what_they_build_on() {
@@ -329,7 +340,6 @@ tests = [
         assert_eq!(scope("2f", "scope = \"logs\""), Scope::Logs);
     }
 
-    // release: omit begin
     #[test]
     fn released_catalogues_get_the_same_scopes_and_requirements() {
         use super::released;
@@ -343,7 +353,18 @@ tests = [
         }
         assert_eq!(parse(&format!("{STAGE}]\n")).unwrap().stages[0].scope, Scope::Elections);
     }
-    // release: omit end
+
+    #[test]
+    fn a_lab_has_the_extensions_that_it_lists_or_those_of_released_kits() {
+        let extensions = |id: &str, field: &str| {
+            let lab = format!("[[lab]]\nid = \"{id}\"\ntitle = \"\"\ncrate = \"\"\nfiles = []\n{field}");
+            super::extensions(&format!("{STAGE}]\n{lab}"), id).unwrap().join(" ")
+        };
+        assert_eq!(extensions("9", "extensions = [\"9b\"]"), "9b");
+        assert_eq!(extensions("9", ""), "");
+        assert_eq!(extensions("4", "extensions = []"), "");
+        assert_eq!(extensions("4", ""), "4d 4e 4f");
+    }
 
     #[test]
     fn a_flag_must_be_a_path() {

@@ -18,6 +18,14 @@ pub(super) fn labs() -> Vec<Lab> {
     ]
 }
 
+/// The default extensions, for a lab that has no such list.
+pub(super) fn extensions(lab: &str) -> Vec<String> {
+    match lab {
+        "4" => ["4d", "4e", "4f"].map(String::from).into(),
+        _ => Vec::new(),
+    }
+}
+
 /// The scope of a stage that checks less than the rest of its lab.
 pub(super) fn scope(stage: &str) -> Option<Scope> {
     match stage {

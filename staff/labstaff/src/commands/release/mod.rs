@@ -20,9 +20,6 @@ use labrelease::student_kit::{self, CATALOG, version};
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
-/// The stages that stay optional even in a course that starts at their lab.
-const EXTENSIONS: [&str; 3] = ["4d", "4e", "4f"];
-
 /// The text of `cargo lab release --help`.
 pub(super) const HELP: &str = "\
 Write a student kit into a new folder, or into an archive if the name ends in .tar.gz, .tgz or .zip.
@@ -140,8 +137,7 @@ fn publish(place: &Path, files: &Files, identity: &Identity, force: bool) -> Res
 
 /// Checks that the kit has every test in its catalogue, and warns about stages that are needed but left out.
 fn check_course(files: &Files, start: Option<&Lab>) -> Result<(), Error> {
-    let text = labgrading::text::decode(&files[CATALOG]).map(|(text, _)| text);
-    let catalog = Catalog::read(&text.unwrap_or_default())?;
+    let catalog = Catalog::read(&catalog_text(files))?;
     test_functions::check(&catalog, files)
         .map_err(|why| Error::Usage(format!("{why}\nnothing was written")))?;
     let given: Vec<&str> = start.into_iter().flat_map(dependencies).map(|lab| lab.id.as_str()).collect();
@@ -149,6 +145,10 @@ fn check_course(files: &Files, start: Option<&Lab>) -> Result<(), Error> {
         eprintln!("warning: {warning}");
     }
     Ok(())
+}
+
+fn catalog_text(files: &Files) -> String {
+    labgrading::text::decode(&files[CATALOG]).map(|(text, _)| text).unwrap_or_default()
 }
 
 /// The version of the student kit. Warns if it cannot order this release after an earlier one.
@@ -198,9 +198,10 @@ fn files(catalog: &Catalog, kit: &Kit, start: Option<&Lab>, as_it_is: bool) -> R
         };
         files = student_kit::with_reference(files, root, &from, &to).map_err(failed)?;
     }
+    let extensions = Catalog::read_extensions(&catalog_text(&files), &start.id)?;
     let stages = || catalog.stages.iter().filter(|stage| stage.lab() == start.id);
     let required: Vec<&str> = match stages().all(|stage| stage.is_further) {
-        true => stages().map(|stage| stage.id.as_str()).filter(|id| !EXTENSIONS.contains(id)).collect(),
+        true => stages().filter(|stage| !extensions.contains(&stage.id)).map(|stage| &*stage.id).collect(),
         false => Vec::new(),
     };
     student_kit::starting_at(files, root, &start.id, &required).map_err(failed)
