@@ -1,5 +1,5 @@
-//! `cargo run -q --example stories -- redlock-clock` prints the events of a run that the book discusses. Add a file
-//! name to write the trace to that file instead, for `cargo lab view FILE`.
+//! Keeps a command of earlier releases working: `cargo run --example stories -- DESIGN [FILE]` prints the events of a
+//! run, or writes its trace to a file. `cargo lab experiment` supersedes it.
 //!
 //! The programs are in `experiments/src`. This example runs that package through cargo, because a dependency on it would
 //! be built along with every test.

@@ -10,11 +10,13 @@ use lab::Error;
 use lab::commands::with_wrapped_help;
 use lab::terminal::wrapped;
 
-use super::table::{WIDTH, capitalized};
 use crate::experiment::{Experiment, Parameter, Program, Settings, View};
 use crate::families::experiments;
 
 pub(super) const COMMAND: &str = "cargo lab experiment";
+
+/// The width of the output. It does not depend on the terminal, so that the output matches the book.
+pub(super) const WIDTH: usize = 80;
 
 const SEED: Parameter = Parameter::new("seed", 1, [0, u64::MAX], "The seed");
 
@@ -126,6 +128,11 @@ fn with_tip(experiment: &Experiment, mut error: clap::Error) -> clap::Error {
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
     }
     error
+}
+
+pub(super) fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }
 
 /// The option that sets a parameter.

@@ -1,5 +1,5 @@
 //! `cargo run --example stories -- NAME [FILE]`, which prints the events of one design of the lock and transaction
-//! experiments, or writes its trace to a file.
+//! experiments, or writes its trace to a file. It is kept for the books of earlier releases.
 
 use std::ffi::OsString;
 use std::path::Path;

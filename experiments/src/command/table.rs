@@ -2,12 +2,9 @@
 
 use lab::terminal::{STRONG, painted, wrapped};
 
-use super::arguments::{Arguments, COMMAND};
+use super::arguments::{Arguments, COMMAND, WIDTH, capitalized};
 use crate::experiment::Row;
 use crate::families::{Family, experiments};
-
-/// The width of the output. It does not depend on the terminal, so that the output matches the book.
-pub(super) const WIDTH: usize = 80;
 
 /// Lists the experiments of each family.
 pub(super) fn list<'a>(families: impl IntoIterator<Item = &'a Family>) -> String {
@@ -70,11 +67,6 @@ fn aligned(table: &[Vec<String>]) -> String {
     };
     let lines = table[1..].iter().map(|row| line(row) + "\n");
     format!("{}\n{}", painted(STRONG, line(&table[0])), String::from_iter(lines))
-}
-
-pub(super) fn capitalized(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }
 
 /// Wraps `text` to the right of `label`.

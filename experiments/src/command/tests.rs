@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::fs;
 use std::path::Path;
 
-use super::arguments::{Arguments, COMMAND, find};
+use super::arguments::{Arguments, COMMAND, WIDTH, find};
 use super::chart::{self, Axis};
 use super::{measure, table};
 use crate::experiment::Experiment;
@@ -20,7 +20,7 @@ fn parse(experiment: &'static Experiment, options: &str) -> Result<Arguments, cl
 fn assert_fits(screen: &str) {
     let plain = screen.replace("\x1b[1m", "").replace("\x1b[0m", "");
     for line in plain.lines().filter(|line| !line.trim_start().starts_with(COMMAND)) {
-        assert!(line.chars().count() <= table::WIDTH, "this line is too long:\n{line}");
+        assert!(line.chars().count() <= WIDTH, "this line is too long:\n{line}");
     }
 }
 

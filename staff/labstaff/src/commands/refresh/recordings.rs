@@ -38,11 +38,13 @@ pub(super) struct TestRun {
     picture: Option<[String; 2]>,
 }
 
-/// A run of `cargo run --example stories`.
+/// A run of one design of an experiment, whose trace the book includes.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Story {
+    /// The design.
     name: String,
+    experiment: String,
     /// The diagram's start and end times, if the run has a diagram.
     picture: Option<[String; 2]>,
 }
@@ -131,10 +133,13 @@ impl Recording {
                 student.cargo(work, &["lab", "trace", test, "--seed", &seed, "--save", &file])?;
                 (work.as_str(), picture)
             }
-            Recording::Story(Story { name, picture }) => {
-                student.cargo(SKELETON, &["run", "-q", "--example", "stories", "--", name, &file])?;
-                // The example writes plain text, so repack it.
-                PackedTrace::read(&path)?.0.write(&path)?;
+            Recording::Story(Story { name, experiment, picture }) => {
+                student
+                    .cargo(SKELETON, &["lab", "experiment", experiment, "--design", name, "--out", &file])?;
+                // The book calls the run by its design alone.
+                let (_, mut trace) = PackedTrace::read(&path)?;
+                trace.run.test.clone_from(name);
+                PackedTrace::of(&trace.write()).write(&path)?;
                 (SKELETON, picture)
             }
             Recording::Experiment(experiment) => return experiment.draw(kit, student),
