@@ -4,6 +4,7 @@
 //! - `stage`: the stage whose tests must catch it.
 //! - `class`: the class of failure that must reveal it: `safety`, `liveness` or `performance`.
 //! - `seeds`: the number of seeds within which it must be caught.
+//! - `violates` (optional): the names of rules that the reports of its stage must cite.
 //! - `report` (optional): the test whose report goes into `REPORTS.md`.
 //! - `on` (optional): the design to patch instead of the reference: a folder among the variants or next to the patch.
 //!   If the patch has no changes, the design itself is the bug.
@@ -31,6 +32,7 @@ pub(super) struct Bug {
     pub(super) stage: String,
     pub(super) class: Class,
     pub(super) seeds: u64,
+    pub(super) violates: Vec<String>,
     pub(super) report: Option<String>,
     pub(super) patch: Patch,
 }
@@ -50,7 +52,8 @@ impl Bug {
         };
         let seeds = field("seeds")?.parse().map_err(|_| "'seeds' is not a number".to_owned())?;
         let (id, name, stage, report) = (field("id")?, field("name")?, field("stage")?, field("report").ok());
-        Ok(Bug { id, name, stage, class, seeds, report, patch })
+        let violates = field("violates").unwrap_or_default().split_whitespace().map(String::from).collect();
+        Ok(Bug { id, name, stage, class, seeds, violates, report, patch })
     }
 
     /// The files with the bug applied.

@@ -1,7 +1,5 @@
 //! Grades a bug like a submission, and determines which tests detect it.
 
-use std::collections::BTreeSet;
-
 use lab::Error;
 use lab::build::Binaries;
 use lab::run::grade::{Grade, Grades};
@@ -10,17 +8,17 @@ use labgrading::{Class, SeedRange, Test};
 
 use super::collection::Bug;
 use super::outcome::{Outcome, counted};
+use super::rules;
 use crate::profile::verdicts_only;
 
 /// A test failure.
+#[derive(Clone)]
 pub(super) struct Failure {
     /// The number of seeds needed to find it. A failure based on an aggregate over all seeds counts all of them.
     pub(super) seeds: u64,
     pub(super) test: String,
     pub(super) class: Class,
     pub(super) report: String,
-    /// True if a checkpoint failed on seed 1.
-    is_first_run_of_checkpoint: bool,
 }
 
 impl Failure {
@@ -28,17 +26,15 @@ impl Failure {
         let failure = grade.failure()?;
         let seeds = grade.failed_seed().unwrap_or(grade.last_seed());
         let (test, report) = (grade.test.id.clone(), failure.report.clone());
-        let is_first_run_of_checkpoint = grade.test.is_checkpoint && grade.failed_seed() == Some(1);
         // A test that does not apply to a design has not caught anything.
-        let failure = Failure { seeds, test, class: failure.class, report, is_first_run_of_checkpoint };
+        let failure = Failure { seeds, test, class: failure.class, report };
         (failure.class != Class::NotJudged).then_some(failure)
     }
 
-    /// The violated rule, from the report's `checked` line and its continuations.
-    fn rule(&self) -> Option<String> {
-        const CONTINUED: &str = "\n            ";
-        let (_, rest) = self.report.split_once("\n  checked ")?;
-        Some(Vec::from_iter(rest.replace(CONTINUED, " ").lines().next()?.split_whitespace()).join(" "))
+    /// True if the report cites the rule with this name. Reports wrap their lines.
+    fn cites(&self, name: &str) -> bool {
+        let report = Vec::from_iter(self.report.split_whitespace()).join(" ");
+        rules::all().get(name).is_some_and(|rule| report.contains(&rule.text))
     }
 
     pub(super) fn summary(&self) -> String {
@@ -56,8 +52,10 @@ pub(super) struct Detection {
     pub(super) tests: Vec<String>,
     /// The report from the test named in the bug's header, if that test failed.
     pub(super) example: Option<String>,
-    /// The rules cited by `first`, by `example`, and by the checkpoints that failed on seed 1.
-    pub(super) rules: BTreeSet<String>,
+    /// The tests that failed with the class named in the bug's header.
+    pub(super) catching: Vec<String>,
+    /// The rules named in the bug's header that no report cites.
+    uncited: Vec<String>,
 }
 
 impl Detection {
@@ -66,15 +64,16 @@ impl Detection {
         Detection::from_failures(bug, grades.0.iter().filter_map(Failure::of).collect())
     }
 
-    /// Summarizes `failures`, which are in catalogue order.
+    /// Summarizes `failures`. Of two that need equally many seeds, the earlier one is preferred.
     pub(super) fn from_failures(bug: &Bug, failures: Vec<Failure>) -> Option<Detection> {
         let tests = failures.iter().map(|failure| failure.test.clone()).collect();
         let named = failures.iter().find(|failure| bug.report.as_ref() == Some(&failure.test));
         let example = named.map(|failure| failure.report.clone());
-        let checkpoints = failures.iter().filter(|failure| failure.is_first_run_of_checkpoint);
-        let mut rules: BTreeSet<String> = checkpoints.chain(named).filter_map(Failure::rule).collect();
+        let mut uncited = bug.violates.clone();
+        uncited.retain(|rule| !failures.iter().any(|failure| failure.cites(rule)));
         let (expected, others): (Vec<_>, Vec<_>) =
             failures.into_iter().partition(|failure| failure.class == bug.class);
+        let catching = expected.iter().map(|failure| failure.test.clone()).collect();
         let first_of = |failures: Vec<Failure>| failures.into_iter().min_by_key(|failure| failure.seeds);
         let (first, earlier) = match (first_of(expected), first_of(others)) {
             (Some(first), other) => {
@@ -83,8 +82,7 @@ impl Detection {
             }
             (None, other) => (other?, None),
         };
-        rules.extend(first.rule());
-        Some(Detection { first, earlier, tests, example, rules })
+        Some(Detection { first, earlier, tests, example, catching, uncited })
     }
 
     /// The reports for an explicitly named bug: the failure that a student would see first, then the expected one.
@@ -101,7 +99,7 @@ impl Detection {
 
 /// The outcome of running `stages` on `seeds` seeds. A bug must fail with the class named in its header.
 pub(super) fn outcome(bug: &Bug, detection: Option<&Detection>, stages: &[String], seeds: u64) -> Outcome {
-    let Some(Detection { first, earlier, tests, .. }) = detection else {
+    let Some(Detection { first, earlier, tests, uncited, .. }) = detection else {
         let summary = format!("NOT CAUGHT in {} within {}", stages.join(", "), counted(seeds, "seed"));
         return Outcome::new(false, summary);
     };
@@ -112,100 +110,59 @@ pub(super) fn outcome(bug: &Bug, detection: Option<&Detection>, stages: &[String
             format!("caught as {}, not as {}, by {test} in {seeds}", first.class, bug.class),
         );
     }
+    if !uncited.is_empty() {
+        return Outcome::new(false, format!("caught, but no report cites {}", uncited.join(" or ")));
+    }
     let failing =
         if tests.len() == 1 { "1 test fails".into() } else { format!("{} tests fail", tests.len()) };
     let before = earlier.as_ref().map(|earlier| format!("; before that {}", earlier.summary()));
     Outcome::new(true, format!("{}; {failing}{}", first.summary(), before.unwrap_or_default()))
 }
 
-/// Runs the `recorded` test, falling back to the stage's other `tests` if it misses the bug. Writes no reports.
-pub(super) fn quick_outcome(
+/// Runs as few of `tests` as it takes to confirm the bug's header: the `recorded` test, then the one with the example
+/// report, then the checkpoints on one seed, then the rest.
+pub(super) fn quickly(
     bug: &Bug,
     binaries: &Binaries,
     tests: &[&Test],
     recorded: Option<&str>,
     seeds: SeedRange,
-) -> Result<Outcome, Error> {
-    let binaries = verdicts_only(binaries);
-    if let Some(failure) = recorded_failure(bug, &binaries, tests, recorded, seeds)? {
-        return Ok(Outcome::new(true, failure.summary()));
-    }
-    let detection = Detection::of(bug, &runner::all(tests, &binaries, |_| seeds, |_| {})?);
-    let mut outcome = outcome(bug, detection.as_ref(), std::slice::from_ref(&bug.stage), seeds.last);
-    if outcome.is_expected {
-        outcome.summary.push_str(&format!("; `cargo lab bugs {}` updates TABLE.md", bug.id));
-    }
-    Ok(outcome)
-}
-
-/// Runs the `recorded` test, if it is among `tests`. Returns its failure if it has the bug's class.
-fn recorded_failure(
-    bug: &Bug,
-    binaries: &Binaries,
-    tests: &[&Test],
-    recorded: Option<&str>,
-    seeds: SeedRange,
-) -> Result<Option<Failure>, Error> {
-    let Some(test) = tests.iter().find(|test| Some(&*test.id) == recorded) else { return Ok(None) };
-    let failure = runner::failure_of(test, binaries, seeds)?.as_ref().and_then(Failure::of);
-    Ok(failure.filter(|failure| failure.class == bug.class))
-}
-
-/// Runs only what a bug's entries in the table and the reports need. The `recorded` test stays in the table for as
-/// long as it catches the bug. The next candidate is the test in the bug's header; failing that, all `tests` run.
-pub(super) fn for_table(
-    bug: &Bug,
-    binaries: &Binaries,
-    tests: &[&Test],
-    recorded: Option<&str>,
-    seeds: SeedRange,
+    needs_example: bool,
 ) -> Result<Option<Detection>, Error> {
     let terse = verdicts_only(binaries);
-    let run = |tests: &[&Test], binaries, seeds| {
-        Ok(Detection::of(bug, &runner::all(tests, binaries, |_| seeds, |_| {})?))
+    let named = |id: Option<&str>| Vec::from_iter(tests.iter().copied().filter(|test| Some(&*test.id) == id));
+    let checkpoints = Vec::from_iter(tests.iter().copied().filter(|test| test.is_checkpoint));
+    let mut failures: Vec<Failure> = Vec::new();
+    let mut run = |tests: &[&Test], binaries, range| -> Result<Option<Detection>, Error> {
+        for test in tests {
+            if failures.iter().all(|failure| failure.test != test.id) {
+                let failed = runner::failure_of(test, binaries, range)?;
+                // Metrics need all seeds.
+                let failed = failed.filter(|grade| range == seeds || grade.failed_seed().is_some());
+                failures.extend(failed.as_ref().and_then(Failure::of));
+            }
+        }
+        Ok(Detection::from_failures(bug, failures.clone()))
     };
-    let mut first = recorded_failure(bug, &terse, tests, recorded, seeds)?;
-    if first.is_none() && bug.report.as_deref() != recorded {
-        first = recorded_failure(bug, &terse, tests, bug.report.as_deref(), seeds)?;
+    let example = named(bug.report.as_deref());
+    if needs_example {
+        run(&example, binaries, seeds)?;
     }
-    let Some(first) = first else {
-        return run(tests, if bug.report.is_some() { binaries } else { &terse }, seeds);
-    };
-    let select = |is_wanted: &dyn Fn(&Test) -> bool| {
-        Vec::from_iter(tests.iter().copied().filter(|test| is_wanted(test)))
-    };
-    let reported = run(&select(&|test| bug.report.as_ref() == Some(&test.id)), binaries, seeds)?;
-    if bug.report.is_some() && reported.is_none() {
-        // The example must come from another test.
-        return run(tests, binaries, seeds);
+    let first_seed = SeedRange { first: 1, last: 1 };
+    for (tests, seeds) in [(named(recorded), seeds), (example, seeds), (checkpoints, first_seed)] {
+        let detection = run(&tests, &terse, seeds)?;
+        if detection.as_ref().is_some_and(|found| found.first.class == bug.class && found.uncited.is_empty())
+        {
+            return Ok(detection);
+        }
     }
-    let checkpoints = runner::all(
-        &select(&|test| test.is_checkpoint),
-        &terse,
-        |_| SeedRange { first: 1, last: 1 },
-        |_| {},
-    )?;
-    let failures =
-        checkpoints.0.iter().filter_map(Failure::of).filter(|failure| failure.is_first_run_of_checkpoint);
-    let mut rules: BTreeSet<String> =
-        failures.filter_map(|failure| failure.rule()).chain(first.rule()).collect();
-    let example = reported.and_then(|reported| {
-        rules.extend(reported.rules);
-        reported.example
-    });
-    Ok(Some(Detection { tests: vec![first.test.clone()], first, earlier: None, example, rules }))
+    run(tests, &terse, seeds)
 }
 
 /// A failure for tests.
 #[cfg(test)]
 pub(super) fn failure(seeds: u64, test: &str, class: Class) -> Failure {
-    Failure {
-        seeds,
-        test: test.into(),
-        class,
-        report: format!("of {test}\n"),
-        is_first_run_of_checkpoint: false,
-    }
+    Failure { seeds, test: test.into(), class, report: format!("of {test}\n") }
 }
 
 #[cfg(test)]
@@ -233,16 +190,13 @@ mod tests {
     }
 
     #[test]
-    fn the_rules_are_those_of_the_first_failure_and_of_checkpoints_that_fail_on_seed_1() {
-        let citing = |seeds, rule: &str, is_first_run_of_checkpoint| Failure {
-            report: format!("FAIL\n  checked   {rule}\n  expected  more\n            lines\n"),
-            is_first_run_of_checkpoint,
-            ..failure(seeds, "2a::a", Class::Safety)
-        };
-        let failures =
-            vec![citing(1, "a long\n            rule", false), citing(1, "b", true), citing(2, "c", false)];
-        let detection = Detection::from_failures(&example_bug(), failures).unwrap();
-        assert_eq!(Vec::from_iter(detection.rules), ["a long rule", "b"]);
+    fn some_report_must_cite_each_rule_in_the_header() {
+        let bug = Bug { violates: vec!["ONE_VOTE".into(), "ONE_LEADER".into()], ..example_bug() };
+        let report =
+            format!("FAIL\n  checked   {}\n", rules::all()["ONE_VOTE"].text.replacen(' ', "\n    ", 1));
+        let detection =
+            Detection::from_failures(&bug, vec![Failure { report, ..failure(1, "2a::a", Class::Safety) }]);
+        assert_eq!(summary(detection.as_ref()), (false, "caught, but no report cites ONE_LEADER".into()));
     }
 
     #[test]

@@ -120,7 +120,8 @@ impl Grader<'_> {
         let grades = runner::all(&tests, &builder.build(&tests)?, |_| seeds, |_| {})?;
         Ok(match Detection::of(bug, &grades) {
             Some(detection) => {
-                let entry = TableEntry { row: None, ..table::entry(bug, Some(&detection)) };
+                let test = self.recorded.get(&bug.id).cloned();
+                let entry = TableEntry { test, ..table::entry(bug, Some(&detection), None) };
                 Outcome {
                     entry: Some(entry),
                     ..Outcome::new(true, format!("report of {}", detection.first.test))
@@ -131,6 +132,10 @@ impl Grader<'_> {
     }
 
     fn grade_bug(&self, bug: &Bug, builder: &Builder<'_>) -> Result<Outcome, Error> {
+        // The header's rules are a claim about the bug's own stage and seeds.
+        let is_default = self.options.stages.is_none() && self.options.seeds.is_none();
+        let bug =
+            &Bug { violates: if is_default { bug.violates.clone() } else { Vec::new() }, ..bug.clone() };
         let stages = self.options.stages.as_deref().unwrap_or(std::slice::from_ref(&bug.stage));
         let tests: Vec<&Test> = self.catalog.select(stages)?;
         let seeds = SeedRange { first: 1, last: self.options.seeds.unwrap_or(bug.seeds) };
@@ -139,21 +144,22 @@ impl Grader<'_> {
             return ranges::outcome(bug, &binaries, &tests, seeds.last, ranges);
         }
         let recorded = self.recorded.get(&bug.id).map(String::as_str);
-        if self.options.table {
-            let detection = detection::for_table(bug, &binaries, &tests, recorded, seeds)?;
-            let mut outcome = detection::outcome(bug, detection.as_ref(), stages, seeds.last);
-            if let Some(detection) = detection.as_ref().filter(|_| outcome.is_expected) {
-                outcome.summary = detection.first.summary();
-            }
-            return Ok(Outcome { entry: Some(table::entry(bug, detection.as_ref())), ..outcome });
-        }
         if self.is_quick(bug) {
-            return detection::quick_outcome(bug, &binaries, &tests, recorded, seeds);
+            let detection = detection::quickly(bug, &binaries, &tests, recorded, seeds, self.options.table)?;
+            let mut outcome = detection::outcome(bug, detection.as_ref(), stages, seeds.last);
+            let entry = table::entry(bug, detection.as_ref(), recorded);
+            if let Some(detection) = detection.filter(|_| outcome.is_expected) {
+                outcome.summary = detection.first.summary();
+                if !self.options.table && entry.test.as_deref() != recorded {
+                    outcome.summary += &format!("; `cargo lab bugs {}` updates TABLE.md", bug.id);
+                }
+            }
+            return Ok(Outcome { entry: self.options.table.then_some(entry), ..outcome });
         }
         let grades = runner::all(&tests, &binaries, |_| seeds, |_| {})?;
         let detection = Detection::of(bug, &grades);
         let mut outcome = detection::outcome(bug, detection.as_ref(), stages, seeds.last);
-        outcome.entry = Some(table::entry(bug, detection.as_ref()));
+        outcome.entry = Some(table::entry(bug, detection.as_ref(), recorded));
         if let Some(detection) = &detection {
             self.write_traces(bug, detection, &grades)?;
             if self.selection.has_name(&bug.id) {

@@ -19,6 +19,7 @@ mod grader;
 mod outcome;
 mod patch;
 mod ranges;
+mod rules;
 mod selection;
 mod single;
 mod steps;

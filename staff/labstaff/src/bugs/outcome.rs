@@ -14,10 +14,10 @@ pub(super) struct Outcome {
 }
 
 /// A bug's entry in `TABLE.md` and `REPORTS.md`.
-#[derive(Debug, Deserialize, Serialize)]
+#[derive(Debug, Default, Deserialize, Serialize)]
 pub(super) struct TableEntry {
-    /// `None` if only the example was regenerated.
-    pub(super) row: Option<String>,
+    /// The test that catches the bug, if any does.
+    pub(super) test: Option<String>,
     /// Empty unless the bug's header asks for a report.
     pub(super) example: String,
 }

@@ -23,20 +23,20 @@ and the reference itself, must pass the stages that use its files. A step (staff
 to what a student has written so far: it must pass the checkpoints up to its task, and no others.
 
 Each bug is run against the test that staff/bugs/TABLE.md records for it, and against its whole stage only if that test misses \
-it. --table also runs the stage's checkpoints on seed 1, and rewrites TABLE.md and REPORTS.md.
+it. --table also updates that table, and writes example reports to target/lab/REPORTS.md.
   cargo lab bugs bugs steps
   cargo lab bugs bugs --table --resume
   cargo lab bugs variants --seeds 1000 --shard 3/12 --resume
 
-If you name a bug, the command runs the whole stage, shows the report, and updates the bug's entries in these two \
-files. If a test failed after fewer seeds with a different failure class, that report comes first, because a \
+If you name a bug, the command runs the whole stage, shows the report, and updates the \
+table. If a test failed after fewer seeds with a different failure class, that report comes first, because a \
 student would see it first. The replay command in a report names the bug:
-  cargo lab replay 2a::split_vote --seed 3 --bug E01
+  cargo lab replay 2a::vote_table --seed 1 --bug E01
 
 --stage shows which other stages or tests catch a bug, and runs only those tests on variants. A bug may be caught on \
 seed 1 by luck: with --ranges, it counts as caught only if most seed ranges catch it.
   cargo lab bugs E01 --stage 2b,2c --seeds 100
-  cargo lab bugs variants --stage 2a::split_vote --seeds 1000
+  cargo lab bugs variants --stage 2a::re_election --seeds 1000
   cargo lab bugs bugs --ranges 5
 
 To write or change a patch, give it a header, export it, edit the files, and import them:
@@ -45,7 +45,7 @@ To write or change a patch, give it a header, export it, edit the files, and imp
 
 `cargo lab bugs mutants` generates small changes to the reference instead: a deleted statement, a negated \
 condition, a briefly released lock. It lists the mutants that survive the tests, unless \
-staff/bugs/mutants.toml gives a reason. A full run takes over half an hour and writes staff/bugs/MUTANTS.md.
+staff/bugs/mutants.toml gives a reason. A full run takes over half an hour and writes target/lab/MUTANTS.md.
 
 A patch that is malformed, does not apply, or does not compile is reported, and the others are still graded.
 
@@ -79,13 +79,13 @@ pub(crate) struct BugsArguments {
     /// Write the traces of the runs that caught bugs into this folder, for testing diagrams.
     #[arg(long, group = "grading", value_name = "FOLDER")]
     traces: Option<PathBuf>,
-    /// Also record the rules that each bug violates, and rewrite TABLE.md and REPORTS.md.
+    /// Also update staff/bugs/TABLE.md, and write target/lab/REPORTS.md.
     #[arg(long, group = "grading", conflicts_with_all = ["seeds", "stage", "ranges"])]
     table: bool,
     /// Run the recorded test first and write no report, even for bugs that you name.
     #[arg(long, group = "grading", conflicts_with_all = ["table", "stage", "ranges", "traces"])]
     quick: bool,
-    /// Rewrite only REPORTS.md, by running the one test that it lists for each bug.
+    /// Only write target/lab/REPORTS.md, from the test in each bug's `report` header.
     #[arg(long, group = "grading", conflicts_with_all = ["seeds", "table", "quick", "stage", "ranges", "traces"])]
     reports: bool,
     /// Skip what has already passed with the same code and options.

@@ -8,8 +8,8 @@ use lab::kit::Kit;
 use super::mutant::{Kind, Mutant, Verdict};
 use super::survivors::Survivors;
 
-/// The table's path within the kit.
-const TABLE: &str = "staff/bugs/MUTANTS.md";
+/// The table's path within the target folder.
+const TABLE: &str = "lab/MUTANTS.md";
 
 const HEAD: &str = "\
 # Which mutants are caught
@@ -49,7 +49,7 @@ pub(super) fn table(results: &[(&Mutant, Verdict)]) -> String {
     text
 }
 
-/// Writes the table to the kit, along with a list of surviving mutants.
+/// Writes the table, along with a list of surviving mutants.
 pub(super) fn write(kit: &Kit, results: &[(&Mutant, Verdict)], known: &Survivors) -> Result<(), Error> {
     let mut text = format!("{HEAD}{}", table(results));
     for (number, reason) in known.open.iter().enumerate() {
@@ -59,6 +59,5 @@ pub(super) fn write(kit: &Kit, results: &[(&Mutant, Verdict)], known: &Survivors
         let _ = writeln!(text, "\n{}\n", reason.why);
         text.extend(reason.mutants.iter().map(|name| format!("- {name}\n")));
     }
-    let path = kit.root().join(TABLE);
-    std::fs::write(&path, text).map_err(|error| Error::file("write", &path, &error))
+    lab::os::disk::write(&kit.target().join(TABLE), text)
 }

@@ -122,11 +122,8 @@ fn a_quick_run_falls_back_to_the_stage_and_resumes_only_unchanged_bugs() {
             |id| printed(&output).lines().find(|line| line.contains(id)).expect("it has a line").to_owned();
         (line("E01"), line("E02"))
     };
-    edit(
-        "TABLE.md",
-        "vote-twice | 2a | 20 | 1 | `2a::vote_table`",
-        "vote-twice | 2a | 20 | 1 | `2a::old_leader_rejected`",
-    );
+    edit("TABLE.md", " E01 ", " ");
+    edit("TABLE.md", "|---|---|\n", "|---|---|\n| `2a::old_leader_rejected` | E01 |\n");
     // An earlier run of this test may already have recorded the edited bug.
     _ = fs::remove_dir_all(target().join("lab/journal"));
     let (missed, recorded) = run(&[]);
@@ -136,6 +133,20 @@ fn a_quick_run_falls_back_to_the_stage_and_resumes_only_unchanged_bugs() {
     let (changed, unchanged) = run(&["--resume"]);
     assert!(!changed.ends_with("(resumed)"), "{changed}");
     assert_eq!(unchanged, format!("{recorded} (resumed)"));
+}
+
+/// Reports of each lab and failure class, as a student sees them.
+#[test]
+fn reports_explain_their_bugs() {
+    let _alone = ONE_COPY.lock().unwrap_or_else(PoisonError::into_inner);
+    let ids = ["E15", "A02", "B06", "C01", "M19", "P02", "S04", "K01", "V03", "T10"];
+    let output = lab(&[&["bugs", "--reports"], &ids[..]].concat());
+    assert_eq!(code(&output), 0, "{}{}", printed(&output), String::from_utf8_lossy(&output.stderr));
+    let reports = read(&target().join("lab/REPORTS.md"));
+    for id in ids {
+        let report = reports.split("\n## ").find(|report| report.starts_with(&format!("{id} ")));
+        insta::assert_snapshot!(id, report.expect("the bug has a `report` header"));
+    }
 }
 
 /// Copies the modification time of every file under `from` to its counterpart under `to`.

@@ -4,8 +4,6 @@ mod declared;
 mod hits;
 mod table;
 
-use std::fs;
-
 use clap::Args;
 use lab::kit::Kit;
 use lab::os::disk;
@@ -24,28 +22,28 @@ Report how often the tests reach the situations that each stage declares in staf
 during each fault, each size class, and each boundary value.
 
 The reference runs on seeds 1 to 20 with coverage probes enabled. Without arguments, the command runs every stage and \
-rewrites staff/bugs/COVERAGE.md. With stages, it prints their tables instead.
+writes target/lab/COVERAGE.md. With stages, it prints their tables instead.
 
-Exit codes: 0 every situation was reached; 1 some were not, or --check failed; 2 usage error; 3 the reference failed a test, or the kit \
+Exit codes: 0 every situation was reached; 1 some were not; 2 usage error; 3 the reference failed a test, or the kit \
 itself failed; 4 interrupted.";
 
 /// The seeds of a default `cargo lab test`.
 const SEEDS: SeedRange = SeedRange { first: 1, last: 20 };
 
-/// The report's path within the kit.
-const REPORT: &str = "staff/bugs/COVERAGE.md";
+/// The report's path within the target folder.
+const REPORT: &str = "lab/COVERAGE.md";
 
 #[derive(Args, Debug)]
 pub(crate) struct CoverageArguments {
     /// Stages, such as 3a; all of them by default.
     #[arg(value_name = "STAGE")]
     stages: Vec<String>,
-    /// Fail if the report is out of date, instead of rewriting it.
+    /// Only print the summary, and write no report.
     #[arg(long, conflicts_with = "stages")]
     check: bool,
 }
 
-/// Returns true if every declared situation was reached, and the report is up to date.
+/// Returns true if every declared situation was reached.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &CoverageArguments) -> Result<bool, Error> {
     let declarations = Declarations::read(kit)?;
     let named = catalog.select(&arguments.stages)?;
@@ -65,13 +63,12 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &CoverageArguments) -
         (stage, hits)
     };
     let measured: Vec<(Declared, Hits)> = stages.into_iter().map(measure).collect();
-    let (path, report) = (kit.root().join(REPORT), table::report(&measured));
-    let is_outdated = arguments.check && fs::read_to_string(&path).ok().as_ref() != Some(&report);
     if arguments.check {
         put(format_args!("{}", table::summary(&measured)));
     } else if arguments.stages.is_empty() {
-        disk::write(&path, report)?;
-        put(format_args!("{}\nwrote {REPORT}\n", table::summary(&measured)));
+        let path = kit.target().join(REPORT);
+        disk::write(&path, table::report(&measured))?;
+        put(format_args!("{}\nwrote {}\n", table::summary(&measured), path.display()));
     } else {
         measured.iter().for_each(|(stage, hits)| put(format_args!("{}\n", table::section(stage, hits))));
     }
@@ -80,10 +77,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &CoverageArguments) -
         eprintln!("never reached on seeds {} to {}:\n  {}", SEEDS.first, SEEDS.last, missed.join("\n  "));
         eprintln!("Make a test reach them, or correct {DECLARATIONS}.");
     }
-    if is_outdated {
-        eprintln!("{REPORT} is out of date; run `cargo lab coverage`");
-    }
-    Ok(missed.is_empty() && !is_outdated)
+    Ok(missed.is_empty())
 }
 
 /// The declared situations that no run reached, each with its stage.

@@ -1,23 +1,20 @@
-//! Checks that the book states every rule and every limit that costs points, and, in `promises.rs`, that every promise
-//! is traced to a rule.
+//! Checks that the book states every rule and every limit that costs points, and that bugs violate the rules.
 //!
 //! The table row that states a rule names its constant in a comment: `<!-- rules: ONE_VOTE ONE_LEADER -->`. A row
 //! quotes a limit with `<!-- kit: limit NAME -->`, which `cargo lab refresh` fills in.
 
-mod contracts;
-mod evidence;
-mod promises;
+#[path = "../src/bugs/rules.rs"]
+mod rules;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use labgrading::{Catalog, Stage};
-use syn::visit::{self, Visit};
-use syn::{Expr, ExprMethodCall, Item, ItemConst, LitStr, Type};
-use walkdir::WalkDir;
+use syn::Type;
 
-const RULES: &str = "tests/harness/core/src/rule";
+use self::rules::{Definition, RULES, constants, in_kit, sources};
+
 const LIMITS: &str = "tests/harness/core/src/limits.rs";
 const ENGLISH: &str = "handouts/src";
 const CHINESE: &str = "handouts/src/zh";
@@ -29,6 +26,22 @@ const SETUP: &str = "0-setup.md";
 const NOT_LIMITS: [&str; 5] =
     ["AGREED_POLL", "CALLS_RETURN_WITHIN", "POLL_INTERVAL", "SCRIPT_POLL", "TIMED_WRITES_MIN"];
 
+/// The rules for which the collection has no bug yet. A new rule needs one.
+const WITHOUT_A_BUG: &str = "
+    APPEND_NAMES_PREVIOUS APPLIED_AFTER_SNAPSHOT APPLIED_AGAIN BEGINS_AS_FOLLOWER CLIENT_KEEPS_ASKING
+    CLUSTER_GOES_ON COMMITTED_IS_APPLIED COMMITTED_SOON COMMITTED_STAYS CONFLICT_REPLACED CRASH_AT_ANY_MOMENT
+    DELETED_IS_NOT_RETURNED ENTRIES_COME_FROM_LEADER FAST_DURING_MIGRATION FAST_WITH_SNAPSHOTS FIRST_TERM
+    GROUPS_AS_ASKED HEARTBEATS_FOR_ALL HEARTBEAT_HOLDS_OFF INDEXES_AFTER_CUT INDEXES_COUNT_COMMANDS
+    INDEX_AFTER_LAST KIT LATER_TERM_ADOPTED LATER_TERM_FOLLOWED LEADERS_TERM_SHARED LEADER_ELECTED_SOON
+    LEADER_FOLLOWED LEADER_REMEMBERED LEADER_STARTS LEADER_STEPS_DOWN LINEARIZABLE LIST_GROWS
+    LOCK_HOLDER_IS_NAMED LOG_MATCHING MAJORITY_WINS NEW_TERM_FOR_EACH NEXT_NUMBER NO_LEADER_IN_MINORITY
+    NO_NEEDLESS_CONFIG NO_OVERFLOW OLD_TERMS_SNAPSHOT_REJECTED OLD_TERM_REJECTED ONLY_LEADER_STARTS
+    ONLY_STARTED_IS_COMMITTED OPERATION_IS_LOGGED OPERATION_RETURNS_SOON OWN_NAME PAPERS_MESSAGES
+    READ_ASKS_AT_ONCE READ_INDEX_IS_COMMITTED READ_INDEX_RETURNS REPEATABLE REPLY_CARRIES_TERM RESOLVE_UNLOCKS
+    SAVED_BEFORE_LEADING SENT_ABOUT_ONCE SENT_AFTER_SNAPSHOT SNAPSHOT_COMES_BY_MESSAGE SNAPSHOT_INSTALLED
+    SNAPSHOT_IS_SMALL STAGE_WRITTEN TERMS_RISE_ALONG_LOG THREADS_ARE_BOUNDED THREADS_GO_ON
+    TRANSACTION_RETURNS_SOON UPDATES_STAY";
+
 /// The most that a harmless habit may cost in one lab.
 const OWNER_POINTS_MAX: u32 = 3;
 
@@ -36,8 +49,6 @@ const OWNER_POINTS_MAX: u32 = 3;
 struct Row {
     /// The position of its chapter in [`chapters`].
     chapter: usize,
-    /// The title of its table's first column.
-    column: String,
     text: String,
 }
 
@@ -64,76 +75,8 @@ impl Row {
     }
 }
 
-/// The strings in the definition of a rule.
-#[derive(Default)]
-struct Definition {
-    is_argument: bool,
-    /// The test IDs that are passed to `owned_by`.
-    owners: Vec<String>,
-    /// The rule's text and its source; empty for an alias.
-    words: Vec<String>,
-    /// The rule for which this one is another name.
-    alias_of: Option<String>,
-}
-
-impl Visit<'_> for Definition {
-    fn visit_expr_method_call(&mut self, call: &ExprMethodCall) {
-        visit::visit_expr(self, &call.receiver);
-        self.is_argument = call.method == "owned_by";
-        call.args.iter().for_each(|argument| visit::visit_expr(self, argument));
-        self.is_argument = false;
-    }
-
-    fn visit_lit_str(&mut self, text: &LitStr) {
-        let strings = if self.is_argument { &mut self.owners } else { &mut self.words };
-        strings.push(text.value());
-    }
-}
-
-fn in_kit(path: impl AsRef<Path>) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
-}
-
 fn catalog() -> Catalog {
     Catalog::load().expect("the catalogue is valid")
-}
-
-/// The text of every Rust file at or below `path`.
-fn sources(path: impl AsRef<Path>) -> Vec<String> {
-    let files = WalkDir::new(in_kit(path)).into_iter().map(|entry| entry.expect("it exists").into_path());
-    let files = files.filter(|file| file.extension().is_some_and(|extension| extension == "rs"));
-    files.map(|file| fs::read_to_string(file).expect("it is text")).collect()
-}
-
-/// The constants at or below `path`, except deprecated ones, which no test enforces.
-fn constants(path: &str) -> Vec<ItemConst> {
-    let items = sources(path).into_iter().flat_map(|text| syn::parse_file(&text).expect("it is Rust").items);
-    let constants =
-        items.filter_map(|item| if let Item::Const(constant) = item { Some(constant) } else { None });
-    constants
-        .filter(|constant| !constant.attrs.iter().any(|attr| attr.path().is_ident("deprecated")))
-        .collect()
-}
-
-/// The name and the definition of each rule.
-fn definitions() -> BTreeMap<String, Definition> {
-    let mut rules = BTreeMap::new();
-    for constant in constants(RULES) {
-        if matches!(&*constant.ty, Type::Path(kind) if kind.path.is_ident("Rule")) {
-            let mut definition = Definition::default();
-            definition.visit_expr(&constant.expr);
-            if let Expr::Path(other) = &*constant.expr {
-                definition.alias_of = other.path.get_ident().map(ToString::to_string);
-            }
-            rules.insert(constant.ident.to_string(), definition);
-        }
-    }
-    rules
-}
-
-/// The name of each rule, and the tests that own it.
-fn rules() -> BTreeMap<String, Vec<String>> {
-    definitions().into_iter().map(|(name, definition)| (name, definition.owners)).collect()
 }
 
 /// The files of the chapters that state rules, in the order in which students read them.
@@ -142,28 +85,14 @@ fn chapters(catalog: &Catalog) -> Vec<&str> {
     [SETUP].into_iter().chain(files).collect()
 }
 
-/// The rows of all tables in the chapters in `folder`, without their headers.
-fn all_rows(folder: &str) -> Vec<Row> {
+/// The table rows of the book in `folder` that state a rule or quote a limit.
+fn rows(folder: &str) -> Vec<Row> {
     let mut rows = Vec::new();
     for (chapter, file) in chapters(&catalog()).into_iter().enumerate() {
         let text = fs::read_to_string(in_kit(folder).join(file)).expect("the chapter exists");
-        let lines: Vec<&str> = text.lines().collect();
-        for table in lines.split(|line| !line.starts_with('|')) {
-            let [header, _, body @ ..] = table else { continue };
-            let column = first_cell(header);
-            rows.extend(body.iter().map(|&line| Row { chapter, column: column.into(), text: line.into() }));
-        }
+        let lines = text.lines().filter(|line| line.starts_with('|'));
+        rows.extend(lines.map(|line| Row { chapter, text: line.into() }));
     }
-    rows
-}
-
-fn first_cell(row: &str) -> &str {
-    row.split('|').nth(1).unwrap_or_default().trim()
-}
-
-/// The table rows of the book in `folder` that state a rule or quote a limit.
-fn rows(folder: &str) -> Vec<Row> {
-    let mut rows = all_rows(folder);
     rows.retain(|row| !row.rules().is_empty() || !row.limits().is_empty());
     rows
 }
@@ -171,14 +100,14 @@ fn rows(folder: &str) -> Vec<Row> {
 /// The rules that a stage's own tests cite, as opposed to those that the harness checks for them.
 fn cited_by(stage: &Stage) -> BTreeSet<String> {
     let package = if stage.package == "harness" { "" } else { &stage.package };
-    let text = sources(Path::new(package).join("tests").join(&stage.binary)).concat();
+    let text = sources(Path::new(package).join("tests").join(&stage.binary), "rs").concat();
     let name = |rest: &str| rest.chars().take_while(|c| c.is_alphanumeric() || *c == '_').collect();
     text.split("rule::").skip(1).map(name).collect()
 }
 
 #[test]
 fn every_rule_has_a_row_and_every_marker_names_a_rule() {
-    let (rules, rows) = (rules(), rows(ENGLISH));
+    let (rules, rows) = (rules::all(), rows(ENGLISH));
     let defined: BTreeSet<&str> = rules.keys().map(String::as_str).collect();
     let stated: BTreeSet<&str> = rows.iter().flat_map(Row::rules).collect();
     assert!(defined.contains("ONE_LEADER"), "the rules are no longer constants in {RULES}");
@@ -187,9 +116,23 @@ fn every_rule_has_a_row_and_every_marker_names_a_rule() {
     assert!(unknown.is_empty(), "the book marks rules that do not exist: {unknown:?}");
 }
 
+/// `cargo lab bugs` verifies the headers.
+#[test]
+fn every_rule_is_violated_by_a_bug() {
+    let patches = sources("staff/bugs", "patch").concat();
+    let headers = patches.lines().filter_map(|line| line.strip_prefix("violates: "));
+    let violated = BTreeSet::from_iter(headers.flat_map(str::split_whitespace));
+    let rules = rules::all().iter().filter(|(_, rule)| !rule.text.is_empty());
+    let defined = BTreeSet::from_iter(rules.map(|(name, _)| name.as_str()));
+    assert!(violated.is_subset(&defined), "bugs name rules that do not exist: {:?}", &violated - &defined);
+    let (left, known) = (&defined - &violated, BTreeSet::from_iter(WITHOUT_A_BUG.split_whitespace()));
+    assert!(left.is_subset(&known), "add a bug with the header `violates: NAME` for: {:?}", &left - &known);
+    assert!(known.is_subset(&left), "remove these from WITHOUT_A_BUG: {:?}", &known - &left);
+}
+
 #[test]
 fn a_rule_is_stated_before_a_stage_cites_it() {
-    let (catalog, rules, rows) = (catalog(), rules(), rows(ENGLISH));
+    let (catalog, rules, rows) = (catalog(), rules::all(), rows(ENGLISH));
     let mut cited = Vec::new();
     for (chapter, stage) in (1..).zip(&catalog.stages) {
         let names = cited_by(stage).into_iter().filter(|name| rules.contains_key(name));
@@ -236,9 +179,9 @@ fn the_chinese_tables_have_the_same_rows() {
 
 #[test]
 fn a_rule_has_at_most_one_small_owner_in_each_lab() {
-    let (catalog, rules) = (catalog(), rules());
-    assert!(rules.values().any(|owners| !owners.is_empty()), "rules no longer use `owned_by`");
-    for (rule, owners) in &rules {
+    let (catalog, rules) = (catalog(), rules::all());
+    assert!(rules.values().any(|rule| !rule.owners.is_empty()), "rules no longer use `owned_by`");
+    for (rule, Definition { owners, .. }) in rules {
         let mut labs = BTreeSet::new();
         for owner in owners {
             let test = catalog.test(owner).unwrap_or_else(|| panic!("{rule}: there is no test {owner}"));
@@ -251,10 +194,10 @@ fn a_rule_has_at_most_one_small_owner_in_each_lab() {
 
 #[test]
 fn a_row_shows_the_owners_of_its_rules_in_bold() {
-    let rules = rules();
+    let rules = rules::all();
     let mut wrong = Vec::new();
     for row in [ENGLISH, CHINESE].into_iter().flat_map(rows) {
-        let owners = row.rules().into_iter().filter_map(|rule| rules.get(rule)).flatten();
+        let owners = row.rules().into_iter().filter_map(|rule| rules.get(rule)).flat_map(|rule| &rule.owners);
         let owners: BTreeSet<&str> = owners.map(String::as_str).collect();
         if row.bold_tests() != owners {
             wrong.push(format!("{owners:?} in {}", row.text));
