@@ -130,6 +130,12 @@ impl Experiment {
     }
 }
 
+/// The seeds on which the book's claims are tested. CI also runs all ten, by setting `LAB_LONG_TESTS`.
+#[cfg(test)]
+pub(crate) fn test_seeds() -> std::ops::RangeInclusive<u64> {
+    1..=if std::env::var_os("LAB_LONG_TESTS").is_some() { 10 } else { 1 }
+}
+
 #[cfg(test)]
 impl Experiment {
     /// Runs the design called `design`.

@@ -100,8 +100,10 @@ need_crate() {
     local folder=$tools/$1-$2
     if [ ! -x "$folder/bin/$1" ]; then
         echo "installing $1 $2" >&2
+        # Some programs optimize their dependencies even in a debug build, which takes several times as long.
         { command -v micromamba >/dev/null && from_conda "$folder" "$1=$2"; } ||
-            cargo install --quiet --locked --debug --root "$folder" "$1@$2"
+            cargo install --quiet --locked --debug --root "$folder" "$1@$2" \
+                --config 'profile.dev.package."*".opt-level=0' --config profile.dev.debug=false
     fi
     PATH=$folder/bin:$PATH
 }

@@ -1,7 +1,7 @@
 //! Each effect that the book claims for the cache experiments, on ten seeds.
 
 use super::{aside, avalanche, expiry, penetration, stampede};
-use crate::experiment::Experiment;
+use crate::experiment::{Experiment, test_seeds};
 
 /// Returns a function that runs a design, with some parameters changed, and returns the cells of `columns`.
 fn table<const N: usize>(
@@ -18,7 +18,7 @@ fn table<const N: usize>(
 
 #[test]
 fn only_warm_up_and_jitter_together_prevent_an_avalanche() {
-    for seed in 1..=10 {
+    for seed in test_seeds() {
         let row = table(avalanche::EXPERIMENT, seed, ["peak queries/s", "peak at s", "p99 ms"]);
         for (design, times) in [("cold", 0.0..1.0), ("jitter", 0.0..1.0), ("warm-up", 5.0..6.0)] {
             let [peak, time, p99] = row(design, &[]);
@@ -32,7 +32,7 @@ fn only_warm_up_and_jitter_together_prevent_an_avalanche() {
 
 #[test]
 fn negative_caching_helps_only_if_keys_repeat() {
-    for seed in 1..=10 {
+    for seed in test_seeds() {
         let row = table(
             penetration::EXPERIMENT,
             seed,
@@ -49,7 +49,7 @@ fn negative_caching_helps_only_if_keys_repeat() {
 
 #[test]
 fn single_flight_sends_one_query_per_server() {
-    for seed in 1..=10 {
+    for seed in test_seeds() {
         let row = table(stampede::EXPERIMENT, seed, ["queries", "database busy ms", "p99 ms"]);
         let ([queries, busy, p99], single) = (row("naive", &[]), row("single-flight", &[]));
         assert!((150.0..260.0).contains(&queries) && busy > 1_500.0, "seed {seed}");
@@ -60,7 +60,7 @@ fn single_flight_sends_one_query_per_server() {
 
 #[test]
 fn a_double_delete_narrows_the_race_and_a_lease_closes_it() {
-    for seed in 1..=10 {
+    for seed in test_seeds() {
         let (row, slow) = (table(aside::EXPERIMENT, seed, ["stale", "fresh"]), [("pause-ms", 100)]);
         let [first, second, double] =
             ["delete-first", "update-first", "double-delete"].map(|name| row(name, &[])[0]);
@@ -77,7 +77,7 @@ fn a_double_delete_narrows_the_race_and_a_lease_closes_it() {
 
 #[test]
 fn expiry_trades_memory_for_work() {
-    for seed in 1..=10 {
+    for seed in test_seeds() {
         let row = table(expiry::EXPERIMENT, seed, ["peak entries", "checks/s", "longest pass"]);
         let [lazy, sweep, sample] = ["on-access", "sweep", "sample"].map(|design| row(design, &[]));
         assert!(lazy[0] > 4.0 * sweep[0] && lazy[1] < sample[1], "seed {seed}");

@@ -4,10 +4,10 @@ use super::checker::{Checker, NO_OP, Value};
 use super::multi_paxos::EXPERIMENT as MULTI_PAXOS;
 use super::paxos::EXPERIMENT as PAXOS;
 use super::zab::EXPERIMENT as ZAB;
-use crate::experiment::Experiment;
+use crate::experiment::{Experiment, test_seeds};
 
 fn first_seeds() -> impl Iterator<Item = u64> {
-    (1..=1_000).step_by(100)
+    test_seeds().map(|row| 100 * row - 99)
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Each effect that the book claims, on ten seeds.
 
 use super::{load_balancing, load_shedding, queue, rate_limit, retry_storm};
-use crate::experiment::Experiment;
+use crate::experiment::{Experiment, test_seeds};
 
 /// Checks each seed's table: one row for each design, with the named columns.
 fn check<const ROWS: usize, const COLUMNS: usize>(
@@ -11,7 +11,7 @@ fn check<const ROWS: usize, const COLUMNS: usize>(
     claim: impl Fn([[f64; COLUMNS]; ROWS]) -> bool,
 ) {
     let settings = change.into_iter().fold(experiment.defaults(), |all, (name, value)| all.with(name, value));
-    for seed in 1..=10 {
+    for seed in test_seeds() {
         let table =
             std::array::from_fn(|row| experiment.cells(experiment.designs[row].0, &settings, seed, columns));
         assert!(claim(table), "seed {seed}, {change:?}, {columns:?}: {table:.1?}");

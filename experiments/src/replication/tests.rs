@@ -1,11 +1,12 @@
 //! Asserts each effect that the book claims, on ten seeds.
 
 use super::{failover, replica_reads, two_regions};
+use crate::experiment::test_seeds;
 
 #[test]
 fn a_session_token_trades_latency_for_reading_your_own_writes() {
     let experiment = replica_reads::EXPERIMENT;
-    for seed in 1..=10 {
+    for seed in test_seeds() {
         let run = |design, apply| {
             let settings = experiment.defaults().with("apply-ms", apply);
             experiment.cells(design, &settings, seed, ["misses own %", "misses any %", "read p99 ms"])
@@ -26,7 +27,7 @@ fn a_session_token_trades_latency_for_reading_your_own_writes() {
 #[test]
 fn min_replicas_bounds_the_loss_and_a_majority_prevents_it() {
     let experiment = failover::EXPERIMENT;
-    for seed in 1..=10 {
+    for seed in test_seeds() {
         let run = |design, partition| {
             let settings = experiment.defaults().with("partition-ms", partition);
             experiment.cells(design, &settings, seed, ["lost", "failed", "p50 ms"])
@@ -47,7 +48,7 @@ fn min_replicas_bounds_the_loss_and_a_majority_prevents_it() {
 #[test]
 fn two_writers_stay_available_and_lose_updates() {
     let experiment = two_regions::EXPERIMENT;
-    for seed in 1..=10 {
+    for seed in test_seeds() {
         let run = |design, partition| {
             let settings = experiment.defaults().with("partition-ms", partition);
             experiment.cells(design, &settings, seed, ["lost", "failed", "p75 ms", "p99 ms"])

@@ -14,7 +14,7 @@ fn assert_always<O: Outcome + Send + 'static>(
     program: impl Fn(&World) -> O + Clone + Send + 'static,
     claim: impl Fn(&O) -> bool,
 ) {
-    for seed in 1..=10 {
+    for seed in test_seeds() {
         let program = program.clone();
         match labrpc::run(&Config::new(seed), move |world| program(&world)).outcome {
             Ok(outcome) => assert!(claim(&outcome), "seed {seed}: {outcome}"),

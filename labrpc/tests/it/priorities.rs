@@ -23,7 +23,7 @@ fn polling_threads_do_not_keep_others_from_running() {
             *number.lock() >= 100
         },
     ];
-    for seed in 0..100 {
+    for seed in 0..if std::env::var_os("LAB_LONG_TESTS").is_some() { 100 } else { 10 } {
         for poll in polls {
             let report = labrpc::run(&by_priorities(seed), move |world| {
                 let number = Arc::new(Mutex::new(0));

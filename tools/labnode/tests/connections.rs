@@ -8,7 +8,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 
-use common::{Client, Cluster, request, wait_until};
+use common::{Client, Cluster, request, short_or_long, wait_until};
 
 /// Some programs send all of their requests over one connection, without waiting for replies.
 #[test]
@@ -86,7 +86,7 @@ fn a_connection_keeps_its_order_through_failures() {
     let cluster = Cluster::start(&["--batch"]);
     let mut client = cluster.connect(0);
     let (mut acknowledged, mut refused) = (Vec::new(), Vec::new());
-    for round in 0..4 {
+    for round in 0..short_or_long(2, 4) {
         let numbers = round * 100..round * 100 + 100;
         let requests: String =
             numbers.clone().map(|number| format!("LAB.APPEND a {number},\r\nGET a\r\nGET a\r\n")).collect();
@@ -151,7 +151,7 @@ fn no_number_is_counted_twice() {
                 }
             });
         }
-        for _ in 0..3 {
+        for _ in 0..short_or_long(1, 3) {
             counts_on();
             take_the_majority(&cluster);
             counts_on();
@@ -221,14 +221,14 @@ fn the_rest_of_an_oversized_pipeline_is_rejected() {
 /// The replies are too short to fill the socket, but the client's send would block for minutes.
 #[test]
 fn an_oversized_pipeline_of_small_writes_is_rejected() {
-    const WRITES: usize = 600_000;
+    let (writes, key_bytes) = short_or_long((120_000, 1_000), (600_000, 200));
     let cluster = Cluster::start(&[]);
     let mut client = cluster.connect(0);
     assert_eq!(client.ask("GET n"), "nil");
-    let key = "n".repeat(200);
-    client.send(request(&["INCR", &key]).repeat(WRITES).as_bytes());
+    let key = "n".repeat(key_bytes);
+    client.send(request(&["INCR", &key]).repeat(writes).as_bytes());
     let mut executed = 0;
-    for write in 1..=WRITES {
+    for write in 1..=writes {
         match client.reply() {
             reply if reply == format!(":{write}") => executed = write,
             reply => assert!(reply.starts_with("-ERR more than 64 MB of requests"), "{write}: {reply}"),

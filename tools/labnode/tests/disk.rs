@@ -4,6 +4,8 @@
 //! These tests therefore run the store on a simulated disk.
 #![cfg(unix)]
 
+mod common;
+
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -17,7 +19,9 @@ use redb::StorageBackend;
 const SECTOR: u64 = 512;
 
 /// The number of power failures, and of corrupted files, to test.
-const CASES: u64 = 500;
+fn cases() -> u64 {
+    common::short_or_long(50, 500)
+}
 
 /// A disk with a cache: a power failure loses some of the unsynced data.
 #[derive(Clone, Debug, Default)]
@@ -189,20 +193,20 @@ fn survives(seed: u64, is_synced: bool) -> bool {
 
 #[test]
 fn every_write_that_has_returned_survives_a_power_failure() {
-    let lost: Vec<u64> = (0..CASES).filter(|&seed| !survives(seed, true)).collect();
+    let lost: Vec<u64> = (0..cases()).filter(|&seed| !survives(seed, true)).collect();
     assert!(lost.is_empty(), "writes are lost or torn on the seeds {lost:?}");
 }
 
 #[test]
 fn without_syncing_the_same_test_fails() {
-    let lost = (0..CASES).filter(|&seed| !survives(seed, false)).count();
-    assert!(lost > CASES as usize / 2, "only {lost} of {CASES} power failures are noticed");
+    let lost = (0..cases()).filter(|&seed| !survives(seed, false)).count();
+    assert!(lost > cases() as usize / 2, "only {lost} of {} power failures are noticed", cases());
 }
 
 #[test]
 fn power_failures_during_recovery_lose_nothing() {
     let mut interrupted = 0;
-    for seed in 0..CASES / 2 {
+    for seed in 0..cases() / 2 {
         let random = &mut Stream::new(seed, Purpose::Disk, 0);
         let mut disk = CachingDisk::default();
         let mut store = Store::create(disk.clone()).expect("an empty disk takes a store");
@@ -224,7 +228,7 @@ fn power_failures_during_recovery_lose_nothing() {
             (store, model) = (recovered, model_of(found));
         }
     }
-    assert!(interrupted > CASES / 2, "only {interrupted} recoveries were interrupted");
+    assert!(interrupted > cases() / 2, "only {interrupted} recoveries were interrupted");
 }
 
 #[test]
@@ -251,7 +255,7 @@ fn a_damaged_file_is_refused_or_sound() {
     drop(store);
     let ended = disk.cache().now.clone();
     let mut refused = 0;
-    for case in 0..CASES {
+    for case in 0..cases() {
         let mut content = if case % 2 == 0 { killed.clone() } else { ended.clone() };
         let used = content.iter().rposition(|&byte| byte != 0).expect("it holds data");
         let at = random.below(used as u64) as usize;
@@ -269,7 +273,7 @@ fn a_damaged_file_is_refused_or_sound() {
             Err(error) => panic!("case {case}: {error}"),
         }
     }
-    assert!(refused > CASES / 10, "only {refused} were refused: is the damage where the data is?");
+    assert!(refused > cases() / 10, "only {refused} were refused: is the damage where the data is?");
 }
 
 /// A store driven the same way as in a real server. Writes stop after a power failure.
@@ -373,7 +377,7 @@ fn serve_on(saving: &Saving, random: &mut Stream, bytes: usize) -> ([Saved; 2], 
 #[test]
 fn a_power_failure_during_a_large_snapshot_costs_nothing() {
     let mut overlaps = 0;
-    for seed in 0..CASES {
+    for seed in 0..cases() {
         // Only a few snapshots are large enough to take several steps.
         let bytes = if seed % 100 == 0 { 9 << 20 } else { 1000 };
         let random = &mut Stream::new(seed, Purpose::Disk, 0);

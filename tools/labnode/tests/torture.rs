@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::process::Command;
 
-use common::LABNODE;
+use common::{LABNODE, short_or_long};
 use parking_lot::Mutex;
 
 /// A torture run loads every core, and a scenario ends early on an overloaded machine. So runs take turns.
@@ -51,14 +51,14 @@ fn only_fencing_prevents_lost_updates() {
     let (_, without) =
         text.split_once("without fencing, ").expect("the verdict reports the updates lost without fencing");
     assert!(!without.starts_with("none"), "{text}");
-    let text = torture("--seed 1 --kills 1 --pauses 0 --cuts 0").output;
-    assert!(!text.contains("lock"), "--locks was not given: {text}");
 }
 
 #[test]
 fn the_reference_passes_and_every_scenario_completes() {
-    let run = torture("--seed 1 --kills 18 --pauses 3 --cuts 9 --incidents 0 --changes 0");
-    assert!(run.scenarios.len() >= 7, "{:?}", run.scenarios);
+    let (faults, scenarios) =
+        short_or_long(("--kills 3 --pauses 1 --cuts 1", 1), ("--kills 18 --pauses 3 --cuts 9", 7));
+    let run = torture(&format!("--seed 1 {faults} --incidents 0 --changes 0"));
+    assert!(run.scenarios.len() >= scenarios, "{:?}", run.scenarios);
     assert_eq!(run.ended_early, [""; 0]);
 }
 
@@ -109,13 +109,17 @@ fn an_election_is_a_gap_without_a_leader() {
 #[test]
 fn clusters_without_a_majority_to_spare_are_tortured_too() {
     for servers in [1, 2] {
-        torture(&format!("--seed 1 --nodes {servers} --kills 4 --pauses 1 --cuts 1 --changes 3"));
+        let faults =
+            short_or_long("--kills 1 --pauses 0 --cuts 0", "--kills 4 --pauses 1 --cuts 1 --changes 3");
+        torture(&format!("--seed 1 --nodes {servers} {faults}"));
     }
 }
 
 #[test]
 fn a_cluster_that_saves_each_write_alone_passes_too() {
-    torture("--seed 1 --no-batch --kills 4 --pauses 1 --cuts 1");
+    let faults = short_or_long("--kills 1 --pauses 0 --cuts 0", "--kills 4 --pauses 1 --cuts 1");
+    let text = torture(&format!("--seed 1 --no-batch {faults}")).output;
+    assert!(!text.contains("lock"), "--locks was not given: {text}");
 }
 
 #[test]

@@ -15,6 +15,11 @@ use tempfile::TempDir;
 /// The path to the binary.
 pub(crate) const LABNODE: &str = env!("CARGO_BIN_EXE_labnode");
 
+/// Chooses the size of a test. CI also runs the long versions, by setting `LAB_LONG_TESTS`.
+pub(crate) fn short_or_long<T>(short: T, long: T) -> T {
+    if std::env::var_os("LAB_LONG_TESTS").is_some() { long } else { short }
+}
+
 /// A running cluster. It is killed when this is dropped.
 pub(crate) struct Cluster {
     pub(crate) folder: TempDir,
