@@ -39,7 +39,7 @@ Regenerate the generated parts of the book.
 In a chapter, these are the regions between `<!-- kit: ... -->` and `<!-- kit: end -->`: command outputs, \
 signatures, limits, hints and line counts. Recorded runs and their diagrams are listed in handouts/runs.toml.
 
-The command then compares the Chinese book with the English one, and fails if a paragraph has changed since it was \
+The command then compares the Chinese book with the English one, and fails if a page has changed since it was \
 translated. After updating the translation, record that with: cargo lab refresh --quick --translated
 
 To regenerate only some chapters or runs, name them: cargo lab refresh 2a-election two-votes";

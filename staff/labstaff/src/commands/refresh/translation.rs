@@ -1,13 +1,11 @@
-//! The Chinese book: updates its generated regions, and finds paragraphs that are out of date.
+//! The Chinese book: updates its generated regions, and finds pages that are out of date.
 //!
 //! English is the source language. A Chinese chapter has the same paragraphs, lists, tables, code and links in the
-//! same order. [`RECORD`] has a line for each English paragraph as it was when translated, so paragraphs that have
-//! changed since then can be listed.
+//! same order. Its last line has the hash of the English page from which it was translated.
 //!
 //! The Chinese book is Markdown rather than a message catalogue, so it reads well on a code-hosting site, and
 //! translators are free to rephrase whole paragraphs.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
@@ -20,12 +18,8 @@ use super::hints::{CHINESE_HINTS, HintPages};
 use super::markdown::{Block, blocks};
 use super::regions::{self, CHAPTERS};
 
-const RECORD: &str = "handouts/zh/translated.txt";
-
-const RECORD_BEGINS: &str = "\
-# The paragraphs of the English book at the time of translation: file, hash, first words.
-# `cargo lab refresh --translated` writes this file.
-";
+/// The text before the hash in the last line of a Chinese file.
+const STAMP: &str = "translated from ";
 
 /// The path of the English hints within the kit.
 const HINTS: &str = "handouts/hints.toml";
@@ -37,26 +31,16 @@ const BEGINNING: usize = 50;
 pub(super) struct Translation<'a> {
     kit: &'a Kit,
     hints: HintPages<'a>,
-    /// For each English file, its lines in the record, without the file name.
-    record: BTreeMap<String, Vec<String>>,
     /// Descriptions of structural differences.
     misfits: Vec<String>,
-    /// Descriptions of the paragraphs that have changed since they were translated.
+    /// The English files that have changed since they were translated.
     behind: Vec<String>,
 }
 
 impl<'a> Translation<'a> {
     pub(super) fn read(catalog: &'a Catalog, kit: &'a Kit) -> Result<Translation<'a>, Error> {
-        let mut record: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        // Without a record, nothing has been translated yet.
-        let text = fs::read_to_string(kit.root().join(RECORD)).unwrap_or_default();
-        for (file, rest) in
-            text.lines().filter_map(|line| line.split_once(' ')).filter(|(file, _)| *file != "#")
-        {
-            record.entry(file.into()).or_default().push(rest.into());
-        }
         let hints = HintPages::chinese(catalog, kit)?;
-        Ok(Translation { kit, hints, record, misfits: Vec::new(), behind: Vec::new() })
+        Ok(Translation { kit, hints, misfits: Vec::new(), behind: Vec::new() })
     }
 
     /// Writes the generated regions of the Chinese chapter `name`, and compares it with the English one. With
@@ -73,16 +57,9 @@ impl<'a> Translation<'a> {
         if fresh != chinese {
             disk::write(&self.kit.root().join(&file), &fresh)?;
         }
-        self.compare(
-            &format!("{CHAPTERS}/{name}.md"),
-            &blocks(english),
-            &file,
-            &blocks(&fresh),
-            is_translated,
-        );
+        self.compare(&format!("{CHAPTERS}/{name}.md"), &file, blocks, is_translated)?;
         if name == "hints" {
-            let (english, chinese) = (self.text(HINTS)?, self.text(CHINESE_HINTS)?);
-            self.compare(HINTS, &hints(&english), CHINESE_HINTS, &hints(&chinese), is_translated);
+            self.compare(HINTS, CHINESE_HINTS, hints, is_translated)?;
         }
         Ok(())
     }
@@ -95,50 +72,32 @@ impl<'a> Translation<'a> {
     fn compare(
         &mut self,
         english_file: &str,
-        english: &[Block],
         chinese_file: &str,
-        chinese: &[Block],
+        parse: fn(&str) -> Vec<Block>,
         is_translated: bool,
-    ) {
-        let misfit = misfit(english_file, english, chinese_file, chinese);
-        let describe = english.iter().enumerate().filter(|(_, block)| block.is_in_words());
-        if is_translated && misfit.is_none() {
-            self.record
-                .insert(english_file.into(), describe.map(|(_, block)| line_of_record(block)).collect());
-        } else {
-            let known = self.record.get(english_file).map(Vec::as_slice).unwrap_or_default();
-            for (place, block) in describe.filter(|(_, block)| !known.contains(&line_of_record(block))) {
-                let at = chinese.get(place).filter(|_| misfit.is_none());
-                let at =
-                    at.map_or(String::new(), |at| format!("\n    in Chinese: {chinese_file}:{}", at.line));
-                self.behind.push(format!("{english_file}:{}: {}{at}", block.line, beginning(&block.text)));
+    ) -> Result<(), Error> {
+        let (english, chinese) = (parse(&self.text(english_file)?), self.text(chinese_file)?);
+        let (body, stamp) = (without_stamp(&chinese), stamp(english_file, &english));
+        if let Some(misfit) = misfit(english_file, &english, chinese_file, &parse(body)) {
+            self.misfits.push(misfit);
+        } else if !chinese.trim_end().ends_with(&stamp) {
+            match is_translated {
+                true => disk::write(&self.kit.root().join(chinese_file), format!("{body}\n\n{stamp}\n"))?,
+                false => self.behind.push(english_file.into()),
             }
         }
-        self.misfits.extend(misfit);
+        Ok(())
     }
 
-    /// Writes the record, if it has changed.
-    ///
-    /// # Errors
-    ///
-    /// If paragraphs have changed since they were translated, or if the two books differ in structure.
+    /// Fails if pages have changed since they were translated, or if the two books differ in structure.
     pub(super) fn finish(self) -> Result<(), Error> {
-        let lines = self
-            .record
-            .iter()
-            .flat_map(|(file, lines)| lines.iter().map(move |line| format!("{file} {line}\n")));
-        let record = RECORD_BEGINS.to_owned() + &lines.collect::<String>();
-        let file = self.kit.root().join(RECORD);
-        if fs::read_to_string(&file).ok().as_ref() != Some(&record) {
-            disk::write(&file, record)?;
-        }
         let mut said = Vec::new();
         if !self.misfits.is_empty() {
             said.push(format!("the two books differ in structure:\n  {}", self.misfits.join("\n  ")));
         }
         if !self.behind.is_empty() {
             said.push(format!(
-                "these paragraphs have changed since they were translated:\n  {}\nBring the Chinese ones up to date, then \
+                "these pages have changed since they were translated:\n  {}\nBring the Chinese ones up to date, then \
                  run `cargo lab refresh --quick --translated`.",
                 self.behind.join("\n  ")
             ));
@@ -188,8 +147,17 @@ fn misfit(english_file: &str, english: &[Block], chinese_file: &str, chinese: &[
     (count != other).then(|| format!("{english_file} has {count} paragraphs, {chinese_file} {other}"))
 }
 
-fn line_of_record(block: &Block) -> String {
-    format!("{} {}", &bytes_hash(block.text.as_bytes())[..8], beginning(&block.text))
+/// A comment with the hash of a file's prose. Generated text and line breaks do not affect it.
+fn stamp(file: &str, blocks: &[Block]) -> String {
+    let words =
+        blocks.iter().filter(|block| block.is_in_words()).flat_map(|block| block.text.split_whitespace());
+    let hash = bytes_hash(Vec::from_iter(words).join(" ").as_bytes());
+    if file.ends_with(".md") { format!("<!-- {STAMP}{hash} -->") } else { format!("# {STAMP}{hash}") }
+}
+
+fn without_stamp(text: &str) -> &str {
+    let stamped = text.trim_end().rsplit_once('\n').filter(|(_, last)| last.contains(STAMP));
+    stamped.map_or(text, |(body, _)| body).trim_end()
 }
 
 /// The first few words of a paragraph, on one line.
@@ -211,6 +179,14 @@ mod tests {
         );
         assert_eq!(fits("B.", "- 乙").unwrap(), "en:1 and zh:1: a paragraph versus a list of 1 items");
         assert_eq!(fits("B.\n\nC.", "乙。").unwrap(), "en has 2 paragraphs, zh 1");
+    }
+
+    #[test]
+    fn only_a_change_of_the_prose_outdates_a_translation() {
+        let of = |text| stamp("a.md", &blocks(text));
+        assert_eq!(of("A b.\n\n```\nc\n```\n"), of("A\nb.\n\n```\nd\n```\n"));
+        assert_ne!(of("A b."), of("A c."));
+        assert_eq!(without_stamp(&format!("甲。\n\n{}\n", of("A."))), "甲。");
     }
 
     #[test]
