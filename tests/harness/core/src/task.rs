@@ -1,11 +1,12 @@
 //! A handle to a call that runs on one of a node's threads while the test continues.
 
-use std::cell::RefCell;
-use std::rc::Rc;
+use std::mem;
+use std::sync::Arc;
 use std::time::Duration;
 
 use labrpc::channel::{self, Receiver, RecvTimeoutError, Sender};
 use labrpc::{NodeId, World};
+use parking_lot::Mutex;
 
 /// A pending call that returns a `T`. A `C` describes the call, for reports.
 #[derive(Clone, Debug)]
@@ -16,7 +17,8 @@ pub struct Task<T, C = ()> {
     pub node: NodeId,
     /// When it began, in virtual time.
     pub begun: Duration,
-    state: Rc<RefCell<State<T>>>,
+    /// A real lock, because a simulated one would be a scheduling point.
+    state: Arc<Mutex<State<T>>>,
     /// Wakes a waiting test; `None` if the test polls.
     returned: Option<Receiver<()>>,
 }
@@ -31,7 +33,7 @@ enum State<T> {
 
 /// The half of a task that its thread owns. It is dropped when the node crashes.
 struct Completion<T> {
-    state: Rc<RefCell<State<T>>>,
+    state: Arc<Mutex<State<T>>>,
     returned: Option<Sender<()>>,
 }
 
@@ -41,13 +43,13 @@ impl<T> Completion<T> {
             // The receiver has been dropped if the test is not waiting for the result.
             let _ = returned.send(());
         }
-        *self.state.borrow_mut() = State::Returned(result);
+        *self.state.lock() = State::Returned(result);
     }
 }
 
 impl<T> Drop for Completion<T> {
     fn drop(&mut self) {
-        let mut state = self.state.borrow_mut();
+        let mut state = self.state.lock();
         if matches!(*state, State::Running) {
             *state = State::Gone;
         }
@@ -87,7 +89,7 @@ impl<T: 'static, C> Task<T, C> {
         body: impl FnOnce() -> T + 'static,
     ) -> Task<T, C> {
         let (sender, returned) = channel.unzip();
-        let (state, begun) = (Rc::new(RefCell::new(State::Running)), world.now());
+        let (state, begun) = (Arc::new(Mutex::new(State::Running)), world.now());
         let completion = Completion { state: state.clone(), returned: sender };
         world.spawn_on(node, thread, move || completion.complete(body()));
         Task { call, node, begun, state, returned }
@@ -97,12 +99,12 @@ impl<T: 'static, C> Task<T, C> {
 impl<T, C> Task<T, C> {
     /// True until the call returns or its node crashes.
     pub fn is_running(&self) -> bool {
-        matches!(*self.state.borrow(), State::Running)
+        matches!(*self.state.lock(), State::Running)
     }
 
     /// True from when the call returns until a wait consumes its result.
     pub fn is_over(&self) -> bool {
-        matches!(*self.state.borrow(), State::Returned(_))
+        matches!(*self.state.lock(), State::Returned(_))
     }
 
     /// Blocks until the call returns, and takes its result.
@@ -116,7 +118,7 @@ impl<T, C> Task<T, C> {
     /// If the task was created by [`Task::spawn_polled`].
     pub fn wait_timeout(&self, limit: Duration) -> Result<T, RecvTimeoutError> {
         self.returned.as_ref().expect("a polled task cannot wake a test").recv_timeout(limit)?;
-        match self.state.replace(State::Gone) {
+        match mem::replace(&mut *self.state.lock(), State::Gone) {
             State::Returned(result) => Ok(result),
             State::Running | State::Gone => unreachable!("no thread runs between the signal and the result"),
         }
@@ -126,7 +128,7 @@ impl<T, C> Task<T, C> {
 impl<T: Clone, C> Task<Option<T>, C> {
     /// The result; `None` while the call is pending, or if the call returned no value.
     pub fn answer(&self) -> Option<T> {
-        match &*self.state.borrow() {
+        match &*self.state.lock() {
             State::Returned(answer) => answer.clone(),
             State::Running | State::Gone => None,
         }
