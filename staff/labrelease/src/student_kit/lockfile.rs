@@ -7,9 +7,9 @@ use super::manifest;
 /// The separator between two packages in the file.
 const BETWEEN: &str = "\n[[package]]\n";
 
-/// Dependencies that exist only because staff packages enable additional features. The lock file does not record
-/// features; a test in `tests/kit.rs` detects omissions from this list.
-const OF_STAFFS_FEATURES: [(&str, &str); 1] = [("hashbrown", "foldhash")];
+/// Dependencies that exist only because staff packages or tests enable additional features. The lock file does not
+/// record features; a test in `tests/kit.rs` detects omissions from this list.
+const OF_STAFFS_FEATURES: [(&str, &str); 2] = [("digest", "const-oid"), ("hashbrown", "foldhash")];
 
 /// A package entry in the lock file.
 struct Package<'a> {

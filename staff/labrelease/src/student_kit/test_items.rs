@@ -2,14 +2,12 @@
 
 /// Returns `source` without these items, and the names of the removed modules that have their own files.
 pub(super) fn remove(source: &str) -> (String, Vec<String>) {
-    let (mut kept, mut modules) = (Vec::<&str>::new(), Vec::new());
+    let (mut kept, mut modules) = (Vec::<String>::new(), Vec::new());
     let mut rest = source;
     while let Some(line) = rest.split_inclusive('\n').next() {
         let is_test = line.starts_with("#[cfg(test)]") || line.starts_with("#[cfg(all(test,");
         let Some(length) = is_test.then(|| item_length(rest)).flatten() else {
-            if line.trim_end() != "#[cfg(not(test))]" {
-                kept.push(line);
-            }
+            kept.extend(without_test_condition(line));
             rest = &rest[line.len()..];
             continue;
         };
@@ -21,6 +19,15 @@ pub(super) fn remove(source: &str) -> (String, Vec<String>) {
         }
     }
     (kept.concat(), modules)
+}
+
+/// Simplifies a `cfg` attribute as if `test` were false, and removes it if it then always holds. Keeps any other line.
+fn without_test_condition(line: &str) -> Option<String> {
+    match line.strip_prefix("#[cfg(any(test, ") {
+        Some(others) if others.contains(',') => Some(format!("#[cfg(any({others}")),
+        Some(other) => Some(format!("#[cfg({}", other.replacen("))]", ")]", 1))),
+        None => (line.trim_end() != "#[cfg(not(test))]").then(|| line.to_owned()),
+    }
 }
 
 /// The name of the module, if `item` is a declaration such as `mod tests;`.
@@ -98,8 +105,8 @@ mod tests {
 
     #[test]
     fn an_item_that_other_builds_need_or_that_does_not_end_is_kept() {
-        for source in ["#[cfg(any(test, windows))]\nfn a() {}\n", "#[cfg(test)]\nmod a {\n"] {
-            assert_eq!(remove(source).0, source);
-        }
+        assert_eq!(remove("#[cfg(any(test, not(unix)))]\nfn a() {}\n").0, "#[cfg(not(unix))]\nfn a() {}\n");
+        assert_eq!(remove("#[cfg(any(test, b, c))]\nfn a() {}\n").0, "#[cfg(any(b, c))]\nfn a() {}\n");
+        assert_eq!(remove("#[cfg(test)]\nmod a {\n").0, "#[cfg(test)]\nmod a {\n");
     }
 }
