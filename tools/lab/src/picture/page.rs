@@ -6,6 +6,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use sha2_const_stable::Sha256;
 
 use super::theme::THEME;
 use crate::run::traces::PackedTrace;
@@ -25,18 +26,20 @@ const SCRIPTS: [&str; 8] = [
     include_str!("page/main.js"),
 ];
 
-/// The hashes of the script and the style sheet, for the page's Content Security Policy.
-const HASHES: &str = include_str!("page/hashes.txt");
-
 /// The page for a run, as a self-contained HTML file.
 pub fn page(trace: &PackedTrace) -> String {
-    let (script_hash, style_hash) = HASHES.trim().split_once('\n').expect("there are two hashes");
+    let script = script();
     // The trace comes last, so that nothing in it can be mistaken for a placeholder.
-    PAGE.replace("{script-hash}", script_hash)
-        .replace("{style-hash}", style_hash)
+    PAGE.replace("{script-hash}", &policy_hash(&script))
+        .replace("{style-hash}", &policy_hash(STYLE))
         .replace("{style}", STYLE)
-        .replace("{script}", &script())
+        .replace("{script}", &script)
         .replace("{trace}", &STANDARD.encode(trace.bytes()))
+}
+
+/// The value with which a Content Security Policy allows an inline script or style sheet.
+fn policy_hash(text: &str) -> String {
+    format!("sha256-{}", STANDARD.encode(Sha256::new().update(text.as_bytes()).finalize()))
 }
 
 fn script() -> String {
@@ -45,15 +48,18 @@ fn script() -> String {
 
 #[cfg(test)]
 mod tests {
-    use sha2::{Digest, Sha256};
-
     use super::*;
 
     #[test]
     fn the_page_allows_its_own_script_and_style() {
-        let hash = |text: &str| format!("sha256-{}", STANDARD.encode(Sha256::digest(text)));
-        let expected = format!("{}\n{}\n", hash(&script()), hash(STYLE));
-        assert_eq!(HASHES, expected, "write this into tools/lab/src/picture/page/hashes.txt:\n{expected}");
+        // The test vector of FIPS 180-2, appendix B.1.
+        assert_eq!(policy_hash("abc"), "sha256-ungWv48Bz+pBQUDeXa4iI7ADYaOWF3qctBD/YfIAFa0=");
+        let page = page(&PackedTrace::of("{}"));
+        for tag in ["script", "style"] {
+            let (_, rest) = page.split_once(&format!("<{tag}>")).unwrap();
+            let (content, _) = rest.split_once(&format!("</{tag}>")).unwrap();
+            assert!(page.contains(&format!("{tag}-src '{}'", policy_hash(content))), "{tag}");
+        }
     }
 
     #[test]
