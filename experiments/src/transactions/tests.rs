@@ -1,4 +1,4 @@
-//! Checks what the chapter says about each program, on ten seeds.
+//! Checks what the chapter says about each program.
 
 use std::time::Duration;
 
@@ -6,6 +6,7 @@ use labrpc::{Config, Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, Node
 
 use super::support::{OUTAGE, Outcome, TIMEOUT, on_requests};
 use super::{EXPERIMENTS, half_message, notification, outbox, saga, tcc, two_phase, write_skew};
+use crate::experiment::test_seeds;
 use crate::record::record;
 
 /// Runs a program on each seed, and checks a claim about its outcome.

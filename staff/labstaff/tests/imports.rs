@@ -49,7 +49,7 @@ fn no_large_circle_of_files_import_each_other() {
 
 #[test]
 fn the_commands_have_no_import_cycle() {
-    for package in ["lab", "labstaff"] {
+    for package in ["lab", "labstaff", "experiments"] {
         let imports = CRATES[package].imports();
         assert!(imports.values().any(|files| !files.is_empty()), "{package}: no import was found");
         let cycle = largest_circle(&imports);
