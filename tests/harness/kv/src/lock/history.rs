@@ -3,6 +3,8 @@
 //! The checks cover only what the contract promises. A thread can stall between reading the clock and returning, so a
 //! call is compared only with calls that completed before it was invoked, never with concurrent ones.
 
+mod progress;
+
 use std::collections::BTreeMap;
 use std::mem;
 use std::sync::Arc;
@@ -389,54 +391,9 @@ impl LockHistory {
         self.entries.lock().tokens.len()
     }
 
-    /// Checks that a healthy holder keeps the lock, and that the lock changes hands within the time limit. The store
-    /// has been healthy since `healthy`. `other_lock` describes a second lock, for the report.
-    pub(super) fn check_progress(&self, healthy: Duration, other_lock: impl FnOnce() -> String) {
-        let now = self.context.world().now();
-        let lapses = mem::take(&mut self.entries.lock().lapses);
-        if let Some(lapse) = lapses.into_iter().find(|lapse| lapse.since >= healthy) {
-            self.fail(lapse.rule, lapse.expected, lapse.seen);
-        }
-        let stuck = self.entries.lock().releasing(healthy, now);
-        if let Some((program, waited)) = stuck {
-            self.fail(
-                rule::RELEASE_RETURNS,
-                format!("C{program}'s `release` returns"),
-                format!(
-                    "a release hangs\nC{program}'s `release` has not returned after {:.1} s, although the \
-                     store is healthy",
-                    waited.as_secs_f64()
-                ),
-            );
-        }
-        let Some(Late { program, waited, is_free, limit }) = self.entries.lock().late(healthy, now) else {
-            return;
-        };
-        let why = if is_free { "no client is using it" } else { "its holder is unresponsive" };
-        self.fail(
-            rule::LOCK_IS_TAKEN,
-            format!("C{program}'s `acquire` returns within {:.1} s", limit.as_secs_f64()),
-            format!(
-                "no client acquired the lock, although {why}\nC{program} has waited for {:.1} s, and the \
-                 store is healthy{}",
-                waited.as_secs_f64(),
-                other_lock()
-            ),
-        );
-    }
-
     fn enter(&self, program: usize, phase: Phase) {
         self.entries.lock().programs[program].phase = phase;
     }
-}
-
-/// A client that has waited too long.
-struct Late {
-    program: usize,
-    waited: Duration,
-    /// True if the last holder has released the lock.
-    is_free: bool,
-    limit: Duration,
 }
 
 impl State {
@@ -463,44 +420,5 @@ impl State {
         if !mem::replace(&mut tenure.has_lapsed, true) && !holder.is_silent && holder.disturbed < since {
             self.lapses.push(Lapse { since, rule, expected, seen });
         }
-    }
-
-    /// A client whose `release` is taking much longer than a few store operations.
-    fn releasing(&self, healthy: Duration, now: Duration) -> Option<(usize, Duration)> {
-        let healthy = healthy.max(self.faults.last().copied().unwrap_or_default());
-        let mut waits = self.programs.iter().enumerate().filter_map(|(program, entry)| match entry.phase {
-            Phase::Releases { since, .. } if !entry.is_silent => {
-                Some((program, now.saturating_sub(since.max(healthy))))
-            }
-            _ => None,
-        });
-        waits.find(|&(_, waited)| waited > 5 * self.lease)
-    }
-
-    /// The client that has waited longest, if it has exceeded the limit.
-    ///
-    /// A free lock must be acquired within one lease. Each client that recently became unresponsive adds another
-    /// lease, since it may have held the lock or been next in line.
-    fn late(&self, healthy: Duration, now: Duration) -> Option<Late> {
-        let latest = self.tokens.last_key_value().map(|(&token, _)| token);
-        let awake = || self.programs.iter().enumerate().filter(|(_, entry)| !entry.is_silent);
-        let holds = |phase| match phase {
-            Phase::Holds { token } => Some(token) == latest,
-            Phase::Releases { .. } => true,
-            _ => false,
-        };
-        if awake().any(|(_, entry)| holds(entry.phase)) {
-            return None;
-        }
-        let waits = awake().filter_map(|(program, entry)| match entry.phase {
-            Phase::Waits { since } => Some((since, program)),
-            _ => None,
-        });
-        let (since, program) = waits.min()?;
-        let since = since.max(self.changed).max(healthy);
-        let is_recent = |&&at: &&Duration| at + 5 * self.lease > since;
-        let silent = self.faults.iter().filter(is_recent).count() as u32;
-        let (waited, limit) = (now.saturating_sub(since), self.lease * (1 + silent));
-        (waited > limit).then_some(Late { program, waited, is_free: silent == 0, limit })
     }
 }
