@@ -4,7 +4,7 @@
 //! profile therefore divides a run into phases, which all clients go through together. Its main pattern and its size
 //! class rotate with the seed, so that any twenty consecutive seeds cover each of them several times.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::ops::Range;
 use std::rc::Rc;
@@ -84,6 +84,7 @@ struct Schedule {
     /// The operations on the key for unusual sizes, each with the time at which it is due. The next client to start
     /// an operation runs it.
     sized: RefCell<VecDeque<(Duration, Step)>>,
+    confines_puts: Cell<bool>,
 }
 
 impl Profile {
@@ -108,6 +109,13 @@ impl Profile {
         )
     }
 
+    /// Sets whether all clients send their puts of the usual size to the first key. On the other keys, nothing then
+    /// overwrites the evidence of a lost or duplicate append.
+    #[doc(hidden)]
+    pub fn confine_puts(&self, is_on: bool) {
+        self.schedule.confines_puts.set(is_on);
+    }
+
     fn new(
         context: &Context,
         load: Load,
@@ -116,10 +124,9 @@ impl Profile {
         sized: VecDeque<(Duration, Step)>,
     ) -> Profile {
         let (context, begun, sized) = (context.clone(), context.world().now(), RefCell::new(sized));
-        Profile {
-            schedule: Rc::new(Schedule { context, load, begun, phases, burst_period, sized }),
-            in_burst: 0,
-        }
+        let schedule =
+            Schedule { context, load, begun, phases, burst_period, sized, confines_puts: false.into() };
+        Profile { schedule: Rc::new(schedule), in_burst: 0 }
     }
 }
 
@@ -207,7 +214,8 @@ impl Generator for Profile {
             Pattern::Only(kind) => Operation { kind, key: random.below(load.keys) },
             Pattern::OverlappingReads => Load { keys: 1, gets: OVERLAPPING_GETS, ..load }.next(random),
         };
-        Step { kind, key, size: None }
+        let is_confined = kind == OperationKind::Put && schedule.confines_puts.get();
+        Step { kind, key: if is_confined { 0 } else { key }, size: None }
     }
 
     fn think_time(&self) -> Duration {

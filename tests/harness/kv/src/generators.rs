@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::time::Duration;
 
-use harness_core::{Generator, Load, Operation, OperationKind, Profile, Step};
+use harness_core::{Generator, Load, Operation, Profile, Step};
 use labrpc::Stream;
 
 use crate::history::{History, Invocation};
@@ -60,29 +60,5 @@ impl Generator for ClientProfile {
 
     fn pause(&mut self, random: &mut Stream) -> Duration {
         self.profile.pause(random)
-    }
-}
-
-/// Like [`ClientProfile`], but all puts of the usual size go to the first key. On the other keys, nothing overwrites
-/// the evidence of a lost or duplicate append.
-pub(crate) struct ConfinedPuts(pub(crate) ClientProfile);
-
-impl Generator for ConfinedPuts {
-    type Operation = Invocation;
-    type Output = Option<String>;
-
-    fn next(&mut self, random: &mut Stream) -> Invocation {
-        let ClientProfile { client, profile, keys, history } = &mut self.0;
-        let step = profile.next(random);
-        let is_confined = step.kind == OperationKind::Put && (step.key as usize) < keys.len() - 1;
-        history.borrow_mut().new_step(*client, &keys[if is_confined { 0 } else { step.key as usize }], step)
-    }
-
-    fn think_time(&self) -> Duration {
-        self.0.think_time()
-    }
-
-    fn pause(&mut self, random: &mut Stream) -> Duration {
-        self.0.pause(random)
     }
 }

@@ -144,16 +144,11 @@ impl ShardCluster {
         (0..25).for_each(|_| _ = self.wait(self.begin_operation(client, &key, *input)));
     }
 
-    /// Uses a new client to read every key used in the run.
-    pub(super) fn read_all(&self) {
-        let keys = self.history.borrow().keys();
-        let mut reader = None;
+    /// Uses a new client to run an operation on every key used in the run.
+    pub(super) fn run_on_all_keys(&self, input: KvInput<()>) {
+        let (keys, mut client) = (self.history.borrow().keys(), None);
         for key in keys {
-            self.wait(self.begin_operation(
-                reader.get_or_insert_with(|| self.new_client()),
-                &key,
-                KvInput::Get,
-            ));
+            self.wait(self.begin_operation(client.get_or_insert_with(|| self.new_client()), &key, input));
         }
     }
 

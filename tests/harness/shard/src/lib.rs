@@ -41,6 +41,7 @@ use harness_core::rule::Rule;
 use harness_core::{Context, Nodes};
 use harness_kv::{History, KV_SERVICE, Service, ServiceChecks};
 use harness_raft::{Cluster, Monitor};
+use labcheck::KvInput;
 use labrpc::{Event, Handlers, NodeId, Observer, Peer, Purpose, Request, Stream, What, World, thread};
 use labshard::transactions::{DecideArgs, LockHolderArgs, PrepareArgs, ResolveArgs};
 use labshard::{
@@ -275,11 +276,13 @@ impl ShardCluster {
     fn conclude(mut self) {
         self.heal();
         let illegal = if self.call_log.transactions.is_some() {
-            self.drain_locks();
-            self.read_all();
+            // An append returns only once no lock remains on its key. Reading the key earlier would prove less,
+            // because a transaction in doubt could still commit.
+            self.run_on_all_keys(KvInput::Append(()));
+            self.run_on_all_keys(KvInput::Get);
             self.call_log.judge_transactions()
         } else {
-            self.read_all();
+            self.run_on_all_keys(KvInput::Get);
             let history = self.history.borrow();
             history.judge(|history, witness, end| self.call_log.explain(&self.checks, history, witness, end))
         };

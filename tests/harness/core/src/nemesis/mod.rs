@@ -15,7 +15,6 @@ use std::time::Duration;
 
 use labrpc::Purpose;
 
-use self::category::Category;
 use self::injector::{Injector, Undo};
 use self::plan::{Fault, Plan};
 pub use self::scaled_stalls::scaled_stalls;
@@ -71,8 +70,7 @@ pub fn run(system: &mut dyn SystemUnderTest, storm: Storm) -> Vec<ServerId> {
             world.note(&format!("fault {number} begins: {}", named(fault.kind.describe())));
             context.outputs.probes.begin_fault(fault.category);
             undo[index] = Some(injector.begin(&fault.kind));
-            // These crashes last only milliseconds, so the workload would rarely meet them by chance.
-            if fault.category == Category::Restarts.name() {
+            if fault.triggers_operation {
                 injector.submit_now();
             }
         } else if let Some(undo) = undo[index].take() {

@@ -29,6 +29,8 @@ pub(super) struct Fault {
     pub(super) category: &'static str,
     /// When the last of the faults that were drawn together with it ends. Probes count the gaps between them too.
     pub(super) all_end: Duration,
+    /// True if an operation is submitted as soon as the fault begins.
+    pub(super) triggers_operation: bool,
 }
 
 /// The possible fractions of categories that a run enables. Some runs enable only a few; others enable most.
@@ -84,8 +86,10 @@ impl Plan {
     ) {
         let parts = category.draw(random, config, lasts);
         let all_end = parts.iter().map(|(after, span, _)| at + *after + *span).max().unwrap_or(at);
+        // Quick restarts last only milliseconds, so the workload would rarely meet them by chance.
+        let (triggers_operation, category) = (category == Category::Restarts, category.name());
         let place =
-            |(after, span, kind)| Fault { at: at + after, span, kind, category: category.name(), all_end };
+            |(after, span, kind)| Fault { at: at + after, span, kind, category, all_end, triggers_operation };
         self.faults.extend(parts.into_iter().map(place));
     }
 
@@ -101,6 +105,7 @@ impl Plan {
                     kind,
                     category: "clock drift",
                     all_end: self.span,
+                    triggers_operation: false,
                 });
             }
         }

@@ -12,7 +12,7 @@ use labraft::{Persister, ServerId};
 use labrpc::{Disk, Purpose, Request};
 
 use super::{Client, KvCluster};
-use crate::generators::{ClientLoad, ClientProfile, ConfinedPuts};
+use crate::generators::{ClientLoad, ClientProfile};
 use crate::history::{History, Invocation};
 use crate::keys::draw_keys;
 
@@ -248,12 +248,11 @@ impl KvCluster {
         // The fewer writes there are, the more of them must be puts.
         let puts = load.puts.max(if load.gets > 0.8 { 0.6 } else { 0.3 });
         let generator = self.draw_generator(Load { puts, ..load }, span);
-        if load.puts == 0.0 {
-            let confined = |client, history| ConfinedPuts(generator(client, history));
-            self.storm_under((span, count), clients, PutAppendArgs::KIND, confined);
-        } else {
-            self.storm_under((span, count), clients, PutAppendArgs::KIND, generator);
-        }
+        self.storm_under((span, count), clients, PutAppendArgs::KIND, |client, history| {
+            let generator = generator(client, history);
+            generator.profile.confine_puts(load.puts == 0.0);
+            generator
+        });
     }
 
     /// Runs a storm under a workload. A quarter of the clients crash after sending a random number of requests of

@@ -20,9 +20,7 @@ impl ServiceScript {
     /// Waits until S0 sends its peers an entry after index `known`, and returns it with its index. `what` is the kind
     /// of request that S0 received.
     pub fn next_logged(&mut self, what: &str, known: Index) -> (Index, Entry) {
-        let is_new = |arrived: &Arrived| last_entry(arrived).is_some_and(|(index, _)| index > known);
-        let logged = self.raft.next_request(LOGGED_WITHIN, is_new);
-        logged.as_ref().and_then(last_entry).unwrap_or_else(|| {
+        self.next_sent(LOGGED_WITHIN, known).unwrap_or_else(|| {
             self.raft.fail(
                 rule::OPERATION_IS_LOGGED,
                 format_args!("S0 passes the {what} to Raft's `start`, and AppendEntries replicates it"),
@@ -38,14 +36,19 @@ impl ServiceScript {
     /// Like [`ServiceScript::next_logged`], while the peers are silent. A leader that is waiting for the reply to a
     /// heartbeat need not send them the entry, so it also counts if S0 has only saved it.
     fn next_appended(&mut self, what: &str, known: Index) -> Index {
-        let is_new = |arrived: &Arrived| last_entry(arrived).is_some_and(|(index, _)| index > known);
-        let sent = self.raft.next_request(SETTLED_AFTER, is_new).as_ref().and_then(last_entry);
+        let sent = self.next_sent(SETTLED_AFTER, known);
         let saved = self.raft.disk();
         match (sent, saved.last_included.index + saved.log.len()) {
             (Some((index, _)), _) => index,
             (None, index) if index > known => index,
             (None, _) => self.next_logged(what, known).0,
         }
+    }
+
+    /// The last entry of S0's next request that reaches beyond index `known`.
+    fn next_sent(&mut self, within: Duration, known: Index) -> Option<(Index, Entry)> {
+        let is_new = |arrived: &Arrived| last_entry(arrived).is_some_and(|(index, _)| index > known);
+        last_entry(&self.raft.next_request(within, is_new)?)
     }
 
     /// Elects S0, which executes the request `first`. Then a new leader overwrites the entry for the request

@@ -102,11 +102,11 @@ impl CallLog {
         body: &dyn Any,
     ) -> Option<&'static str> {
         let answer = match request.phase {
-            Phase::Prepare => here(body)?.map(|vote| self.voted(message, request, vote)),
+            Phase::Prepare => here(body)?.map(|vote| self.voted(message, request, &vote)),
             Phase::Decide(proposal) => {
-                here(body)?.map(|&decision| self.decided(message, request, proposal, decision))
+                here(body)?.map(|decision| self.decided(message, request, proposal, decision))
             }
-            Phase::Resolve(decision) => here(body)?.map(|&()| self.resolved(message, request, decision)),
+            Phase::Resolve(decision) => here(body)?.map(|()| self.resolved(message, request, decision)),
         };
         if answer.is_none() {
             self.context.probe(format_args!("{} rejected with NotHere", request.phase.name()));
@@ -235,9 +235,14 @@ fn check_request(
 }
 
 /// The value in a reply: `None` for `WrongLeader`, and `Some(None)` for `NotHere`.
-fn here<T: 'static>(body: &dyn Any) -> Option<Option<&T>> {
-    ok_in::<Served<T>>(body).map(|served| match served {
+fn here<T: Clone + 'static>(body: &dyn Any) -> Option<Option<T>> {
+    ok_in(body).cloned().map(served_value)
+}
+
+/// The value of `Here`, or `None` for `NotHere`.
+pub(super) fn served_value<T>(served: Served<T>) -> Option<T> {
+    match served {
         Served::Here(value) => Some(value),
         Served::NotHere => None,
-    })
+    }
 }

@@ -41,9 +41,10 @@ impl ShardCluster {
         nth: u32,
         meanwhile: impl FnOnce(),
     ) -> bool {
-        let sent = || self.call_log.calls.borrow().values().filter(|call| call.by == client.node).count();
-        let (before, call) = (sent(), self.begin_transaction(client, operations));
-        self.wait_until(&call, || call.is_over() || sent() >= before + nth as usize);
+        let (calls, first) = (&self.call_log.calls, self.world.calls_made() + 1);
+        let sent = || calls.borrow().range(first..).filter(|(_, call)| call.by == client.node).count();
+        let call = self.begin_transaction(client, operations);
+        self.wait_until(&call, || call.is_over() || sent() >= nth as usize);
         let is_paused = !call.is_over();
         if is_paused {
             self.world.pause(client.node);
@@ -105,12 +106,8 @@ impl ShardCluster {
                 coordinators.clients[place] = self.restart_client(&client);
                 self.start_coordinator(coordinators, place);
             } else if fate < 2 {
-                self.world.crash_at(
-                    client.node,
-                    Moment::SentAny,
-                    nth as u32,
-                    [InFlight::Lost, InFlight::Delivered][fate as usize],
-                );
+                let in_flight = [InFlight::Lost, InFlight::Delivered][fate as usize];
+                self.world.crash_at(client.node, Moment::SentAny, nth as u32, in_flight);
             } else if fate < 5 && self.last_attempt(&client).is_some_and(|attempt| has_locks(&attempt)) {
                 self.world.pause(client.node);
                 coordinators.paused.push(client.node);

@@ -28,6 +28,7 @@ use labshard::{ClientId, ShardClient, ShardId, Write, WrongLeader, shard_of};
 use self::attempts::Attempts;
 pub(crate) use self::attempts::TransactionRequest;
 pub use self::attempts::{Attempt, Decisions};
+use self::checks::served_value;
 pub use self::history::Returned;
 pub(crate) use self::observed::Transactions;
 pub use self::script::{append, attempt_of, expect, get, prepare_of, put};
@@ -56,16 +57,6 @@ impl ShardCluster {
             ShardCluster::new(context, setup, Some(Transactions { history: RefCell::default(), attempts }));
         body(&mut store);
         store.conclude();
-    }
-
-    /// Appends to every key, which returns only once no lock remains on it. Reading a key earlier would prove less,
-    /// because a transaction in doubt could still commit.
-    pub(crate) fn drain_locks(&self) {
-        let (keys, mut client) = (self.history.borrow().keys(), None);
-        for key in keys {
-            let client = client.get_or_insert_with(|| self.new_client());
-            self.wait(self.begin_operation(client, &key, KvInput::Append(())));
-        }
     }
 
     /// An append of a unique value to a key.
@@ -205,9 +196,6 @@ impl ShardCluster {
         R: Request<Reply = Result<Served<T>, WrongLeader>>,
     {
         let servers = self.nodes[&self.listed().expect("there is a configuration").owners[shard]].peers();
-        self.call_until(servers, args, |reply| match reply {
-            Served::Here(value) => Some(value),
-            Served::NotHere => None,
-        })
+        self.call_until(servers, args, served_value)
     }
 }

@@ -9,6 +9,7 @@ use labshard::transactions::{
 };
 use labshard::{ClientId, ExecuteArgs, Outcome, ShardId, Write, WrongLeader, shard_of};
 
+use super::checks::served_value;
 use crate::{GroupScript, append_to};
 
 /// The ID of the client that checks whether keys are locked.
@@ -55,10 +56,7 @@ impl GroupScript<'_> {
     where
         R: Request<Reply = Result<Served<T>, WrongLeader>> + Clone + Debug,
     {
-        self.insist(args, &format!("{args:?}"), story, |reply| match reply {
-            Served::Here(value) => Some(value),
-            Served::NotHere => None,
-        })
+        self.insist(args, &format!("{args:?}"), story, served_value)
     }
 
     /// Checks the reply to a request on a shard that S0 must serve.
