@@ -94,17 +94,18 @@ impl Network {
     }
 
     /// Waits until this server may send a request, which is normally when everything that it has saved is durable.
+    /// Also records the commit index that the request announces.
     ///
     /// A leader may write new entries to its disk while it replicates them (Raft thesis, 10.2.1), which saves a sync's
     /// worth of latency. If it crashes and loses them, it never leads in that term again, so it cannot create different
     /// ones. Its term must therefore be durable, and so must the entries that it announces as committed.
     fn wait_to_send(&self, kind: &str, request: &[u8]) {
         const DECODED_BYTES_MAX: usize = 16 << 10;
-        let is_early = kind == AppendEntriesArgs::KIND
-            && request.len() <= DECODED_BYTES_MAX
-            && decode_foreign::<AppendEntriesArgs>(request)
-                .is_ok_and(|args| self.durable.includes(args.term, args.leader_commit));
-        if !is_early {
+        let append = append_entries(kind, request, DECODED_BYTES_MAX);
+        if let Some(args) = &append {
+            self.commit.fetch_max(args.leader_commit, Ordering::Relaxed);
+        }
+        if !append.is_some_and(|args| self.durable.includes(args.term, args.leader_commit)) {
             self.durable.wait();
         }
     }
@@ -150,11 +151,15 @@ impl Network {
     }
 }
 
-/// Decodes a heartbeat. Larger messages are skipped because decoding them is too expensive.
+/// Decodes a heartbeat.
 fn heartbeat(kind: &str, request: &[u8]) -> Option<AppendEntriesArgs> {
     const HEARTBEAT_BYTES_MAX: usize = 64;
-    let is_heartbeat = kind == AppendEntriesArgs::KIND && request.len() <= HEARTBEAT_BYTES_MAX;
-    is_heartbeat.then(|| decode_foreign(request).ok()).flatten()
+    append_entries(kind, request, HEARTBEAT_BYTES_MAX)
+}
+
+/// Decodes an AppendEntries of at most `limit` bytes. Larger ones are skipped because decoding them is too expensive.
+fn append_entries(kind: &str, request: &[u8], limit: usize) -> Option<AppendEntriesArgs> {
+    (kind == AppendEntriesArgs::KIND && request.len() <= limit).then(|| decode_foreign(request).ok())?
 }
 
 impl Secret {

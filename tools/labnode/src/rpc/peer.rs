@@ -219,7 +219,6 @@ impl Transport for Remote {
             thread::sleep(limit);
             return None;
         }
-        self.network.observe(kind, request);
         Network::speaks(kind);
         self.network.wait_to_send(kind, request);
         match self.ask(opened, kind, request, limit) {
