@@ -7,6 +7,6 @@ mod source;
 
 fn main() {
     source::note_lab();
-    source::note_used("has_read_index", "read_index");
-    source::note_used("has_membership", "make_reconfigurable");
+    source::note_implemented("has_read_index", "read_index");
+    source::note_implemented("has_membership", "make_reconfigurable");
 }

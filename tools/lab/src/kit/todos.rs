@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display};
 
-use labgrading::{Lab, Stage};
+use labgrading::{Lab, Stage, find_todos};
 
 use crate::error::Error;
 use crate::kit::{Code, Kit, pristine};
@@ -29,18 +29,11 @@ impl Todo {
     }
 }
 
-/// The `todo!`s in a file.
+/// The `todo!`s in a file that have a message.
 pub(crate) fn todos_in(file: &SourceFile) -> Vec<Todo> {
-    const MACRO: &str = "todo!(";
-    let starts = file.text.match_indices(MACRO).filter(|(start, _)| {
-        let line = file.text[..*start].rsplit('\n').next().unwrap_or_default();
-        !line.contains("//")
-    });
-    let todos = starts.filter_map(|(start, _)| {
-        let text = file.text[start + MACRO.len()..].trim_start().strip_prefix('"')?.split('"').next()?;
-        let line = file.text[..start].matches('\n').count() + 1;
-        Some(Todo { path: file.path.clone(), line, text: text.into() })
-    });
+    let todos = find_todos(&file.text)
+        .into_iter()
+        .filter_map(|(line, message)| Some(Todo { path: file.path.clone(), line, text: message?.into() }));
     todos.collect()
 }
 
@@ -65,5 +58,5 @@ pub(crate) fn was_shipped_complete(kit: &Kit, lab: &Lab, todos: &[Todo]) -> bool
         [".rs", "/mod.rs"].iter().find_map(|end| pristine::released(kit, &format!("{module}{end}")))
     };
     !todos.iter().any(|todo| students::is_of_lab(&todo.path, lab))
-        && lab.modules.iter().all(|module| released(module).is_some_and(|text| !text.contains("todo!(")))
+        && lab.modules.iter().all(|module| released(module).is_some_and(|text| find_todos(&text).is_empty()))
 }

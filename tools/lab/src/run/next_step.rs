@@ -94,9 +94,7 @@ impl<'a> Work<'a> {
     /// The stage that must be finished first, because tests of `stage` have reached one of its `todo!`s.
     fn needed_by(&self, stage: &Stage) -> Option<&'a Stage> {
         self.catalog.stages.iter().find(|other| {
-            let named = format!(": {}: ", other.id.to_uppercase());
-            let stops =
-                |last: &SavedGrade| last.class == Some(Class::NotStarted) && last.summary.contains(&named);
+            let stops = |last: &SavedGrade| last.unwritten().is_some_and(|todo| todo.is_of(&other.id));
             other.id != stage.id
                 && !self.is_given(other)
                 && self.last.of_stage(&stage.id).any(stops)
@@ -186,8 +184,8 @@ impl<'a> Work<'a> {
             (remembered, None) => {
                 // A `todo!` that the student added does not name a stage.
                 let reached = remembered.filter(|last| last.is_line && self.is_fresh(stage.lab(), last));
-                if let Some((_, place)) = reached.and_then(|last| last.summary.split_once(" next, in ")) {
-                    put(&format!("      {place}"));
+                if let Some(todo) = reached.and_then(SavedGrade::unwritten) {
+                    put(&format!("      {}: {}", todo.place, todo.task));
                 }
                 put(&format!("      cargo lab test {}{suffix}", stage.id));
             }
@@ -247,10 +245,8 @@ impl<'a> Work<'a> {
     fn todo_of(&self, test: &Test, remembered: Option<&SavedGrade>) -> Option<&Todo> {
         let stage = self.catalog.stage(test.stage())?;
         let todos = self.todos.iter().filter(|todo| todo.is_of(stage));
-        let reached = |todo: &&Todo| {
-            let last = remembered.filter(|last| last.class == Some(Class::NotStarted));
-            last.is_some_and(|last| last.summary.ends_with(&todo.text))
-        };
+        let unwritten = remembered.and_then(SavedGrade::unwritten);
+        let reached = |todo: &&Todo| unwritten.is_some_and(|unwritten| unwritten.task == todo.text);
         todos.clone().find(reached).or_else(|| todos.min_by_key(|todo| todo.path != stage.file))
     }
 }

@@ -7,7 +7,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::path::PathBuf;
 
-use labgrading::{Class, Evidence, Stage};
+use labgrading::{Class, Evidence, Stage, Unwritten};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -48,6 +48,11 @@ pub(crate) struct SavedGrade {
 }
 
 impl SavedGrade {
+    /// The missing code at which the test stopped, if any.
+    pub(crate) fn unwritten(&self) -> Option<Unwritten<'_>> {
+        Unwritten::parse(&self.summary).filter(|_| self.class == Some(Class::NotStarted))
+    }
+
     fn of(grade: &Grade, source: &str) -> SavedGrade {
         let failure = grade.failure();
         SavedGrade {
