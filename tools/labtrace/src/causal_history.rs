@@ -339,8 +339,6 @@ impl HistoryBuilder<'_> {
                 let is_new = disks.insert(event.node, promise) != Some(promise);
                 if is_new && self.crashes(event.node) { Weight::News } else { Weight::None }
             }
-            // Tests repeatedly release held messages, usually when none are held.
-            EventKind::Network if event.text.starts_with("0 ") => Weight::None,
             EventKind::Took(_) | EventKind::Crashed | EventKind::Network => Weight::News,
             EventKind::Started(life) if *life > 1 => Weight::News,
             EventKind::Applied { .. }

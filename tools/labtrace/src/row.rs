@@ -140,6 +140,7 @@ pub struct Row<'a> {
     pub(crate) call: u64,
     /// True if the message is a reply.
     pub(crate) is_reply: bool,
+    pub(crate) is_rejection: bool,
     /// The text of the message, or a description of the event.
     pub text: &'a str,
     /// Why the message was lost.
@@ -150,6 +151,11 @@ impl Row<'_> {
     /// For a message, the request kind; for anything else, a word such as `save` or `crash`.
     pub fn word(&self) -> &str {
         if self.name.is_empty() { self.kind.word() } else { self.name }
+    }
+
+    /// True if the message is a reply that rejects an `AppendEntries` request.
+    pub fn is_rejection(&self) -> bool {
+        self.is_rejection
     }
 
     /// A two- or three-word label for a message in a diagram.
@@ -234,6 +240,7 @@ impl Trace {
             name: "",
             call: 0,
             is_reply: false,
+            is_rejection: false,
             text: &sending.text,
             why: &event.text,
         };
@@ -242,6 +249,9 @@ impl Trace {
             row.other = if arrives { sending.node } else { message.to };
             (row.name, row.call, row.is_reply) =
                 (message.kind, message.call, message.way != Direction::Request);
+            if let Payload::Reply { to, is_positive: false, .. } = &message.said {
+                row.is_rejection = matches!(**to, Outline::Append { .. });
+            }
         }
         row
     }

@@ -43,10 +43,14 @@ impl Script {
 
     /// Delivers a call's request and replies immediately.
     fn answer(&mut self, ms: u64, call: u64, from: usize, to: usize, text: &str) {
+        self.reply(ms, call, from, to, text, true);
+    }
+
+    fn reply(&mut self, ms: u64, call: u64, from: usize, to: usize, text: &str, is_positive: bool) {
         let at = Duration::from_millis(ms);
         self.writer.request_arrived(at, from + 1, call, call);
         let request = self.writer.request_of(call).expect("it was sent");
-        let said = Payload::Reply { term: request.term(), to: request, is_positive: true, log_end: None };
+        let said = Payload::Reply { term: request.term(), to: request, is_positive, log_end: None };
         let message = Message { call, to: to + 1, kind: "", way: Direction::Request, said, lost: None };
         self.writer.reply(at, from + 1, text, message, call);
     }
@@ -201,6 +205,23 @@ fn two_runs_part_where_one_has_what_the_other_lacks() {
     assert!(divergence.lines[0].ends_with("S1 -> S2  AppendEntries term 1, prev 0@0, [1@1], commit 1"));
     assert!(divergence.lines[1].ends_with("S1 -> S2  AppendEntries term 1, prev 0@0, [1@1 2@1], commit 1"));
     assert_eq!(here.divergence(&here, Duration::ZERO, &past), None);
+}
+
+#[test]
+fn a_rejection_is_recognized_by_its_wording_only_in_an_older_file() {
+    let mut script = Script::new();
+    let heartbeat = Outline::Append { term: 1, entries: Entries::new(NO_ENTRY, [], None), commit: 0 };
+    for (text, is_positive) in [("no", false), ("rejected", true), ("refused", true)] {
+        let call = script.send(1, 0, 1, &heartbeat);
+        script.reply(1, call, 1, 0, text, is_positive);
+    }
+    let rejections = |text: &str| -> Vec<String> {
+        let file = TraceFile::read(text).unwrap();
+        file.rows().iter().filter(|row| row.is_rejection()).map(|row| row.text.into()).collect()
+    };
+    let text = TraceFile::new(Run::default(), &script.told(), None).write();
+    assert_eq!(rejections(&text), ["no"]);
+    assert_eq!(rejections(&text.replace("\"rejections\"", "\"ignored\"")), ["rejected", "refused"]);
 }
 
 #[test]

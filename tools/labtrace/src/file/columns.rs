@@ -27,6 +27,9 @@ pub(super) struct Columns {
     count: Vec<usize>,
     /// The request kinds that `name` refers to.
     requests: Vec<String>,
+    /// The replies that reject an `AppendEntries` request, in ascending order. Older files lack this list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    rejections: Vec<usize>,
 }
 
 /// The fields of a send event that later events about the message inherit.
@@ -37,6 +40,7 @@ struct Sent<'a> {
     name: &'a str,
     call: u64,
     is_reply: bool,
+    is_rejection: bool,
     text: &'a str,
     entries: (usize, usize),
 }
@@ -75,8 +79,19 @@ impl Columns {
                 (first, false) => first - std::mem::replace(&mut first_before, first),
             });
             columns.count.push(if is_derived || last == 0 { 0 } else { last + 1 - first });
+            if row.kind == Kind::Reply && row.is_rejection {
+                columns.rejections.push(place);
+            }
         }
         columns
+    }
+
+    /// True if the reply at `event` rejects an `AppendEntries` request. Older files record this only in its text.
+    fn is_rejection(&self, event: usize, request: &str, text: &str) -> bool {
+        if self.rejections.is_empty() {
+            return request == "AppendEntries" && (text.contains("rejected") || text.contains("refused"));
+        }
+        self.rejections.binary_search(&event).is_ok()
     }
 
     /// The 1-based index of a request kind.
@@ -119,12 +134,13 @@ impl Columns {
                 (Kind::Request, _) => {
                     calls += 1;
                     let other = self.other[event] as usize;
-                    Sent { node, other, name, call: calls, is_reply: false, text, entries: own }
+                    Sent { node, other, name, call: calls, text, entries: own, ..Sent::default() }
                 }
                 (Kind::Reply, Some(arrival)) => {
                     let request = sent[arrival];
                     let entries = if first > 0 { request.entries } else { (0, 0) };
-                    Sent { node, other: request.node, is_reply: true, text, entries, ..request }
+                    let is_rejection = self.is_rejection(event, request.name, text);
+                    Sent { node, other: request.node, is_reply: true, is_rejection, text, entries, ..request }
                 }
                 (_, Some(sending)) => sent[sending],
                 (_, None) => Sent { text, ..Sent::default() },
@@ -141,6 +157,7 @@ impl Columns {
                 name: message.name,
                 call: message.call,
                 is_reply: message.is_reply,
+                is_rejection: message.is_rejection,
                 text: message.text,
                 why: text,
             }

@@ -18,7 +18,8 @@
 //! | `cause` | how many events ago its cause occurred; 0 means the event at `link`, or no cause if there is no link |
 //! | `first`, `count` | the first log entry that the event concerns, as a delta from the `first` of the last event with a `count`, and the number of entries. A reply stores 1 and 0 if it concerns its request's entries. A stall stores 0, and its duration in virtual microseconds plus 1 |
 //!
-//! Each request starts a call; calls are numbered from 1 in file order.
+//! Each request starts a call; calls are numbered from 1 in file order. The optional list `events.rejections` has the
+//! indices of the replies that reject an `AppendEntries` request, in ascending order.
 //!
 //! `changes` contains the servers' state, to the extent that the run revealed it. Initially, each server is a running
 //! follower with an empty log. Element `n` of every list belongs to change `n`:

@@ -358,9 +358,7 @@ impl Picture<'_> {
     }
 
     fn stroke_of(&self, sent: &Row<'_>) -> &Stroke {
-        // Older traces say "refused".
-        let is_rejection = ["rejected", "refused"].iter().any(|word| sent.text.contains(word));
-        let is_routine = sent.entries.0 == 0 && !is_rejection;
+        let is_routine = sent.entries.0 == 0 && !sent.is_rejection();
         &self.theme.messages[match sent.word() {
             "RequestVote" => "vote",
             "InstallSnapshot" => "snapshot",

@@ -44,6 +44,8 @@ class Run {
     this.first = new Int32Array(this.length);
     this.last = new Int32Array(this.length);
     this.names = file.names;
+    /** @type {Set<number> | undefined} The replies that reject an AppendEntries request. */
+    this.rejections = columns.rejections && new Set(columns.rejections);
     /** The kind of the request, and the text of each event. */
     this.requests = new Array(this.length);
     this.texts = new Array(this.length);
@@ -177,8 +179,9 @@ class Run {
     if (name === "InstallSnapshot") return "snapshots";
     if (name !== "AppendEntries") return "clients";
     const sent = this.sending[event];
-    // A reply to a heartbeat is routine, but a rejection is not. Older traces say "refused".
-    const isRejection = this.kind[sent] === KIND.REPLY && /rejected|refused/.test(this.textOf(event));
+    // A reply to a heartbeat is routine, but a rejection is not. Older traces record it only in the text.
+    const isRejection =
+      this.kind[sent] === KIND.REPLY && (this.rejections?.has(sent) ?? /rejected|refused/.test(this.textOf(event)));
     return this.first[sent] === 0 && !isRejection ? "heartbeats" : "appends";
   }
 
