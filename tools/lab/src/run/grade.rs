@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 use crate::kit::Kit;
-use crate::run::process::{TestRun, is_skipped};
+use crate::run::process::TestRun;
 use crate::run::traces::{self, PackedTrace};
 
 /// The grade of one test.
@@ -175,9 +175,12 @@ impl NotJudged {
     }
 }
 
-/// True if the grade is a failure with a report.
+/// True if the grade is a failure with a report beyond its summary.
 pub(crate) fn is_reportable(grade: &Grade) -> bool {
-    grade.failure().is_some_and(has_report)
+    !grade.run.is_skipped
+        && grade
+            .failure()
+            .is_some_and(|failure| !matches!(failure.class, Class::NotStarted | Class::NotJudged))
 }
 
 /// True if the failure of `grade` is shown before that of `other`.
@@ -200,9 +203,4 @@ pub(crate) fn is_more_specific(grade: &Grade, other: &Grade) -> bool {
 pub(crate) fn rank<'a>(test: &'a Test, failure: &FailureReport) -> (bool, &'a str, u32, Evidence) {
     let names_line = failure.evidence == Evidence::Line;
     (!names_line, test.stage(), test.task.unwrap_or(u32::MAX), failure.evidence)
-}
-
-/// True if a failure has a report beyond its summary.
-pub(crate) fn has_report(failure: &FailureReport) -> bool {
-    !matches!(failure.class, Class::NotStarted | Class::NotJudged) && !is_skipped(failure)
 }

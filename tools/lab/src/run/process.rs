@@ -38,14 +38,6 @@ const SILENCE: Duration = Duration::from_secs(5);
 /// each remaining test would take just as long.
 pub(crate) const HUNG_MAX: usize = 3;
 
-/// The prefix of a skipped test's summary.
-const NOT_RUN: &str = "not run: ";
-
-/// True for the failure of a skipped test.
-pub(crate) fn is_skipped(failure: &FailureReport) -> bool {
-    failure.summary.starts_with(NOT_RUN)
-}
-
 /// The time limit for a binary to start running its tests, which normally takes milliseconds.
 const START: Duration = Duration::from_secs(120);
 
@@ -80,21 +72,31 @@ pub(crate) struct TestRun {
     pub(crate) outcome: Outcome,
     /// True if the process exited without a verdict.
     pub(crate) has_died: bool,
+    /// True if the test was not run; see [`HUNG_MAX`].
+    pub(crate) is_skipped: bool,
 }
 
 impl TestRun {
     /// The result of a skipped test.
     pub(crate) fn skipped(test: &Test) -> TestRun {
-        let summary = format!("{NOT_RUN}{HUNG_MAX} earlier tests hung or killed the process");
+        let summary = format!("not run: {HUNG_MAX} earlier tests hung or killed the process");
         let report = format!("FAIL {}  ({})\n  {summary}\n", test.id, Class::Stuck);
         let (cause, evidence) = (summary.clone(), Evidence::Silence);
         let failure = FailureReport { class: Class::Stuck, cause, evidence, summary, report };
-        TestRun::new(test, Outcome::Failed(failure))
+        TestRun { is_skipped: true, ..TestRun::new(test, Outcome::Failed(failure)) }
     }
 
     fn new(test: &Test, outcome: Outcome) -> TestRun {
         let (seeds, printed) = (Vec::new(), Vec::new());
-        TestRun { id: test.id.clone(), seeds, printed, warnings: Vec::new(), outcome, has_died: false }
+        TestRun {
+            id: test.id.clone(),
+            seeds,
+            printed,
+            warnings: Vec::new(),
+            outcome,
+            has_died: false,
+            is_skipped: false,
+        }
     }
 
     /// True if the code under test hung or killed the process.

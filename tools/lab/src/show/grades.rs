@@ -8,7 +8,7 @@ use labgrading::{Catalog, Class, FailureReport, SeedRange};
 
 use super::warnings::{self, NAMES, and_more, indented};
 use crate::kit::{Code, Given};
-use crate::run::grade::{Grade, Grades, has_report, rank};
+use crate::run::grade::{Grade, Grades, is_reportable, rank};
 use crate::run::saved_grades::Changes;
 use crate::students::up_to_lab;
 use crate::terminal::{BAD, DULL, GOOD, STRONG, fitted, painted};
@@ -114,11 +114,11 @@ impl<'a> Cause<'a> {
 
     fn rank(&self) -> impl Ord {
         let (grade, failure) = self.first();
-        (!has_report(failure), rank(&grade.test, failure))
+        (!is_reportable(grade), rank(&grade.test, failure))
     }
 
     fn has_report(&self) -> bool {
-        has_report(self.failure())
+        is_reportable(self.first().0)
     }
 
     /// Formats this cause's table row, followed by its description, which is never truncated.

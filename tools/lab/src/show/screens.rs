@@ -74,6 +74,7 @@ fn run(id: &str, outcome: Outcome) -> TestRun {
         warnings: Vec::new(),
         outcome,
         has_died: false,
+        is_skipped: false,
     }
 }
 

@@ -13,7 +13,7 @@ use anstyle::{AnsiColor, Style};
 use labtrace::{Kind, Row, TraceFile, seconds};
 
 use crate::error::Error;
-use crate::terminal::{BAD, DULL, STRONG, fitted, painted, wrapped};
+use crate::terminal::{BAD, DULL, STRONG, labelled, painted, wrapped};
 
 /// The width of the time column, including the gap after it.
 const TIME: usize = 12;
@@ -108,9 +108,7 @@ pub(crate) fn trace(trace: &TraceFile, filter: &Filter, width: usize) -> Result<
         return Ok(format!("none of the {} events matches your filters\n", trace.len()));
     }
     let verdict = trace.verdict.as_ref().map_or(String::new(), |verdict| {
-        let text = fitted(&format!("FAIL  {}", verdict.summary), width);
-        // Colours are added last, because escape codes must not count towards the width.
-        format!("\n{}", text.replacen("FAIL", &painted(BAD, "FAIL"), 1))
+        format!("\n{}", labelled(BAD, "FAIL", &format!("  {}", verdict.summary), width))
     });
     Ok(table(trace, &rows, width) + &verdict)
 }

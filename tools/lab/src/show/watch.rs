@@ -4,7 +4,7 @@ use super::changes;
 use super::grades::most_informative;
 use crate::run::grade::{Grade, Grades};
 use crate::run::saved_grades::Changes;
-use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, fitted, painted};
+use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, fitted, labelled, painted};
 
 /// The maximum number of changed tests to list.
 const CHANGES_SHOWN: usize = 4;
@@ -38,9 +38,11 @@ pub(crate) fn watched(watched: &WatchScreen, size: Size) -> String {
             painted(style, format!("{passed} of {judged} tests pass, {points} points{running}"))
         }
     };
-    let warnings: String = watched.warnings.iter().map(|warning| format!("warning: {warning}\n")).collect();
-    // Colours are added last, because escape codes must not count towards the width.
-    let warnings = fitted(&warnings, size.columns).replace("warning:", &painted(DULL, "warning:"));
+    let warnings: String = watched
+        .warnings
+        .iter()
+        .map(|warning| labelled(DULL, "warning:", &format!(" {warning}\n"), size.columns))
+        .collect();
     let above = format!("{heading}\n{warnings}{}", changes(&watched.changes, CHANGES_SHOWN, size.columns));
     let below =
         format!("{}Press q to quit. Saving a file reruns the tests.\n", fitted(&watched.next, size.columns));

@@ -145,6 +145,13 @@ pub(crate) fn fitted(report: &str, width: usize) -> String {
     text
 }
 
+/// Fits `label` followed by `text` to `width`, and paints the label.
+pub(crate) fn labelled(style: Style, label: &str, text: &str, width: usize) -> String {
+    // The colour is added last, because escape codes must not count towards the width.
+    let whole = fitted(&format!("{label}{text}"), width);
+    whole.strip_prefix(label).map(|rest| painted(style, label) + rest).unwrap_or(whole)
+}
+
 #[cfg(test)]
 mod tests {
     use super::wrapped;
