@@ -10,7 +10,6 @@ use crate::kernel::{self, Kernel, Mode, WaitQueue, Waiting, Woken};
 use crate::location::CallSite;
 use crate::units::Nanos;
 
-const ROOM: Waiting = Waiting::Event("room in a channel");
 const A_MESSAGE: Waiting = Waiting::Event("a message on a channel");
 
 /// The state that both ends of a channel share.
@@ -103,7 +102,7 @@ impl<T> SimChannel<T> {
                     break;
                 }
             }
-            if self.senders.wait(kernel, ROOM, at, deadline) == Woken::TimedOut
+            if self.senders.wait(kernel, Waiting::FullChannel, at, deadline) == Woken::TimedOut
                 && !self.state.lock().can_send()
             {
                 return Err(SendTimeoutError::Timeout(value));
@@ -138,7 +137,7 @@ impl<T> SimChannel<T> {
             if self.state.lock().receiver_count == 0 {
                 return offer.take_back().map_or(Ok(()), |value| Err(SendTimeoutError::Disconnected(value)));
             }
-            if self.senders.wait(kernel, ROOM, at, deadline) == Woken::TimedOut {
+            if self.senders.wait(kernel, Waiting::FullChannel, at, deadline) == Woken::TimedOut {
                 return offer.take_back().map_or(Ok(()), |value| Err(SendTimeoutError::Timeout(value)));
             }
         }

@@ -1,12 +1,12 @@
 //! Describes threads and what they are waiting for, for use in reports.
 
-use std::fmt::{self, Display};
 use std::time::Duration;
 
 use super::node_model::NodeModel;
 use super::threads::{Holder, SimThread, State, ThreadId, ThreadName, ThreadTable, Waiting};
 use crate::failure::Stuck;
 use crate::location::{Place, line};
+use crate::thread_info::{ThreadRole, WaitReason, WaitingThread};
 
 /// Describes threads for reports.
 pub(super) struct Describer<'a> {
@@ -29,40 +29,43 @@ impl Describer<'_> {
     }
 
     /// Describes what a thread is waiting for, and where. Returns `None` if it is not waiting.
-    pub(super) fn stuck(&self, thread: &SimThread) -> Option<Stuck> {
-        let (waiting_for, holder, at, since) = match thread.state {
-            State::Blocked { waiting: Waiting::Lock { holder }, at, since } => {
-                ("a lock".into(), holder, at, since)
-            }
-            State::Blocked { waiting: Waiting::Event(event), at, since } => (event.into(), None, at, since),
-            State::Blocked { waiting: Waiting::Reply { request, from }, at, since } => {
-                let reply = format!("the reply to its {request} call to {}", self.nodes.name(from));
-                (reply, None, at, since)
-            }
+    pub(super) fn waiting(&self, thread: &SimThread) -> Option<WaitingThread> {
+        let (waiting, at, since) = match thread.state {
+            State::Blocked { waiting, at, since } => (waiting, at, since),
             State::Stalled { at, since } => {
-                ("a CPU core (stalled by the operating system)".into(), None, at, since)
+                (Waiting::Event("a CPU core (stalled by the operating system)"), at, since)
             }
             State::Ready | State::Killed => return None,
         };
-        Some(Stuck {
+        let (reason, waiting_for, holder) = match waiting {
+            Waiting::Lock { holder } => (WaitReason::Lock, "a lock".into(), holder),
+            Waiting::FullChannel => (WaitReason::FullChannel, "room in a channel".into(), None),
+            Waiting::Event(event) => (WaitReason::Other, event.into(), None),
+            Waiting::Reply { request, from } => {
+                let reply = format!("the reply to its {request} call to {}", self.nodes.name(from));
+                (WaitReason::Reply(from), reply, None)
+            }
+        };
+        let stuck = Stuck {
             place: Place::new(self.described(thread), at),
             waiting_for,
             holder: holder.map(|holder| self.holder(holder)),
             since: Duration::from_nanos(since),
-        })
+        };
+        Some(WaitingThread { role: thread.name.role(), reason, stuck })
     }
 
     fn described(&self, thread: &SimThread) -> String {
-        format!("node {} thread {}", self.nodes.name(thread.node), thread.name)
+        format!("node {} thread {}", self.nodes.name(thread.node), thread.name.role())
     }
 }
 
-impl Display for ThreadName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl ThreadName {
+    pub(super) fn role(&self) -> ThreadRole {
         match self {
-            ThreadName::Given(name) => write!(f, "'{name}'"),
-            ThreadName::Handler(kind) => write!(f, "'{kind} handler'"),
-            ThreadName::SpawnedAt(at) => write!(f, "spawned at {}", line(at)),
+            ThreadName::Given(name) => ThreadRole::Named(name.to_string()),
+            ThreadName::Handler(kind) => ThreadRole::Handler(kind),
+            ThreadName::SpawnedAt(at) => ThreadRole::Unnamed(line(at)),
         }
     }
 }

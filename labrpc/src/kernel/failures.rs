@@ -12,6 +12,15 @@ use super::{Kernel, current};
 use crate::failure::{Cause, Failure, Stuck};
 use crate::ids::NodeId;
 use crate::location::{CallSite, Place, line};
+use crate::thread_info::{ThreadInfo, ThreadPanic, WaitingThread};
+
+impl ThreadInfo {
+    /// The running simulated thread, if there is one. In an [`on_fatal`](crate::on_fatal) hook, this is the thread
+    /// that failed.
+    pub fn current() -> Option<ThreadInfo> {
+        current()?.running_thread()
+    }
+}
 
 impl Kernel {
     /// Marks the run as failed. Only the first failure in a run is kept. This function returns normally, so the
@@ -30,13 +39,19 @@ impl Kernel {
         if let Some((what, line)) = self.termination.refused.take() {
             (place.line, message) = (line, what.into());
         }
-        let cause = Cause::Panic { place, message };
+        let failure =
+            Failure { at: Duration::from_nanos(self.now()), cause: Cause::Panic { place, message } };
+        let panic = self.running_thread().map(|thread| ThreadPanic { thread, failure: failure.clone() });
+        self.termination.panics.borrow_mut().extend(panic);
         match &self.termination.unwritten {
-            Some(unwritten) if cause.unwritten().is_some() => {
-                unwritten.borrow_mut().push(Failure { at: Duration::from_nanos(self.now()), cause });
-            }
-            _ => self.fail(cause),
+            Some(unwritten) if failure.cause.unwritten().is_some() => unwritten.borrow_mut().push(failure),
+            _ => self.fail(failure.cause),
         }
+    }
+
+    /// Takes the list of panics that have ended a thread.
+    pub(crate) fn take_panics(&self) -> Vec<ThreadPanic> {
+        self.termination.panics.take()
     }
 
     /// Takes the failure that ended the run, if any.
@@ -58,13 +73,13 @@ impl Kernel {
 
     /// Describes a run in which no thread can ever run again.
     pub(super) fn deadlock(&self) -> Cause {
-        Cause::Deadlock { cycle: false, waiting: self.stuck(|_| true) }
+        Cause::Deadlock { cycle: false, waiting: self.stuck() }
     }
 
     /// Describes a run that has too many threads by reporting where most of them are blocked.
     pub(super) fn too_many_threads(&self) -> Cause {
         let mut alike: BTreeMap<(String, String), Vec<Stuck>> = BTreeMap::new();
-        for stuck in self.stuck(|_| true) {
+        for stuck in self.stuck() {
             alike.entry((stuck.place.line.clone(), stuck.waiting_for.clone())).or_default().push(stuck);
         }
         let most = alike.into_values().max_by_key(Vec::len).unwrap_or_default();
@@ -72,8 +87,8 @@ impl Kernel {
     }
 
     /// Lists the waiting threads of `node`, oldest first.
-    pub(crate) fn waiting_on(&self, node: NodeId) -> Vec<Stuck> {
-        self.stuck(|candidate| candidate == node)
+    pub(crate) fn waiting_on(&self, node: NodeId) -> Vec<WaitingThread> {
+        self.waiting(|candidate| candidate == node)
     }
 
     /// Fails the run if waiting for a lock held by `holders` would put the running thread in a wait cycle. The cycle
@@ -96,7 +111,7 @@ impl Kernel {
                 since: Duration::from_nanos(self.now()),
             }];
             let others = cycle.iter().rev().filter_map(|&id| words.threads.get(id));
-            waiting.extend(others.filter_map(|thread| words.stuck(thread)));
+            waiting.extend(others.filter_map(|thread| words.waiting(thread)).map(|thread| thread.stuck));
             waiting
         });
         self.fail(Cause::Deadlock { cycle: true, waiting });
@@ -120,11 +135,20 @@ impl Kernel {
         found
     }
 
-    fn stuck(&self, is_meant: impl Fn(NodeId) -> bool) -> Vec<Stuck> {
+    fn stuck(&self) -> Vec<Stuck> {
+        self.waiting(|_| true).into_iter().map(|thread| thread.stuck).collect()
+    }
+
+    fn waiting(&self, is_meant: impl Fn(NodeId) -> bool) -> Vec<WaitingThread> {
         self.describe(|words| {
             let threads = words.threads.by_age().into_iter().filter(|thread| is_meant(thread.node));
-            threads.filter_map(|thread| words.stuck(thread)).collect()
+            threads.filter_map(|thread| words.waiting(thread)).collect()
         })
+    }
+
+    fn running_thread(&self) -> Option<ThreadInfo> {
+        let id = self.running.thread.get()?;
+        self.threads.borrow().get(id).map(|thread| ThreadInfo { node: thread.node, role: thread.name.role() })
     }
 
     /// Describes the running thread for a report.
@@ -144,7 +168,7 @@ impl Kernel {
 
     /// Returns the name of the running thread, without its node.
     pub(crate) fn my_name(&self) -> String {
-        self.threads.borrow().get(self.me()).map(|found| found.name.to_string()).unwrap_or_default()
+        self.threads.borrow().get(self.me()).map(|found| found.name.role().to_string()).unwrap_or_default()
     }
 
     fn describe<R>(&self, tell: impl FnOnce(Describer<'_>) -> R) -> R {

@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 
 use crate::failure::Failure;
 use crate::location::Place;
+use crate::thread_info::ThreadPanic;
 
 /// Whether the run has ended, and the failures so far.
 pub(super) struct Termination {
@@ -11,6 +12,8 @@ pub(super) struct Termination {
     pub(super) failure: RefCell<Option<Failure>>,
     /// The panic that is unwinding a thread, with its message. Set by the panic hook.
     pub(super) panicked: RefCell<Option<(Place, String)>>,
+    /// The panics that have ended a thread.
+    pub(super) panics: RefCell<Vec<ThreadPanic>>,
     /// The message and line to substitute into std's next panic.
     pub(super) refused: RefCell<Option<(&'static str, String)>>,
     /// The `todo!`s that threads reached, or `None` if the run is configured to fail on a `todo!`.
@@ -23,6 +26,7 @@ impl Termination {
             over: Cell::new(false),
             failure: RefCell::default(),
             panicked: RefCell::default(),
+            panics: RefCell::default(),
             refused: RefCell::default(),
             unwritten: allow_unwritten.then(RefCell::default),
         }

@@ -43,6 +43,8 @@ pub(crate) enum ThreadName {
 pub(crate) enum Waiting {
     /// A lock.
     Lock { holder: Option<Holder> },
+    /// Space in a full channel.
+    FullChannel,
     /// A reply from another node to a request of this kind.
     Reply { request: &'static str, from: NodeId },
     /// Anything else, worded to follow "waiting for" in a report, such as `its sleep to end`.

@@ -22,7 +22,7 @@ use crate::record::{Recorder, What};
 use crate::streams::{Purpose, Stream};
 use crate::units::nanos;
 
-pub use self::run::{Report, run};
+pub use self::run::{Report, run, run_with_panics};
 pub use self::world::{NoResult, World};
 
 /// The parts of a simulation.

@@ -15,6 +15,7 @@ use crate::host::{CacheLoan, Watched};
 use crate::ids::NodeId;
 use crate::kernel::{ThreadName, install_panic_hook};
 use crate::record::Trace;
+use crate::thread_info::ThreadPanic;
 
 /// The result of a run.
 #[derive(Clone, Debug)]
@@ -48,11 +49,26 @@ pub struct Report<T> {
 ///
 /// If called inside a simulation, or if there is a bug in labrpc.
 pub fn run<T: Send + 'static>(config: &Config, test: impl FnOnce(World) -> T + Send + 'static) -> Report<T> {
+    run_with_panics(config, test).0
+}
+
+/// Like [`run`], but also returns each panic with its thread, in order. This includes the `todo!`s that were reached.
+///
+/// # Panics
+///
+/// If called inside a simulation, or if there is a bug in labrpc.
+pub fn run_with_panics<T: Send + 'static>(
+    config: &Config,
+    test: impl FnOnce(World) -> T + Send + 'static,
+) -> (Report<T>, Vec<ThreadPanic>) {
     run_boxed(config, Box::new(test))
 }
 
 /// Takes a boxed closure so that all tests share one compiled copy of this function.
-fn run_boxed<T: Send + 'static>(config: &Config, test: Box<dyn FnOnce(World) -> T + Send>) -> Report<T> {
+fn run_boxed<T: Send + 'static>(
+    config: &Config,
+    test: Box<dyn FnOnce(World) -> T + Send>,
+) -> (Report<T>, Vec<ThreadPanic>) {
     assert!(here().is_none(), "a simulation cannot be started inside a simulation");
     install_panic_hook();
     // Each run gets a new OS thread, because thread-local state, such as std's hash map keys and the panic count,
@@ -65,7 +81,10 @@ fn run_boxed<T: Send + 'static>(config: &Config, test: Box<dyn FnOnce(World) -> 
     })
 }
 
-fn run_here<T: Send + 'static>(config: &Config, test: impl FnOnce(World) -> T + 'static) -> Report<T> {
+fn run_here<T: Send + 'static>(
+    config: &Config,
+    test: impl FnOnce(World) -> T + 'static,
+) -> (Report<T>, Vec<ThreadPanic>) {
     let _cache = CacheLoan::new();
     let sim = Sim::new(config);
     let kernel = &sim.kernel;
@@ -94,7 +113,7 @@ fn run_here<T: Send + 'static>(config: &Config, test: impl FnOnce(World) -> T + 
         None => Ok(result.lock().take().expect("the test returned, as nothing failed")),
     };
     let nodes = sim.nodes.names();
-    Report {
+    let report = Report {
         outcome,
         trace_hash,
         virtual_time,
@@ -104,5 +123,6 @@ fn run_here<T: Send + 'static>(config: &Config, test: impl FnOnce(World) -> T + 
         unwritten: kernel.take_unwritten(),
         trace: sim.record.take_trace(&nodes),
         nodes,
-    }
+    };
+    (report, kernel.take_panics())
 }

@@ -20,6 +20,7 @@ use crate::nodes::{Aim, InFlight, Moment};
 use crate::record::{Observer, What};
 use crate::streams::{Purpose, Stream};
 use crate::thread::{Completion, Progress};
+use crate::thread_info::WaitingThread;
 use crate::units::{Nanos, nanos};
 
 /// The shortest extension of a wait. Without it, a node that is paused just before its limit would be polled every
@@ -144,6 +145,11 @@ impl World {
 
     /// Returns the node's waiting threads, oldest first.
     pub fn waiting_threads(&self, node: NodeId) -> Vec<Stuck> {
+        self.thread_dump(node).into_iter().map(|thread| thread.stuck).collect()
+    }
+
+    /// Like [`World::waiting_threads`], but with each thread's role and the reason for its wait.
+    pub fn thread_dump(&self, node: NodeId) -> Vec<WaitingThread> {
         self.sim().kernel.waiting_on(node)
     }
 

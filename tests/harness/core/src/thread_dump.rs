@@ -1,8 +1,10 @@
-//! Parses labrpc's textual descriptions of blocked threads. No other file parses them.
+//! Interprets the list of a server's waiting threads.
 
-use labrpc::{Place, Stuck};
+mod compat;
 
-use crate::nodes::ServerId;
+use labrpc::{ThreadRole, WaitReason, WaitingThread};
+
+pub use self::compat::{Awaits, Thread, blocked_event_loop, short_name};
 
 /// The thread that receives the messages that a server applies.
 pub const SERVICE: &str = "service";
@@ -10,136 +12,16 @@ pub const SERVICE: &str = "service";
 /// The thread that forwards applied messages to the service under test.
 pub const APPLY_CHANNEL: &str = "apply channel";
 
-/// The role of a thread.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Thread<'a> {
-    /// Runs the test itself.
-    Tester,
-    /// Handles a request of this kind.
-    Handler(&'a str),
-    /// Has this name.
-    Named(&'a str),
-    /// Has no name.
-    Unnamed,
-}
-
-impl Thread<'_> {
-    /// The role of the thread at `place`.
-    pub fn of(place: &Place) -> Thread<'_> {
-        if place.thread.starts_with("node tester ") {
-            return Thread::Tester;
-        }
-        let name = place.thread.split_once(" thread '").and_then(|(_, name)| name.strip_suffix('\''));
-        match name.map(|name| (name, name.strip_suffix(" handler"))) {
-            Some((_, Some(kind))) => Thread::Handler(kind),
-            Some((name, None)) => Thread::Named(name),
-            None => Thread::Unnamed,
-        }
-    }
-}
-
-/// The server that owns the thread at `place`. `None` for the tester, for clients, and for servers in groups, whose
-/// names do not determine their nodes: see [`node_in`].
-pub(crate) fn server_at(place: &Place) -> Option<ServerId> {
-    place.thread.strip_prefix("node S")?.split(' ').next()?.parse().ok()
-}
-
-/// The node name of the first thread mentioned in `text`.
-pub(crate) fn node_in(text: &str) -> Option<&str> {
-    text.split_once("node ")?.1.split(' ').next()
-}
-
-/// A thread's description without its node, such as `thread 'ticker'`.
-pub fn short_name(place: &Place) -> &str {
-    place.thread.find("thread ").map_or(&place.thread, |start| &place.thread[start..])
-}
-
-/// What a thread is blocked on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Awaits<'a> {
-    /// A lock that another thread holds.
-    Lock,
-    /// Space in a full channel.
-    Room,
-    /// A reply from the node with this name.
-    Answer(&'a str),
-    /// Anything else.
-    Other,
-}
-
-impl Awaits<'_> {
-    /// What this thread is blocked on.
-    pub fn of(stuck: &Stuck) -> Awaits<'_> {
-        match stuck.waiting_for.as_str() {
-            "a lock" => Awaits::Lock,
-            "room in a channel" => Awaits::Room,
-            other => other.rsplit_once(" call to ").map_or(Awaits::Other, |(_, node)| Awaits::Answer(node)),
-        }
-    }
-}
-
 /// The thread that is probably blocking all the others: a server thread that is waiting for space in a channel or for
 /// a reply.
 ///
 /// A thread spawned only to call a peer blocks no other thread. It can be recognized in two ways: there are others
 /// like it, or its parent is also waiting, so that the server has more than one other waiting thread.
-pub fn blocked_event_loop(waiting: &[Stuck]) -> Option<&Stuck> {
-    let is_alone =
-        |stuck: &Stuck| waiting.iter().filter(|other| other.place.thread == stuck.place.thread).count() == 1;
-    let own =
-        || waiting.iter().filter(|stuck| Thread::of(&stuck.place) == Thread::Unnamed && is_alone(stuck));
-    let has_no_room = own().find(|stuck| Awaits::of(stuck) == Awaits::Room);
-    let unnamed = waiting.iter().filter(|stuck| Thread::of(&stuck.place) == Thread::Unnamed).count();
-    let calls = || own().find(|stuck| matches!(Awaits::of(stuck), Awaits::Answer(_)));
-    has_no_room.or_else(|| calls().filter(|_| unnamed <= 2))
-}
-
-#[cfg(test)]
-mod tests {
-    use std::time::Duration;
-
-    use labrpc::sync::{Arc, Mutex};
-    use labrpc::{Config, Handlers, Peer, Request, channel, thread};
-    use serde::{Deserialize, Serialize};
-
-    use super::*;
-
-    const LONG: Duration = Duration::from_secs(60);
-
-    #[derive(Debug, Serialize, Deserialize)]
-    struct Ping;
-
-    impl Request for Ping {
-        type Reply = ();
-        const KIND: &'static str = "Ping";
-    }
-
-    #[test]
-    fn the_words_of_labrpc_are_understood() {
-        let report = labrpc::run(&Config::new(1), |world| {
-            let (caller, callee) = (world.add_node("S0"), world.add_node("S1"));
-            let lock = Arc::new(Mutex::new(()));
-            let held = lock.clone();
-            let serve = move || Handlers::new().with(move |Ping| drop(held.lock()));
-            world.start(callee, LONG, serve).expect("it starts immediately");
-            world.start(caller, LONG, Handlers::new).expect("it starts immediately");
-            let guard = lock.lock();
-            world.spawn_on(caller, "asker", move || {
-                let _ = Peer::simulated(callee).call(&Ping);
-            });
-            world.spawn_on(caller, "sender", || {
-                let (sender, _receiver) = channel::bounded(0);
-                let _ = sender.send(());
-            });
-            thread::sleep(Duration::from_millis(100));
-            let told = |stuck: &Stuck| format!("{:?} {:?}", Thread::of(&stuck.place), Awaits::of(stuck));
-            let waiting = [caller, callee].map(|node| world.waiting_threads(node));
-            assert_eq!(node_in(&waiting[1][0].place.thread), Some("S1"));
-            drop(guard);
-            waiting.concat().iter().map(told).collect::<Vec<_>>()
-        });
-        let expected =
-            [r#"Named("asker") Answer("S1")"#, r#"Named("sender") Room"#, r#"Handler("Ping") Lock"#];
-        assert_eq!(report.outcome.expect("the run does not fail"), expected);
-    }
+pub fn stuck_event_loop(waiting: &[WaitingThread]) -> Option<&WaitingThread> {
+    let unnamed = || waiting.iter().filter(|thread| matches!(thread.role, ThreadRole::Unnamed(_)));
+    let unique =
+        || unnamed().filter(|thread| unnamed().filter(|other| other.role == thread.role).count() == 1);
+    let sender = unique().find(|thread| thread.reason == WaitReason::FullChannel);
+    let caller = || unique().find(|thread| matches!(thread.reason, WaitReason::Reply(_)));
+    sender.or_else(|| caller().filter(|_| unnamed().count() <= 2))
 }

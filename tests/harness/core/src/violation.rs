@@ -30,7 +30,7 @@ pub struct Violation {
 pub struct Details {
     /// The source line to blame, such as one that acquired a lock and never released it.
     pub line: Option<String>,
-    /// The server that failed on its own, for example by panicking.
+    /// The server that failed on its own, for example by panicking. Clients are numbered after the servers.
     pub by: Option<ServerId>,
     /// A one-line summary, if the first line of `seen` is not suitable.
     pub summary: Option<String>,

@@ -4,9 +4,8 @@ use std::rc::Rc;
 
 use harness_core::limits::{HINDERED_CALL_WITHIN, POLL_INTERVAL, SHARD_CALL_WITHIN};
 use harness_core::rule::{self, Rule};
-use harness_core::thread_dump::{Awaits, Thread};
 use harness_core::{Deadline, Task, Violation, blocking_line, has_visible_fault};
-use labrpc::{Handlers, NodeId, Peer};
+use labrpc::{Handlers, NodeId, Peer, ThreadRole, WaitReason};
 use labshard::Directory;
 
 use crate::ShardCluster;
@@ -102,10 +101,10 @@ impl ShardCluster {
             format!("\nThe operation needs only {group}, and need not wait for the rest of the change.")
         });
         let off: String = self.switched_off.iter().map(|group| format!("\n{group} is shut down.")).collect();
-        let mut stuck = Vec::from_iter(self.servers().flat_map(|node| self.world.waiting_threads(node)));
-        stuck.retain(|one| {
-            Awaits::of(one) == Awaits::Lock || matches!(Thread::of(&one.place), Thread::Handler(_))
-        });
+        let waiting = self.servers().flat_map(|node| self.world.thread_dump(node));
+        let blocked_threads = waiting
+            .filter(|one| one.reason == WaitReason::Lock || matches!(one.role, ThreadRole::Handler(_)));
+        let mut stuck = Vec::from_iter(blocked_threads.map(|one| one.stuck));
         stuck.extend(self.world.waiting_threads(job.node));
         stuck.retain(|one| self.world.now() - one.since > limit / 2);
         let threads: String = stuck.iter().take(4).map(|one| format!("\n  {one}")).collect();

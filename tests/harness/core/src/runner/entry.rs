@@ -8,7 +8,7 @@ use std::io::{self, Write};
 use std::panic;
 
 use labgrading::{Catalog, Outcome, Record, RunRequest, SeedRange, Test, Warning, format_record};
-use labrpc::{Fatal, on_fatal};
+use labrpc::{Fatal, ThreadInfo, on_fatal};
 use labtrace::TraceFile;
 use parking_lot::Mutex;
 
@@ -97,7 +97,7 @@ static RUNNING: Mutex<Option<(Entry, Option<RunRequest>)>> = Mutex::new(None);
 
 /// Reports a failure after which the process cannot continue.
 fn end_with_report(fatal: &Fatal) {
-    let violation = violation_of(&fatal.failure);
+    let violation = violation_of(&fatal.failure, ThreadInfo::current().map(|thread| thread.node));
     let seed = fatal.seed;
     let (entry, request) = RUNNING.lock().clone().expect("a test has installed this handler");
     let Some(request) = request else {

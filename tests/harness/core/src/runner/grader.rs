@@ -306,3 +306,50 @@ pub(super) fn failure(violation: &Violation, report: String) -> Outcome {
         report,
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use labgrading::{Catalog, Scope};
+
+    use super::*;
+    use crate::recorder::Decoder;
+    use crate::runner::scenario::{Scenario, Servers, Style};
+
+    /// The report for a seed of which only these runs fail, counted from 0.
+    fn report_if_failing(failing: &'static [usize]) -> String {
+        let runs = AtomicUsize::new(0);
+        let scenario = Scenario {
+            servers: Servers::Always(0),
+            style: Style::Script,
+            scope: Scope::Disk,
+            decoder: &Decoder::NONE,
+            missing: None,
+            body: Arc::new(move |_| {
+                let run = runs.fetch_add(1, Ordering::Relaxed);
+                if failing.contains(&run) {
+                    // Unlike `panic!`, this bypasses the process-wide hook that `kit_panics` tests.
+                    std::panic::resume_unwind(Box::new(format!("run-{run}")));
+                }
+            }),
+        };
+        let catalog = Catalog::load().unwrap();
+        let run = RunSpec { test: &catalog.tests[0], scenario: &scenario, keep: None };
+        let grader = Grader { run, replay_suffix: "", traces: Traces::None };
+        let first = run_seed(run, 1);
+        match grader.unreplayable(&first, first.outcome.as_ref().unwrap_err(), record_seed(run, 1)).outcome {
+            Outcome::Failed(failure) => failure.report,
+            Outcome::Passed => panic!("a passing rerun must not hide the failure"),
+        }
+    }
+
+    #[test]
+    fn an_unreplayable_failure_is_reported_from_a_failing_rerun_or_else_from_the_first_run() {
+        for (failing, reported) in [(&[0, 3][..], "run-3"), (&[0], "run-0")] {
+            let report = report_if_failing(failing);
+            assert!(report.contains(reported) && report.contains("a replay may pass"), "{report}");
+        }
+    }
+}

@@ -12,8 +12,6 @@ use labtrace::{CausalHistory, FailurePoint, Group, Trace, seconds};
 use super::kit_panics;
 use super::passing_run::PassingRun;
 use crate::nodes::node_of;
-use crate::rule;
-use crate::thread_dump::node_in;
 use crate::violation::Violation;
 
 /// The folder of the harness's own code.
@@ -176,13 +174,10 @@ fn has_groups(trace: &Trace) -> bool {
     trace.groups().next().is_some()
 }
 
-/// The node that failed on its own, for example by panicking.
+/// The node that failed on its own, for example by panicking. A client counts only in a run with groups.
 fn failed_node(violation: &Violation, trace: &Trace) -> Option<usize> {
-    if has_groups(trace) && [rule::NO_PANIC, rule::NO_OVERFLOW].contains(&violation.rule) {
-        let name = node_in(&violation.seen)?;
-        return trace.names.iter().position(|known| known == name);
-    }
-    violation.details.by.map(|server| node_of(server).0 as usize)
+    let node = node_of(violation.details.by?).0 as usize;
+    (node <= trace.servers || has_groups(trace)).then_some(node)
 }
 
 /// The group in which a Raft check failed or a panic occurred. A violation that comes with the timeline of a shard or
@@ -260,6 +255,7 @@ mod tests {
     use labgrading::Catalog;
 
     use super::*;
+    use crate::rule;
 
     /// The section labels in the report for a run with this many servers and faults.
     fn labels(servers: usize, faults: usize) -> Vec<String> {

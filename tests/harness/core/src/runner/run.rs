@@ -98,7 +98,9 @@ fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>) -> SeedRun
     *RECORDED.lock() = (config.record != Recording::Off).then(|| outputs.trace.clone());
     let shared = outputs.clone();
     let report = panic::catch_unwind(AssertUnwindSafe(|| {
-        labrpc::run(&config, move |world| body(&Context::new(world, servers, scope, decoder, shared)))
+        labrpc::run_with_panics(&config, move |world| {
+            body(&Context::new(world, servers, scope, decoder, shared))
+        })
     }));
     let found = outputs.violation.lock().take();
     let warnings = outputs.warnings.take();
@@ -107,11 +109,13 @@ fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>) -> SeedRun
     let faults = mem::take(&mut *outputs.faults.listed.lock());
     let trace = mem::take(&mut *outputs.trace.lock());
     match report {
-        Ok(Report { outcome, trace_hash, virtual_time, steps, nodes, unwritten, .. }) => {
+        Ok((Report { outcome, trace_hash, virtual_time, steps, nodes, .. }, panics)) => {
             let trace = (config.record != Recording::Off).then(|| trace.finish(nodes));
             let outcome = outcome.map(|()| metrics).map_err(|failure| {
-                let violation = found.unwrap_or_else(|| violation_of(&failure));
-                not_started(&violation, &unwritten).unwrap_or(violation)
+                let node =
+                    panics.iter().find(|panic| panic.failure == failure).map(|panic| panic.thread.node);
+                let violation = found.unwrap_or_else(|| violation_of(&failure, node));
+                not_started(&violation, &panics).filter(|_| config.allow_unwritten).unwrap_or(violation)
             });
             let outcome = match missing.filter(|_| !is_unwritten(&outcome)) {
                 Some(missing) => Err(Violation { at: virtual_time, ..missing }),

@@ -1,55 +1,47 @@
 //! Turns a failure that the simulator reports, such as a panic or a deadlock, into a violation.
 
-use labgrading::Catalog;
-use labrpc::{Cause, Failure};
+use labgrading::{Catalog, Unwritten};
+use labrpc::{Cause, Failure, NodeId, ThreadPanic, ThreadRole};
 
 use super::kit_panics;
+use crate::nodes::server_of;
 use crate::rule;
-use crate::thread_dump::{Thread, server_at};
 use crate::violation::{Details, Violation, blocking_line};
 
 /// The violation for a server that fails to do something because it reached a `todo!`. If it reached several, a
 /// `todo!` in a handler takes precedence, because that is what kept the script waiting.
-pub(super) fn not_started(violation: &Violation, unwritten: &[Failure]) -> Option<Violation> {
-    if violation.rule == rule::NO_PANIC {
+pub(super) fn not_started(violation: &Violation, panics: &[ThreadPanic]) -> Option<Violation> {
+    let todos = || panics.iter().filter(|panic| panic.failure.cause.unwritten().is_some());
+    let reason = if violation.rule == rule::NO_PANIC {
         // One of the server's own threads died at a `todo!`. Threads waiting for its reply then panic.
-        let own = unwritten.iter().find(|failure| thread_of(failure) == Some(Thread::Unnamed));
-        let first = own.or_else(|| unwritten.first().filter(|_| names_broken_channel(&violation.seen)));
-        return first.map(violation_of);
-    }
-    let reason = unwritten
-        .iter()
-        .find(|failure| matches!(thread_of(failure), Some(Thread::Handler(_))))
-        .or(unwritten.first())?;
-    violation.rule.is_about_timeout().then(|| violation_of(reason))
+        let own = todos().find(|todo| matches!(todo.thread.role, ThreadRole::Unnamed(_)));
+        own.or_else(|| todos().next().filter(|_| names_broken_channel(&violation.seen)))
+    } else {
+        let handler = todos().find(|todo| matches!(todo.thread.role, ThreadRole::Handler(_)));
+        handler.or_else(|| todos().next()).filter(|_| violation.rule.is_about_timeout())
+    };
+    reason.map(|todo| violation_of(&todo.failure, Some(todo.thread.node)))
 }
 
-/// The thread that panicked.
-fn thread_of(failure: &Failure) -> Option<Thread<'_>> {
-    match &failure.cause {
-        Cause::Panic { place, .. } => Some(Thread::of(place)),
-        _ => None,
-    }
-}
-
-/// True if a panic message shows that the other end of a channel was dropped.
+/// True if a panic message shows that the other end of a channel was dropped. `unwrap` keeps only the text of
+/// an error.
 fn names_broken_channel(message: &str) -> bool {
     ["RecvError", "SendError", "Disconnected"].iter().any(|error| message.contains(error))
 }
 
-/// The violation for a failure that the simulator itself reports.
-pub(super) fn violation_of(failure: &Failure) -> Violation {
+/// The violation for a failure that the simulator itself reports. `node` is that of the failed thread, if any.
+pub(super) fn violation_of(failure: &Failure, node: Option<NodeId>) -> Violation {
     let failure = &with_own_frames(failure);
     let said = failure.cause.to_string();
     let (rule, expected) = match &failure.cause {
         Cause::Panic { place, .. } => match failure.cause.unwritten() {
             Some(what) => {
                 let (what, line) = next_to_write(what, &place.line);
-                let seen = format!("write this next, in {line}: {what}");
+                let seen = Unwritten::new(line, what);
                 let violation = Violation::new(rule::STAGE_WRITTEN, "no `todo!` is reached", seen);
                 return Violation { at: failure.at, ..violation.at_line(Some(line)) };
             }
-            None if Thread::of(place) == Thread::Tester || kit_panics::is_kit_code(&place.line) => {
+            None if node == Some(NodeId::TESTER) || kit_panics::is_kit_code(&place.line) => {
                 (rule::KIT, "a verdict")
             }
             None => (rule::NO_PANIC, "the servers keep running"),
@@ -65,7 +57,9 @@ pub(super) fn violation_of(failure: &Failure) -> Violation {
         Cause::Stopped { .. } => (rule::KIT, "a violation"),
     };
     let by = match &failure.cause {
-        Cause::Panic { place, .. } | Cause::StackOverflow { place, .. } => server_at(place),
+        Cause::Panic { .. } | Cause::StackOverflow { .. } => {
+            node.filter(|&node| node != NodeId::TESTER).map(server_of)
+        }
         _ => None,
     };
     let line = line_of(&failure.cause).map(str::to_owned);
@@ -117,13 +111,19 @@ fn line_of(cause: &Cause) -> Option<&str> {
 mod tests {
     use std::time::Duration;
 
-    use labrpc::Place;
+    use labrpc::{Config, Place, thread};
 
     use super::*;
 
-    fn panicked(thread: &str, message: &str) -> Failure {
-        let place = Place { thread: format!("node S0 {thread}"), line: "labraft/src/raft.rs:9:5".into() };
-        Failure { at: Duration::from_secs(1), cause: Cause::Panic { place, message: message.into() } }
+    /// The panics of a run in which a thread of S0 runs `body`.
+    fn panics_of(body: fn()) -> Vec<ThreadPanic> {
+        let (_, panics) = labrpc::run_with_panics(&Config::new(1), move |world| {
+            let node = world.add_node("S0");
+            world.start(node, Duration::from_secs(1), labrpc::Handlers::new).expect("it starts immediately");
+            world.spawn_on(node, "start", body);
+            thread::sleep(Duration::from_secs(1));
+        });
+        panics
     }
 
     #[test]
@@ -131,23 +131,27 @@ mod tests {
         let place =
             Place { thread: "node S0 thread 'Swap handler'".into(), line: "labkv/src/lib.rs:99:9".into() };
         let message = "not yet implemented: 3D: `swap`, in labkv/src/server.rs".into();
-        let found = violation_of(&Failure { at: Duration::ZERO, cause: Cause::Panic { place, message } });
+        let found =
+            violation_of(&Failure { at: Duration::ZERO, cause: Cause::Panic { place, message } }, None);
         assert_eq!(found.seen, "write this next, in labkv/src/server.rs: 3D: `swap`");
     }
 
     #[test]
     fn a_thread_that_is_not_written_explains_why_others_panic() {
-        let reached = |thread| panicked(thread, "not yet implemented: 2A: the loop");
-        let told = |message, reached: &[Failure]| {
-            let violation = violation_of(&panicked("thread 'RequestVote handler'", message));
-            not_started(&violation, reached).map(|violation| violation.seen)
+        fn unwritten() {
+            // Unlike `panic!`, this bypasses the process-wide hook that `kit_panics` tests.
+            std::panic::resume_unwind(Box::new("not yet implemented: 2A: the loop"))
+        }
+        let told = |message, panics: &[ThreadPanic]| {
+            let violation = not_started(&Violation::new(rule::NO_PANIC, "", message), panics)?;
+            Some(Unwritten::parse(&violation.seen).expect("it names a `todo!`").task.to_owned())
         };
-        let expected = Some("write this next, in labraft/src/raft.rs:9:5: 2A: the loop".to_owned());
-        let (own, handler) =
-            (reached("thread spawned at labraft/src/raft.rs:4:1"), reached("thread 'start'"));
-        assert_eq!(told("index out of bounds", std::slice::from_ref(&own)), expected);
-        assert_eq!(told("it answers: RecvError", std::slice::from_ref(&handler)), expected);
-        assert_eq!(told("index out of bounds", &[handler]), None);
+        let expected = Some("2A: the loop".to_owned());
+        let (own, named) = (panics_of(|| drop(thread::spawn(unwritten))), panics_of(unwritten));
+        assert_eq!(server_of(own[0].thread.node), 0);
+        assert_eq!(told("index out of bounds", &own), expected);
+        assert_eq!(told("it answers: RecvError", &named), expected);
+        assert_eq!(told("index out of bounds", &named), None);
         assert_eq!(told("it answers: RecvError", &[]), None);
     }
 }

@@ -103,7 +103,7 @@ impl Steps<'_> {
         let (id, server) = (one.id, asked.server);
         if message.way == Direction::Request {
             self.asked.insert((id, server), (place, event.at, asked.number));
-        } else if event.text.starts_with("Ok") {
+        } else if asked.ok_sent_at.contains(&event.at) {
             // A reply to a late duplicate has no effect: the client already has its result.
             if one.replied.is_some_and(|(_, at)| at < event.at) {
                 return;

@@ -109,7 +109,7 @@ impl<'a> Evidence<'a> {
             [first, .., last] => format!("committed {} times, from index {first} to {last}; ", indexes.len()),
         };
         let Some((server, at)) = one.replied else {
-            return format!("{label}: {place}{}.", tally(&one.asked).replacen("it", "the client", 1));
+            return format!("{label}: {place}{}.", tally("the client", &one.asked));
         };
         let mut text = format!("{label}: {place}S{server} replied");
         if indexes.is_empty()
@@ -255,7 +255,7 @@ fn reply_sent_at(trace: &Trace, asked: &SentRequest) -> Option<Duration> {
         _ => None,
     });
     let is_reply = |sent: &Event| sent.message().is_some_and(|message| message.call == asked.call);
-    received.rfind(|sent| is_reply(sent) && sent.text.starts_with("Ok")).map(|sent| sent.at)
+    received.rfind(|sent| is_reply(sent) && asked.ok_sent_at.contains(&sent.at)).map(|sent| sent.at)
 }
 
 /// The last index that a server's service had received by `at`, on the apply channel or in its initial snapshot.

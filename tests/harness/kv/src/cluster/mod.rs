@@ -19,7 +19,6 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use harness_core::limits::{OPERATION_WITHIN, POLL_INTERVAL};
-use harness_core::thread_dump::{Awaits, Thread};
 use harness_core::{
     Context, Details, OperationKind, Step, SystemUnderTest, Task, Violation, blocking_line, node_of, rule,
 };
@@ -28,7 +27,10 @@ use labcheck::{KvInput, OpId};
 use labkv::PutAppendArgs;
 use labraft::ServerId;
 use labrpc::channel::RecvTimeoutError;
-use labrpc::{Disk, Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, NodeId, Request, Stuck, World};
+use labrpc::{
+    Disk, Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, NodeId, Request, Stuck, ThreadRole,
+    WaitReason, WaitingThread, World,
+};
 
 use self::causal_path::causal_path;
 use self::client::ClientNode;
@@ -298,7 +300,7 @@ impl KvCluster {
                 rule::OPERATION_NEEDS_MAJORITY,
                 format!("S{server} replied Ok although it cannot reach a majority"),
             ),
-            None => (rule::OPERATION_NEEDS_ANSWER, format!("no server replied Ok; {}", tally(&asked))),
+            None => (rule::OPERATION_NEEDS_ANSWER, format!("no server replied Ok; {}", tally("it", &asked))),
         };
         self.servers.fail(
             rule,
@@ -333,7 +335,7 @@ impl KvCluster {
         asked: &[SentRequest],
     ) -> Violation {
         let blockers = self.blockers(asked);
-        let mut shown = self.threads_of(operation);
+        let mut shown = Vec::from_iter(self.threads_of(operation).into_iter().map(|thread| thread.stuck));
         shown.extend(blockers.iter().cloned());
         let lines: String = shown.iter().map(|stuck| format!("\n  {stuck}")).collect();
         let whose =
@@ -345,7 +347,7 @@ impl KvCluster {
                 "{operation} has not returned after {} s without faults.\nThe client is still waiting; \
                  {}. {whose}:{lines}",
                 OPERATION_WITHIN.as_secs(),
-                tally(asked)
+                tally("it", asked)
             ),
         );
         let line = blocking_line(if blockers.is_empty() { &shown } else { &blockers });
@@ -361,12 +363,13 @@ impl KvCluster {
         const SHOWN: usize = 6;
         /// Longer than any thread waits while its server is making progress.
         const LONG: Duration = Duration::from_secs(1);
-        let waiting = |server: ServerId| self.world().waiting_threads(node_of(server));
+        let waiting = |server: ServerId| self.world().thread_dump(node_of(server));
         let mut shown: Vec<Stuck> = Vec::new();
         for asked in asked.iter().filter(|asked| asked.end == Outcome::Open) {
             let handlers: Vec<Stuck> = waiting(asked.server)
                 .into_iter()
-                .filter(|stuck| Thread::of(&stuck.place) == Thread::Handler(asked.kind))
+                .filter(|thread| thread.role == ThreadRole::Handler(asked.kind))
+                .map(|thread| thread.stuck)
                 .collect();
             match self.calls.handler_position(asked) {
                 // Handlers are listed in the arrival order of their requests, but a handler that is currently running
@@ -376,9 +379,10 @@ impl KvCluster {
             }
         }
         let is_long = |stuck: &Stuck| self.servers.now() - stuck.since > LONG;
-        let blocks = |stuck: &Stuck| matches!(Awaits::of(stuck), Awaits::Lock | Awaits::Room);
-        let all = (0..self.servers.len()).flat_map(waiting).filter(is_long);
-        for stuck in all.filter(blocks) {
+        let blocks =
+            |thread: &WaitingThread| matches!(thread.reason, WaitReason::Lock | WaitReason::FullChannel);
+        let all = (0..self.servers.len()).flat_map(waiting).filter(blocks);
+        for stuck in all.map(|thread| thread.stuck).filter(is_long) {
             if !shown.contains(&stuck) {
                 shown.push(stuck);
             }
@@ -388,7 +392,7 @@ impl KvCluster {
     }
 
     /// The waiting threads of an operation's client.
-    fn threads_of(&self, operation: &Invocation) -> Vec<Stuck> {
-        self.world().waiting_threads(self.clients[operation.client].node)
+    fn threads_of(&self, operation: &Invocation) -> Vec<WaitingThread> {
+        self.world().thread_dump(self.clients[operation.client].node)
     }
 }

@@ -55,6 +55,8 @@ pub(crate) struct SentRequest {
     /// The sequence number in the request.
     pub(crate) number: u64,
     pub(crate) end: Outcome,
+    /// When the server sent each `Ok` reply, whether or not it arrived.
+    pub(crate) ok_sent_at: Vec<Duration>,
     /// True if the server received no message from another server while handling the request, and so cannot have
     /// committed it.
     pub(crate) is_answered_alone: bool,
@@ -196,6 +198,7 @@ impl RequestLog {
                     by,
                     number: number.unwrap_or(0),
                     end: Outcome::Open,
+                    ok_sent_at: Vec::new(),
                     is_answered_alone: false,
                     arrivals: 0,
                 });
@@ -209,6 +212,9 @@ impl RequestLog {
                 let is_alone = seen.heard_by(work.server) == work.heard;
                 if let Some(asked) = seen.asked(work.call) {
                     asked.is_answered_alone = is_alone;
+                    if message.body.is_some_and(is_ok) {
+                        asked.ok_sent_at.push(at);
+                    }
                 }
             }
             _ => {}
@@ -283,7 +289,7 @@ impl Observer for RequestLog {
 }
 
 /// Summarises requests: `it sent 3 requests: S0 replied WrongLeader (2 times), S2 did not reply`.
-pub(crate) fn tally(asked: &[SentRequest]) -> String {
+pub(crate) fn tally(subject: &str, asked: &[SentRequest]) -> String {
     let mut servers: BTreeMap<ServerId, [usize; 4]> = BTreeMap::new();
     for one in asked {
         let place = match one.end {
@@ -304,10 +310,16 @@ pub(crate) fn tally(asked: &[SentRequest]) -> String {
     });
     let said: Vec<String> = said.collect();
     match asked.len() {
-        0 => "it sent no request".into(),
-        1 => format!("it sent one request, and {}", said.join(", ")),
-        count => format!("it sent {count} requests: {}", said.join(", ")),
+        0 => format!("{subject} sent no request"),
+        1 => format!("{subject} sent one request, and {}", said.join(", ")),
+        count => format!("{subject} sent {count} requests: {}", said.join(", ")),
     }
+}
+
+fn is_ok(reply: &dyn Body) -> bool {
+    let reply = reply.as_any();
+    reply.downcast_ref().is_some_and(GetReply::is_ok)
+        || reply.downcast_ref().is_some_and(PutAppendReply::is_ok)
 }
 
 fn term_of_leader(body: &dyn Body) -> Option<Term> {

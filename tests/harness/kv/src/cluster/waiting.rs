@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use harness_core::limits::{LET_GO_WITHIN, POLL_INTERVAL};
-use harness_core::thread_dump::Awaits;
 use harness_core::{Deadline, node_of, rule};
 use labraft::ServerId;
+use labrpc::WaitReason;
 
 use super::{KvCluster, Pending};
 
@@ -19,9 +19,10 @@ impl KvCluster {
             let waited = self.servers.now() - begun;
             if deadline.has_passed() {
                 // If the client is now waiting on a later call, `server` did fail the request.
-                let name = format!("S{server}");
+                let reply = WaitReason::Reply(node_of(server));
                 let threads = self.threads_of(&pending.call);
-                let mut calls = threads.iter().filter(|thread| Awaits::of(thread) == Awaits::Answer(&name));
+                let mut calls =
+                    threads.iter().filter(|thread| thread.reason == reply).map(|thread| &thread.stuck);
                 let Some(call) = calls.find(|thread| thread.since <= begun) else { break };
                 self.servers.fail(
                     rule::HANDLER_LETS_GO,

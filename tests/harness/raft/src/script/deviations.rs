@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use harness_core::limits::SCRIPT_POLL;
-use harness_core::thread_dump::{blocked_event_loop, short_name};
+use harness_core::thread_dump::stuck_event_loop;
 use harness_core::{Violation, node_of, rule};
 use labraft::{RequestVoteArgs, RequestVoteReply};
 use labrpc::Stuck;
@@ -43,16 +43,17 @@ impl Script {
     /// Appends a note about any thread of S0 that has been blocked for a second or more and may explain the lack of
     /// progress.
     fn with_busy_thread(&self, mut violation: Violation) -> Violation {
-        let waiting = self.world().waiting_threads(node_of(S0));
+        let waiting = self.world().thread_dump(node_of(S0));
         let since = |stuck: &Stuck| self.now().saturating_sub(stuck.since);
-        let busy = blocked_event_loop(&waiting).filter(|stuck| since(stuck) >= Duration::from_secs(1));
-        if let Some(stuck) =
+        let busy =
+            stuck_event_loop(&waiting).filter(|thread| since(&thread.stuck) >= Duration::from_secs(1));
+        if let Some(thread) =
             busy.filter(|_| violation.rule.is_about_timeout() && !violation.seen.contains('\n'))
         {
-            let (thread, place) = (short_name(&stuck.place), &stuck.place.line);
+            let (role, stuck, place) = (&thread.role, &thread.stuck, &thread.stuck.place.line);
             let (what, seconds) = (&stuck.waiting_for, since(stuck).as_secs_f64());
             violation.seen.push_str(&format!(
-                "\nMeanwhile, {thread} has been waiting for {what} at {place} for {seconds:.1} s."
+                "\nMeanwhile, thread {role} has been waiting for {what} at {place} for {seconds:.1} s."
             ));
         }
         violation

@@ -1,9 +1,8 @@
 //! Tracks the leader that all servers follow, to detect unnecessary elections.
 
-use harness_core::thread_dump::short_name;
 use harness_core::{Violation, rule};
 use labraft::{ServerId, Term};
-use labrpc::Stuck;
+use labrpc::WaitingThread;
 
 use super::nanos::Nanos;
 
@@ -31,7 +30,7 @@ pub(super) struct NeedlessElection {
     /// The time since the leader last sent anything to the candidate.
     pub(super) silence: Nanos,
     /// A blocked thread on the leader that may be responsible for sending heartbeats.
-    pub(super) busy: Option<Stuck>,
+    pub(super) busy: Option<WaitingThread>,
 }
 
 impl LeaderTenure {
@@ -106,10 +105,10 @@ impl NeedlessElection {
         let why = if candidate == leader {
             "The candidate was the leader itself: is its own election timer still running?".into()
         } else if silence > NeedlessElection::LONG_SILENCE {
-            let reason = busy.as_ref().map(|stuck| {
-                let (thread, since) = (short_name(&stuck.place), stuck.since.as_secs_f64());
+            let reason = busy.as_ref().map(|WaitingThread { role, stuck, .. }| {
+                let since = stuck.since.as_secs_f64();
                 let (what, line) = (&stuck.waiting_for, &stuck.place.line);
-                format!("its {thread} has been waiting for {what} at {line} since t={since:.3}s.")
+                format!("its thread {role} has been waiting for {what} at {line} since t={since:.3}s.")
             });
             let reason = reason.unwrap_or_else(|| "what delayed the next heartbeat?".into());
             format!("S{leader} had sent it nothing for {ms} ms: {reason}")
@@ -128,7 +127,7 @@ impl NeedlessElection {
         .at_line(
             busy.filter(|_| silence > NeedlessElection::LONG_SILENCE)
                 .as_ref()
-                .map(|stuck| stuck.place.line.as_str()),
+                .map(|thread| thread.stuck.place.line.as_str()),
         )
     }
 }

@@ -17,7 +17,7 @@ use std::any::Any;
 use std::time::Duration;
 
 use harness_core::limits::QUIET_AFTER;
-use harness_core::thread_dump::blocked_event_loop;
+use harness_core::thread_dump::stuck_event_loop;
 use harness_core::{FaultFreePeriod, Nodes, Scope, Strictness, Violation};
 use labgrading::FIRST_WAIT;
 use labraft::{
@@ -252,8 +252,8 @@ impl Costs {
             {
                 return needless_election.once(|| {
                     let silence = at - self.servers[leader].links[candidate].last();
-                    let waiting = self.world.waiting_threads(self.nodes.of(leader));
-                    let busy = blocked_event_loop(&waiting).cloned();
+                    let waiting = self.world.thread_dump(self.nodes.of(leader));
+                    let busy = stuck_event_loop(&waiting).cloned();
                     NeedlessElection { leader, candidate, term: args.term, fault_free, silence, busy }
                         .violation()
                 });
