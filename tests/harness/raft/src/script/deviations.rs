@@ -45,8 +45,7 @@ impl Script {
     fn with_busy_thread(&self, mut violation: Violation) -> Violation {
         let waiting = self.world().thread_dump(node_of(S0));
         let since = |stuck: &Stuck| self.now().saturating_sub(stuck.since);
-        let busy =
-            stuck_event_loop(&waiting).filter(|thread| since(&thread.stuck) >= Duration::from_secs(1));
+        let busy = stuck_event_loop(&waiting).filter(|thread| since(&thread.stuck) >= Duration::from_secs(1));
         if let Some(thread) =
             busy.filter(|_| violation.rule.is_about_timeout() && !violation.seen.contains('\n'))
         {
