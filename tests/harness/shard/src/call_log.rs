@@ -60,8 +60,26 @@ pub(super) struct Call {
     pub(super) by: NodeId,
     pub(super) to: NodeId,
     pub(super) asked: Asked,
-    /// A one-word summary of the reply.
-    pub(super) answer: Option<&'static str>,
+    pub(super) answer: Option<Answer>,
+}
+
+/// A summary of a reply.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Answer {
+    Ok,
+    Executed,
+    /// Any other reply, with its name for reports.
+    Other(&'static str),
+}
+
+impl Answer {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Answer::Ok => "Ok",
+            Answer::Executed => "Executed",
+            Answer::Other(name) => name,
+        }
+    }
 }
 
 #[derive(Clone)]
@@ -278,7 +296,7 @@ impl CallLog {
                     if !is_kit_code && !self.list.borrow().starts_with(text) {
                         self.list_is(message, "a controller", text);
                     }
-                    "Ok"
+                    Answer::Ok
                 })
             }
             Asked::Operation(args) => {
@@ -293,20 +311,15 @@ impl CallLog {
             Asked::Transaction(request) => self.transaction_reply(message, request, body),
         };
         if let Some(call) = self.calls.borrow_mut().get_mut(&message.call) {
-            call.answer = answer.or(Some("WrongLeader"));
+            call.answer = answer.or(Some(Answer::Other("WrongLeader")));
         }
     }
 
     /// Checks that some group could have executed an operation. That group need not be the one that replied, because
     /// sessions migrate.
-    fn operation_answered(
-        &self,
-        message: &Message<'_>,
-        args: &ExecuteArgs,
-        outcome: &Outcome,
-    ) -> &'static str {
+    fn operation_answered(&self, message: &Message<'_>, args: &ExecuteArgs, outcome: &Outcome) -> Answer {
         if *outcome == Outcome::NotHere {
-            return "NotHere";
+            return Answer::Other("NotHere");
         }
         self.confirmed.borrow_mut().insert(message.to);
         let shard = shard_of(&args.key);
@@ -322,7 +335,7 @@ impl CallLog {
             self.operations.borrow().get(&message.to).filter(is_impossible).map(|known| known.frozen);
         let topic = impossible.map_or(Topic::Answer(message.to, message.call), |_| Topic::Move(shard));
         self.note(message, topic, || format!("confirms {}, seq {}", call_of(args), args.number));
-        let Some(frozen) = impossible else { return "Executed" };
+        let Some(frozen) = impossible else { return Answer::Executed };
         // The shard may have moved again since it left this group, so the latest Freeze may be another group's.
         let (group, latest) = (self.group_of(message.from.node), frozen.map_or(0, |request| request.number));
         let is_own = |request: &&MoveRequest| {
@@ -346,7 +359,7 @@ impl CallLog {
         message: &Message<'_>,
         request: MoveRequest,
         content: Option<&Content>,
-    ) -> &'static str {
+    ) -> Answer {
         let is_repeated = self.migrations().answered.contains(&request);
         if self.context.is_probing() {
             self.probe_step(request, content);
@@ -380,7 +393,7 @@ impl CallLog {
                 self.steps.borrow_mut().push(Acknowledged { at, node, request: shown, content });
             }
         }
-        "Ok"
+        Answer::Ok
     }
 
     /// Checks the new lines of the configuration log.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use labrpc::Message;
 use labshard::{Action, Content, ExecuteArgs, Line, SHARDS, Write, shard_of};
 
-use crate::call_log::{Asked, CallLog, kind_of};
+use crate::call_log::{Answer, Asked, CallLog, kind_of};
 use crate::keys::ODD_KEYS;
 use crate::migrations::{MoveRequest, Step};
 
@@ -23,7 +23,7 @@ impl CallLog {
         let is_overtaken = calls.range(message.call..).any(|(_, call)| {
             let Asked::MoveRequest(request) = call.asked else { return false };
             (request.step, request.shard, call.to) == (Step::Delete, shard_of(&args.key), message.from.node)
-                && call.answer == Some("Ok")
+                && call.answer == Some(Answer::Ok)
         });
         if is_overtaken {
             self.context.probe("operation answered after its shard's Delete");
@@ -43,7 +43,7 @@ impl CallLog {
         let writes = Vec::from_iter(calls.values().filter_map(|call| {
             let Asked::Operation(args) = &call.asked else { return None };
             let Action::Write(Write::Put(value) | Write::Append(value)) = &args.action else { return None };
-            let is_executed = shard_of(&args.key) == request.shard && call.answer == Some("Executed");
+            let is_executed = shard_of(&args.key) == request.shard && call.answer == Some(Answer::Executed);
             is_executed.then_some((args.key.as_str(), value.len()))
         }));
         let situations = [

@@ -9,7 +9,7 @@ use labrpc::NodeId;
 use labshard::{SHARDS, ShardId, shard_of};
 use labtrace::{Line, in_columns};
 
-use crate::call_log::{Asked, CallLog, Note, Topic};
+use crate::call_log::{Answer, Asked, CallLog, Note, Topic};
 use crate::migrations::Step;
 
 /// The number of events that a report shows, in addition to the replies to the operations involved.
@@ -128,7 +128,7 @@ impl CallLog {
         for call in calls.range(since..).map(|(_, call)| call).filter(|call| call.by == by) {
             let (what, of) = match &call.asked {
                 Asked::List(_) => {
-                    reads += usize::from(call.answer == Some("Ok"));
+                    reads += usize::from(call.answer == Some(Answer::Ok));
                     continue;
                 }
                 Asked::Operation(args) => ("it".into(), shard_of(&args.key)),
@@ -143,7 +143,7 @@ impl CallLog {
             *counts
                 .entry((what, group))
                 .or_default()
-                .entry(call.answer.unwrap_or("no reply"))
+                .entry(call.answer.map_or("no reply", Answer::name))
                 .or_default() += 1;
         }
         let name = self.actor(by);

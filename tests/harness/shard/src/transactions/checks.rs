@@ -12,7 +12,7 @@ use labshard::shard_of;
 use labshard::transactions::{DecideArgs, Decision, Operation, PrepareArgs, ResolveArgs, Served, Vote};
 
 use super::attempts::{Attempt, Decisions, Phase, TransactionRequest};
-use crate::call_log::{CallLog, ok_in};
+use crate::call_log::{Answer, CallLog, ok_in};
 
 impl CallLog {
     /// Checks and records a request, if it belongs to two-phase commit.
@@ -94,13 +94,13 @@ impl CallLog {
         }
     }
 
-    /// Checks and records a reply, and returns a one-word summary of it unless it is `WrongLeader`.
+    /// Checks and records a reply, and returns a summary of it unless it is `WrongLeader`.
     pub(crate) fn transaction_reply(
         &self,
         message: &Message<'_>,
         request: TransactionRequest,
         body: &dyn Any,
-    ) -> Option<&'static str> {
+    ) -> Option<Answer> {
         let answer = match request.phase {
             Phase::Prepare => here(body)?.map(|vote| self.voted(message, request, &vote)),
             Phase::Decide(proposal) => {
@@ -112,10 +112,10 @@ impl CallLog {
             self.context.probe(format_args!("{} rejected with NotHere", request.phase.name()));
             self.note_rejection(message, request);
         }
-        answer.or(Some("NotHere"))
+        answer.or(Some(Answer::Other("NotHere")))
     }
 
-    fn voted(&self, message: &Message<'_>, request: TransactionRequest, vote: &Vote) -> &'static str {
+    fn voted(&self, message: &Message<'_>, request: TransactionRequest, vote: &Vote) -> Answer {
         let (name, listed) = match vote {
             Vote::Yes(_) => ("Yes", Vote::Yes(Vec::new())),
             Vote::No(_) => ("No", vote.clone()),
@@ -129,10 +129,10 @@ impl CallLog {
             (is_repeated, attempt.resolved.contains_key(&request.shard))
         });
         self.context.probe(format_args!("{}vote {name}", if is_repeated { "repeated " } else { "" }));
-        if !is_repeated || (is_resolved && name == "Yes") {
+        if !is_repeated || (is_resolved && matches!(vote, Vote::Yes(_))) {
             self.note_vote(message, request, vote);
         }
-        name
+        Answer::Other(name)
     }
 
     fn decided(
@@ -141,7 +141,7 @@ impl CallLog {
         request: TransactionRequest,
         proposal: Decision,
         decision: Decision,
-    ) -> &'static str {
+    ) -> Answer {
         let has_moved_on = self.observed().attempts.borrow().after(request.id).next().is_some();
         let (first, is_proposed, is_own) = self.update(request, |attempt| {
             attempt.replies.insert(decision);
@@ -171,15 +171,10 @@ impl CallLog {
             let expected = "the same reply to every Decide for an attempt: the first proposal";
             self.fail_transaction(Violation::new(rule::FIRST_PROPOSAL_WINS, expected, seen), &[request.id]);
         }
-        if decision == Decision::Commit { "Commit" } else { "Abort" }
+        Answer::Other(if decision == Decision::Commit { "Commit" } else { "Abort" })
     }
 
-    fn resolved(
-        &self,
-        message: &Message<'_>,
-        request: TransactionRequest,
-        decision: Decision,
-    ) -> &'static str {
+    fn resolved(&self, message: &Message<'_>, request: TransactionRequest, decision: Decision) -> Answer {
         let (is_repeated, is_early, is_own) = self.update(request, |attempt| {
             let is_repeated = attempt.resolved.contains_key(&request.shard);
             attempt.resolved.entry(request.shard).or_insert((decision, request.by.node));
@@ -192,7 +187,7 @@ impl CallLog {
             (false, false) => self.context.probe(format_args!("recovery resolves {decision:?}")),
         }
         self.note_resolution(message, request, decision, is_own, is_repeated);
-        "Ok"
+        Answer::Ok
     }
 
     fn update<T>(&self, request: TransactionRequest, change: impl FnOnce(&mut Attempt) -> T) -> T {
