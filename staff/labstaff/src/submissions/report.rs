@@ -4,7 +4,7 @@ use lab::commands::submit::File;
 use lab::lint;
 use lab::run::grade::{Grade, Grades, NotJudged};
 use lab::students::SourceFile;
-use labgrading::{Catalog, Class, Policy, Test};
+use labgrading::{Catalog, Class, Policy, Test, Unwritten};
 use serde::{Deserialize, Serialize};
 
 use super::files::NOT_GRADED;
@@ -231,8 +231,11 @@ fn fault_in(grades: &Grades) -> Option<&Grade> {
 
 /// True if a test reached an unimplemented Raft function.
 fn has_unwritten_raft(grades: &Grades) -> bool {
-    let mut failures = grades.0.iter().filter_map(Grade::failure);
-    failures.any(|failure| failure.class == Class::NotStarted && failure.summary.contains("labraft"))
+    let failures =
+        grades.0.iter().filter_map(Grade::failure).filter(|failure| failure.class == Class::NotStarted);
+    failures
+        .filter_map(|failure| Unwritten::parse(&failure.summary))
+        .any(|todo| todo.place.starts_with("labraft"))
 }
 
 /// A short note on the outcome.

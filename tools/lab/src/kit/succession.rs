@@ -3,7 +3,7 @@
 //! Identities alone are not enough: early kits have none, and an instructor can forget an option for a later release.
 //! The contents of the two kits are therefore compared as well.
 
-use labgrading::{Catalog, bytes_hash};
+use labgrading::{Catalog, bytes_hash, find_todos};
 
 use crate::kit::identity::{Course, Identity};
 use crate::os::archive::Files;
@@ -56,7 +56,8 @@ fn has_own_catalog(old: &Files, new: &Files) -> bool {
 /// True if a kit contains one of the students' modules with nothing left to write.
 fn is_provided(kit: &Files, module: &str) -> bool {
     let mut files = kit.iter().filter(|(path, _)| is_of_module(path, module)).peekable();
-    files.peek().is_some() && files.all(|(_, content)| !String::from_utf8_lossy(content).contains("todo!("))
+    files.peek().is_some()
+        && files.all(|(_, content)| find_todos(&String::from_utf8_lossy(content)).is_empty())
 }
 
 /// The IDs of the tests that are in the catalogue of `old`, but not in that of `new`.
