@@ -9,12 +9,14 @@ use std::path::{Path, PathBuf};
 use labcheck::{Limits, Verdict, check_file_text};
 use labgrading::{Catalog, Stage};
 
-/// The sections that every lab chapter has, in order. The tasks come between the first and second halves.
-const PARTS: [&str; 13] = [
-    "Before you begin",
-    "Tasks",
-    "First run",
-    "Predict before you run",
+/// The sections that open every lab chapter, in order.
+const OPENING: [&str; 2] = ["Before you begin", "Tasks"];
+
+/// The section that every lab chapter has next to the task that it motivates.
+const PREDICTION: &str = "Predict before you run";
+
+/// The sections that close every lab chapter, after its tasks, in order.
+const CLOSING: [&str; 9] = [
     "The rules and their tests",
     "What each test does",
     "Hints",
@@ -177,10 +179,13 @@ fn lab_chapters_have_the_same_parts() {
     let chapters = chapters();
     for stage in &catalog.stages {
         let (file, chapter) = chapter_of(stage, &chapters);
-        let headings = chapter.lines().filter_map(|line| line.strip_prefix("## "));
-        let parts: Vec<&str> = headings.clone().filter(|heading| PARTS.contains(heading)).collect();
-        assert_eq!(parts, PARTS, "{file}");
-        let tasks = headings.filter(|heading| heading.starts_with("Task ")).count();
+        let headings: Vec<&str> = chapter.lines().filter_map(|line| line.strip_prefix("## ")).collect();
+        assert!(headings.starts_with(&OPENING) && headings.ends_with(&CLOSING), "{file}: {headings:?}");
+        assert!(headings.contains(&PREDICTION), "{file} asks for a prediction");
+        let mut middle = headings[OPENING.len()..].iter();
+        let first = middle.find(|heading| !["First run", PREDICTION].contains(heading));
+        assert!(first.is_some_and(|heading| heading.starts_with("Task 1:")), "{file} delays its first task");
+        let tasks = headings.iter().filter(|heading| heading.starts_with("Task ")).count();
         let last = catalog.tests_of(&stage.id).filter_map(|test| test.task).max();
         assert_eq!(tasks as u32, last.unwrap_or(0), "{file} explains each task");
         let top = chapter.split("\n## ").next().unwrap_or_default();
