@@ -51,6 +51,23 @@ test("a page opens on the failure and the events that led to it", async () => {
   }
 });
 
+test("a long run that passed opens on a readable number of messages", async () => {
+  for (const width of [390, 1280]) {
+    const { tab } = await open(browser, `${folder}passed/minority-waits.html`, { width });
+    const [shown, all] = await tab.evaluate(() => [page.lanes.shapes.filter(({ event }) => page.run.ends.includes(event)).length, page.run.ends.length]);
+    assert.ok(shown >= 5 && shown <= 40 && all > 200, `${shown} of ${all}`);
+    await tab.context().close();
+  }
+});
+
+test("only a run with Raft servers has Raft's controls", async () => {
+  for (const [run, isRaft] of [["minority-waits", true], ["lock-herd", false]]) {
+    const { tab } = await open(browser, `${folder}passed/${run}.html`);
+    for (const control of ["[name=votes]", "#index"]) assert.equal(await tab.isVisible(control), isRaft, `${run}: ${control}`);
+    await tab.context().close();
+  }
+});
+
 test("an event's causal past and future follow the messages", async () => {
   for (const file of files) {
     const { tab } = await open(browser, file);

@@ -15,7 +15,7 @@ const PAGE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/style.css");
 
 /// The scripts, in dependency order.
-const SCRIPTS: [&str; 8] = [
+const SCRIPTS: [&str; 9] = [
     include_str!("page/words.js"),
     include_str!("page/run.js"),
     include_str!("page/groups.js"),
@@ -23,6 +23,7 @@ const SCRIPTS: [&str; 8] = [
     include_str!("page/lanes.js"),
     include_str!("page/group_lanes.js"),
     include_str!("page/panels.js"),
+    include_str!("page/view.js"),
     include_str!("page/main.js"),
 ];
 

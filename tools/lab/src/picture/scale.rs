@@ -3,6 +3,7 @@
 //! Sub-millisecond bursts of events alternate with long pauses, so the gaps between events are clamped to the minimum
 //! and maximum widths in `theme.json`. The interactive page does the same.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -43,6 +44,27 @@ impl Scale {
             (time, step as f64 + (self.place(time) - from) / (to - from))
         };
         Scale(times.into_iter().map(placed).collect())
+    }
+
+    /// Gives each interval at least its share of the axis, at the expense of the rest. Does nothing if they cannot fit.
+    pub(super) fn widen(&mut self, mut intervals: Vec<(Duration, Duration, f64)>) {
+        intervals.sort_by_key(|&(from, to, _)| (to, Reverse(from)));
+        let index = |time: Duration| self.0.partition_point(|(at, _)| *at < time);
+        // Shrinks all gaps to `percent`, and then stretches those of each interval that is too narrow.
+        let gaps_at = |percent: u32| {
+            let factor = f64::from(percent) / 100.0 / self.end();
+            let mut gaps = Vec::from_iter(self.0.windows(2).map(|pair| (pair[1].1 - pair[0].1) * factor));
+            for &(from, to, share) in &intervals {
+                let gaps = &mut gaps[index(from)..index(to)];
+                let stretch = (share / gaps.iter().sum::<f64>()).max(1.0);
+                gaps.iter_mut().for_each(|gap| *gap *= stretch);
+            }
+            gaps
+        };
+        let fitting = (10..100).rev().step_by(3).map(gaps_at).find(|gaps| gaps.iter().sum::<f64>() <= 1.0);
+        for (index, gap) in fitting.into_iter().flatten().enumerate() {
+            self.0[index + 1].1 = self.0[index].1 + gap;
+        }
     }
 
     /// Maps a time to its position, which is between 0 and 1 for times within the scale.

@@ -1,7 +1,7 @@
 //! Sizes and colours shared by the page and static diagrams.
 //!
 //! The palette is Okabe and Ito's, which is safe for colour-blind readers. No information depends on colour alone:
-//! terms have numbers, and roles and message types have their own line styles.
+//! terms have numbers, and roles and Raft's message types have their own line styles.
 
 use std::collections::BTreeMap;
 
@@ -38,7 +38,6 @@ pub(super) struct Gap {
 /// The lane heights, and the width of the name column.
 #[derive(Debug, Deserialize)]
 pub(super) struct Lane {
-    pub(super) test: f64,
     pub(super) client: f64,
     pub(super) server: f64,
     pub(super) group: f64,

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use labtrace::{Kind, Row, ShardOwnership, Verdict};
 
-use super::canvas::{Picture, WIDTH, put};
+use super::canvas::{Picture, WIDTH, escaped, put};
 use super::layout::Lane;
+use super::legend::SAMPLE;
 
 impl Picture<'_> {
     /// Draws the background of a sharded run. Does nothing for other runs.
@@ -43,14 +44,17 @@ impl Picture<'_> {
         let Some(edges @ (left, right)) = self.edges(stay.installed_us, stay.frozen_us) else { return };
         let ((lane, colour), row) = (self.group(stay.group), self.layout.shards[&stay.shard]);
         let tinted = |opacity: f64| format!("fill=\"{colour}\" opacity=\"{opacity}\"");
-        rectangle(svg, edges, row, &tinted(2.0 * self.theme.tint));
+        put(svg, &row.rectangle(edges, &tinted(2.0 * self.theme.tint)));
+        self.legend.add_area(
+            &format!("served by group {}", escaped(&stay.group.to_string())),
+            &tinted(2.0 * self.theme.tint),
+        );
         if right - left > 16.0 {
-            self.text(svg, right - 4.0, row.middle(), &stay.group.to_string(), "text-anchor=\"end\"");
+            self.text(right - 4.0, row.middle(), &stay.group.to_string(), "text-anchor=\"end\"");
         }
         if self.is_followed(stay.shard) {
-            rectangle(svg, edges, lane, &tinted(self.theme.tint));
+            put(svg, &lane.rectangle(edges, &tinted(self.theme.tint)));
             self.fitted(
-                svg,
                 left + 4.0,
                 lane.top + 12.0,
                 &format!("serves shard {}", stay.shard),
@@ -64,26 +68,32 @@ impl Picture<'_> {
     fn draw_move(&self, svg: &mut String, stay: &ShardOwnership, to: char) {
         let Some(edges @ (left, right)) = self.edges(stay.frozen_us, stay.deleted_us) else { return };
         let ((lane, colour), row) = (self.group(stay.group), self.layout.shards[&stay.shard]);
-        rectangle(svg, edges, row, &format!("fill=\"none\" stroke=\"{}\"", self.theme.ink.light));
+        let outline = format!("fill=\"none\" stroke=\"{}\"", self.theme.ink.light);
+        put(svg, &row.rectangle(edges, &outline));
+        self.legend.add_area("migration", &outline);
         if right - left > 44.0 {
-            self.text(svg, left + 4.0, row.middle(), &format!("{} \u{2192} {to}", stay.group), "");
+            self.text(left + 4.0, row.middle(), &format!("{} \u{2192} {to}", stay.group), "");
         }
         if self.is_followed(stay.shard) {
             let top = self.layout.groups[0].1.top;
             let across = Lane { top, height: row.top + row.height - top };
-            rectangle(svg, edges, across, &format!("fill=\"{}\" opacity=\"0.07\"", self.theme.ink.light));
+            put(
+                svg,
+                &across.rectangle(edges, &format!("fill=\"{}\" opacity=\"0.07\"", self.theme.ink.light)),
+            );
             let dashed =
                 format!("fill=\"none\" stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"6 3\"");
-            rectangle(svg, edges, lane, &dashed);
+            put(svg, &lane.rectangle(edges, &dashed));
             let says = format!("shard {} frozen", stay.shard);
-            self.fitted(svg, left + 4.0, lane.top + 12.0, &says, right - left - 8.0, "font-weight=\"bold\"");
+            self.fitted(left + 4.0, lane.top + 12.0, &says, right - left - 8.0, "font-weight=\"bold\"");
         }
     }
 
     /// Draws a collapsed group's server as a line: thick while leader, dashed while partitioned, dotted red while
     /// down.
     fn draw_folded(&self, svg: &mut String, node: usize) {
-        for (stretch, left, right) in self.stretches(node) {
+        for (stretch, from, to) in self.stretches(node) {
+            let (left, right) = (self.x(from), self.x(to));
             let (colour, width, dash) = match (stretch.is_up, stretch.is_cut_off) {
                 (false, _) => (&self.theme.bad.light, 2.0, "2 4"),
                 (true, is_cut_off) => (
@@ -94,6 +104,13 @@ impl Picture<'_> {
             };
             let stroke = format!("stroke=\"{colour}\" stroke-width=\"{width}\" stroke-dasharray=\"{dash}\"");
             put(svg, &format!("<path d=\"M{left:.1} {}H{right:.1}\" {stroke}/>", self.middle(node)));
+            let role = if stretch.role == 2 { "group's leader" } else { "other server" };
+            let meaning = match (stretch.is_up, stretch.is_cut_off) {
+                (false, _) => "crashed server".into(),
+                (true, true) => format!("{role} in a partition"),
+                (true, false) => role.into(),
+            };
+            self.legend.add(&meaning, format!("<path d=\"M0 0H{SAMPLE}\" {stroke}/>"));
         }
     }
 
@@ -126,8 +143,9 @@ impl Picture<'_> {
         for (number, (event, line)) in (1..).zip(&verdict.told) {
             let (x, y) = place_of(*event);
             put(svg, &format!("<circle cx=\"{x:.1}\" cy=\"{y}\" r=\"8\" fill=\"{ink}\"/>"));
-            let centred = format!("text-anchor=\"middle\" font-size=\"11\" fill=\"{paper}\"");
-            self.text(svg, x, y, &number.to_string(), &centred);
+            self.legend.add("step in the report", format!("<circle cx=\"16\" r=\"6\" fill=\"{ink}\"/>"));
+            let centred = format!("text-anchor=\"middle\" stroke=\"none\" fill=\"{paper}\"");
+            self.text(x, y, &number.to_string(), &centred);
             // A configuration, an operation number or the fault itself is more informative than the request name.
             let operation = line.rsplit(' ').next().filter(|word| word.starts_with('#'));
             let row = &self.rows[*event];
@@ -135,7 +153,12 @@ impl Picture<'_> {
             let word = fault.or(line.split('`').nth(1)).or(operation).unwrap_or(step_of(row));
             let mut later = verdict.told[number..].iter().map(|(event, _)| place_of(*event));
             let end = later.find(|next| next.1 == y).map_or(WIDTH, |next| next.0);
-            self.fitted(svg, x + 11.0, y, word, end - x - 11.0, "");
+            // A client's line would strike through a label beside the number.
+            let (left, y, right) = match self.trace.group_of(row.node) {
+                Some(_) => (x + 11.0, y, end - 8.0),
+                None => (x - 8.0, y - 16.0, end - 12.0),
+            };
+            self.fitted(left, y, word, right - left, "");
         }
         // After the last step, show the request that a blocked caller keeps retrying.
         let mut messages =
@@ -143,19 +166,19 @@ impl Picture<'_> {
         if let Some(attempt) = messages.rfind(|sent| sent.kind == Kind::Request && !self.has_step(sent)) {
             let (x, y) = (self.x(Duration::from_micros(verdict.at_us)) + 6.0, self.middle(attempt.node));
             let red = format!("fill=\"{}\"", self.theme.bad.light);
-            self.text(svg, x, y, &format!("{}\u{2026}", step_of(attempt)), &red);
+            self.text(x, y, &format!("{}\u{2026}", step_of(attempt)), &red);
         }
     }
 
     pub(super) fn draw_group_names(&self, svg: &mut String) {
         for (group, lane) in &self.layout.groups {
-            rectangle(svg, (0.0, 4.0), *lane, &format!("fill=\"{}\"", self.group(group.letter).1));
-            self.text(svg, 10.0, lane.middle(), &group.letter.to_string(), "font-weight=\"bold\"");
+            put(svg, &lane.rectangle((0.0, 4.0), &format!("fill=\"{}\"", self.group(group.letter).1)));
+            self.text(10.0, lane.middle(), &group.letter.to_string(), "font-weight=\"bold\"");
         }
         let failed = format!("font-weight=\"bold\" fill=\"{}\"", self.theme.bad.light);
         for (&shard, row) in &self.layout.shards {
             let attributes = if self.is_followed(shard) { failed.as_str() } else { "" };
-            self.text(svg, 2.0, row.middle(), &format!("shard {shard}"), attributes);
+            self.text(2.0, row.middle(), &format!("shard {shard}"), attributes);
         }
     }
 }
@@ -163,12 +186,4 @@ impl Picture<'_> {
 /// A message's name as used in the book, such as `Freeze` for `FreezeShard`.
 fn step_of<'a>(row: &'a Row<'_>) -> &'a str {
     row.word().trim_end_matches("Shard")
-}
-
-fn rectangle(svg: &mut String, (left, right): (f64, f64), lane: Lane, attributes: &str) {
-    let (top, width, height) = (lane.top + 1.0, right - left, lane.height - 2.0);
-    put(
-        svg,
-        &format!("<rect x=\"{left:.1}\" y=\"{top}\" width=\"{width:.1}\" height=\"{height}\" {attributes}/>"),
-    );
 }

@@ -46,9 +46,38 @@ fn no_two_labels_overlap() {
 #[test]
 fn the_failure_the_crosses_and_the_time_axis_have_captions() {
     let svg = drawing_of("held-votes", None);
-    for text in ["failure", "\u{d7} lost message", "time, not to scale \u{2192}"] {
+    for text in ["failure", "lost message", "time, not to scale \u{2192}"] {
         assert!(svg.contains(&format!(">{text}</text>")), "{text} is missing");
     }
+}
+
+#[test]
+fn states_and_partitions_are_in_words_and_the_legend_lists_only_the_marks_used() {
+    let svg = drawing_of("two-leaders", None);
+    for text in ["term 1, follower", "partition between S0, S4 and S1, S2, S3", "dotted: some links are cut"]
+    {
+        assert!(svg.contains(&format!(">{text}</text>")), "{text} is missing");
+    }
+    assert!(!svg.contains(">snapshot<"));
+    assert_eq!(
+        wording::network("partitioned into [[2], [1, 0]] (group Y)"),
+        "partition between Y2 and Y0, Y1"
+    );
+}
+
+#[test]
+fn an_experiment_shows_arguments_and_whole_states_without_numbers() {
+    let svg = drawing_of("2pc-blocks", Some(Duration::from_millis(999)));
+    assert!(svg.contains(">Prepare(-30)</text>"));
+    for (text, left, right, _) in texts(&svg) {
+        assert!(!text.contains(['#', '\u{2026}']) && left >= 0.0 && right <= WIDTH, "{text}");
+    }
+}
+
+#[test]
+fn an_empty_reply_reads_as_ok() {
+    let svg = drawing_of("sessions-left-out", Some(Duration::from_millis(900)));
+    assert!(svg.contains(">OK</text>") && !svg.contains("())</text>"));
 }
 
 #[test]

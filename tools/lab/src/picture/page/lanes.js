@@ -180,7 +180,7 @@ class Lanes {
       }
       if (stretch.isUp) this.drawRole(stretch, left, right, middle);
       else this.drawDown(left, right, top + 4, height - 8);
-      const term = stretch.term ? [`${stretch.term} ${words.roles[stretch.role]}`, `${stretch.term}`] : [];
+      const term = stretch.term ? [`${words.term} ${stretch.term}, ${words.roles[stretch.role]}`, `${words.term} ${stretch.term}`, `${stretch.term}`] : [];
       const weight = stretch.isUp && stretch.role === 2 ? "bold" : "";
       const says = this.fitting(stretch.isUp ? term : [words.down], right - left - 6, weight);
       if (says && left >= labelled) labelled = left + this.text(says, left + 4, top + 13, { weight }) + 8;
@@ -263,7 +263,7 @@ class Lanes {
     const colour = isLost ? this.colours.bad : this.colours.of(STROKES[name]);
     this.pen.globalAlpha = this.opacity(end);
     if (isMarked) this.line([[x1, y1], [x2, y2]], { colour: this.colours.paper, width: stroke.width + 5 });
-    this.line([[x1, y1], [x2, y2]], { colour, width: stroke.width + (isMarked ? 1.5 : 0), dash: run.kind[sent] === KIND.REPLY && stroke.dash.length === 0 ? [12, 2] : stroke.dash });
+    this.line([[x1, y1], [x2, y2]], { colour, width: stroke.width + (isMarked ? 1.5 : 0), dash: run.kind[sent] === KIND.REPLY && stroke.dash.length === 0 ? [5, 2] : stroke.dash });
     if (isLost) {
       this.line([[x2 - 4, y2 - 4], [x2 + 4, y2 + 4]], { colour, width: 2 });
       this.line([[x2 - 4, y2 + 4], [x2 + 4, y2 - 4]], { colour, width: 2 });
@@ -331,7 +331,7 @@ class Lanes {
       this.line([[left, y], [right, y], [right, y + height], [left, y + height], [left, y]], {
         colour: isMarked ? this.colours.bad : this.colours.of("other"), width: isMarked ? 2.5 : 1, dash: operation.returned === null ? [4, 3] : [],
       });
-      this.text(`#${operation.number} ${operation.text}`, left + 5, y + height / 2 + 1, { room: right - left - 10 });
+      this.text(run.isExperiment ? operation.text : `#${operation.number} ${operation.text}`, left + 5, y + height / 2 + 1, { room: right - left - 10 });
       this.pen.globalAlpha = 1;
       this.drawn++;
       this.shapes.push({ event: operation.called, x1: left, y1: y + height / 2, x2: right, y2: y + height / 2 });

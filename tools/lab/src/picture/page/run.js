@@ -29,10 +29,22 @@ function partitionPoint(length, isBefore) {
 /** The nodes of a group's servers. */
 const nodesOf = ({ first, servers }) => Array.from({ length: servers }, (_, number) => first + number);
 
+/**
+ * A reply without the variants that only say that the call succeeded.
+ * @param {string} text
+ * @returns {string}
+ */
+function unwrapped(text) {
+  const inner = text.match(/^(?:Ok|Some|Here)\((.*)\)$/)?.[1];
+  return inner === undefined ? text : unwrapped(inner);
+}
+
 class Run {
   constructor(file) {
     this.file = file;
     this.servers = file.servers;
+    /** An experiment has no Raft servers, and records its nodes' states as operations. */
+    this.isExperiment = file.servers === 0 && !file.run.counts_lines;
     this.groups = file.groups ?? [];
     this.stays = file.stays ?? [];
     const columns = file.events;
@@ -189,7 +201,10 @@ class Run {
   labelOf(event) {
     const sent = this.sending[event];
     const [name, text] = [this.nameOf(event), this.textOf(event)];
-    if (this.kind[sent] === KIND.REPLY) return text.length <= 24 ? text : text.split(",")[0];
+    const contents = unwrapped(text);
+    if (contents === "()") return "OK";
+    if ((this.isExperiment || this.kind[sent] === KIND.REPLY) && contents.length <= 28) return contents;
+    if (this.kind[sent] === KIND.REPLY) return contents.split(/(?!^)[,([{]/)[0];
     if (name === "RequestVote") return `RequestVote, ${text.match(/term \d+/)?.[0] ?? ""}`;
     if (name !== "AppendEntries") return name;
     const [first, last] = [this.first[sent], this.last[sent]];
