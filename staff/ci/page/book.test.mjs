@@ -43,6 +43,19 @@ test("every chapter opens, loads its images, and fits a phone screen", async () 
   }
 });
 
+test("on a phone, the text in every picture is at least 9 pixels high", async () => {
+  const { tab } = await open(chapters[0], { width: 390 });
+  for (const file of chapters) {
+    await tab.goto(pathToFileURL(file).href);
+    await tab.locator("details").evaluateAll((all) => all.forEach((one) => one.setAttribute("open", "")));
+    const images = await tab.evaluate(() => [...document.images].map((image) => ({ src: image.src, width: Math.round(image.getBoundingClientRect().width) })));
+    for (const { src, width } of images) {
+      const [, units, font] = readFileSync(new URL(src), "utf8").match(/viewBox="\S+ \S+ (\S+) [^>]*font-size="(\d+)"/) ?? [];
+      assert.ok((Number(font) * width) / Number(units) >= 9, `${file}: ${src} is ${width} pixels wide`);
+    }
+  }
+});
+
 test("every link leads to a page that has its anchor", async () => {
   const anchors = new Map();
   const { tab } = await open(chapters[0]);
