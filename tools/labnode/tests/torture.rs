@@ -56,7 +56,7 @@ fn only_fencing_prevents_lost_updates() {
 #[test]
 fn the_reference_passes_and_every_scenario_completes() {
     let (faults, scenarios) =
-        short_or_long(("--kills 3 --pauses 1 --cuts 1", 1), ("--kills 18 --pauses 3 --cuts 9", 7));
+        short_or_long(("--kills 6 --pauses 1 --cuts 3", 1), ("--kills 18 --pauses 3 --cuts 9", 7));
     let run = torture(&format!("--seed 1 {faults} --incidents 0 --changes 0"));
     assert!(run.scenarios.len() >= scenarios, "{:?}", run.scenarios);
     assert_eq!(run.ended_early, [""; 0]);
