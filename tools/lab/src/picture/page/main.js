@@ -78,7 +78,7 @@ class Page {
     if (asked.get("story") === "0" || view.leavesOut(run.node[view.event])) this.showStory(false);
     const [from, to] = [number("from", run.duration + 1), number("to", run.duration + 1)];
     if (from !== null && to !== null) view.showTimes(from, to);
-    else if (!run.file.verdict || run.isExperiment) this.showReadably(view.event ?? run.sending[run.ends[0]] ?? 0);
+    else if (!run.file.verdict || run.isExperiment) view.focusOn(view.event ?? run.sending[run.ends[0]] ?? 0, this.lanes.width);
     else if (view.event !== null && view.event !== view.story?.last) view.reveal(view.event);
     if (asked.has("find")) view.search = asked.get("find").toLowerCase();
     if (asked.has("show")) view.classes = new Set(asked.get("show").split(",").filter((name) => CLASSES.includes(name)));
@@ -87,16 +87,6 @@ class Page {
     element("index").value = view.index ?? "";
     element("search").value = view.search;
     for (const box of element("classes").querySelectorAll("input")) box.checked = view.classes.has(box.name);
-  }
-
-  /**
-   * Shows an event, with no more messages around it than the diagram has room for.
-   * @param {number} event
-   * @returns {void}
-   */
-  showReadably(event) {
-    this.view.reveal(event);
-    this.view.zoomInIfCrowded(event, this.lanes.width);
   }
 
   /** Stores the view in the URL, so that it can be shared. */

@@ -65,12 +65,13 @@ class View {
   }
 
   /**
-   * Zooms in on the messages around an event, if too many are in view to tell them apart.
+   * Reveals an event, and zooms in if too many messages are in view to tell them apart.
    * @param {number} event
    * @param {number} width The width of the diagram, in pixels.
    * @returns {void}
    */
-  zoomInIfCrowded(event, width) {
+  focusOn(event, width) {
+    this.reveal(event);
     const { run, scale: { places } } = this;
     const sends = run.ends.map((end) => run.sending[end]).filter((sent) => places[sent] >= this.from && places[sent] <= this.to);
     if (sends.length <= width / CROWDED_SPACING) return;
