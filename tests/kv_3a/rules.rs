@@ -58,7 +58,7 @@ pub(super) fn requests_keep_their_number(test: Graded) {
             if let Some(before) = latest.insert(first.client, first.number) {
                 script.expect(
                     rule::NUMBERS_INCREASE,
-                    "a higher sequence number for each new write, so that servers can recognise late duplicates",
+                    "a higher sequence number for each new write, so that servers can recognize late duplicates",
                     first.number > before,
                     format_args!(
                         "{operation} has sequence number {}, but the client's previous write had {before}",

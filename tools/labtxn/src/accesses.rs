@@ -1,4 +1,4 @@
-//! Summarises what each transaction did to each key, and finds the anomalies that need no dependency graph.
+//! Summarizes what each transaction did to each key, and finds the anomalies that need no dependency graph.
 
 use crate::anomaly::Anomaly;
 use crate::history::{OpId, Operation, Status, Transaction};

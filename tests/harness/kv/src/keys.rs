@@ -7,7 +7,7 @@ use harness_core::Context;
 /// More bytes than a one-byte length prefix can describe.
 const LONG: usize = 260;
 
-/// Pairs of odd keys, with their names in coverage reports. A service that trims, truncates, splits or normalises keys
+/// Pairs of odd keys, with their names in coverage reports. A service that trims, truncates, splits or normalizes keys
 /// confuses the two.
 pub(crate) fn odd_keys() -> [(&'static str, [String; 2]); 4] {
     let long = "k".repeat(LONG);

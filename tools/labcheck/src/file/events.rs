@@ -86,7 +86,7 @@ struct Reader {
     lines: Vec<usize>,
     expected: BTreeMap<OpId, String>,
     words: BTreeMap<String, i64>,
-    /// The initial value of registers, and the registers initialised so far.
+    /// The initial value of registers, and the registers initialized so far.
     first: Option<String>,
     started: BTreeSet<String>,
     /// The pending operation of each process.

@@ -162,7 +162,7 @@ fn first_word(text: &str) -> String {
     text.split_whitespace().next().unwrap_or_default().chars().take(20).collect()
 }
 
-/// True if the text starts with a JSON object, recognised by a string key followed by a colon.
+/// True if the text starts with a JSON object, recognized by a string key followed by a colon.
 fn is_json(text: &str) -> bool {
     let object =
         text.trim_start_matches(|letter: char| letter == '[' || letter.is_whitespace()).strip_prefix('{');

@@ -6,7 +6,7 @@ use super::source::{Piece, Shown, Source};
 use crate::history::OpId;
 use crate::proof::{Anomaly, Missed, Proof};
 
-/// Summarises the anomaly.
+/// Summarizes the anomaly.
 pub(super) fn in_one_sentence(proof: &Proof) -> &'static str {
     match proof {
         Proof::Gone { by_swap: true, .. } => {

@@ -5,7 +5,7 @@
 //! The search linearizes operations one at a time. The next candidates are the remaining operations invoked before
 //! the first remaining response. A branch ends when no candidate is valid. This is the algorithm of J. Wing and C.
 //! Gong (1993), with G. Lowe's cache (*Testing for Linearizability*, 2017): once a set of operations has led to some
-//! state, it need not be tried again in another order. This implementation adds the following optimisations:
+//! state, it need not be tried again in another order. This implementation adds the following optimizations:
 //!
 //! - States are interned, and a set of operations is represented by the XOR of one random 128-bit key per operation,
 //!   so the cost of a step does not grow with the history. A verdict could be wrong only if two sets collided.

@@ -2,7 +2,7 @@
 //!
 //! Read this file, then the others in the order listed below.
 //!
-//! If every written value can be recognised inside a longer one, each get reveals everything that happened since the
+//! If every written value can be recognized inside a longer one, each get reveals everything that happened since the
 //! last put: which writes made up its value, and in which order. All that remains is to check that the gets agree
 //! with one another and with real time.
 //!

@@ -2,7 +2,7 @@
 //!
 //! Read `mod.rs`, `epochs.rs` and `order.rs` first: this file performs the subset of their checks that still applies.
 //!
-//! A value written by only one operation can still be recognised inside a longer one. This is enough to identify the
+//! A value written by only one operation can still be recognized inside a longer one. This is enough to identify the
 //! initial epoch and any epoch that starts with such a value. A contradiction among these refutes the history,
 //! regardless of the other writes. So does a get that observed a value more times than it had been written. Otherwise
 //! there is no verdict.

@@ -19,7 +19,7 @@ const NOTICE: &str = "the membership has changed: keep this file, and update the
 /// Describes the cluster stored in a folder.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Description {
-    /// The cluster name, which servers use to recognise their peers.
+    /// The cluster name, which servers use to recognize their peers.
     pub(super) name: String,
     /// The number of servers that the cluster began with.
     pub(super) servers: usize,

@@ -175,7 +175,7 @@ impl Cluster {
         self.folder.of_server(server)
     }
 
-    /// The cluster name, which servers use to recognise their peers.
+    /// The cluster name, which servers use to recognize their peers.
     pub(crate) fn name(&self) -> &str {
         self.folder.name()
     }

@@ -78,7 +78,7 @@ pub const LEADERSHIP_ENDS: Rule =
 pub const STANDS_WITHOUT_LEADER: Rule =
     liveness("a server that does not hear from a leader starts an election", "Raft 5.2");
 pub const TIMEOUTS_ARE_RANDOM: Rule =
-    liveness("election timeouts are randomised to avoid repeated split votes", "Raft 5.2");
+    liveness("election timeouts are randomized to avoid repeated split votes", "Raft 5.2");
 pub const NO_NEEDLESS_ELECTION: Rule =
     liveness("no server starts an election while the leader is healthy", "Raft 5.2");
 pub const HEARTBEAT_HOLDS_OFF: Rule =
@@ -183,7 +183,7 @@ pub const ANSWER_COUNTS_FOR_WHAT_WAS_SENT: Rule =
 pub const ANSWER_COUNTS_IN_ITS_TERM: Rule =
     safety("a reply counts only in the term of its request", "Raft 5.3");
 pub const MATCH_INDEX_BEGINS_AT_0: Rule = safety(
-    "a new leader initialises match_index to 0 for every other server",
+    "a new leader initializes match_index to 0 for every other server",
     "Raft Figure 2, \"reinitialized after election\"",
 );
 pub const COMMITTED_BY_MAJORITY: Rule =

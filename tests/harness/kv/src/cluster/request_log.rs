@@ -288,7 +288,7 @@ impl Observer for RequestLog {
     }
 }
 
-/// Summarises requests: `it sent 3 requests: S0 replied WrongLeader (2 times), S2 did not reply`.
+/// Summarizes requests: `it sent 3 requests: S0 replied WrongLeader (2 times), S2 did not reply`.
 pub(crate) fn tally(subject: &str, asked: &[SentRequest]) -> String {
     let mut servers: BTreeMap<ServerId, [usize; 4]> = BTreeMap::new();
     for one in asked {

@@ -71,7 +71,7 @@ impl Link {
         self.reasons.add(self.clock);
     }
 
-    /// Records the call number of a request, so that a late reply to it can be recognised.
+    /// Records the call number of a request, so that a late reply to it can be recognized.
     #[inline]
     pub(super) fn called(&mut self, at: Nanos, call: u64) {
         self.forget_calls(at);
