@@ -146,7 +146,9 @@ fn replied(to: &Outline, term: u64, is_positive: bool, text: &str) -> String {
         Outline::Append { entries, .. } if is_positive => {
             format!("stored up to {}, term {term}", entries.last())
         }
-        Outline::Append { .. } => text.trim_start_matches("entries ").to_owned(),
+        Outline::Append { .. } => {
+            text.trim_start_matches("entries ").trim_start_matches("heartbeat ").to_owned()
+        }
         _ => text.to_owned(),
     }
 }

@@ -283,3 +283,12 @@ fn the_stall_after_which_a_thread_acted_is_shown_rather_than_later_ones() {
     ];
     assert_eq!(lines.iter().filter(is_told).collect::<Vec<_>>(), expected);
 }
+
+#[test]
+fn the_reply_to_a_heartbeat_mentions_no_entries() {
+    let mut script = Script::new();
+    script.store(10, 1, 0, 1, &[]);
+    script.store(20, 1, 0, 1, &[1]);
+    let lines = script.told().lines().join("\n");
+    assert!(lines.contains("#1 heartbeat accepted") && lines.contains("#2 entries stored"), "{lines}");
+}
