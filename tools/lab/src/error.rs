@@ -81,7 +81,10 @@ impl From<CatalogError> for Error {
 
 impl From<UnknownName> for Error {
     fn from(unknown: UnknownName) -> Error {
-        Error::Usage(format!("{unknown}\n`cargo lab` lists the stages and their tests"))
+        let unknown = unknown.to_string().replacen("; did you mean", "\ndid you mean", 1);
+        Error::Usage(format!(
+            "{unknown}\n`cargo lab` lists the stages, and tests/catalog.toml lists their tests"
+        ))
     }
 }
 

@@ -20,6 +20,38 @@ fn an_unknown_name_is_refused_with_the_nearest_ones() {
 }
 
 #[test]
+fn the_start_of_a_name_is_completed() {
+    assert!(refusal(&lab(&["test", "2a::vote"])).contains("did you mean 2a::vote_table"));
+}
+
+#[test]
+fn short_help_lists_the_options_that_another_program_parses() {
+    for (command, option) in [("torture", "--kills N"), ("cluster", "--nodes N"), ("experiment", "--design")]
+    {
+        let help = String::from_utf8_lossy(&lab(&[command, "-h"]).stdout).into_owned();
+        assert!(help.contains(option), "{help}");
+        assert_eq!(help.contains("running cluster"), command == "cluster", "{help}");
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn the_book_installs_mdbook_once_and_explains_a_failure() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let book = |network: &str| {
+        let mut command = lab_in(&workspace(), &["book", "--no-open"]);
+        command.env("CARGO", workspace().join("tools/lab/tests/support/mock-cargo")).env("NETWORK", network);
+        command.env("PATH", folder.path()).env("CARGO_TARGET_DIR", folder.path());
+        command.output().expect("the command can be run")
+    };
+    assert_snapshot!(refusal(&book("down")));
+    let (first, second) = (book("up"), book("down"));
+    assert_eq!((code(&first), code(&second)), (0, 0), "{first:?} {second:?}");
+    assert!(first.stderr.starts_with(b"Installing mdBook") && second.stderr.is_empty());
+    assert!(folder.path().join("book/zh/index.html").is_file());
+}
+
+#[test]
 fn a_seed_that_is_no_number_is_refused() {
     assert_snapshot!(refusal(&lab(&["test", "2a", "--seed", "seven"])));
     assert_snapshot!(refusal(&lab(&["test", "2a", "--seeds", "0"])));

@@ -203,6 +203,9 @@ impl Catalog {
             _ => 0.0,
         };
         let of_test = |test: &Test| {
+            if wanted.contains("::") && test.id.starts_with(&wanted) {
+                return 1.0;
+            }
             let whole = strsim::normalized_damerau_levenshtein(&wanted, &test.id);
             whole.max(strsim::jaro_winkler(&wanted, test.function()))
         };
@@ -239,6 +242,7 @@ mod tests {
         assert_eq!(near.first().map(String::as_str), Some("2a::initial_election"));
         let near = catalog.unknown("initial_elections").nearest;
         assert_eq!(near.first().map(String::as_str), Some("2a::initial_election"));
+        assert_eq!(catalog.unknown("2a::init").nearest, ["2a::initial_election"]);
         assert_eq!(catalog.unknown("qqqqqqqqqq").nearest, Vec::<String>::new());
     }
 }

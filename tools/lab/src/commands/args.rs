@@ -84,7 +84,7 @@ pub enum Command {
         #[arg(value_name = "ID")]
         id: Option<String>,
     },
-    /// Build the book with mdBook, and open it in your browser.
+    /// Open the book in your browser; installs mdBook on first use.
     Book {
         /// Open the Chinese edition (简体中文).
         #[arg(long)]
@@ -94,7 +94,7 @@ pub enum Command {
         no_open: bool,
     },
     /// Compare designs for consensus, caches, overload and more.
-    #[command(long_about = experiment::HELP)]
+    #[command(long_about = experiment::HELP, after_help = experiment::OPTIONS)]
     Experiment {
         /// The experiment, followed by its options.
         #[arg(value_name = "NAME and OPTIONS", trailing_var_arg = true, allow_hyphen_values = true)]
@@ -117,10 +117,11 @@ pub enum Command {
         first: Option<String>,
     },
     /// Run your code as a real cluster that serves Redis clients.
-    #[command(long_about = cluster::HELP)]
+    #[command(long_about = cluster::HELP, after_help = cluster::OPTIONS)]
     Cluster(ClusterArguments),
     /// Inject faults into a real cluster and check its history.
-    #[command(long_about = torture::HELP)]
+    #[command(long_about = torture::HELP, after_help = torture::OPTIONS)]
+    #[command(mut_arg("words", |words| words.value_name("TEST OPTION").help("Any of the test options below")))]
     Torture(ClusterArguments),
     /// Pack your files for submission and show your latest score.
     Submit {

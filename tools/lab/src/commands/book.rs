@@ -1,16 +1,17 @@
-//! `cargo lab book`: builds the book with mdBook and opens it.
+//! `cargo lab book`: builds the book with mdBook and opens it. Installs mdBook on first use.
 
-use std::io::ErrorKind;
-use std::path::Path;
+use std::env;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::error::Error;
-use crate::kit::Kit;
+use crate::kit::{FIRST_PAGE, Kit};
 use crate::os::browser;
-use crate::terminal::put;
+use crate::terminal::progress::Progress;
+use crate::terminal::{interrupt, put, say};
 
-/// The first chapter, for reading the book as Markdown.
-const FIRST_CHAPTER: &str = "handouts/src/about.md";
+/// The version to install. It must build with the kit's minimum Rust version.
+const MDBOOK_VERSION: &str = "0.5.2";
 
 /// The folders of the English and Chinese books, relative to the kit.
 const BOOKS: [&str; 2] = ["handouts", "handouts/zh"];
@@ -19,30 +20,70 @@ const BOOKS: [&str; 2] = ["handouts", "handouts/zh"];
 ///
 /// # Errors
 ///
-/// If mdBook is not installed or fails.
+/// If mdBook cannot be installed, or fails.
 pub(crate) fn run(kit: &Kit, open: bool, in_chinese: bool) -> Result<(), Error> {
+    let mdbook = find_or_install(kit)?;
     // The Chinese book goes into a subfolder of the English one, where the links expect it. mdBook clears its output
     // folder, so the English book is built first.
     let place = kit.target().join("book");
     let chinese = place.join("zh");
-    build(kit, BOOKS[0], &place)?;
-    build(kit, BOOKS[1], &chinese)?;
+    build(kit, &mdbook, BOOKS[0], &place)?;
+    build(kit, &mdbook, BOOKS[1], &chinese)?;
     let page = if in_chinese { chinese } else { place }.join("index.html");
     let what = if open && browser::open(&page) { "opening" } else { "the book is in" };
     put(format_args!("{what} {}\n", page.display()));
     Ok(())
 }
 
-fn build(kit: &Kit, book: &str, place: &Path) -> Result<(), Error> {
-    let mut mdbook = Command::new("mdbook");
+/// The user's own mdBook, or else a copy in the target folder.
+fn find_or_install(kit: &Kit) -> Result<PathBuf, Error> {
+    let root = kit.target().join(format!("mdbook-{MDBOOK_VERSION}"));
+    let copy = root.join("bin").join(format!("mdbook{}", env::consts::EXE_SUFFIX));
+    if Command::new("mdbook").arg("--version").output().is_ok_and(|output| output.status.success()) {
+        return Ok("mdbook".into());
+    }
+    if !copy.is_file() {
+        install(kit, &root)?;
+    }
+    Ok(copy)
+}
+
+/// Installs mdBook into `root`. Cargo shows its own progress.
+fn install(kit: &Kit, root: &Path) -> Result<(), Error> {
+    say(format_args!(
+        "Installing mdBook, which renders the book, into the target folder.\n\
+         This takes a few minutes, once. Meanwhile, you can read {FIRST_PAGE}"
+    ));
+    let mut cargo = kit.cargo();
+    // Building in the kit's target folder would lock it, and block `cargo lab test`.
+    cargo.env_remove("CARGO_TARGET_DIR");
+    cargo.args(["install", "mdbook", "--locked", "--version", MDBOOK_VERSION, "--root"]).arg(root);
+    // Optimizations, the web server and the file watcher would only lengthen the wait.
+    cargo.args(["--debug", "--no-default-features", "--features", "search"]);
+    // Cargo would otherwise tell the user to add the folder to PATH.
+    let path = env::var_os("PATH").unwrap_or_default();
+    if let Ok(path) = env::join_paths(env::split_paths(&path).chain([root.join("bin")])) {
+        cargo.env("PATH", path);
+    }
+    let status = cargo.status().map_err(|error| Error::Kit(format!("cannot run cargo: {error}")))?;
+    if status.success() {
+        Ok(())
+    } else if interrupt::requested() {
+        Err(Error::Interrupted("interrupted; mdBook was not installed".into()))
+    } else {
+        Err(Error::Kit(format!(
+            "cargo could not install mdBook; see its output above.\n\
+             Check your network connection and try again, or read the book as Markdown,\n\
+             starting with {FIRST_PAGE}"
+        )))
+    }
+}
+
+fn build(kit: &Kit, mdbook: &Path, book: &str, place: &Path) -> Result<(), Error> {
+    let _progress = Progress::new(format!("building the book in {book}"));
+    let mut mdbook = Command::new(mdbook);
     mdbook.arg("build").arg(kit.root().join(book)).arg("--dest-dir").arg(place);
-    let output = mdbook.output().map_err(|error| match error.kind() {
-        ErrorKind::NotFound => Error::Usage(format!(
-            "mdBook is not installed. Install it with `cargo install mdbook --locked`, which takes a few minutes, \
-             or read the chapters as Markdown, starting with {FIRST_CHAPTER}"
-        )),
-        _ => Error::Kit(format!("cannot run mdbook: {error}")),
-    })?;
+    let output = mdbook.output().map_err(|error| Error::Kit(format!("cannot run mdbook: {error}")))?;
     if !output.status.success() {
         let said = String::from_utf8_lossy(&output.stderr);
         return Err(Error::Kit(format!("mdBook cannot build the book:\n{}", said.trim_end())));

@@ -10,15 +10,17 @@ use crate::os;
 
 /// The text of `cargo lab experiment --help`.
 pub(crate) const HELP: &str = "\
-Run a small program in the simulator, and compare a naive design with its
-remedies in a table. Without a name, lists the experiments. They are not graded,
-and do not use your code.
+Run a small program in the simulator, and compare its designs in a table.
+Without a name, lists the experiments. They are not graded, and do not use your
+code.";
 
+/// The part of the command line that `labexperiment` parses, for both `-h` and `--help`.
+pub(crate) const OPTIONS: &str = "\
 Options, after the name:
   --help           show the experiment's parameters and designs
   --PARAMETER N    change a parameter
   --seed N         the seed (default: 1)
-  --design NAME    run only this design; --view and --out then use its trace
+  --design NAME    run only this design
   --view           open the experiment's chart or trace in a browser
   --no-open        with --view: write the page and print its path
   --out FILE       save the chart as SVG, or the trace as a trace file

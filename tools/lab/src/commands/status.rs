@@ -8,7 +8,7 @@ use crate::kit::{Code, Kit};
 use crate::run::next_step::Work;
 use crate::run::saved_grades;
 use crate::show;
-use crate::terminal::{self, fitted, put};
+use crate::terminal::{self, Size, put};
 
 /// Shows the progress and the next step. A grade is up to date if it matches the current files of any of `codes`.
 ///
@@ -18,10 +18,16 @@ use crate::terminal::{self, fitted, put};
 pub fn status(catalog: &Catalog, kit: &Kit, codes: &[Code]) -> Result<u8, Error> {
     let last = saved_grades::read(kit)?;
     let work = Work::read(catalog, kit, &last, codes)?;
-    put(show::status(catalog, &last, work.stage(), |stage| work.is_given(stage), terminal::width()));
-    if work.has_old_grades() {
-        put("\nSome of these results are older than your last edit.\n");
-    }
-    put(format_args!("\n{}", fitted(&work.describe(""), terminal::width())));
+    let note =
+        if work.has_old_grades() { "Some of these results are older than your last edit.\n" } else { "" };
+    let next = format!("{note}{}", work.describe(""));
+    put(show::status(catalog, &last, work.stage(), |stage| work.is_given(stage), &next, screen()));
     Ok(PASSED)
+}
+
+/// The size to fit. A file or a pipe is unlimited, unless `COLUMNS` asks for a terminal's layout.
+fn screen() -> Size {
+    let columns = terminal::width();
+    let rows = terminal::size().map_or(0, |size| size.rows).max(Size::USUAL.rows);
+    Size { columns, rows: if columns == usize::MAX { usize::MAX } else { rows } }
 }

@@ -10,9 +10,11 @@ Inject faults into a real cluster under client load. Servers are killed, paused,
 partitioned and restarted according to a seeded plan, which mixes random faults
 with scenarios that provoke rare situations. The clients' history is recorded
 and checked as in the lab 3 tests. At the end, every acknowledged write must
-still be present.
+still be present.";
 
-Options:
+/// The part of the command line that `labnode` parses, for both `-h` and `--help`.
+pub(crate) const OPTIONS: &str = "\
+Test options:
   --kills N        number of times a server is killed (default: 20)
   --pauses N       number of times a server is paused (default: 5)
   --cuts N         number of times links are cut (default: 5)

@@ -10,7 +10,7 @@ use labgrading::{Catalog, SeedRange, Test};
 
 use crate::error::Error;
 use crate::exit::PASSED;
-use crate::kit::{Code, Kit};
+use crate::kit::{Code, Kit, todos};
 use crate::run::grade::Grades;
 use crate::run::next_step::Work;
 use crate::run::runner;
@@ -85,7 +85,7 @@ fn look(catalog: &Catalog, kit: &Kit, tests: &[&Test], version: &str) -> Result<
         new.keep_traces(kit)?;
         let (now, _) = saved_grades::update(kit, &binaries, &new)?;
         grades.0.extend(new.0);
-        let changes = saved_grades::Changes::since(&last, &grades);
+        let changes = saved_grades::Changes::since(&last, &grades, &todos::remaining(kit)?);
         let next = Work::read(catalog, kit, &now, &[code])?.describe("");
         let (left, error) = (tests.len() - grades.0.len(), String::new());
         let (grades, warnings) = (Some(grades.clone()), warnings.clone());

@@ -21,6 +21,9 @@ use crate::error::Error;
 use crate::os::sandbox::Sandbox;
 use crate::students::{SourceFile, is_of_module, up_to_lab};
 
+/// The book's first page, relative to the kit.
+pub(crate) const FIRST_PAGE: &str = "handouts/src/about.md";
+
 /// The code to grade, and everything that depends on that choice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Code {

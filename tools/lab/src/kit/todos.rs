@@ -37,6 +37,11 @@ pub(crate) fn todos_in(file: &SourceFile) -> Vec<Todo> {
     todos.collect()
 }
 
+/// The `todo!`s in all of the student's files.
+pub(crate) fn remaining(kit: &Kit) -> Result<Vec<Todo>, Error> {
+    Ok(kit.files_of(&students::modules().collect())?.iter().flat_map(todos_in).collect())
+}
+
 /// Describes the first `todo!` left for the student to implement for `code`, in a lab or any lab it builds on.
 ///
 /// # Errors

@@ -6,10 +6,9 @@ use std::fmt::Write as _;
 use labgrading::{Catalog, Class, Lab, Stage, Test};
 
 use crate::error::Error;
-use crate::kit::todos::{Todo, todos_in, was_shipped_complete};
+use crate::kit::todos::{self, Todo, was_shipped_complete};
 use crate::kit::{Code, Kit};
 use crate::run::saved_grades::{SavedGrade, SavedGrades};
-use crate::students;
 
 /// The number of seeds needed to expose most rare failures.
 const MANY_SEEDS: u64 = 1000;
@@ -41,9 +40,8 @@ impl<'a> Work<'a> {
         last: &'a SavedGrades,
         codes: &[Code],
     ) -> Result<Work<'a>, Error> {
-        let files = kit.files_of(&students::modules().collect())?;
         let labs: BTreeSet<&str> = catalog.stages.iter().map(Stage::lab).collect();
-        let todos: Vec<Todo> = files.iter().flat_map(todos_in).collect();
+        let todos = todos::remaining(kit)?;
         let sources = |lab: &str| {
             let sources = codes.iter().map(|&code| kit.source(code, lab)).collect::<Result<_, Error>>()?;
             Ok((lab.to_owned(), sources))
@@ -204,15 +202,14 @@ impl<'a> Work<'a> {
                 old.join(" ")
             );
         }
-        let optional =
-            stages().filter(|stage| !self.last.counts(stage)).map(|Stage { id, title, .. }| {
-                format!("      cargo lab test {id}{suffix} starts an optional stage: {title}\n")
-            });
+        let optional = stages().find(|stage| !self.last.counts(stage)).map(|Stage { id, title, .. }| {
+            format!("      cargo lab test {id}{suffix} starts an optional stage: {title}\n")
+        });
         format!(
             "Every stage is complete.\n\
              Next: cargo lab test --seeds 1000{suffix} looks for rare failures\n      \
              cargo lab submit packs your work for submission\n{}",
-            optional.collect::<String>()
+            optional.unwrap_or_default()
         )
     }
 
@@ -252,7 +249,7 @@ impl<'a> Work<'a> {
 }
 
 /// True if the class indicates a bug in the servers.
-fn is_failure(class: Class) -> bool {
+pub(crate) fn is_failure(class: Class) -> bool {
     !matches!(class, Class::NotStarted | Class::NotJudged)
 }
 
@@ -268,6 +265,7 @@ pub(crate) fn open_tests<'a>(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::kit::todos::todos_in;
     use crate::students::SourceFile;
     use crate::students::sample_catalog;
 
@@ -478,9 +476,9 @@ mod tests {
         let (mut catalog, mut grades) = (sample_catalog(), SavedGrades::default());
         catalog.stages.iter_mut().for_each(|stage| stage.is_further = stage.id != "2a");
         grades.tests.extend(catalog.tests_of("2a").map(|test| (test.id.clone(), last(None, ""))));
-        let work = Work { given: ["3"].into(), ..work(&catalog, &grades, "") };
+        let work = Work { given: ["2", "3"].into(), ..work(&catalog, &grades, "") };
         assert!(work.affected().iter().all(|test| test.stage() == "2a"));
         let text = work.describe("");
-        assert!(text.contains("test 4a starts") && !text.contains("test 3c"), "{text}");
+        assert!(text.contains("test 4a starts") && text.matches("optional").count() == 1, "{text}");
     }
 }

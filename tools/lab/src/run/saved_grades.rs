@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 use crate::kit::Kit;
+use crate::kit::todos::{self, Todo};
 use crate::os::disk;
 use crate::run::binaries::Binaries;
 use crate::run::grade::{Grade, Grades};
@@ -103,10 +104,20 @@ pub(crate) struct Changes {
     pub(crate) green: Vec<String>,
     /// The tests that used to pass and now fail.
     pub(crate) red: Vec<String>,
+    /// The first test that stopped at a `todo!` which has since been implemented, and now stops at another.
+    pub(crate) further: Option<String>,
 }
 
 impl Changes {
-    pub(crate) fn since(before: &SavedGrades, grades: &Grades) -> Changes {
+    /// Compares `grades` with earlier ones. `todos` are those in the current files.
+    pub(crate) fn since(before: &SavedGrades, grades: &Grades, todos: &[Todo]) -> Changes {
+        let gets_further = |grade: &&Grade| {
+            let old = before.tests.get(&grade.test.id).and_then(SavedGrade::unwritten);
+            let new = grade.failure().and_then(|failure| Unwritten::parse(&failure.summary));
+            old.zip(new).is_some_and(|(old, new)| {
+                old.task != new.task && todos.iter().all(|todo| todo.text != old.task)
+            })
+        };
         let ids = |is_meant: fn(&Grade, bool) -> bool| {
             let changed = grades.0.iter().filter(|grade| is_meant(grade, before.has_passed(&grade.test.id)));
             changed.map(|grade| grade.test.id.clone()).collect()
@@ -114,6 +125,7 @@ impl Changes {
         Changes {
             green: ids(|grade, passed_before| grade.class().is_none() && !passed_before),
             red: ids(|grade, passed_before| grade.class().is_some() && grade.is_judged() && passed_before),
+            further: grades.0.iter().find(gets_further).map(|grade| grade.test.id.clone()),
         }
     }
 }
@@ -130,7 +142,7 @@ pub(crate) fn update(
     grades: &Grades,
 ) -> Result<(SavedGrades, Changes), Error> {
     let mut status = read(kit)?;
-    let changes = Changes::since(&status, grades);
+    let changes = Changes::since(&status, grades, &todos::remaining(kit)?);
     for grade in &grades.0 {
         let remembered = SavedGrade::of(grade, binaries.source(&grade.test));
         status.tests.insert(grade.test.id.clone(), remembered);

@@ -11,7 +11,7 @@ use crate::kit::{Code, Given};
 use crate::run::grade::{Grade, Grades, is_reportable, rank};
 use crate::run::saved_grades::Changes;
 use crate::students::up_to_lab;
-use crate::terminal::{BAD, DULL, GOOD, STRONG, fitted, painted};
+use crate::terminal::{BAD, DULL, GOOD, STRONG, fitted, labelled, painted};
 
 /// The number of causes that are reported in full.
 const REPORTS_SHOWN: usize = 2;
@@ -220,6 +220,14 @@ pub(crate) fn changes(changes: &Changes, shown: usize, width: usize) -> String {
             // Colours are added last, because escape codes must not count towards the width.
             text.push_str(&line.replacen(word, &painted(style, word), 1));
         }
+    }
+    if let Some(id) = changes.further.as_ref().filter(|_| changes.green.is_empty()) {
+        text.push_str(&labelled(
+            GOOD,
+            "Progress:",
+            &format!(" {id} now gets further, to the next `todo!`"),
+            width,
+        ));
     }
     text
 }

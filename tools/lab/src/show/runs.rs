@@ -21,7 +21,7 @@ pub(crate) fn replay(run: &TestRun, width: usize) -> Result<String, Error> {
     let printed = if cfg!(target_os = "linux") && whole.is_some() { &[][..] } else { &run.printed };
     let mut text: String = printed.iter().map(|line| format!("{line}\n")).collect();
     if let Some(whole) = whole {
-        let rows = whole.rows();
+        let rows = Vec::from_iter(trace::events(&whole));
         let skipped = rows.len().saturating_sub(EVENTS_SHOWN);
         if skipped > 0 {
             text.push_str(&format!("... {skipped} earlier events; cargo lab trace shows them all\n"));

@@ -8,11 +8,13 @@ use labtrace::{Direction, EntryId, EventKind, Message, Payload, Saved, TraceFile
 
 use super::*;
 use crate::kit::Code;
+use crate::kit::todos::Todo;
 use crate::run::grade::{Grade, Grades, is_reportable};
 use crate::run::process::{SeedRun, TestRun};
 use crate::run::saved_grades::{Changes, SavedGrade, SavedGrades};
 use crate::run::traces::PackedTrace;
 use crate::students::sample_catalog;
+use crate::terminal::Size;
 
 const WIDTH: usize = 80;
 
@@ -94,7 +96,7 @@ fn the_results_of_a_stage() {
     let grades = grades(&catalog);
     let passed = grades.0.iter().filter(|grade| grade.class().is_none()).map(grade_line).collect::<String>();
     let (green, red) = (vec!["2b::append_table".into()], vec!["2b::resends".into()]);
-    let changed = changes(&Changes { green, red }, usize::MAX, WIDTH);
+    let changed = changes(&Changes { green, red, further: None }, usize::MAX, WIDTH);
     check("screen-test", &format!("{passed}{}\n{changed}", results(&catalog, &grades, Code::STUDENT, WIDTH)));
 }
 
@@ -158,13 +160,83 @@ fn the_progress_in_the_middle_of_a_stage() {
     for test in catalog.tests_of("2b") {
         last.tests.insert(test.id.clone(), remembered(outcome(&test.id)));
     }
-    check("screen-status", &status(&catalog, &last, catalog.stage("2b"), |_| false, WIDTH));
+    check(
+        "screen-status",
+        &status(&catalog, &last, catalog.stage("2b"), |_| false, "Next: 2b::resends\n", Size::USUAL),
+    );
     check(
         "screen-status-at-first",
-        &status(&catalog, &SavedGrades::default(), catalog.stage("2a"), |_| false, WIDTH),
+        &status(
+            &catalog,
+            &SavedGrades::default(),
+            catalog.stage("2a"),
+            |_| false,
+            "Next: 2a::vote_table\n",
+            Size::USUAL,
+        ),
     );
-    let with_raft = status(&catalog, &SavedGrades::default(), None, |stage| stage.lab() == "2", WIDTH);
+    let with_raft =
+        status(&catalog, &SavedGrades::default(), None, |stage| stage.lab() == "2", "", Size::USUAL);
     assert_eq!(with_raft.matches("included in the kit").count(), 4, "{with_raft}");
+}
+
+#[test]
+fn the_progress_leaves_room_for_cargo_and_the_prompt_in_every_stage() {
+    let catalog = Catalog::load().unwrap();
+    let verbose = Outcome::Failed(failure(Class::Safety, "a rule", Evidence::Line, &"word ".repeat(500)));
+    let mut last = SavedGrades::default();
+    for stage in &catalog.stages {
+        for result in [outcome("2b::sends_entries"), outcome("2b::resends"), verbose.clone(), Outcome::Passed]
+        {
+            last.tests.extend(
+                catalog.tests_of(&stage.id).map(|test| (test.id.clone(), remembered(result.clone()))),
+            );
+            for (current, lines) in [(Some(stage), 2), (Some(stage), 9), (Some(stage), 40), (None, 4)] {
+                let screen =
+                    status(&catalog, &last, current, |_| false, &"Next\n".repeat(lines), Size::USUAL);
+                let screen = anstream::adapter::strip_str(&screen).to_string();
+                assert!(screen.lines().count() <= 21, "{screen}");
+                assert!(screen.lines().all(|line| line.chars().count() <= WIDTH), "{screen}");
+                assert!(
+                    screen.contains(&format!("{}  {}", stage.id.to_uppercase(), stage.title)),
+                    "{screen}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn stages_that_do_not_fit_share_a_line() {
+    let (catalog, mut last) = (sample_catalog(), SavedGrades::default());
+    for test in &catalog.tests {
+        let result = if test.stage() == "4c" { outcome("2b::resends") } else { Outcome::Passed };
+        last.tests.insert(test.id.clone(), remembered(result));
+    }
+    let next = "Next: 4C\n      cargo lab replay\n      cargo lab hint\n";
+    check(
+        "screen-status-folded",
+        &status(&catalog, &last, catalog.stage("4c"), |_| false, next, Size::USUAL),
+    );
+}
+
+#[test]
+fn a_test_gets_further_only_if_its_last_todo_is_gone() {
+    let (grades, id) = (grades(&sample_catalog()), "2b::sends_entries");
+    let after = |last: SavedGrade, todos: &[Todo]| {
+        let before = SavedGrades { tests: [(id.to_owned(), last)].into() };
+        let changed = Changes { green: Vec::new(), ..Changes::since(&before, &grades, todos) };
+        anstream::adapter::strip_str(&changes(&changed, 1, WIDTH)).to_string()
+    };
+    let same = remembered(outcome(id));
+    let earlier =
+        SavedGrade { summary: "write this next, in raft.rs:7:9: 2B: append".into(), ..same.clone() };
+    assert_eq!(
+        after(earlier.clone(), &[]),
+        "Progress: 2b::sends_entries now gets further, to the next `todo!`\n"
+    );
+    assert_eq!(after(earlier, &[Todo { path: "raft.rs".into(), line: 7, text: "2B: append".into() }]), "");
+    assert_eq!(after(same, &[]), "");
 }
 
 fn remembered(outcome: Outcome) -> SavedGrade {
@@ -208,6 +280,7 @@ fn traced() -> TraceFile {
     writer.request(at(1_203_004), 6, "append x 0 0 y to key 3", parcel(9, 1, "PutAppend"));
     writer.request(at(1_203_500), 1, append, parcel(12, 5, "AppendEntries"));
     writer.request_arrived(at(1_203_991), 5, 12, 2);
+    writer.add(at(1_203_999), 0, "measured wait_s", EventKind::Measured("wait_s".into()));
     writer.add(at(1_204_000), 3, "CRASHED", EventKind::Crashed);
     TraceFile::new(labtrace::Run::default(), &writer.finish(names), None)
 }
@@ -243,7 +316,7 @@ fn a_part_of_a_trace() {
 #[test]
 fn a_watched_stage_never_takes_more_than_the_screen() {
     let catalog = sample_catalog();
-    let changes = Changes { green: vec!["2b::append_table".into()], red: Vec::new() };
+    let changes = Changes { green: vec!["2b::append_table".into()], ..Changes::default() };
     let next = "Next: 2b::sends_entries, task 4 of handouts/src/2b-log.md\n".to_owned();
     let warning = "labraft/src/raft.rs:80: `std::thread::sleep` blocks all servers in real time; use \
                    `labrpc::thread::sleep`";
@@ -255,13 +328,13 @@ fn a_watched_stage_never_takes_more_than_the_screen() {
         next,
         ..WatchScreen::default()
     };
-    let size = crate::terminal::Size { columns: WIDTH, rows: 24 };
+    let size = Size { columns: WIDTH, rows: 24 };
     check("screen-watch", &watched(&shown, size));
     let errors = (1..90).map(|line| format!("error in line {line}\n")).collect();
     let broken = WatchScreen { error: errors, ..WatchScreen::default() };
-    check("screen-watch-errors", &watched(&broken, crate::terminal::Size { columns: WIDTH, rows: 12 }));
+    check("screen-watch-errors", &watched(&broken, Size { columns: WIDTH, rows: 12 }));
     for (shown, rows) in [(&shown, 24), (&broken, 12)] {
-        let screen = watched(shown, crate::terminal::Size { columns: WIDTH, rows });
+        let screen = watched(shown, Size { columns: WIDTH, rows });
         assert!(screen.lines().count() < rows, "{screen}");
     }
 }

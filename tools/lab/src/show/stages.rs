@@ -1,50 +1,103 @@
-//! The progress screen: one line per stage, followed by the tests of the current stage.
+//! The progress screen: the stages, the open tests of the current stage, and the next step.
+//!
+//! It fits the terminal's height. The next step gets its room first, then the stages, then the tests.
 
 use std::fmt::Write as _;
 
 use labgrading::{Catalog, Class, Stage, Test};
 
+use crate::kit::FIRST_PAGE;
 use crate::run::next_step;
 use crate::run::saved_grades::{SavedGrade, SavedGrades};
-use crate::terminal::{BAD, DULL, GOOD, STRONG, painted, wrapped};
+use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, cut, fitted, painted, wrapped};
 
-/// The number of causes and tests that are listed for the current stage.
+/// The maximum number of causes and tests that are listed for the current stage.
 const SHOWN: usize = 5;
 
 /// The columns at which test ids and titles begin.
 const NAMES: usize = 15;
 const TITLES: usize = 46;
 
-/// Formats the progress for a terminal of this width, with the tests of the `current` stage.
+/// The rows taken by cargo's two lines and the shell's prompt.
+const ROWS_TAKEN: usize = 3;
+
+/// The rows that the stages leave free for a failing test.
+const FAILURE_ROWS: usize = 6;
+
+/// Formats the progress for a terminal of this size, with the tests of the `current` stage and the `next` step.
 pub(crate) fn status(
     catalog: &Catalog,
     last: &SavedGrades,
     current: Option<&Stage>,
     is_given: impl Fn(&Stage) -> bool,
-    width: usize,
+    next: &str,
+    size: Size,
 ) -> String {
     let (counting, optional): (Vec<&Stage>, Vec<&Stage>) =
         catalog.stages.iter().partition(|stage| last.counts(stage));
-    let mut text: String =
-        counting.into_iter().map(|stage| line(catalog, last, stage, is_given(stage))).collect();
-    for Stage { id, title, .. } in optional {
-        let begin = painted(DULL, format!("optional: cargo lab test {id}"));
-        writeln!(text, "{}  {title:<30}  {begin}", id.to_uppercase())
-            .expect("writing to a String cannot fail");
+    let is_first_run = last.tests.is_empty();
+    let welcome = current.filter(|_| is_first_run).map(|stage| welcome(catalog, stage)).unwrap_or_default();
+    let below = cut(&fitted(&format!("\n{welcome}{next}"), size.columns), size.rows / 2);
+    let optional = fitted(&optional_line(&optional), size.columns);
+    let room = size.rows.saturating_sub(ROWS_TAKEN + optional.lines().count() + below.lines().count());
+
+    let has_failed =
+        |stage: &Stage| last.of_stage(&stage.id).any(|last| last.class.is_some_and(next_step::is_failure));
+    let reserved = if current.is_some_and(has_failed) { FAILURE_ROWS } else { 0 };
+    let (shown, folded) = fold(counting, current, room.saturating_sub(reserved));
+    let mut stages = String::new();
+    for stage in shown {
+        let heading = format!("{}  {}", stage.id.to_uppercase(), stage.title);
+        stages += &line(catalog, last, &heading, &[stage], is_given(stage));
     }
-    if let Some(stage) = current {
-        text.push_str(&expanded(catalog, last, stage, width));
+    if !folded.is_empty() {
+        let heading = format!("    {} other stages", folded.len());
+        let own = Vec::from_iter(folded.into_iter().filter(|stage| !is_given(stage)));
+        stages += &line(catalog, last, &heading, &own, own.is_empty());
     }
-    text
+
+    let rest = Size { rows: room.saturating_sub(stages.lines().count()), ..size };
+    let tests = current.filter(|_| !is_first_run).and_then(|stage| expanded(catalog, last, stage, rest));
+    format!("{stages}{optional}{}{below}", tests.unwrap_or_default())
 }
 
-/// Formats the line for a stage.
-fn line(catalog: &Catalog, last: &SavedGrades, stage: &Stage, is_given: bool) -> String {
-    let judged: Vec<&Test> = catalog.tests_of(&stage.id).filter(|test| last.is_judged(&test.id)).collect();
+/// Says where to start reading. A course that starts at a later stage skips the book's first page.
+fn welcome(catalog: &Catalog, stage: &Stage) -> String {
+    let is_first = catalog.stages.first().is_some_and(|first| first.id == stage.id);
+    let page = if is_first { FIRST_PAGE } else { &stage.chapter };
+    format!(
+        "Welcome to raftlab. Start by reading {page}\nTo read the book in your browser, run `cargo lab book`.\n\n"
+    )
+}
+
+/// Lists the optional stages that have not been started.
+fn optional_line(stages: &[&Stage]) -> String {
+    let Some(first) = stages.first() else { return String::new() };
+    let ids = Vec::from_iter(stages.iter().map(|stage| stage.id.to_uppercase()));
+    format!("Optional: {} (to start: cargo lab test {})\n", ids.join(" "), first.id)
+}
+
+/// Splits the stages into those nearest to `current`, which get a line each, and the rest, which share one.
+fn fold<'a>(
+    mut stages: Vec<&'a Stage>,
+    current: Option<&Stage>,
+    rows: usize,
+) -> (Vec<&'a Stage>, Vec<&'a Stage>) {
+    let rows = rows.max(2);
+    let kept = if stages.len() <= rows { stages.len() } else { rows - 1 };
+    let centre = current.and_then(|current| stages.iter().position(|stage| stage.id == current.id));
+    let first = centre.unwrap_or(stages.len()).saturating_sub(kept / 2).min(stages.len() - kept);
+    (stages.drain(first..first + kept).collect(), stages)
+}
+
+/// Formats the total score of `stages` as one line.
+fn line(catalog: &Catalog, last: &SavedGrades, heading: &str, stages: &[&Stage], is_given: bool) -> String {
+    let tests = stages.iter().flat_map(|stage| catalog.tests_of(&stage.id));
+    let judged: Vec<&Test> = tests.filter(|test| last.is_judged(&test.id)).collect();
     let passed: Vec<&&Test> = judged.iter().filter(|test| last.has_passed(&test.id)).collect();
     let possible: u32 = judged.iter().map(|test| test.points).sum();
     let scored: u32 = passed.iter().map(|test| test.points).sum();
-    let heading = painted(STRONG, format!("{}  {:<30}", stage.id.to_uppercase(), stage.title));
+    let heading = painted(STRONG, format!("{heading:<34}"));
     if passed.is_empty() && is_given {
         return format!("{heading}  {}\n", painted(DULL, "included in the kit"));
     }
@@ -83,8 +136,8 @@ impl Open<'_> {
     }
 }
 
-/// The tests of a stage that have not passed, grouped by cause.
-fn expanded(catalog: &Catalog, last: &SavedGrades, stage: &Stage, width: usize) -> String {
+/// The tests of a stage that have not passed, grouped by cause; `None` if not even one fits in `room`.
+fn expanded(catalog: &Catalog, last: &SavedGrades, stage: &Stage, room: Size) -> Option<String> {
     let mut open: Vec<Open<'_>> = Vec::new();
     for test in next_step::open_tests(catalog, last, stage) {
         let last = last.tests.get(&test.id);
@@ -97,11 +150,16 @@ fn expanded(catalog: &Catalog, last: &SavedGrades, stage: &Stage, width: usize) 
             None => open.push(Open { tests: vec![test], last }),
         }
     }
-    let mut text = format!("\n{}\n", painted(STRONG, format!("{}, still to do", stage.id.to_uppercase())));
-    text.extend(open.iter().take(SHOWN).map(|open| open.lines(width)));
-    let more: usize = open.iter().skip(SHOWN).map(|open| open.tests.len()).sum();
-    if more > 0 {
-        writeln!(text, "  and {more} more; see tests/catalog.toml").expect("writing to a String cannot fail");
-    }
-    text
+    let heading = painted(STRONG, format!("{}, still to do", stage.id.to_uppercase()));
+    let list = |shown: usize| {
+        let mut text = format!("\n{heading}\n");
+        text.extend(open.iter().take(shown).map(|open| open.lines(room.columns)));
+        let more: usize = open.iter().skip(shown).map(|open| open.tests.len()).sum();
+        if more > 0 {
+            writeln!(text, "  and {more} more; see tests/catalog.toml")
+                .expect("writing to a String cannot fail");
+        }
+        text
+    };
+    (1..=SHOWN).rev().map(list).find(|text| text.lines().count() <= room.rows)
 }

@@ -103,14 +103,19 @@ pub(crate) fn trace(trace: &TraceFile, filter: &Filter, width: usize) -> Result<
         let names = groups.chain(trace.names.iter().skip(1).cloned()).collect::<Vec<_>>().join(", ");
         return Err(Error::Usage(format!("there is no server '{unknown}' in this run; choose from {names}")));
     }
-    let rows: Vec<Row<'_>> = trace.rows().into_iter().filter(|row| filter.matches(trace, row)).collect();
+    let rows: Vec<Row<'_>> = events(trace).filter(|row| filter.matches(trace, row)).collect();
     if rows.is_empty() {
-        return Ok(format!("none of the {} events matches your filters\n", trace.len()));
+        return Ok(format!("none of the {} events matches your filters\n", events(trace).count()));
     }
     let verdict = trace.verdict.as_ref().map_or(String::new(), |verdict| {
         format!("\n{}", labelled(BAD, "FAIL", &format!("  {}", verdict.summary), width))
     });
     Ok(table(trace, &rows, width) + &verdict)
+}
+
+/// The events to show. Metrics are the test's bookkeeping, and say nothing about the servers.
+pub(super) fn events(trace: &TraceFile) -> impl Iterator<Item = Row<'_>> {
+    trace.rows().into_iter().filter(|row| row.kind != Kind::Measured)
 }
 
 /// Formats `rows` as a table.

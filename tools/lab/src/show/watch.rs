@@ -4,7 +4,7 @@ use super::changes;
 use super::grades::most_informative;
 use crate::run::grade::{Grade, Grades};
 use crate::run::saved_grades::Changes;
-use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, fitted, labelled, painted};
+use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, cut, fitted, labelled, painted};
 
 /// The maximum number of changed tests to list.
 const CHANGES_SHOWN: usize = 4;
@@ -51,15 +51,4 @@ pub(crate) fn watched(watched: &WatchScreen, size: Size) -> String {
     // Two empty lines separate the parts, and the cursor needs the last line.
     let taken = above.lines().count() + below.lines().count() + 3;
     format!("{above}\n{}\n{below}", cut(&body, size.rows.saturating_sub(taken)))
-}
-
-/// Truncates text to `room` lines, ending with a count of the omitted lines.
-fn cut(text: &str, room: usize) -> String {
-    let count = text.lines().count();
-    if count <= room {
-        return text.into();
-    }
-    let kept = room.saturating_sub(1);
-    let lines: String = text.lines().take(kept).map(|line| format!("{line}\n")).collect();
-    format!("{lines}... {} more lines\n", count - kept)
 }

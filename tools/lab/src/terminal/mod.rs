@@ -77,7 +77,7 @@ pub(crate) struct Size {
 
 impl Size {
     /// The fallback for a terminal that does not report its size.
-    const USUAL: Size = Size { columns: 80, rows: 24 };
+    pub(crate) const USUAL: Size = Size { columns: 80, rows: 24 };
 }
 
 /// The size of the terminal on standard output. Returns `None` for a file or a pipe.
@@ -143,6 +143,17 @@ pub(crate) fn fitted(report: &str, width: usize) -> String {
         }
     }
     text
+}
+
+/// Truncates text to `room` lines, ending with a count of the omitted lines.
+pub(crate) fn cut(text: &str, room: usize) -> String {
+    let count = text.lines().count();
+    if count <= room {
+        return text.into();
+    }
+    let kept = room.saturating_sub(1);
+    let lines: String = text.lines().take(kept).map(|line| format!("{line}\n")).collect();
+    format!("{lines}... {} more lines\n", count - kept)
 }
 
 /// Fits `label` followed by `text` to `width`, and paints the label.

@@ -30,9 +30,11 @@ communicate over TCP, persist to disk, and serve redis-cli or any other Redis
 client. Requires Unix, and labs 2 and 3 must be complete.
 
 The cluster runs until you press Ctrl-C. Its data is kept, and the next run
-resumes from it.
+resumes from it.";
 
-Options:
+/// The part of the command line that `labnode` parses, for both `-h` and `--help`.
+pub(crate) const OPTIONS: &str = "\
+Cluster options:
   --nodes N    number of servers in a new cluster (default: 3)
   --port PORT  client port of the first server; the others use the next ports
   --fresh      discard the data of an earlier cluster and start a new one
