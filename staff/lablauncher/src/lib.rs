@@ -18,13 +18,13 @@ use self::code::{Whose, code};
 #[allow(missing_docs)]
 #[derive(Args, Debug)]
 pub struct WhichCode {
-    /// Grade the reference solution instead of your files.
+    /// Run the reference solution instead of your files.
     #[arg(long, conflicts_with_all = ["raft", "kv"])]
     solution: bool,
-    /// Grade your lab 3 service on the reference Raft instead of your own.
+    /// Run your lab 3 service on the reference Raft instead of your own.
     #[arg(long, value_name = "WHICH")]
     raft: Option<Whose>,
-    /// Grade your lab 4 code on the reference for labs 2 and 3 instead of your own.
+    /// Run your lab 4 code on the reference for labs 2 and 3 instead of your own.
     #[arg(long, value_name = "WHICH")]
     kv: Option<Whose>,
 }

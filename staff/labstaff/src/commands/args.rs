@@ -81,16 +81,22 @@ fn real_cluster(command: &'static str, matches: &ArgMatches) -> Result<Invocatio
 }
 
 /// The student kit's command line, extended with staff-only commands and options.
+pub(super) fn definition() -> clap::Command {
+    StaffCommand::augment_subcommands(Arguments::command()).mut_subcommands(|command| {
+        match command.get_name() {
+            "test" => WhichCode::augment_args(command),
+            "replay" | "trace" | "view" | "draw" => WhichRun::augment_args(command),
+            // A real cluster does not run lab 4, and has no sandbox for a submission.
+            "cluster" | "torture" => WhichRun::augment_args(command)
+                .mut_arg("kv", |option| option.hide(true))
+                .mut_arg("submission", |option| option.hide(true)),
+            _ => command,
+        }
+    })
+}
+
 fn command() -> clap::Command {
-    let command = StaffCommand::augment_subcommands(Arguments::command())
-        .mut_subcommand("test", WhichCode::augment_args)
-        .mut_subcommand("replay", WhichRun::augment_args)
-        .mut_subcommand("trace", WhichRun::augment_args)
-        .mut_subcommand("view", WhichRun::augment_args)
-        .mut_subcommand("draw", WhichRun::augment_args)
-        .mut_subcommand("cluster", WhichRun::augment_args)
-        .mut_subcommand("torture", WhichRun::augment_args);
-    with_wrapped_help(command)
+    with_wrapped_help(definition())
 }
 
 #[derive(Debug, Subcommand)]

@@ -89,7 +89,9 @@ fn staff(catalog: &Catalog, kit: &Kit, command: &StaffCommand) -> Result<u8, Err
         StaffCommand::Coverage(arguments) => {
             Ok(if coverage::run(catalog, kit, arguments)? { PASSED } else { FAILED })
         }
-        StaffCommand::Refresh(arguments) => refresh::run(catalog, kit, arguments).map(|()| PASSED),
+        StaffCommand::Refresh(arguments) => {
+            refresh::run(catalog, kit, arguments, &args::definition()).map(|()| PASSED)
+        }
     }
 }
 

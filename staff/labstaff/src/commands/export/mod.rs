@@ -47,6 +47,7 @@ Exit codes: 0 printed; 2 usage error; 3 the submission has no points, because th
 
 #[derive(Args, Debug)]
 pub(crate) struct ExportArguments {
+    /// The format to print.
     #[arg(value_name = "FORMAT")]
     format: Format,
     /// The folder with the results.

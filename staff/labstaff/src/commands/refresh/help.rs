@@ -1,8 +1,6 @@
-//! Generates `docs/commands.md` from the `--help` of every command.
+//! Generates `docs/commands.md` from the definition of the command line.
 
-use std::env;
-use std::process::Command;
-
+use clap::{Arg, ArgAction, Command};
 use lab::Error;
 use lab::kit::Kit;
 use lab::os::disk;
@@ -15,45 +13,117 @@ const PAGE: &str = "docs/commands.md";
 const INTRODUCTION: &str = "\
 # Commands
 
-`cargo lab refresh commands` generates this page from `--help`. Student kits have the commands up to `doctor`, without the
-options that select the reference, a bug, a variant or a submission.
+Without a command, `cargo lab` shows your progress and the next step. `cargo lab COMMAND --help` adds details and
+examples to this page, which `cargo lab refresh commands` generates. Student kits have the commands up to `doctor`, without
+the options that select the reference, a bug, a variant or a submission. `cargo lab --version` prints the version.
 ";
 
-pub(super) fn write(kit: &Kit) -> Result<(), Error> {
-    let overview = help(kit, &[])?;
-    let mut page = format!("{INTRODUCTION}\n```text\n{overview}```\n");
-    for command in commands(&overview) {
-        page.push_str(&format!("\n## {command}\n\n```text\n{}```\n", help(kit, &[command])?));
-    }
-    disk::write(&kit.root().join(PAGE), &page)
+/// An option is described only once if at least this many commands have it.
+const SHARED_BY: usize = 3;
+
+pub(super) fn write(kit: &Kit, cli: &Command) -> Result<(), Error> {
+    disk::write(&kit.root().join(PAGE), page(cli))
 }
 
-/// The names listed in the "Commands" section of the top-level help.
-fn commands(overview: &str) -> impl Iterator<Item = &str> {
-    let lines = overview.lines().skip_while(|line| *line != "Commands:").skip(1);
-    let entries = lines.take_while(|line| !line.is_empty()).filter(|line| !line.starts_with("   "));
-    entries.filter_map(|line| line.split_whitespace().next())
+fn page(cli: &Command) -> String {
+    let mut shared: Vec<String> = Vec::new();
+    let mut sections = String::new();
+    for command in cli.get_subcommands() {
+        let (common, own): (Vec<&Arg>, Vec<&Arg>) =
+            arguments(command).partition(|argument| is_shared(cli, argument));
+        for item in common.iter().copied().map(item) {
+            if !shared.contains(&item) {
+                shared.push(item);
+            }
+        }
+        sections += &section(command, &own, &common);
+    }
+    format!("{INTRODUCTION}{}\n## Shared options\n\n{}{sections}", notes(cli), shared.concat())
 }
 
-/// The output of `cargo lab ARGUMENTS --help`, without trailing spaces.
-fn help(kit: &Kit, arguments: &[&str]) -> Result<String, Error> {
-    let run =
-        || Command::new(env::current_exe()?).args(arguments).arg("--help").current_dir(kit.root()).output();
-    let failed =
-        |why: String| Error::Kit(format!("`cargo lab {} --help` failed: {why}", arguments.join(" ")));
-    let output = run().map_err(|error| failed(error.to_string()))?;
-    if !output.status.success() {
-        return Err(failed(String::from_utf8_lossy(&output.stderr).into_owned()));
+fn arguments(command: &Command) -> impl Iterator<Item = &Arg> {
+    command.get_arguments().filter(|argument| !argument.is_hide_set())
+}
+
+fn is_shared(cli: &Command, argument: &Arg) -> bool {
+    let uses = cli.get_subcommands().flat_map(arguments).filter(|other| item(other) == item(argument));
+    !argument.is_positional() && uses.count() >= SHARED_BY
+}
+
+fn section(command: &Command, own: &[&Arg], shared: &[&Arg]) -> String {
+    let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+    let mut text = format!("\n## {}\n\n`{}`\n\n{about}.\n\n", command.get_name(), usage(command));
+    text.extend(own.iter().copied().map(item));
+    if !shared.is_empty() {
+        let names = shared.iter().filter_map(|option| option.get_long()).map(|name| format!("`--{name}`"));
+        text += &format!("- [Shared options](#shared-options): {}.\n", Vec::from_iter(names).join(", "));
     }
-    Ok(String::from_utf8_lossy(&output.stdout).lines().flat_map(|line| [line.trim_end(), "\n"]).collect())
+    text + &notes(command)
+}
+
+/// The command with its positional arguments and required options.
+fn usage(command: &Command) -> String {
+    let mut text = format!("cargo lab {}", command.get_name());
+    for argument in arguments(command) {
+        let more = if matches!(argument.get_action(), ArgAction::Append) { "..." } else { "" };
+        if argument.is_required_set() {
+            text += &format!(" {}{more}", syntax(argument));
+        } else if argument.is_positional() {
+            text += &format!(" [{}]{more}", syntax(argument));
+        }
+    }
+    text
+}
+
+/// An argument as it is typed, such as `--seed S`.
+fn syntax(argument: &Arg) -> String {
+    let names = argument.get_value_names().filter(|_| argument.get_action().takes_values());
+    let values = names.unwrap_or_default().iter().map(ToString::to_string);
+    Vec::from_iter(argument.get_long().map(|name| format!("--{name}")).into_iter().chain(values)).join(" ")
+}
+
+/// The list item that describes an argument.
+fn item(argument: &Arg) -> String {
+    let help = argument.get_help().map(ToString::to_string).unwrap_or_default();
+    let mut text = format!("- `{}`: {help}.", syntax(argument));
+    if argument.get_action().takes_values() {
+        let values = argument.get_possible_values().into_iter().filter(|value| !value.is_hide_set());
+        let values = Vec::from_iter(values.map(|value| format!("`{}`", value.get_name())));
+        if !values.is_empty() {
+            text += &format!(" Values: {}.", values.join(", "));
+        }
+        if let [default] = argument.get_default_values() {
+            text += &format!(" Default: {}.", default.display());
+        }
+    }
+    text + "\n"
+}
+
+/// The text that follows the options in a command's help, and its exit codes. Tables keep their layout.
+fn notes(command: &Command) -> String {
+    let details = command.get_long_about().map(ToString::to_string).unwrap_or_default();
+    let codes =
+        details.split("\n\n").filter(|paragraph| paragraph.starts_with("Exit codes")).map(str::to_owned);
+    let markdown = |text: String| match text.contains("\n  ") {
+        true => format!("\n```text\n{text}\n```\n"),
+        false => format!("\n{text}\n"),
+    };
+    command.get_after_help().map(ToString::to_string).into_iter().chain(codes).map(markdown).collect()
 }
 
 #[cfg(test)]
 mod tests {
+    use super::*;
+
     #[test]
-    fn a_wrapped_description_is_not_a_command() {
-        let overview =
-            "Usage: x\n\nCommands:\n  test  Grade a\n        stage\n  hint  Show\n\nOptions:\n  -h\n";
-        assert_eq!(Vec::from_iter(super::commands(overview)), ["test", "hint"]);
+    fn an_option_is_shared_only_where_it_means_the_same() {
+        let command = |(name, help): (&'static str, &'static str)| {
+            Command::new(name).arg(Arg::new("seed").long("seed").value_name("S").help(help))
+        };
+        let commands = [("a", "The seed"), ("b", "The seed"), ("c", "The seed"), ("d", "The first seed")];
+        let page = page(&Command::new("lab").subcommands(commands.map(command)));
+        assert_eq!(page.matches("- `--seed S`: The seed.\n").count(), 1, "{page}");
+        assert_eq!(page.matches("(#shared-options): `--seed`.\n").count(), 3, "{page}");
+        assert!(page.ends_with("- `--seed S`: The first seed.\n"), "{page}");
     }
 }

@@ -57,8 +57,13 @@ pub(crate) struct RefreshArguments {
     translated: bool,
 }
 
-/// Regenerates the chapters and runs named in `arguments`.
-pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &RefreshArguments) -> Result<(), Error> {
+/// Regenerates the chapters and runs named in `arguments`. `cli` is the source of the command reference.
+pub(super) fn run(
+    catalog: &Catalog,
+    kit: &Kit,
+    arguments: &RefreshArguments,
+    cli: &clap::Command,
+) -> Result<(), Error> {
     let recordings = Recording::read_all(kit)?;
     let mut chapters = entries(&kit.root().join(CHAPTERS))?;
     chapters.retain(|file| file.extension().is_some_and(|extension| extension == "md"));
@@ -77,7 +82,7 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &RefreshArguments) ->
     let is_meant =
         |name: &str| arguments.names.is_empty() || arguments.names.iter().any(|named| named == name);
     if is_meant(help::NAME) {
-        help::write(kit)?;
+        help::write(kit, cli)?;
         put(format_args!("page     {}\n", help::NAME));
     }
     let mut student = Student::new(catalog, kit);
