@@ -11,7 +11,7 @@ use crate::picture::theme;
 const CLIENT: f64 = 2.0 * LINE + 6.0;
 
 /// The space for the labels of messages, below a client's lane and below a server's.
-const CLIENT_GAP: f64 = 46.0;
+const CLIENT_GAP: f64 = 60.0;
 const SERVER_GAP: f64 = 20.0;
 
 /// The maximum number of rows for the labels of network changes.
