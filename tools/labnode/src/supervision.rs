@@ -17,7 +17,7 @@ use crate::print::put;
 pub(crate) enum SupervisorCommand {
     /// Report your status. The reply is one line.
     Report,
-    /// From now on, exchange no messages with these servers.
+    /// From now on, exchange no messages with these servers. The reply repeats the command.
     Cut(BTreeSet<usize>),
     /// From now on, the cluster consists of these servers.
     Peers(Addresses),
@@ -51,6 +51,7 @@ pub(crate) fn serve_supervisor(node: &Node) {
             }
             Ok(SupervisorCommand::Cut(servers)) => {
                 *node.network.cut.lock() = servers;
+                put(format_args!("{line}\n"));
             }
             Ok(SupervisorCommand::Peers(peers)) => node.set_peers(&peers),
             Ok(SupervisorCommand::Step(request)) => {

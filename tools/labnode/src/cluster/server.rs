@@ -10,7 +10,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 
 use crate::error::Error;
 use crate::node::NodeStatus;
@@ -18,6 +18,9 @@ use crate::supervision::SupervisorCommand;
 
 /// The startup timeout. A starting server reads and verifies all of its data.
 const START_TIME: Duration = Duration::from_secs(300);
+
+/// How long to wait for a server to confirm a partition.
+const CUT_TIME: Duration = Duration::from_secs(1);
 
 /// How many requests for a report may be outstanding. More could fill the pipe to a server that is stuck.
 const UNANSWERED_MAX: usize = 100;
@@ -44,6 +47,8 @@ struct Process {
     child: Child,
     commands: ChildStdin,
     reports: Arc<Mutex<Reports>>,
+    /// The partitions that the server has confirmed.
+    cuts: Receiver<BTreeSet<usize>>,
 }
 
 /// A server's last two status reports. The difference between them shows how busy it is.
@@ -113,8 +118,9 @@ impl Server {
         let (ready, is_ready) = mpsc::channel();
         let reports = Arc::new(Mutex::default());
         let notes = reports.clone();
-        thread::spawn(move || listen(output, &ready, &notes));
-        self.process = Some(Process { child, commands, reports });
+        let (confirm, cuts) = mpsc::channel();
+        thread::spawn(move || listen(output, &ready, &notes, &confirm));
+        self.process = Some(Process { child, commands, reports, cuts });
         self.is_paused = false;
         self.wait_until_ready(&is_ready).inspect_err(|_| {
             // Forward the server's own output first.
@@ -145,15 +151,29 @@ impl Server {
         if !self.is_up() {
             return Err(Error::usage(format!("server {} is down", self.id)));
         }
-        self.signal(if is_paused { Signal::STOP } else { Signal::CONT });
+        let pid = Pid::from_child(&self.process.as_ref().expect("it is up").child);
+        // If the process has exited, `is_up` will notice.
+        if kill_process(pid, if is_paused { Signal::STOP } else { Signal::CONT }).is_ok() && is_paused {
+            // On a busy machine, its threads can run on for a while after the signal.
+            _ = waitid(
+                WaitId::Pid(pid),
+                WaitIdOptions::STOPPED | WaitIdOptions::EXITED | WaitIdOptions::NOWAIT,
+            );
+        }
         self.is_paused = is_paused;
         Ok(())
     }
 
-    /// Partitions the server from exactly these peers.
+    /// Partitions the server from exactly these peers, and waits for that to take effect if it is running.
     pub(crate) fn cut_off(&mut self, others: BTreeSet<usize>) {
+        if self.cut == others {
+            return;
+        }
         self.cut = others;
         self.send(&SupervisorCommand::Cut(self.cut.clone()));
+        if let Some(process) = self.process.as_ref().filter(|_| !self.is_paused) {
+            while process.cuts.recv_timeout(CUT_TIME).is_ok_and(|cut| cut != self.cut) {}
+        }
     }
 
     /// The peers that this server is partitioned from.
@@ -208,14 +228,6 @@ impl Server {
             _ = writeln!(process.commands, "{line}");
         }
     }
-
-    fn signal(&self, signal: Signal) {
-        let pid = self.process.as_ref().and_then(|process| Pid::from_raw(process.child.id() as i32));
-        if let Some(pid) = pid {
-            // If the process has exited, `is_up` will notice.
-            _ = kill_process(pid, signal);
-        }
-    }
 }
 
 impl Drop for Process {
@@ -226,13 +238,17 @@ impl Drop for Process {
     }
 }
 
-/// Reads a server's standard output: one line that signals readiness, followed by status reports.
-fn listen(output: impl Read, ready: &Sender<()>, reports: &Mutex<Reports>) {
+/// Reads a server's standard output: one line that signals readiness, followed by replies.
+fn listen(output: impl Read, ready: &Sender<()>, reports: &Mutex<Reports>, cuts: &Sender<BTreeSet<usize>>) {
     let mut lines = BufReader::new(output).lines().map_while(Result::ok);
     if lines.next().is_none() || ready.send(()).is_err() {
         return;
     }
-    for status in lines.filter_map(|line| serde_json::from_str(&line).ok()) {
+    for line in lines {
+        if let Ok(SupervisorCommand::Cut(cut)) = serde_json::from_str(&line) {
+            _ = cuts.send(cut);
+        }
+        let Ok(status) = serde_json::from_str(&line) else { continue };
         let mut reports = reports.lock();
         reports.before = reports.last.replace((status, Instant::now()));
         reports.unanswered = 0;
