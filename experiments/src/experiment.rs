@@ -1,5 +1,6 @@
 //! What an experiment consists of, and how it is run.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use labrpc::{Cause, Config, World};
@@ -46,9 +47,14 @@ impl Parameter {
 pub(crate) enum View {
     /// A chart with one line for each design, from [`Outcome::series`]. These are the labels of its axes.
     Chart { x: &'static str, y: &'static str },
+    /// A chart over time, in which a period is shaded.
+    Timeline { y: &'static str, period: fn(&Settings) -> Period },
     /// A space-time diagram of one design's run.
     Trace,
 }
+
+/// The name of a fault, and when it is in effect.
+pub(crate) type Period = (&'static str, Range<Duration>);
 
 /// What one run has measured.
 #[derive(Clone, Debug, Default)]

@@ -2,7 +2,8 @@
 //! to change them.
 //!
 //! Each family is a folder, with one file per experiment. `experiment.rs` defines what an experiment consists of,
-//! `support.rs` has shared helpers, and `command/` turns the results into tables and pictures.
+//! `support.rs` has shared helpers, `lessons.toml` has the text around each table, and `command/` turns the results
+//! into tables and pictures.
 
 mod command;
 mod experiment;

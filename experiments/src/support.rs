@@ -23,6 +23,10 @@ macro_rules! requests {
 }
 pub(crate) use requests;
 
+/// An empty acknowledgement.
+#[derive(Debug, serde::Serialize, serde::Deserialize)]
+pub(crate) struct Done;
+
 /// State that several threads share.
 pub(crate) type Shared<T> = Arc<Mutex<T>>;
 

@@ -6,7 +6,7 @@ use labrpc::{Handlers, Links, NodeId, Purpose, World, thread};
 
 use super::tiers::call;
 use crate::experiment::{Experiment, Outcome, Parameter, Settings, View};
-use crate::support::{Shared, delay, exponential, ms, requests, shared, start};
+use crate::support::{Done, Shared, delay, exponential, ms, requests, shared, start};
 
 pub(super) const EXPERIMENT: Experiment = Experiment {
     name: "cache-aside",
@@ -38,11 +38,11 @@ const DOUBLE_DELETE: &[Step] = &[Step::Delete, Step::Update, Step::Wait, Step::D
 
 requests! {
     Query -> u64;
-    Update -> ();
+    Update -> Done;
     Get -> Lookup;
     /// A value, and the lease from the miss.
-    Set(u64, u64) -> ();
-    Delete -> ();
+    Set(u64, u64) -> Done;
+    Delete -> Done;
 }
 
 #[derive(Debug, serde::Serialize, serde::Deserialize)]
@@ -73,11 +73,13 @@ fn cache(entry: Shared<Entry>, checks_leases: bool) -> Handlers {
                 entry.value = Some(value);
                 tracing::info!("x = {value}");
             }
+            Done
         })
         .with(move |Delete| {
             let mut entry = entry.lock();
             *entry = Entry { value: None, lease: entry.lease + 1 };
             tracing::info!("empty");
+            Done
         })
 }
 
@@ -88,6 +90,7 @@ fn database(row: Shared<u64>) -> Handlers {
         let mut row = row.lock();
         *row += 1;
         tracing::info!("x = {}", *row);
+        Done
     })
 }
 
@@ -125,8 +128,8 @@ fn run(world: &World, settings: &Settings, steps: &'static [Step], checks_leases
         thread::sleep(write_at);
         let written = world.on(writer, ms(60_000), move || {
             steps.iter().for_each(|step| match step {
-                Step::Update => call(database, Update),
-                Step::Delete => call(cache, Delete),
+                Step::Update => _ = call(database, Update),
+                Step::Delete => _ = call(cache, Delete),
                 Step::Wait => thread::sleep(wait),
             });
         });

@@ -26,7 +26,9 @@ pub(super) const EXPERIMENT: Experiment = Experiment {
 };
 
 fn run(world: &World, settings: &Settings, preloaded: u64, jitter: f64) -> Outcome {
-    let (span, mean) = (ms(10_000), settings.millis("ttl-ms"));
+    let mean = settings.millis("ttl-ms");
+    // The run must outlast the preloaded keys, or warm-up alone would seem to be enough.
+    let span = (mean + ms(5_000)).max(ms(10_000));
     let (shortest, spread) = (mean.mul_f64(1.0 - jitter), mean.mul_f64(2.0 * jitter));
     let ttl = move |random: &mut Stream| shortest + spread * random.below(1_001) as u32 / 1_000;
 

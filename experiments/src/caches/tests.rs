@@ -26,6 +26,7 @@ fn only_warm_up_and_jitter_together_prevent_an_avalanche() {
         }
         let [peak, _, p99] = row("both", &[]);
         assert!(peak < 500.0 && p99 < 50.0, "seed {seed}");
+        assert!(row("warm-up", &[("ttl-ms", 10_000)])[0] > 1_500.0, "seed {seed}");
         assert!(row("both", &[("jitter-percent", 5)])[0] > 1_000.0, "seed {seed}");
     }
 }

@@ -3,14 +3,15 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-use clap::builder::PossibleValuesParser;
+use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, ArgAction, Command, value_parser};
 use lab::Error;
 use lab::commands::with_wrapped_help;
 use lab::terminal::wrapped;
 
-use crate::experiment::{Experiment, Parameter, Program, Settings, View};
+use super::lesson::Lesson;
+use crate::experiment::{Experiment, Parameter, Period, Program, Settings, View};
 use crate::families::experiments;
 
 pub(super) const COMMAND: &str = "cargo lab experiment";
@@ -54,9 +55,16 @@ impl Arguments {
     /// The labels of the chart's axes, or `None` if the picture is a trace.
     pub(super) fn axes(&self) -> Option<[&'static str; 2]> {
         match self.experiment.view {
-            View::Chart { x, y } if self.design.is_none() => Some([x, y]),
-            _ => None,
+            View::Chart { x, y } => Some([x, y]),
+            View::Timeline { y, .. } => Some(["time (s)", y]),
+            View::Trace => None,
         }
+    }
+
+    /// The period that the chart shades.
+    pub(super) fn period(&self) -> Option<Period> {
+        let View::Timeline { period, .. } = self.experiment.view else { return None };
+        Some(period(&self.settings)).filter(|(_, times)| !times.is_empty())
     }
 
     /// The design that `--design` names, or else all of them.
@@ -72,9 +80,9 @@ pub(super) fn find(name: &str) -> Result<&'static Experiment, Error> {
         return Ok(experiment);
     }
     let has_design = |one: &&Experiment| one.designs.iter().any(|(design, _)| *design == name);
-    let similarity = |one: &Experiment| match name.len() > 2 && one.name.contains(name) {
-        true => 1.0,
-        false => strsim::jaro_winkler(&name.to_lowercase(), one.name),
+    let similarity = |one: &Experiment| {
+        let is_part = name.len() > 2 && one.name.contains(name);
+        f64::from(is_part) + strsim::jaro_winkler(&name.to_lowercase(), one.name)
     };
     let nearest = experiments().max_by(|one, other| similarity(one).total_cmp(&similarity(other)));
     let problem = match (experiments().find(has_design), nearest.filter(|one| similarity(one) > SIMILAR)) {
@@ -96,11 +104,16 @@ fn command(experiment: &'static Experiment) -> Command {
         1 => "The seed [default: 1]".into(),
         runs => format!("The first of {runs} consecutive seeds [default: 1]"),
     };
-    let shown = match experiment.view {
-        View::Chart { .. } => "the chart, or with --design that design's trace",
-        View::Trace => "the trace of the first design, or of the one that --design names",
+    let (shown, saved) = match experiment.view {
+        View::Trace => {
+            ("the trace of the first design, or of the one that --design names", "Save that trace")
+        }
+        _ => ("the chart", "Save the chart as SVG. With --design, save its trace, unless FILE ends in .svg"),
     };
-    let designs = PossibleValuesParser::new(experiment.designs.iter().map(|(name, _)| *name));
+    let lesson = Lesson::of(experiment);
+    let designs = PossibleValuesParser::new(experiment.designs.iter().map(|(name, _)| {
+        lesson.designs.get(*name).into_iter().fold(PossibleValue::new(name), PossibleValue::help)
+    }));
     let option = |name: &'static str, help: &str| Arg::new(name).long(name).help(help.to_owned());
     let options = [
         number(&SEED).help(seed),
@@ -109,9 +122,7 @@ fn command(experiment: &'static Experiment) -> Command {
         option("no-open", "With --view: write the page and print its path without opening it")
             .action(ArgAction::SetTrue)
             .requires("view"),
-        option("out", "Save what --view shows: a chart as SVG, a trace as a trace file")
-            .value_name("FILE")
-            .value_parser(value_parser!(PathBuf)),
+        option("out", saved).value_name("FILE").value_parser(value_parser!(PathBuf)),
     ];
     let command = Command::new(experiment.name)
         .bin_name(format!("{COMMAND} {}", experiment.name))

@@ -5,12 +5,19 @@
 use lab::picture::Theme;
 use lab::show::xml;
 
-const WIDTH: f64 = 760.0;
+use crate::experiment::Period;
+
+/// A chart is laid out for a phone, and enlarged up to `FULL_WIDTH` pixels where there is room.
+const WIDTH: f64 = 400.0;
+const FULL_WIDTH: f64 = 540.0;
+
+/// The left edge of the legend, and of the vertical axis's label.
+const MARGIN: f64 = 8.0;
 
 /// The edges and the height of the plot, whose top is below the legend.
-const LEFT: f64 = 84.0;
-const RIGHT: f64 = WIDTH - 24.0;
-const PLOT_HEIGHT: f64 = 250.0;
+const LEFT: f64 = 54.0;
+const RIGHT: f64 = WIDTH - 16.0;
+const PLOT_HEIGHT: f64 = 190.0;
 
 /// A generous estimate of a character's width, and the height of a row of the legend.
 const LETTER: f64 = 7.6;
@@ -57,12 +64,19 @@ impl Axis {
 }
 
 /// Draws a chart whose vertical axis includes zero.
-pub(super) fn draw(title: &str, [x_label, y_label]: [&str; 2], lines: &[Line<'_>]) -> String {
+pub(super) fn draw(
+    title: &str,
+    [x_label, y_label]: [&str; 2],
+    period: Option<Period>,
+    lines: &[Line<'_>],
+) -> String {
     let theme = Theme::read();
     let (ink, paper) = (&theme.ink.light, &theme.paper.light);
-    let (mut body, top) = legend(&theme, lines);
+    let (mut body, below_legend) = legend(&theme, lines);
+    body += &text(MARGIN, below_legend + 8.0, "start", y_label);
+    let top = below_legend + if period.is_some() { 32.0 } else { ROW };
     let (bottom, points) = (top + PLOT_HEIGHT, lines.iter().flat_map(|(_, points)| points.iter()));
-    let across = Axis::new(points.clone().map(|point| point.0), 10.0);
+    let across = Axis::new(points.clone().map(|point| point.0), 7.0);
     let up = Axis::new(points.map(|point| point.1).chain([0.0]), 6.0);
     let x = |value| LEFT + across.place(value) * (RIGHT - LEFT);
     let y = |value| bottom - up.place(value) * PLOT_HEIGHT;
@@ -78,8 +92,11 @@ pub(super) fn draw(title: &str, [x_label, y_label]: [&str; 2], lines: &[Line<'_>
         body += &text(x(value), base + 20.0, "middle", &label);
     }
     body += &text((LEFT + RIGHT) / 2.0, base + 42.0, "middle", x_label);
-    let y_title = text(-(top + bottom) / 2.0, 20.0, "middle", y_label);
-    body += &format!("<g transform=\"rotate(-90)\">\n{y_title}</g>\n");
+    if let Some((name, times)) = period {
+        let [from, to] = [times.start, times.end].map(|time| x(time.as_secs_f64()));
+        body += &format!("<path d=\"M{from:.1} {top}H{to:.1}V{base}H{from:.1}z\" opacity=\"0.12\"/>\n");
+        body += &text((from + to) / 2.0, top - 5.0, "middle", name);
+    }
     body += &format!("<path d=\"{grid}\" stroke=\"{ink}\" stroke-opacity=\"0.15\"/>\n");
     body += &format!("<path d=\"{axes}\" stroke=\"{ink}\" fill=\"none\"/>\n");
     for (number, (_, points)) in lines.iter().enumerate() {
@@ -88,7 +105,8 @@ pub(super) fn draw(title: &str, [x_label, y_label]: [&str; 2], lines: &[Line<'_>
     let names = Vec::from_iter(lines.iter().map(|(name, _)| *name)).join(", ");
     format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {height}\" role=\"img\" \
-         font-family=\"system-ui, sans-serif\" font-size=\"13\">\n<title>{}</title>\n<desc>{}</desc>\n{}\n\
+         width=\"{FULL_WIDTH}\" font-family=\"system-ui, sans-serif\" font-size=\"13\">\n\
+         <title>{}</title>\n<desc>{}</desc>\n{}\n\
          <rect width=\"{WIDTH}\" height=\"{height}\" fill=\"{paper}\"/>\n<g fill=\"{ink}\">\n{body}</g>\n</svg>\n",
         escaped(title),
         escaped(&format!("A line chart of {y_label} against {x_label}, for {names}.")),
@@ -101,23 +119,24 @@ pub(super) fn draw(title: &str, [x_label, y_label]: [&str; 2], lines: &[Line<'_>
 pub(super) fn page(title: &str, svg: &str) -> String {
     format!(
         "<!doctype html>\n<meta charset=\"utf-8\">\n<meta name=\"color-scheme\" content=\"light dark\">\n\
-         <title>{0}</title>\n<body style=\"max-width: 60rem; margin: auto; font-family: system-ui, sans-serif\">\n\
+         <meta name=\"viewport\" content=\"width=device-width\">\n<style>svg {{ width: 100% }}</style>\n\
+         <title>{0}</title>\n<body style=\"max-width: 44rem; margin: auto; font-family: system-ui, sans-serif\">\n\
          <h1>{0}</h1>\n{svg}",
         escaped(title)
     )
 }
 
-/// Draws the legend, in as many rows as it needs. Also returns the top of the plot.
+/// Draws the legend, in as many rows as it needs. Also returns the position of the next row.
 fn legend(theme: &Theme, lines: &[Line<'_>]) -> (String, f64) {
-    let (mut svg, mut x, mut y) = (String::new(), LEFT, 18.0);
+    let (mut svg, mut x, mut y) = (String::new(), MARGIN, 18.0);
     for (number, (name, _)) in lines.iter().enumerate() {
         let width = 42.0 + name.len() as f64 * LETTER;
         if x + width > RIGHT {
-            (x, y) = (LEFT, y + ROW);
+            (x, y) = (MARGIN, y + ROW);
         }
         svg += &polyline(theme, number, [(x, y), (x + 35.0, y)].into_iter());
         svg += &text(x + 42.0, y + 4.0, "start", name);
-        x += width + 24.0;
+        x += width + 12.0;
     }
     (svg, y + ROW)
 }

@@ -2,13 +2,14 @@
 
 mod arguments;
 mod chart;
+mod lesson;
 mod stories;
 mod table;
 #[cfg(test)]
 mod tests;
 
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::Path;
 
 use lab::kit::Kit;
 use lab::os::disk;
@@ -16,6 +17,7 @@ use lab::run::traces::PackedTrace;
 use lab::terminal::progress::Progress;
 use lab::terminal::put;
 use lab::{Error, picture};
+use labtrace::TraceFile;
 
 use self::arguments::{Arguments, find};
 use crate::experiment::Row;
@@ -37,8 +39,8 @@ pub(crate) fn run(words: &[OsString]) -> Result<(), Error> {
     }
     let experiment = find(&name.to_string_lossy())?;
     let arguments = Arguments::parse(experiment, options).unwrap_or_else(|error| error.exit());
-    let is_svg = |file: &PathBuf| file.extension().is_some_and(|kind| kind.eq_ignore_ascii_case("svg"));
-    if arguments.axes().is_none() && arguments.out.as_ref().is_some_and(is_svg) {
+
+    if arguments.axes().is_none() && arguments.out.as_deref().is_some_and(is_svg) {
         return Err(Error::Usage(
             "this run gives a trace, not a chart; save it with --out run.trace,\n\
              and then use `cargo lab draw run.trace --out FILE.svg`"
@@ -47,11 +49,17 @@ pub(crate) fn run(words: &[OsString]) -> Result<(), Error> {
     }
     let rows = measure(&arguments)?;
     put(table::results(&arguments, &rows));
-    match arguments.axes() {
-        _ if !arguments.view && arguments.out.is_none() => Ok(()),
-        Some(axes) => show_chart(&arguments, &rows, axes),
-        None => show_trace(&arguments),
+    if let Some(file) = &arguments.out {
+        save(&arguments, &rows, file)?;
     }
+    if arguments.view {
+        view(&arguments, &rows)?;
+    }
+    Ok(())
+}
+
+fn is_svg(file: &Path) -> bool {
+    file.extension().is_some_and(|kind| kind.eq_ignore_ascii_case("svg"))
 }
 
 /// Runs each selected design.
@@ -62,15 +70,13 @@ fn measure(arguments: &Arguments) -> Result<Vec<(&'static str, Row)>, Error> {
     arguments.designs().map(row).collect()
 }
 
-fn show_chart(arguments: &Arguments, rows: &[(&str, Row)], axes: [&str; 2]) -> Result<(), Error> {
-    let (name, seed) = (arguments.experiment.name, arguments.seed);
-    let title = format!("{name}, seed {seed}");
-    let svg = chart::draw(&title, axes, &lines(rows));
-    if let Some(file) = &arguments.out {
-        disk::write(file, &svg)?;
-        put(format_args!("\nwrote the chart to {}\n", file.display()));
-    }
-    view(arguments, name, || chart::page(&title, &svg))
+fn title(arguments: &Arguments) -> String {
+    format!("{}, seed {}", arguments.experiment.name, arguments.seed)
+}
+
+/// The chart as SVG, if the experiment has one.
+fn chart_of(arguments: &Arguments, rows: &[(&str, Row)]) -> Option<String> {
+    Some(chart::draw(&title(arguments), arguments.axes()?, arguments.period(), &lines(rows)))
 }
 
 /// The line of each design that has a run without a violation.
@@ -78,27 +84,38 @@ fn lines<'a>(rows: &'a [(&str, Row)]) -> Vec<chart::Line<'a>> {
     rows.iter().filter_map(|(design, row)| Some((*design, row.outcome.as_ref()?.series.as_slice()))).collect()
 }
 
-fn show_trace(arguments: &Arguments) -> Result<(), Error> {
+/// Records the first selected design.
+fn trace_of(arguments: &Arguments) -> (&'static str, TraceFile) {
     let Arguments { experiment, settings, seed, .. } = arguments;
     let (design, program) = arguments.designs().next().expect("an experiment has a design");
-    let name = format!("{}-{design}", experiment.name);
-    let progress = Progress::new(format!("recording {design}"));
-    let trace = PackedTrace::of(&record(&name, program, settings, *seed).write());
-    drop(progress);
-    if let Some(file) = &arguments.out {
-        trace.write(file)?;
-        put(format_args!("\nwrote the trace of {design} on seed {seed} to {}\n", file.display()));
-        put("`cargo lab view`, `trace` and `draw` read this file\n");
-    }
-    view(arguments, &name, || picture::page(&trace))
+    let _progress = Progress::new(format!("recording {design}"));
+    (design, record(&format!("{}-{design}", experiment.name), program, settings, *seed))
 }
 
-/// Writes a page and opens it, if `--view` asks for that.
-fn view(arguments: &Arguments, name: &str, page: impl FnOnce() -> String) -> Result<(), Error> {
-    if !arguments.view {
-        return Ok(());
+fn save(arguments: &Arguments, rows: &[(&str, Row)], file: &Path) -> Result<(), Error> {
+    if let Some(svg) = chart_of(arguments, rows).filter(|_| arguments.design.is_none() || is_svg(file)) {
+        disk::write(file, &svg)?;
+        put(format_args!("\nwrote the chart to {}\n", file.display()));
+    } else {
+        let (design, trace) = trace_of(arguments);
+        PackedTrace::of(&trace.write()).write(file)?;
+        put(format_args!("\nwrote the trace of {design} on seed {} to {}\n", arguments.seed, file.display()));
+        put("`cargo lab view`, `trace` and `draw` read this file\n");
     }
+    Ok(())
+}
+
+/// Writes a page with the chart or else the trace, and opens it.
+fn view(arguments: &Arguments, rows: &[(&str, Row)]) -> Result<(), Error> {
+    let (design, page) = match chart_of(arguments, rows) {
+        Some(svg) => (arguments.design.as_deref(), chart::page(&title(arguments), &svg)),
+        None => {
+            let (design, trace) = trace_of(arguments);
+            (Some(design), picture::page(&PackedTrace::of(&trace.write())))
+        }
+    };
     put("\n");
-    let name = picture::page_name(name, Some(arguments.seed));
-    picture::write_page(&Kit::find()?, &name, &page(), None, !arguments.no_open)
+    let name = Vec::from_iter([arguments.experiment.name].into_iter().chain(design)).join("-");
+    let name = picture::page_name(&name, Some(arguments.seed));
+    picture::write_page(&Kit::find()?, &name, &page, None, !arguments.no_open)
 }

@@ -3,8 +3,9 @@
 use lab::terminal::{STRONG, painted, wrapped};
 
 use super::arguments::{Arguments, COMMAND, WIDTH, capitalized};
+use super::lesson::Lesson;
 use crate::experiment::Row;
-use crate::families::{Family, experiments};
+use crate::families::{FAMILIES, Family, experiments};
 
 /// Lists the experiments of each family.
 pub(super) fn list<'a>(families: impl IntoIterator<Item = &'a Family>) -> String {
@@ -20,17 +21,27 @@ pub(super) fn list<'a>(families: impl IntoIterator<Item = &'a Family>) -> String
     text + &format!("Run one with `{COMMAND} NAME`; add --help for its parameters.\n")
 }
 
-/// The settings in use, a row for each design, and each design's first violation.
+/// The scenario and its settings, a row for each design, the conclusion, and each design's first violation.
 pub(super) fn results(arguments: &Arguments, rows: &[(&str, Row)]) -> String {
     let Arguments { experiment, settings, seed, .. } = arguments;
     let values =
         experiment.parameters.iter().map(|one| format!(" --{}={}", one.name, settings.get(one.name)));
-    let mut text = hanging("settings: ", &format!("--seed={seed}{}", String::from_iter(values)));
+    let lesson = Lesson::of(experiment);
+    let mut text = hanging("", &lesson.scenario);
+    for family in
+        FAMILIES.iter().filter(|family| family.experiments.iter().any(|one| one.name == experiment.name))
+    {
+        text += &format!("book: handouts/src/{}\n", family.page);
+    }
+    text += &hanging("settings: ", &format!("--seed={seed}{}", String::from_iter(values)));
     let has_violations = rows.iter().any(|(_, row)| !row.violations.is_empty());
-    text += &format!("\n{}", aligned(&cells(arguments, rows, has_violations)));
+    text += &format!("\n{}\n", aligned(&cells(arguments, rows, has_violations)));
     if experiment.runs > 1 {
         let which = if has_violations { "those without a violation" } else { "all of them" };
-        text += &format!("\n{} seeds per design; the means cover {which}.\n", experiment.runs);
+        text += &format!("{} seeds per design; the means cover {which}.\n", experiment.runs);
+    }
+    for answer in lesson.questions.iter().filter_map(|question| question.answered(experiment, rows)) {
+        text += &hanging("", &answer);
     }
     for (design, row) in rows {
         let Some((seed, message)) = row.violations.first() else { continue };
@@ -46,14 +57,15 @@ pub(super) fn results(arguments: &Arguments, rows: &[(&str, Row)]) -> String {
 /// The text of each cell, starting with the headings.
 fn cells(arguments: &Arguments, rows: &[(&str, Row)], has_violations: bool) -> Vec<Vec<String>> {
     let (columns, counts) = (arguments.experiment.columns, has_violations || arguments.experiment.runs > 1);
-    let headings = columns.iter().map(|(heading, _)| *heading).chain(counts.then_some("violations"));
+    let headings =
+        counts.then_some("violations").into_iter().chain(columns.iter().map(|(heading, _)| *heading));
     let mut table = vec![Vec::from_iter(["design"].into_iter().chain(headings).map(String::from))];
     for (design, Row { outcome, violations }) in rows {
         let means = columns.iter().enumerate().map(|(column, &(_, decimals))| {
             outcome.as_ref().map_or("-".into(), |outcome| format!("{:.decimals$}", outcome.cells[column]))
         });
         let count = counts.then(|| violations.len().to_string());
-        table.push([(*design).to_owned()].into_iter().chain(means).chain(count).collect());
+        table.push([(*design).to_owned()].into_iter().chain(count).chain(means).collect());
     }
     table
 }

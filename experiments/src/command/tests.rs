@@ -5,7 +5,8 @@ use std::fs;
 use std::path::Path;
 
 use super::arguments::{Arguments, COMMAND, WIDTH, find};
-use super::chart::{self, Axis};
+use super::chart::Axis;
+use super::lesson::Lesson;
 use super::{measure, table};
 use crate::experiment::Experiment;
 use crate::families::{FAMILIES, experiments};
@@ -34,10 +35,7 @@ fn output(experiment: &'static Experiment, options: &str) -> String {
     }
     let table = table::results(&arguments, &rows);
     assert_fits(&table);
-    match arguments.axes() {
-        Some(axes) => table + &chart::draw(name, axes, &super::lines(&rows)),
-        None => table,
-    }
+    table + &super::chart_of(&arguments, &rows).unwrap_or_default()
 }
 
 fn assert_table_at(limit: fn(u64, u64) -> u64) {
@@ -94,6 +92,15 @@ fn the_list_and_each_help_screen_are_complete_and_fit() {
         let help = parse(experiment, "--help").err().unwrap().to_string();
         assert_fits(&help);
         let help = Vec::from_iter(help.split_whitespace()).join(" ");
+        let Lesson { designs, questions, .. } = Lesson::of(experiment);
+        assert!(!questions.is_empty() && designs.len() == experiment.designs.len(), "{}", experiment.name);
+        assert!(designs.values().all(|description| help.contains(description)), "{help}");
+        for column in questions.into_iter().map(|question| question.1) {
+            assert!(
+                column == "violations" || experiment.columns.iter().any(|one| one.0 == column),
+                "{column}"
+            );
+        }
         for one in experiment.parameters {
             assert!((one.min..=one.max).contains(&one.default), "{}", one.name);
             assert!(
@@ -109,6 +116,7 @@ fn an_unknown_name_is_refused_with_advice() {
     for (name, advice) in [
         ("pasox", "there is no experiment 'pasox'; did you mean 'paxos'?\n"),
         ("zookeeper", "did you mean 'zookeeper-lock'?\n"),
+        ("paxo", "did you mean 'paxos'?\n"),
         ("qqq", "there is no experiment 'qqq'\n"),
         ("lock-herd", "is a design of the experiment 'zookeeper-lock'\n"),
         ("--seed", "name an experiment before '--seed'\n"),
@@ -174,4 +182,25 @@ fn the_book_shows_each_experiment() {
             assert!(is_shown, "{} lacks the table or the picture of {name}", path.display());
         }
     }
+}
+
+#[test]
+fn the_conclusion_follows_the_results() {
+    for (name, options, conclusion) in [
+        ("notification", "", "payment? Only with notify-query.\n"),
+        ("notification", "--restart-ms 2000", "payment? Yes, with every design.\n"),
+        ("notification", "--design notify-only", "payment? No.\n"),
+        ("half-message", "--restart-ms 110000", "shipped? No.\n"),
+        ("redlock", "", "Only with redlock-clock and redlock-restart.\n"),
+        ("redlock", "--design redlock-stays-down --restart-ms 5000", "at once? Yes.\n"),
+        ("cache-stampede", "", "sent? With single-flight.\n"),
+    ] {
+        let screen = output(find(name).unwrap(), options);
+        assert!(screen.contains(conclusion), "{screen}");
+    }
+}
+
+#[test]
+fn one_design_has_a_chart_with_its_fault_marked() {
+    assert!(output(find("retry-storm").unwrap(), "--design circuit-breaker").contains(">slowdown</text>"));
 }

@@ -52,6 +52,7 @@ impl Checker {
         }
         let Decision { value: first, server: other, .. } = log[slot];
         if value != first {
+            tracing::info!("slot {slot} = {value:?}");
             self.world
                 .fail(format!("in slot {slot}, S{other} decided {first:?}, but S{server} decided {value:?}"));
         }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::checker::{NO_OP, Value};
 use super::nemesis;
-use super::server::Server;
+use super::server::{Answer, Server};
 use crate::experiment::{Experiment, Outcome, Settings, View};
 use crate::support::requests;
 
@@ -22,8 +22,9 @@ pub(super) const EXPERIMENT: Experiment = Experiment {
     designs: &[
         ("any-leader", |world, settings| run(world, settings, ANY_LEADER)),
         ("raft-vote", |world, settings| run(world, settings, RAFT_VOTE)),
-        ("raft-vote-no-gaps", |world, settings| run(world, settings, Design { gaps: false, ..RAFT_VOTE })),
+        ("raft-vote-no-gaps", |world, settings| run(world, settings, NO_GAPS)),
         ("no-recovery", |world, settings| run(world, settings, Design { recovery: false, ..RAFT_VOTE })),
+        ("raft-rules", |world, settings| run(world, settings, Design { recovery: false, ..NO_GAPS })),
     ],
     columns: &[("leaders", 1), ("missing", 2), ("no-ops", 2), ("unordered", 2), ("progress %", 0)],
     runs: 100,
@@ -42,6 +43,7 @@ struct Design {
 
 const ANY_LEADER: Design = Design { raft_vote: false, gaps: true, recovery: true };
 const RAFT_VOTE: Design = Design { raft_vote: true, ..ANY_LEADER };
+const NO_GAPS: Design = Design { gaps: false, ..RAFT_VOTE };
 
 /// The number of rounds between retransmissions of unacknowledged slots.
 const RETRANSMIT: usize = 5;
@@ -51,15 +53,21 @@ type Slots = BTreeMap<usize, (u64, Value)>;
 
 requests! {
     /// Phase 1: a ballot, the candidate's first open slot, and the ballot and slot of its newest entry.
-    Prepare(u64, usize, Option<(u64, usize)>) -> Option<Promise>;
+    Prepare(u64, usize, (u64, usize)) -> Answer<Promise>;
     /// Phase 2: a ballot, values for some slots, and the number of slots that the leader knows to be decided.
-    Accept(u64, Vec<(usize, Value)>, usize) -> Option<()>;
+    Accept(u64, Vec<(usize, Value)>, usize) -> Answer<()>;
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 struct Promise {
     decided: usize,
     accepted: Slots,
+}
+
+impl fmt::Debug for Promise {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "promise, {} decided, accepted {:?}", self.decided, self.accepted)
+    }
 }
 
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -79,8 +87,8 @@ impl fmt::Debug for Acceptor {
 }
 
 impl Acceptor {
-    fn newest(&self) -> Option<(u64, usize)> {
-        self.accepted.iter().map(|(&slot, &(ballot, _))| (ballot, slot)).max()
+    fn newest(&self) -> (u64, usize) {
+        self.accepted.iter().map(|(&slot, &(ballot, _))| (ballot, slot)).max().unwrap_or_default()
     }
 }
 
@@ -167,7 +175,7 @@ fn lead(server: &Server<Acceptor>, design: Design) -> Option<()> {
         }));
         accept(server, requests[server.id].clone())?;
         let replies = server.call_peers(|peer| Some(requests[peer].clone()));
-        for peer in replies.filter_map(|(peer, reply)| reply.map(|()| peer)).chain([server.id]) {
+        for peer in replies.filter_map(|(peer, reply)| reply.0.map(|()| peer)).chain([server.id]) {
             held[peer].extend(requests[peer].1.iter().map(|&(slot, _)| slot));
         }
         while held.iter().filter(|held| held.contains(&decided)).count() >= server.majority() {
@@ -181,8 +189,8 @@ fn serve(server: Arc<Server<Acceptor>>, design: Design) -> Handlers {
     let (candidate, other) = (server.clone(), server.clone());
     thread::spawn(move || candidate.run_elections(|| lead(&candidate, design)));
     Handlers::new()
-        .with(move |request: Prepare| prepare(&server, request, design))
-        .with(move |request: Accept| accept(&other, request))
+        .with(move |request: Prepare| Answer(prepare(&server, request, design)))
+        .with(move |request: Accept| Answer(accept(&other, request)))
 }
 
 fn run(world: &World, settings: &Settings, design: Design) -> Outcome {

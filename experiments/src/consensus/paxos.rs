@@ -1,6 +1,9 @@
 //! Single-decree Paxos. Every server is a proposer, an acceptor and a learner, and all propose at about the same time.
 
+mod duel;
+
 use std::fmt;
+use std::time::Duration;
 
 use labrpc::sync::Arc;
 use labrpc::{Handlers, World, rng, thread};
@@ -8,21 +11,26 @@ use serde::{Deserialize, Serialize};
 
 use super::checker::Value;
 use super::nemesis;
-use super::server::{ROUND, Server};
-use crate::experiment::{Experiment, Outcome, Settings, View};
-use crate::support::{ms, requests, shared};
+use super::server::{Answer, ROUND, Server};
+use crate::experiment::{Experiment, Outcome, Parameter, Settings, View};
+use crate::support::{Done, ms, requests, shared};
 
 pub(super) const EXPERIMENT: Experiment = Experiment {
     name: "paxos",
     summary: "Duelling proposers, and two ways to stop them",
-    parameters: &nemesis::parameters(5, 2),
+    parameters: &{
+        // There are no faults by default, because a lost message or a crash tends to end the duel.
+        let [servers, loss, uptime] = nemesis::parameters(7, 0);
+        let scripted = Parameter::new("scripted", 0, [0, 1], "1 runs only two proposers and one acceptor");
+        [servers, loss, Parameter { default: uptime.max, ..uptime }, scripted]
+    },
     designs: &[
         ("retry-at-once", |world, settings| run(world, settings, Design::RetryAtOnce)),
         ("backoff", |world, settings| run(world, settings, Design::Backoff)),
         ("no-promise", |world, settings| run(world, settings, Design::NoPromise)),
     ],
     columns: &[("ballots", 1), ("decided ms", 0), ("progress %", 0)],
-    runs: 100,
+    runs: 20,
     view: View::Trace,
 };
 
@@ -36,11 +44,38 @@ enum Design {
 }
 
 requests! {
-    /// Phase 1. The reply is a promise, with the last proposal that the acceptor has accepted.
-    Prepare(u64) -> Option<Option<(u64, Value)>>;
+    /// Phase 1.
+    Prepare(u64) -> Answer<Promise>;
     /// Phase 2.
-    Accept(u64, Value) -> Option<()>;
-    Decide(Value) -> ();
+    Accept(u64, Value) -> Answer<()>;
+    Decide(Value) -> Done;
+}
+
+/// A promise to refuse lower ballots, with the last proposal that the acceptor has accepted.
+#[derive(Serialize, Deserialize)]
+struct Promise(Option<(u64, Value)>);
+
+impl fmt::Debug for Promise {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("promise")?;
+        self.0.map_or(Ok(()), |(ballot, value)| write!(f, ", accepted {value:?} in ballot {ballot}"))
+    }
+}
+
+/// The limit of a proposer's next wait, if it waits at all.
+struct Backoff(Option<Duration>);
+
+impl Backoff {
+    fn new(design: Design) -> Backoff {
+        Backoff((design == Design::Backoff).then_some(2 * ROUND))
+    }
+
+    fn wait(&mut self) {
+        if let Some(limit) = self.0 {
+            thread::sleep(rng::duration(ms(0)..limit));
+            self.0 = Some((2 * limit).min(8 * ROUND));
+        }
+    }
 }
 
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -57,10 +92,10 @@ impl fmt::Debug for Acceptor {
 }
 
 impl Acceptor {
-    fn prepare(&mut self, ballot: u64) -> Option<Option<(u64, Value)>> {
+    fn prepare(&mut self, ballot: u64) -> Option<Promise> {
         (ballot > self.promised).then(|| {
             self.promised = ballot;
-            self.accepted
+            Promise(self.accepted)
         })
     }
 
@@ -82,7 +117,7 @@ fn propose(server: &Server<Acceptor>, design: Design) -> Option<Value> {
     server.checker.record("ballot", 1);
     let promises = server.quorum(Prepare(ballot), own)?;
     // If any value may have been chosen, it is the one with the highest ballot. Otherwise the proposer is free.
-    let highest = promises.into_iter().filter_map(|(_, accepted)| accepted).max();
+    let highest = promises.into_iter().filter_map(|(_, Promise(accepted))| accepted).max();
     let value = highest.map_or(Value(ballot, 1), |(_, value)| value);
     let own = server.update(|acceptor| acceptor.accept(ballot, value, design));
     server.quorum(Accept(ballot, value), own).map(|_| value)
@@ -96,30 +131,35 @@ fn serve(server: Arc<Server<Acceptor>>, design: Design) -> Handlers {
         *learned.lock() = true;
         tracing::info!("decided {value:?}");
         learner.checker.decide(learner.id, 0, value);
+        Done
     };
     let (proposer, announce) = (server.clone(), learn.clone());
     thread::spawn(move || {
         thread::sleep(rng::duration(ms(0)..ROUND / 2));
-        let mut limit = 2 * ROUND;
+        let mut backoff = Backoff::new(design);
         while !*has_learned.lock() {
             if let Some(value) = propose(&proposer, design) {
                 announce(value);
                 proposer.call_peers(|_| Some(Decide(value))).for_each(drop);
-            } else if design == Design::Backoff {
-                thread::sleep(rng::duration(ms(0)..limit));
-                limit = (2 * limit).min(8 * ROUND);
+            } else {
+                backoff.wait();
             }
         }
     });
     let other = server.clone();
     Handlers::new()
-        .with(move |Prepare(ballot)| server.update(|acceptor| acceptor.prepare(ballot)))
-        .with(move |Accept(ballot, value)| other.update(|acceptor| acceptor.accept(ballot, value, design)))
+        .with(move |Prepare(ballot)| Answer(server.update(|acceptor| acceptor.prepare(ballot))))
+        .with(move |Accept(ballot, value)| {
+            Answer(other.update(|acceptor| acceptor.accept(ballot, value, design)))
+        })
         .with(move |Decide(value)| learn(value))
 }
 
 fn run(world: &World, settings: &Settings, design: Design) -> Outcome {
-    let checker = nemesis::run(world, settings, move |server| serve(server, design));
+    let checker = match settings.get("scripted") {
+        0 => nemesis::run(world, settings, move |server| serve(server, design)),
+        _ => duel::run(world, design),
+    };
     let progress = nemesis::progress(world, &checker, 0);
     // A duel that never ends counts with the length of the run.
     let decided = checker.decisions().first().map_or(world.now(), |decision| decision.time);

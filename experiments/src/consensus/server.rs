@@ -1,12 +1,12 @@
 //! What a server has in all three protocols: durable state, calls to its peers, and an election timer.
 
-use std::fmt::Debug;
+use std::fmt::{self, Debug};
 use std::time::Duration;
 
 use labrpc::sync::Arc;
 use labrpc::{Disk, DiskWrite, NodeId, Peer, Request, World, channel, codec, rng, thread};
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 
 use super::checker::Checker;
 use crate::support::{Shared, ms, shared};
@@ -21,6 +21,26 @@ pub(super) trait Durable:
 }
 
 impl<S: Clone + Debug + Default + PartialEq + Serialize + DeserializeOwned + 'static> Durable for S {}
+
+/// A reply that grants a request, or refuses it with `None`. Its `Debug` form labels an arrow in a diagram.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Answer<T>(pub(super) Option<T>);
+
+impl<T: Debug> Debug for Answer<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.0 {
+            None => f.write_str("refused"),
+            Some(_) if size_of::<T>() == 0 => f.write_str("accepted"),
+            Some(content) => content.fmt(f),
+        }
+    }
+}
+
+impl<T> From<Answer<T>> for Option<T> {
+    fn from(answer: Answer<T>) -> Option<T> {
+        answer.0
+    }
+}
 
 /// One incarnation of a server.
 pub(super) struct Server<S> {
@@ -96,14 +116,15 @@ impl<S: Durable> Server<S> {
     /// by replying `None`. The call fails after one [`ROUND`], or as soon as too many have refused.
     pub(super) fn quorum<T, R>(&self, request: R, own: Option<T>) -> Option<Vec<(usize, T)>>
     where
-        R: Request<Reply = Option<T>> + Clone,
+        R: Request<Reply: Into<Option<T>>> + Clone,
     {
         let (mut granted, mut refused) = (vec![(self.id, own?)], 0);
         let mut replies = self.call_peers(|_| Some(request.clone()));
         while granted.len() < self.majority() && self.servers() - refused >= self.majority() {
-            match replies.next()? {
-                (peer, Some(reply)) => granted.push((peer, reply)),
-                (_, None) => refused += 1,
+            let (peer, reply) = replies.next()?;
+            match reply.into() {
+                Some(reply) => granted.push((peer, reply)),
+                None => refused += 1,
             }
         }
         (granted.len() == self.majority()).then_some(granted)

@@ -12,15 +12,16 @@ fn first_seeds() -> impl Iterator<Item = u64> {
 
 #[test]
 fn paxos_agrees_and_backoff_ends_the_duel() {
-    let (usual, columns) = (PAXOS.defaults(), ["ballots", "decided ms", "progress %"]);
+    let (paxos, columns) = (Experiment { runs: 100, ..PAXOS }, ["ballots", "decided ms", "progress %"]);
+    let usual = paxos.defaults().with("servers", 5).with("loss-percent", 2).with("uptime-ms", 500);
     for seed in first_seeds() {
-        let [duel_ballots, duel_time, duel_progress] = PAXOS.cells("retry-at-once", &usual, seed, columns);
-        let [ballots, time, progress] = PAXOS.cells("backoff", &usual, seed, columns);
+        let [duel_ballots, duel_time, duel_progress] = paxos.cells("retry-at-once", &usual, seed, columns);
+        let [ballots, time, progress] = paxos.cells("backoff", &usual, seed, columns);
         assert_eq!([duel_progress, progress], [100.0; 2], "seed {seed}");
         assert!(duel_ballots > 4.0 * ballots && duel_time > 3.0 * time, "seed {seed}");
 
         let lossy = usual.clone().with("loss-percent", 20);
-        let [lossy_ballots] = PAXOS.cells("retry-at-once", &lossy, seed, ["ballots"]);
+        let [lossy_ballots] = paxos.cells("retry-at-once", &lossy, seed, ["ballots"]);
         assert!(lossy_ballots < 0.75 * duel_ballots, "seed {seed}: {lossy_ballots} and {duel_ballots}");
     }
 }
@@ -38,6 +39,27 @@ fn multi_paxos_agrees_and_only_both_of_rafts_restrictions_leave_nothing_missing(
         // Primary order can still break: unlike in Raft, an acceptor keeps an old leader's longer suffix.
         let [missing, no_ops, _, progress] = both;
         assert_eq!([missing, no_ops, progress], [0.0, 0.0, 100.0], "seed {seed}");
+    }
+}
+
+#[test]
+fn without_faults_a_duel_can_outlast_the_run() {
+    for seed in first_seeds() {
+        let progress = |design, name, value| {
+            PAXOS.cells(design, &PAXOS.defaults().with(name, value), seed, ["progress %"])[0]
+        };
+        assert!(progress("retry-at-once", "scripted", 0) < 90.0, "seed {seed}");
+        assert_eq!(progress("retry-at-once", "scripted", 1), 0.0, "seed {seed}");
+        assert_eq!(progress("retry-at-once", "loss-percent", 20), 100.0, "seed {seed}");
+        assert_eq!([0, 1].map(|value| progress("backoff", "scripted", value)), [100.0; 2], "seed {seed}");
+    }
+}
+
+#[test]
+fn both_of_rafts_restrictions_make_recovery_unnecessary() {
+    for seed in first_seeds() {
+        let cells = MULTI_PAXOS.cells("raft-rules", &MULTI_PAXOS.defaults(), seed, ["missing", "progress %"]);
+        assert_eq!(cells, [0.0, 100.0], "seed {seed}");
     }
 }
 

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::checker::Value;
 use super::nemesis;
-use super::server::Server;
+use super::server::{Answer, Server};
 use crate::experiment::{Experiment, Outcome, Settings, View};
 use crate::support::requests;
 
@@ -37,13 +37,28 @@ enum Design {
 
 requests! {
     /// Discovery: asks for the last epoch that a follower has accepted.
-    GetEpoch -> Option<u64>;
+    GetEpoch -> Answer<Epoch>;
     /// Discovery. The reply is a promise to ignore older epochs, with the follower's current epoch and its history.
-    NewEpoch(u64) -> Option<(u64, Vec<Value>)>;
+    NewEpoch(u64) -> Answer<Promise>;
     /// Synchronization: an epoch, and its initial history.
-    NewLeader(u64, Vec<Value>) -> Option<()>;
+    NewLeader(u64, Vec<Value>) -> Answer<()>;
     /// Broadcast: consecutive transactions, and the commit point. The reply is the follower's last counter.
-    Propose(Vec<Value>, Value) -> Option<usize>;
+    Propose(Vec<Value>, Value) -> Answer<Ack>;
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Epoch(u64);
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Ack(usize);
+
+#[derive(Serialize, Deserialize)]
+struct Promise(u64, Vec<Value>);
+
+impl fmt::Debug for Promise {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "promise, epoch {}, history {:?}", self.0, self.1)
+    }
 }
 
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -62,13 +77,13 @@ impl fmt::Debug for Follower {
     }
 }
 
-fn new_epoch(server: &Server<Follower>, NewEpoch(epoch): NewEpoch) -> Option<(u64, Vec<Value>)> {
+fn new_epoch(server: &Server<Follower>, NewEpoch(epoch): NewEpoch) -> Option<Promise> {
     server.update(|follower| {
         // Each server accepts an epoch only once, so at most one candidate gets a majority for it.
         (epoch > follower.accepted_epoch).then(|| {
             server.reset_election_timer();
             follower.accepted_epoch = epoch;
-            (follower.current_epoch, follower.history.clone())
+            Promise(follower.current_epoch, follower.history.clone())
         })
     })
 }
@@ -93,7 +108,8 @@ fn new_leader(server: &Server<Follower>, NewLeader(epoch, history): NewLeader, d
 
 fn propose(server: &Server<Follower>, Propose(transactions, commit): Propose) -> Option<usize> {
     let Value(epoch, _) = commit;
-    server.update(|follower| {
+    let mut delivery = None;
+    let counter = server.update(|follower| {
         if (follower.accepted_epoch, follower.current_epoch) != (epoch, epoch) {
             return None;
         }
@@ -107,19 +123,24 @@ fn propose(server: &Server<Follower>, Propose(transactions, commit): Propose) ->
         }
         while let Some(&zxid) = follower.history.get(follower.delivered).filter(|&&zxid| zxid <= commit) {
             server.checker.decide(server.id, follower.delivered, zxid);
+            delivery = Some((follower.delivered, zxid));
             follower.delivered += 1;
         }
         Some(counter)
-    })
+    });
+    if let Some((slot, zxid)) = delivery {
+        tracing::info!("slot {slot} = {zxid:?}");
+    }
+    counter
 }
 
 /// Establishes a new epoch, and then broadcasts one transaction in each round until the server accepts a later epoch.
 fn lead(server: &Server<Follower>) -> Option<()> {
     tracing::info!("discovery");
-    let epochs = server.quorum(GetEpoch, Some(server.read().accepted_epoch))?;
-    let epoch = 1 + epochs.into_iter().map(|(_, epoch)| epoch).max()?;
+    let epochs = server.quorum(GetEpoch, Some(Epoch(server.read().accepted_epoch)))?;
+    let epoch = 1 + epochs.into_iter().map(|(_, Epoch(epoch))| epoch).max()?;
     let promises = server.quorum(NewEpoch(epoch), new_epoch(server, NewEpoch(epoch)))?;
-    let histories = promises.into_iter().map(|(_, promise)| promise);
+    let histories = promises.into_iter().map(|(_, Promise(current, history))| (current, history));
     let (_, history) = histories.max_by_key(|(current, history)| (*current, history.last().copied()))?;
 
     tracing::info!("synchronization");
@@ -145,7 +166,8 @@ fn lead(server: &Server<Follower>) -> Option<()> {
         // The other servers synchronize while the broadcast goes on.
         let joins = server.call_peers(|peer| acked[peer].is_none().then(|| sync.clone()));
         let replies = server.call_peers(|peer| acked[peer].map(proposal));
-        let replies = Vec::from_iter(replies.chain(joins.map(|(peer, reply)| (peer, reply.map(|()| 0)))));
+        let replies = replies.map(|(peer, reply)| (peer, reply.0.map(|Ack(counter)| counter)));
+        let replies = Vec::from_iter(replies.chain(joins.map(|(peer, reply)| (peer, reply.0.map(|()| 0)))));
         for (peer, counter) in replies {
             acked[peer] = acked[peer].max(counter);
         }
@@ -160,10 +182,10 @@ fn serve(server: Arc<Server<Follower>>, design: Design) -> Handlers {
     let [candidate, first, second, third] = [(); 4].map(|()| server.clone());
     thread::spawn(move || candidate.run_elections(|| lead(&candidate)));
     Handlers::new()
-        .with(move |GetEpoch| Some(server.read().accepted_epoch))
-        .with(move |request: NewEpoch| new_epoch(&first, request))
-        .with(move |request: NewLeader| new_leader(&second, request, design))
-        .with(move |request: Propose| propose(&third, request))
+        .with(move |GetEpoch| Answer(Some(Epoch(server.read().accepted_epoch))))
+        .with(move |request: NewEpoch| Answer(new_epoch(&first, request)))
+        .with(move |request: NewLeader| Answer(new_leader(&second, request, design)))
+        .with(move |request: Propose| Answer(propose(&third, request).map(Ack)))
 }
 
 fn run(world: &World, settings: &Settings, design: Design) -> Outcome {

@@ -4,21 +4,28 @@ use std::time::Duration;
 
 use labrpc::sync::{Arc, Mutex};
 use labrpc::time::Instant;
-use labrpc::{Handlers, NodeId, Peer, Request, World, channel, thread};
+use labrpc::{Handlers, NodeId, Peer, Request, World, channel, rng, thread};
 use serde::{Deserialize, Serialize};
 use tracing::info;
 
-use crate::experiment::{Experiment, Outcome, View};
+use crate::experiment::{Experiment, Outcome, Parameter, View};
 
 pub(super) const EXPERIMENT: Experiment = Experiment {
     name: "redlock",
     summary: "A clock jump or a restart lets two clients hold a lock",
-    parameters: &[],
+    parameters: &[Parameter::new("restart-ms", 11_000, [0, 60_000], "M2's downtime in redlock-stays-down")],
     designs: &[
         ("redlock-clock", |world, _| run(world, clock_jumps)),
-        ("redlock-restart", |world, _| run(world, restart_forgets)),
-        // The remedy: M2 stays down for as long as its key could be valid.
-        ("redlock-stays-down", |world, _| run(world, |world, node, _| world.crash(node))),
+        ("redlock-restart", |world, _| run(world, |world, node, _| restart(world, node, Duration::ZERO))),
+        ("redlock-stays-down", |world, settings| {
+            run(world, |world, node, _| restart(world, node, settings.millis("restart-ms")))
+        }),
+        ("redlock-monotonic", |world, _| {
+            run(world, |world, node, store| {
+                store.lock().is_monotonic = true;
+                clock_jumps(world, node, store);
+            })
+        }),
     ],
     columns: &[("clients that hold the lock", 0)],
     runs: 1,
@@ -37,9 +44,12 @@ const STEP: Duration = Duration::from_secs(60);
 const STORES: usize = 5;
 const MAJORITY: usize = STORES / 2 + 1;
 
-/// Sets the lock key to the client's name if the key does not exist. The key expires after one lease.
+/// Sets the lock key to a value if the key does not exist. The key expires after one lease.
 #[derive(Debug, Serialize, Deserialize)]
 struct SetIfAbsent {
+    /// Random, so that a release could never delete the key of another request.
+    value: u64,
+    /// Only for the diagram.
     client: String,
 }
 
@@ -58,24 +68,26 @@ impl Request for SetIfAbsent {
 #[derive(Default)]
 struct Store {
     /// The value of the key, and its expiry time.
-    lock: Option<(String, Instant)>,
+    lock: Option<(u64, Instant)>,
     /// How far this machine's clock has been set forward.
     ahead: Duration,
+    /// Whether expiry ignores the wall clock. In Redis, it does not.
+    is_monotonic: bool,
 }
 
 impl Store {
-    /// The wall-clock time. Unlike a plain `Instant`, it jumps when the clock is set.
+    /// The time by which keys expire.
     fn now(&self) -> Instant {
-        Instant::now() + self.ahead
+        Instant::now() + if self.is_monotonic { Duration::ZERO } else { self.ahead }
     }
 
-    fn set_if_absent(&mut self, client: String) -> Answer {
+    fn set_if_absent(&mut self, SetIfAbsent { value, client }: SetIfAbsent) -> Answer {
         self.expire();
         if self.lock.is_some() {
             return Answer::No;
         }
         info!("locked by {client}");
-        self.lock = Some((client, self.now() + LEASE));
+        self.lock = Some((value, self.now() + LEASE));
         Answer::Yes
     }
 
@@ -98,7 +110,7 @@ fn start(world: &World, node: NodeId) -> Arc<Mutex<Store>> {
     let shared = store.clone();
     let started = world.start(node, STEP, move || {
         info!("free");
-        Handlers::new().with(move |ask: SetIfAbsent| shared.lock().set_if_absent(ask.client))
+        Handlers::new().with(move |ask: SetIfAbsent| shared.lock().set_if_absent(ask))
     });
     started.expect("a store starts immediately");
     store
@@ -108,12 +120,12 @@ fn start(world: &World, node: NodeId) -> Arc<Mutex<Store>> {
 /// Otherwise the full algorithm also releases any partial grants, which this example omits.
 fn acquire(client: &str, stores: Vec<NodeId>) -> bool {
     info!("requests the lock");
-    let asked = Instant::now();
+    let (asked, value) = (Instant::now(), rng::next_u64());
     let (answer, answers) = channel::unbounded();
     for (number, store) in stores.into_iter().enumerate() {
         let (answer, client) = (answer.clone(), client.to_owned());
         thread::spawn(move || {
-            let said = Peer::simulated(store).call(&SetIfAbsent { client });
+            let said = Peer::simulated(store).call(&SetIfAbsent { value, client });
             // The receiver is dropped once a majority is reached.
             let _ = answer.send((said == Some(Answer::Yes)).then(|| format!("M{number}")));
         });
@@ -133,7 +145,7 @@ fn acquire(client: &str, stores: Vec<NodeId>) -> bool {
 }
 
 /// C1 acquires the lock from M0, M1 and M2. Then a fault hits M2, and C2 requests the lock.
-fn run(world: &World, fault: fn(&World, NodeId, Arc<Mutex<Store>>)) -> Outcome {
+fn run(world: &World, fault: impl FnOnce(&World, NodeId, Arc<Mutex<Store>>)) -> Outcome {
     let first = world.add_node("C1");
     let nodes: Vec<NodeId> = (0..STORES).map(|number| world.add_node(&format!("M{number}"))).collect();
     let second = world.add_node("C2");
@@ -148,10 +160,12 @@ fn run(world: &World, fault: fn(&World, NodeId, Arc<Mutex<Store>>)) -> Outcome {
         let nodes = nodes.clone();
         world.on(client, STEP, move || acquire(name, nodes)).expect("`acquire` returns")
     };
+    let valid_until = world.now() + LEASE;
     let has_first = ask(first, "C1");
     thread::sleep(WORK);
     fault(world, nodes[2], stores[2].clone());
     let has_second = ask(second, "C2");
+    let has_first = has_first && world.now() < valid_until;
     thread::sleep(WORK);
     // Only a trace ends with the violation. The table shows the number of holders instead.
     if has_first && has_second && world.is_recording() {
@@ -160,16 +174,17 @@ fn run(world: &World, fault: fn(&World, NodeId, Arc<Mutex<Store>>)) -> Outcome {
     Outcome { cells: vec![f64::from(has_first) + f64::from(has_second)], series: Vec::new() }
 }
 
-/// M2's clock jumps forward by one lease period, so its key expires early.
+/// M2's clock jumps forward by one lease period.
 fn clock_jumps(world: &World, node: NodeId, store: Arc<Mutex<Store>>) {
     world.note_network("M2's clock jumps 10 s ahead");
     world.on(node, STEP, move || store.lock().set_clock_ahead(LEASE)).expect("the store is up");
 }
 
 /// M2 crashes and restarts without the key.
-fn restart_forgets(world: &World, node: NodeId, _: Arc<Mutex<Store>>) {
+fn restart(world: &World, node: NodeId, delay: Duration) {
     world.note_network("M2 crashes and loses its state");
     world.crash(node);
+    thread::sleep(delay);
     start(world, node);
 }
 
@@ -183,7 +198,7 @@ mod tests {
     fn two_clients_hold_the_lock_only_after_an_accident() {
         let no_fault: Program = |world, _| run(world, |_, _, _| ());
         let programs = EXPERIMENT.designs.iter().map(|(_, program)| *program).chain([no_fault]);
-        for (program, holders) in programs.zip([2.0, 2.0, 1.0, 1.0]) {
+        for (program, holders) in programs.zip([2.0, 2.0, 1.0, 1.0, 1.0]) {
             for seed in 1..=50 {
                 let row = EXPERIMENT.measure(program, &EXPERIMENT.defaults(), seed).unwrap();
                 assert_eq!(row.outcome.unwrap().cells, [holders], "seed {seed}");

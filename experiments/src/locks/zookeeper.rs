@@ -1,6 +1,8 @@
 //! ZooKeeper's lock recipe: clients form a queue, and the first one holds the lock. Each of the others watches a
 //! client ahead of it. The choice of which client to watch determines the cost of a release.
 
+mod session;
+
 use std::time::Duration;
 
 use labrpc::sync::{Arc, Condvar, Mutex};
@@ -8,17 +10,24 @@ use labrpc::{Handlers, NodeId, Peer, Request, World, channel, thread};
 use serde::{Deserialize, Serialize};
 use tracing::info;
 
+use self::session::Token;
 use crate::experiment::{Experiment, Outcome, Parameter, Settings, View};
+use crate::support::Done;
 
 pub(crate) const EXPERIMENT: Experiment = Experiment {
     name: "zookeeper-lock",
-    summary: "A release wakes every waiter, or only the next one",
-    parameters: &[Parameter::new("waiters", 5, [1, 100], "The number of clients that wait for the lock")],
+    summary: "The thundering herd, and a holder whose session expires",
+    parameters: &[
+        Parameter::new("waiters", 5, [1, 100], "the waiting clients in lock-herd and lock-line"),
+        Parameter::new("pause-ms", 5_000, [0, 30_000], "the holder's pause; a session expires after 3 s"),
+    ],
     designs: &[
         ("lock-herd", |world, settings| release(world, settings, Watched::Holder)),
         ("lock-line", |world, settings| release(world, settings, Watched::Neighbour)),
+        ("lock-expiry", |world, settings| session::run(world, settings, Token::Ignored)),
+        ("lock-fenced", |world, settings| session::run(world, settings, Token::Checked)),
     ],
-    columns: &[("requests per release", 0)],
+    columns: &[("requests per release", 0), ("stale writes", 0)],
     runs: 1,
     view: View::Trace,
 };
@@ -35,9 +44,9 @@ pub(crate) const RELEASES: &str = "releases the lock";
 /// Which client a waiting client watches.
 #[derive(Clone, Copy)]
 enum Watched {
-    /// The lock holder.
+    /// The lock holder: a naive variant.
     Holder,
-    /// Its predecessor in the queue.
+    /// Its predecessor in the queue, as the recipe prescribes.
     Neighbour,
 }
 
@@ -56,10 +65,6 @@ struct Watch(u64);
 /// Removes the client with this sequence number from the queue.
 #[derive(Debug, Serialize, Deserialize)]
 struct Leave(u64);
-
-/// An empty acknowledgement.
-#[derive(Debug, Serialize, Deserialize)]
-struct Done;
 
 /// The reply to [`Watch`], which may take a long time to arrive.
 #[derive(Debug, Serialize, Deserialize)]
@@ -92,6 +97,8 @@ struct Line {
     numbers: Vec<u64>,
     /// The sequence number that each waiting client watches.
     watched: Vec<u64>,
+    /// The number of requests that have concerned the queue.
+    requests: usize,
 }
 
 #[derive(Default)]
@@ -101,12 +108,19 @@ struct Server {
 }
 
 impl Server {
+    /// Counts a request.
+    fn counted(&self) -> &Server {
+        self.line.lock().requests += 1;
+        self
+    }
+
     fn join(&self) -> u64 {
         let mut line = self.line.lock();
         line.last += 1;
         let number = line.last;
         line.numbers.push(number);
         info!("queue: {:?}", line.numbers);
+        self.changed.notify_all();
         number
     }
 
@@ -135,15 +149,16 @@ impl Server {
     }
 }
 
-fn start(world: &World, node: NodeId) -> Arc<Server> {
+/// Starts the server, with any further handlers that `extra` returns.
+fn start(world: &World, node: NodeId, extra: fn(&Arc<Server>) -> Handlers) -> Arc<Server> {
     let server = Arc::new(Server::default());
     let [joined, asked, watched, left] = [(); 4].map(|()| server.clone());
     let started = world.start(node, STEP, move || {
-        Handlers::new()
-            .with(move |Join| joined.join())
-            .with(move |Who| asked.line.lock().numbers.clone())
-            .with(move |Watch(number)| watched.watch(number))
-            .with(move |Leave(number)| left.leave(number))
+        extra(&joined)
+            .with(move |Join| joined.counted().join())
+            .with(move |Who| asked.counted().line.lock().numbers.clone())
+            .with(move |Watch(number)| watched.counted().watch(number))
+            .with(move |Leave(number)| left.counted().leave(number))
     });
     started.expect("the server starts immediately");
     server
@@ -174,7 +189,7 @@ fn acquire(server: &Peer, watched: Watched) -> u64 {
 fn release(world: &World, settings: &Settings, watched: Watched) -> Outcome {
     let waiters = settings.get("waiters") as usize;
     let node = world.add_node("server");
-    let server = start(world, node);
+    let server = start(world, node, |_| Handlers::new());
     let (holds, holders) = channel::unbounded();
     let clients: Vec<NodeId> =
         (1..=waiters + 1).map(|number| world.add_node(&format!("C{number}"))).collect();
@@ -192,7 +207,7 @@ fn release(world: &World, settings: &Settings, watched: Watched) -> Outcome {
         }
     }
     thread::sleep(WORK);
-    let calls_before = world.calls_made();
+    let before = server.line.lock().requests;
     let left = world.on(clients[0], STEP, move || {
         info!("{RELEASES}");
         Peer::simulated(node).call(&Leave(1))
@@ -201,12 +216,25 @@ fn release(world: &World, settings: &Settings, watched: Watched) -> Outcome {
     holders.recv().expect("a client is waiting");
     server.wait_for_watchers(waiters - 1);
     thread::sleep(WORK);
-    Outcome { cells: vec![(world.calls_made() - calls_before) as f64], series: Vec::new() }
+    let requests = server.line.lock().requests - before;
+    Outcome { cells: vec![requests as f64, 0.0], series: Vec::new() }
 }
 
 #[cfg(test)]
 mod tests {
     use super::EXPERIMENT;
+
+    #[test]
+    fn an_expired_session_allows_a_stale_write_unless_it_is_fenced() {
+        for seed in 1..=10 {
+            for (design, pause, stale) in
+                [("lock-expiry", 5_000, 1.0), ("lock-expiry", 2_000, 0.0), ("lock-fenced", 5_000, 0.0)]
+            {
+                let settings = EXPERIMENT.defaults().with("pause-ms", pause);
+                assert_eq!(EXPERIMENT.cells(design, &settings, seed, ["stale writes"]), [stale], "{design}");
+            }
+        }
+    }
 
     #[test]
     fn a_release_costs_two_requests_for_each_client_that_it_wakes() {

@@ -23,7 +23,7 @@ pub(super) const EXPERIMENT: Experiment = Experiment {
     ],
     columns: &[("goodput/s", 0), ("full %", 0), ("degraded %", 0), ("rejected %", 0), ("late %", 0)],
     runs: 1,
-    view: View::Chart { x: "time (s)", y: "goodput (answers per second)" },
+    view: View::Timeline { y: "goodput (answers per second)", period: |_| ("peak", PEAK) },
 };
 
 const SPAN: Duration = ms(20_000);

@@ -24,10 +24,13 @@ pub(super) const EXPERIMENT: Experiment = Experiment {
     ],
     columns: &[("success %", 0), ("success %, last 5 s", 0), ("calls per request", 2)],
     runs: 1,
-    view: View::Chart { x: "time (s)", y: "successful requests per second" },
+    view: View::Timeline {
+        y: "successful requests per second",
+        period: |settings| ("slowdown", SLOWDOWN_AT..SLOWDOWN_AT + settings.millis("slowdown-ms")),
+    },
 };
 
-const SPAN: Duration = ms(20_000);
+const SLOWDOWN_AT: Duration = ms(3000);
 
 #[derive(Clone, Copy, PartialEq)]
 enum Policy {
@@ -68,15 +71,17 @@ fn run(world: &World, settings: &Settings, policy: Policy) -> Outcome {
     // During the slowdown, each of the server's threads wakes up late.
     let (faults, slowdown) = (world.clone(), settings.millis("slowdown-ms"));
     world.spawn_on(server, "nemesis", move || {
-        thread::sleep(ms(3000));
+        thread::sleep(SLOWDOWN_AT);
         faults.slow(server, ms(30)..ms(50));
         thread::sleep(slowdown);
         faults.slow(server, ms(0)..ms(0));
     });
 
+    // A longer slowdown leaves a longer backlog, which needs time to drain.
+    let span = (ms(10_000) + 3 * slowdown).max(ms(20_000));
     let (backs_off, policy) = (policy == Policy::Backoff, shared(policy));
     let rate = |_| CAPACITY * settings.share("load-percent");
-    let results = open_loop(world, SPAN, rate, move |random| {
+    let results = open_loop(world, span, rate, move |random| {
         for attempt in 0..3 {
             if backs_off && attempt > 0 {
                 thread::sleep(random.duration(&(ms(0)..ms(250 << attempt))));
@@ -100,7 +105,7 @@ fn run(world: &World, settings: &Settings, policy: Policy) -> Outcome {
     let calls = world.calls_made() as f64 / results.len() as f64;
     let successes = results.iter().filter_map(|&(time, succeeded)| succeeded.then_some(time));
     Outcome {
-        cells: vec![succeeded_since(ms(0)), succeeded_since(SPAN - ms(5000)), calls],
-        series: per_second(successes, ms(500), SPAN),
+        cells: vec![succeeded_since(ms(0)), succeeded_since(span - ms(5000)), calls],
+        series: per_second(successes, ms(500), span),
     }
 }

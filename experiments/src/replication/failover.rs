@@ -1,10 +1,12 @@
-//! Failover as with Redis Sentinel: a partition isolates the primary together with one of two clients.
+//! Failover: a partition isolates the primary together with one of two clients.
+//!
+//! Unlike in Redis Sentinel, one sentinel decides alone, ignores priorities, and detaches both replicas first.
 
 use std::time::Duration;
 
 use labrpc::{Handlers, NodeId, Peer, Stream, World, thread};
 
-use super::scenario::{SPAN, partition};
+use super::scenario::{SPAN, partition, partition_period};
 use super::server::{Ack, Become, Fetch, Read, Role, TIMEOUT, Write, start_server};
 use crate::experiment::{Experiment, Outcome, Parameter, Settings, View};
 use crate::support::{call_within, ms, open_loop, percentile, requests, shared, start};
@@ -26,7 +28,7 @@ pub(super) const EXPERIMENT: Experiment = Experiment {
     ],
     columns: &[("acknowledged", 0), ("lost", 0), ("failed", 0), ("p50 ms", 1)],
     runs: 1,
-    view: View::Chart { x: "seconds", y: "acknowledged writes that are lost, in total" },
+    view: View::Timeline { period: partition_period, y: "acknowledged writes that are lost, in total" },
 };
 
 requests! {

@@ -1,6 +1,6 @@
 //! Asserts each effect that the book claims, on ten seeds.
 
-use super::{failover, replica_reads, two_regions};
+use super::{failover, replica_reads, split_brain, two_regions};
 use crate::experiment::test_seeds;
 
 #[test]
@@ -60,5 +60,18 @@ fn two_writers_stay_available_and_lose_updates() {
         assert!(home[1] > 0.0 && one[1] > 3.0 * home[1], "seed {seed}: {one:?} {home:?}");
         let [lost, ..] = run("two-writers", 0);
         assert!(lost > 0.0 && lost < two[0], "seed {seed}: {lost}");
+    }
+}
+
+#[test]
+fn only_a_majority_is_safe_and_survives_each_fault() {
+    let (experiment, columns) =
+        (split_brain::EXPERIMENT, ["sold twice", "S2 down %", "partition %", "S0 down %"]);
+    for seed in test_seeds() {
+        let row = |design| experiment.cells(design, &experiment.defaults(), seed, columns);
+        assert_eq!(row("wait-for-both"), [0.0, 100.0, 0.0, 0.0], "seed {seed}");
+        assert_eq!(row("use-either"), [10.0, 100.0, 100.0, 100.0], "seed {seed}");
+        assert_eq!(row("arbiter"), [0.0, 0.0, 50.0, 100.0], "seed {seed}");
+        assert_eq!(row("majority"), [0.0, 100.0, 50.0, 100.0], "seed {seed}");
     }
 }

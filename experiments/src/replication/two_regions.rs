@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use labrpc::{Handlers, Links, NodeId, Peer, Stream, World, thread};
 
-use super::scenario::{SPAN, partition, percent_over};
+use super::scenario::{SPAN, partition, partition_period, percent_over};
 use crate::experiment::{Experiment, Outcome, Parameter, Settings, View};
 use crate::support::{Shared, call_within, delay, ms, open_loop, percentile, requests, shared, start};
 
@@ -13,7 +13,7 @@ pub(super) const EXPERIMENT: Experiment = Experiment {
     summary: "one writer or two: availability against lost updates",
     parameters: &[
         Parameter::new("partition-ms", 3000, [0, 7000], "how long the regions are partitioned"),
-        Parameter::new("away-percent", 10, [0, 100], "writes from outside the cart's home region"),
+        Parameter::new("away-percent", 10, [0, 100], "writes from the non-home region; conflicts peak at 50"),
     ],
     designs: &[
         ("one-writer", |world, settings| run(world, settings, |_, _| 0)),
@@ -22,7 +22,7 @@ pub(super) const EXPERIMENT: Experiment = Experiment {
     ],
     columns: &[("acknowledged", 0), ("lost", 0), ("failed", 0), ("p75 ms", 0), ("p99 ms", 0)],
     runs: 1,
-    view: View::Chart { x: "seconds", y: "writes acknowledged (%)" },
+    view: View::Timeline { period: partition_period, y: "writes acknowledged (%)" },
 };
 
 const CARTS: usize = 100;

@@ -39,7 +39,7 @@ requests! {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) enum Order {
     #[default]
-    None,
+    Empty,
     Placed,
     Aborted,
 }
@@ -48,7 +48,7 @@ pub(super) enum Order {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 enum Message {
     #[default]
-    None,
+    Empty,
     Half(u32),
     Ready(u32),
     Delivered,
@@ -62,7 +62,7 @@ impl Order {
     /// The first decision wins. A check that finds no order aborts it, or a slow shop could still place it after the
     /// broker has discarded the message.
     fn decide(&mut self, proposed: Order) -> Order {
-        if *self == Order::None {
+        if *self == Order::Empty {
             *self = proposed;
         }
         *self
@@ -71,7 +71,7 @@ impl Order {
 
 impl Message {
     fn store(&mut self, Half(order): Half) -> Ack {
-        if *self == Message::None {
+        if *self == Message::Empty {
             *self = Message::Half(order);
         }
         Ack

@@ -18,10 +18,10 @@ use std::time::Duration;
 
 use labrpc::{World, thread};
 
-use self::support::Outcome;
-use crate::experiment::{self, Experiment, View};
+use self::support::{OUTAGE, Outcome, RESTART_DELAY};
+use crate::experiment::{self, Experiment, Parameter, Settings, View};
 
-/// Each program follows a script, so it has no parameters and needs only one run.
+/// Each program follows a script, so it needs only one run.
 const SCRIPTED: Experiment = Experiment {
     name: "",
     summary: "",
@@ -32,15 +32,27 @@ const SCRIPTED: Experiment = Experiment {
     view: View::Trace,
 };
 
+const RESTART: Parameter = Parameter::new(
+    "restart-ms",
+    OUTAGE.as_millis() as u64,
+    [1_000, 60_000],
+    "how long a crashed node is down",
+);
+
 const PARCELS: &[(&str, usize)] = &[("orders", 0), ("missing parcels", 0), ("extra parcels", 0)];
 
 pub(crate) const EXPERIMENTS: [Experiment; 7] = [
     Experiment {
         name: "two-phase-commit",
         summary: "A participant in doubt blocks, or breaks atomicity",
+        parameters: &[RESTART],
         designs: &[
-            ("2pc-timeout", |world, _| report(world, two_phase::run, two_phase::Design::AbortOnTimeout)),
-            ("2pc-blocks", |world, _| report(world, two_phase::run, two_phase::Design::Wait)),
+            ("2pc-timeout", |world, settings| {
+                restarting(world, settings, two_phase::run, two_phase::Design::AbortOnTimeout)
+            }),
+            ("2pc-blocks", |world, settings| {
+                restarting(world, settings, two_phase::run, two_phase::Design::Wait)
+            }),
         ],
         columns: &[("balance of A", 0), ("balance of B", 0), ("read of B waits (s)", 1)],
         ..SCRIPTED
@@ -58,9 +70,12 @@ pub(crate) const EXPERIMENTS: [Experiment; 7] = [
     Experiment {
         name: "saga",
         summary: "A saga exposes its intermediate state",
+        parameters: &[RESTART],
         designs: &[
-            ("saga-compensates", |world, _| report(world, saga::run, saga::Payee::Closed)),
-            ("saga-completes", |world, _| report(world, saga::run, saga::Payee::Open)),
+            ("saga-compensates", |world, settings| {
+                restarting(world, settings, saga::run, saga::Payee::Closed)
+            }),
+            ("saga-completes", |world, settings| restarting(world, settings, saga::run, saga::Payee::Open)),
         ],
         columns: &[("audited sum", 0), ("final sum", 0)],
         ..SCRIPTED
@@ -68,11 +83,20 @@ pub(crate) const EXPERIMENTS: [Experiment; 7] = [
     Experiment {
         name: "outbox",
         summary: "A crash between a write and its message",
+        parameters: &[RESTART],
         designs: &[
-            ("write-then-send", |world, _| report(world, outbox::run, outbox::Design::WriteThenSend)),
-            ("send-then-write", |world, _| report(world, outbox::run, outbox::Design::SendThenWrite)),
-            ("outbox-duplicate", |world, _| report(world, outbox::run, outbox::Design::Outbox)),
-            ("outbox-idempotent", |world, _| report(world, outbox::run, outbox::Design::IdempotentOutbox)),
+            ("write-then-send", |world, settings| {
+                restarting(world, settings, outbox::run, outbox::Design::WriteThenSend)
+            }),
+            ("send-then-write", |world, settings| {
+                restarting(world, settings, outbox::run, outbox::Design::SendThenWrite)
+            }),
+            ("outbox-duplicate", |world, settings| {
+                restarting(world, settings, outbox::run, outbox::Design::Outbox)
+            }),
+            ("outbox-idempotent", |world, settings| {
+                restarting(world, settings, outbox::run, outbox::Design::IdempotentOutbox)
+            }),
         ],
         columns: PARCELS,
         ..SCRIPTED
@@ -80,12 +104,13 @@ pub(crate) const EXPERIMENTS: [Experiment; 7] = [
     Experiment {
         name: "half-message",
         summary: "A transactional message needs a status check",
+        parameters: &[Parameter { max: 110_000, ..RESTART }],
         designs: &[
-            ("half-message-stuck", |world, _| {
-                report(world, half_message::run, half_message::Design::NoCheck)
+            ("half-message-stuck", |world, settings| {
+                restarting(world, settings, half_message::run, half_message::Design::NoCheck)
             }),
-            ("half-message-check", |world, _| {
-                report(world, half_message::run, half_message::Design::StatusCheck)
+            ("half-message-check", |world, settings| {
+                restarting(world, settings, half_message::run, half_message::Design::StatusCheck)
             }),
         ],
         columns: PARCELS,
@@ -94,9 +119,14 @@ pub(crate) const EXPERIMENTS: [Experiment; 7] = [
     Experiment {
         name: "notification",
         summary: "Best-effort notification needs a query",
+        parameters: &[RESTART],
         designs: &[
-            ("notify-only", |world, _| report(world, notification::run, notification::Design::NotifyOnly)),
-            ("notify-query", |world, _| report(world, notification::run, notification::Design::Query)),
+            ("notify-only", |world, settings| {
+                restarting(world, settings, notification::run, notification::Design::NotifyOnly)
+            }),
+            ("notify-query", |world, settings| {
+                restarting(world, settings, notification::run, notification::Design::Query)
+            }),
         ],
         columns: &[("payments at the bank", 0), ("payments at the shop", 0)],
         ..SCRIPTED
@@ -112,6 +142,17 @@ pub(crate) const EXPERIMENTS: [Experiment; 7] = [
         ..SCRIPTED
     },
 ];
+
+/// Like [`report`], for a program in which a node crashes and restarts.
+fn restarting<D, O: Outcome>(
+    world: &World,
+    settings: &Settings,
+    run: fn(&World, D) -> O,
+    design: D,
+) -> experiment::Outcome {
+    RESTART_DELAY.set(settings.millis(RESTART.name));
+    report(world, run, design)
+}
 
 /// Runs a program, and ends the trace with its outcome.
 fn report<D, O: Outcome>(world: &World, run: fn(&World, D) -> O, design: D) -> experiment::Outcome {

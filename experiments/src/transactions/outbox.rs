@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::database::Database;
 use super::depot::{self, Outcome, Ship};
-use super::support::{OBSERVATION, OUTAGE, Server, add_nodes, crash_on_sending, retry};
+use super::support::{OBSERVATION, OUTAGE, RESTART_DELAY, Server, add_nodes, crash_on_sending, retry};
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Design {
@@ -73,7 +73,7 @@ pub(super) fn run(world: &World, design: Design) -> Outcome {
     for (order, message) in [(1, InFlight::Lost), (2, InFlight::Delivered)] {
         crash_on_sending::<Ship>(world, node, 1, message);
         shop.begin(move |shop| place(&shop, order, consumer, design));
-        thread::sleep(OUTAGE * 2);
+        thread::sleep(RESTART_DELAY.get() + OUTAGE);
     }
     thread::sleep(OBSERVATION);
     Outcome { orders: shop.saved().orders, parcels: depot.saved().0 }

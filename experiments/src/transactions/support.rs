@@ -1,5 +1,6 @@
 //! What the programs share: messages, calls with a timeout, and servers that restart after a crash.
 
+use std::cell::Cell;
 use std::fmt::Display;
 use std::time::Duration;
 
@@ -16,8 +17,13 @@ use crate::support::{delay, ms};
 /// How long a caller waits for a reply.
 pub(super) const TIMEOUT: Duration = Duration::from_millis(500);
 
-/// How long a crashed server stays down.
+/// How long a crashed server stays down by default.
 pub(super) const OUTAGE: Duration = Duration::from_secs(10);
+
+thread_local! {
+    /// How long a crashed server stays down in this run. A whole simulation runs on one OS thread.
+    pub(super) static RESTART_DELAY: Cell<Duration> = const { Cell::new(OUTAGE) };
+}
 
 /// How long a run goes on after its fault. Every timer and bounded retry in these programs ends sooner.
 pub(super) const OBSERVATION: Duration = Duration::from_secs(120);
@@ -108,7 +114,7 @@ pub(super) fn start_client(world: &World, node: NodeId) {
     world.start(node, SETUP, Handlers::new).expect("a client starts immediately");
 }
 
-/// A node with a database. After each crash, it is down for [`OUTAGE`] and then restarts.
+/// A node with a database. After each crash, it is down for [`RESTART_DELAY`] and then restarts.
 #[derive(Clone)]
 pub(super) struct Server<S> {
     world: World,
@@ -156,7 +162,7 @@ impl<S: State> Server<S> {
         }
         self.world.note_network(&format!("{} crashes", self.world.names()[self.node.0 as usize]));
         self.world.note_of(self.node, &format!("down: {}", self.saved()));
-        thread::sleep(OUTAGE);
+        thread::sleep(RESTART_DELAY.get());
     }
 
     /// Starts `work` on the server after a pause. It is lost if the server is down, and ends if the server crashes.
