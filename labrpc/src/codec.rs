@@ -1,4 +1,4 @@
-//! Serialises values to bytes and back.
+//! Serializes values to bytes and back.
 //!
 //! The format is bincode, via serde. No other file depends on the format.
 

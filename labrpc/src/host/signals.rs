@@ -28,7 +28,7 @@ static PREVIOUS: OnceLock<libc::sigaction> = OnceLock::new();
 
 /// Installs the handlers for the whole process.
 fn install() {
-    // SAFETY: the actions are fully initialised, and the handlers have the signature that SA_SIGINFO
+    // SAFETY: the actions are fully initialized, and the handlers have the signature that SA_SIGINFO
     // requires.
     unsafe {
         let mut ask: libc::sigaction = mem::zeroed();

@@ -81,12 +81,8 @@ mod tests {
         let kit = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         for stage in &catalog.stages {
             let chapter = fs::read_to_string(kit.join(&stage.chapter)).unwrap();
-            let (_, tasks) = chapter.split_once("\n## Tasks\n").unwrap();
-            let tasks = tasks.split("\n## ").next().unwrap_or_default();
-            let is_task =
-                |line: &&str| line.split_once(". ").is_some_and(|(number, _)| number.parse::<u32>().is_ok());
             let last = catalog.tests_of(&stage.id).filter_map(|test| test.task).max();
-            assert_eq!(tasks.lines().filter(is_task).count() as u32, last.unwrap_or(0), "{}", stage.chapter);
+            assert_eq!(chapter.matches("\n## Task ").count() as u32, last.unwrap_or(0), "{}", stage.chapter);
         }
     }
 }

@@ -19,9 +19,6 @@ use crate::work_tree::{Overlay, WorkTree};
 /// The work of a student who has not started yet.
 pub(super) const SKELETON: &str = "skeleton";
 
-/// The work of a student who has finished lab 2.
-const LAB_2: &str = "lab-2";
-
 /// The work of a student who has finished everything.
 const COMPLETE: &str = "complete";
 
@@ -42,7 +39,7 @@ impl<'a> Student<'a> {
         Student { catalog, kit, tree: None, work: String::new() }
     }
 
-    /// Runs `cargo ARGUMENTS` with `work` in the student's files: `skeleton`, `lab-2`, `complete`, a step such as
+    /// Runs `cargo ARGUMENTS` with `work` in the student's files: `skeleton`, `complete`, a step such as
     /// `2a-4-leader`, or a bug such as `E01`. Returns the command's output.
     ///
     /// # Errors
@@ -102,7 +99,6 @@ impl<'a> Student<'a> {
         }
         let overlay = match work {
             SKELETON => Overlay::default(),
-            LAB_2 => as_students(self.kit, Overlay::default(), &up_to_lab("2"))?,
             COMPLETE => as_students(self.kit, Overlay::default(), &labs().iter().collect::<Vec<_>>())?,
             _ => {
                 let (changed, stage) = bugs::changed_reference(self.catalog, self.kit, work)?;
