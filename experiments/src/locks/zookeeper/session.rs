@@ -7,7 +7,7 @@ use labrpc::sync::Arc;
 use labrpc::{Handlers, NodeId, Peer, World, channel, thread};
 use tracing::info;
 
-use super::{Leave, RELEASES, Server, WORK, Watched, acquire};
+use super::queue::{self, Leave, RELEASES, Server, WORK, Watched, acquire};
 use crate::experiment::{Outcome, Settings};
 use crate::support::{Done, Shared, ms, requests, shared, start};
 
@@ -66,7 +66,7 @@ fn keep_alive(server: NodeId, number: u64) {
 /// C1 works, writes and releases the lock, but is paused during its work. C2 writes as soon as it holds the lock.
 pub(super) fn run(world: &World, settings: &Settings, token: Token) -> Outcome {
     let node = world.add_node("server");
-    let server = super::start(world, node, sessions);
+    let server = queue::start(world, node, sessions);
     let [first, second] = ["C1", "C2"].map(|name| start(world, name, Handlers::new));
     let writes = shared(Vec::new());
     let handlers = storage(writes.clone(), token);
