@@ -5,7 +5,7 @@ const WORDS = {
   en: {
     title: "{test}, seed {seed}",
     history: "History in {test}",
-    passed: "This run passed.",
+    passed: "No check failed.",
     failed: "Failed at {time} ({class}): {summary}",
     rule: "Rule: {rule}",
     story: "Events leading to the failure",
@@ -126,7 +126,7 @@ const WORDS = {
   "zh-CN": {
     title: "{test}，种子 {seed}",
     history: "{test} 中的历史",
-    passed: "这次运行通过了。",
+    passed: "没有检查失败。",
     failed: "在 {time} 失败（{class}）：{summary}",
     rule: "规则：{rule}",
     story: "它是怎么发生的",
