@@ -5,7 +5,7 @@ use std::time::Duration;
 use labrpc::{Handlers, Links, Peer, World, thread};
 use tracing::info;
 
-use super::{Accept, Acceptor, Backoff, Design, Prepare, Promise};
+use super::protocol::{Accept, Acceptor, Backoff, Design, Prepare, Promise};
 use crate::consensus::checker::{Checker, Value};
 use crate::consensus::server::Answer;
 use crate::support::{delay, ms, shared, start};
