@@ -40,7 +40,6 @@ const LEFT_OUT: &[&str] = &[
     "handouts/src/instructors.md",
     "handouts/src/zh/instructors.md",
     "handouts/zh/hints.toml",
-    "handouts/zh/translated.txt",
 ];
 
 /// Licences and the lock file, which the leak check skips because the banned words have other meanings there.
