@@ -98,6 +98,7 @@ from_conda() {
 # need_crate NAME VERSION: puts a Rust program on the PATH: prebuilt if micromamba is available, otherwise compiled.
 need_crate() {
     local folder=$tools/$1-$2
+    [[ "$("$1" --version 2>/dev/null) " != "$1 $2 "* ]] || return 0
     if [ ! -x "$folder/bin/$1" ]; then
         echo "installing $1 $2" >&2
         # Some programs optimize their dependencies even in a debug build, which takes several times as long.
