@@ -48,6 +48,15 @@ pub trait SystemUnderTest {
     /// snapshots.
     fn set_snapshot_limit(&mut self, _server: ServerId, _limit: Option<usize>) {}
 
+    /// True if a storm should call [`SystemUnderTest::check_liveness`].
+    fn has_liveness_check(&self) -> bool {
+        false
+    }
+
+    /// Checks that a bare majority makes progress. A storm calls this at a random moment, right after it has suspended
+    /// its faults, and resumes them afterwards.
+    fn check_liveness(&mut self) {}
+
     /// Crashes a server. `in_flight` determines whether its in-flight messages are still delivered.
     fn crash_server(&mut self, server: ServerId, in_flight: InFlight) {
         let control = self.control();

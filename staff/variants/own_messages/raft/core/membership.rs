@@ -27,10 +27,13 @@ impl Core {
         if server == self.me {
             return Err(ChangeError::RemovesLeader);
         }
+        if !self.is_settled() {
+            return Err(ChangeError::NotReady);
+        }
         let agreed = progress[server].agreed;
         let has_caught_up = agreed > 0 && agreed + LAG_MAX >= self.last().index;
         let learner = new.contains(server).then_some(server);
-        if !self.is_settled() || learner.is_some() && !has_caught_up {
+        if learner.is_some() && !has_caught_up {
             // The learner receives the log from the next heartbeat on.
             self.learner = learner;
             return Err(ChangeError::NotReady);

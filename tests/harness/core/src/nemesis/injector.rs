@@ -11,6 +11,7 @@ use labrpc::{
 };
 
 use super::fault::{Impairment, Kind, StallPoints, Target};
+use super::plan::Fault;
 use super::storm::Storm;
 use super::targeted_stalls::{StallTarget, TargetedStalls};
 use crate::fault_control::FaultControl;
@@ -93,6 +94,26 @@ impl Injector<'_> {
         if let Some(workload) = &mut self.workload {
             self.system.submit_step(workload.next(&mut self.random));
         }
+    }
+
+    /// Runs the system's liveness check with the active faults suspended. Those are the `faults` that have an `undo`.
+    /// Returns how long it took.
+    pub(super) fn check_liveness(
+        &mut self,
+        faults: &[(usize, Fault)],
+        undo: &mut [Option<Undo>],
+    ) -> Duration {
+        let world = self.system.control().world().clone();
+        let begun = world.now();
+        let active = Vec::from_iter((0..undo.len()).filter(|&index| undo[index].is_some()));
+        world.note("the storm is suspended for a liveness check");
+        undo.iter_mut().filter_map(Option::take).for_each(|undo| self.end(undo));
+        self.system.check_liveness();
+        world.note("the storm resumes");
+        for index in active {
+            undo[index] = Some(self.begin(&faults[index].1.kind));
+        }
+        world.now() - begun
     }
 
     pub(super) fn begin(&mut self, kind: &Kind) -> Undo {

@@ -24,11 +24,12 @@ pub use self::targeted_stalls::{StallTarget, TargetedStalls};
 use crate::nodes::ServerId;
 use crate::system::SystemUnderTest;
 
-/// The beginning or end of a fault. If two coincide, the end is processed first.
+/// A step of a storm, with the index of its fault. Steps that coincide are processed in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Edge {
-    End,
-    Begin,
+enum Event {
+    End(usize),
+    Begin(usize),
+    LivenessCheck,
 }
 
 /// Runs a storm on the current thread, and then lets the system [recover](SystemUnderTest::recover). Returns the servers
@@ -53,30 +54,42 @@ pub fn run(system: &mut dyn SystemUnderTest, storm: Storm) -> Vec<ServerId> {
     let faults: Vec<(usize, Fault)> =
         (first..).zip(plan.faults).filter(|(number, _)| selection.has(*number)).collect();
     selection.list(faults.iter().map(|(number, fault)| (*number, named(fault.describe()))));
-    let mut edges: Vec<(Duration, Edge, usize)> = Vec::new();
+    let mut events: Vec<(Duration, Event)> = Vec::new();
     for (index, (_, fault)) in faults.iter().enumerate() {
-        edges.extend([(fault.at, Edge::Begin, index), (fault.at + fault.span, Edge::End, index)]);
+        events.extend([(fault.at, Event::Begin(index)), (fault.at + fault.span, Event::End(index))]);
     }
-    edges.sort();
+    if system.has_liveness_check() {
+        let percent = world.stream(Purpose::Faults, stream + 5).range(10..100);
+        events.push((plan.span * percent as u32 / 100, Event::LivenessCheck));
+    }
+    events.sort();
 
-    let begun = world.now();
+    let mut begun = world.now();
     let mut injector = Injector::new(system, storm, world.stream(Purpose::Workload, stream));
     let mut undo: Vec<Option<Undo>> = faults.iter().map(|_| None).collect();
     let mut ended: Vec<&Fault> = Vec::new();
-    for (at, edge, index) in edges {
+    for (at, event) in events {
         injector.submit_until(begun + at);
-        let (number, fault) = &faults[index];
-        if edge == Edge::Begin {
-            world.note(&format!("fault {number} begins: {}", named(fault.kind.describe())));
-            context.outputs.probes.begin_fault(fault.category);
-            undo[index] = Some(injector.begin(&fault.kind));
-            if fault.triggers_operation {
-                injector.submit_now();
+        match event {
+            Event::Begin(index) => {
+                let (number, fault) = &faults[index];
+                world.note(&format!("fault {number} begins: {}", named(fault.kind.describe())));
+                context.outputs.probes.begin_fault(fault.category);
+                undo[index] = Some(injector.begin(&fault.kind));
+                if fault.triggers_operation {
+                    injector.submit_now();
+                }
             }
-        } else if let Some(undo) = undo[index].take() {
-            world.note(&format!("fault {number} ends"));
-            ended.push(fault);
-            injector.end(undo);
+            Event::End(index) => {
+                if let Some(undo) = undo[index].take() {
+                    let (number, fault) = &faults[index];
+                    world.note(&format!("fault {number} ends"));
+                    ended.push(fault);
+                    injector.end(undo);
+                }
+            }
+            // The check postpones the rest of the plan.
+            Event::LivenessCheck => begun += injector.check_liveness(&faults, &mut undo),
         }
         let over = ended.extract_if(.., |fault| fault.all_end <= at);
         over.for_each(|fault| context.outputs.probes.end_fault(fault.category));

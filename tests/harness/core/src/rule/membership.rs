@@ -11,6 +11,13 @@ pub const VOTERS_SUFFICE: Rule =
     liveness("a majority of the voters is enough to elect a leader, to commit, and to read", "thesis 4.1");
 pub const ONLY_VOTERS_START_ELECTIONS: Rule =
     liveness("a server that is not a voter starts no election", "thesis 4.2.2").by_action();
+// This stall has an owner because it needs a rare schedule, and ends when the missing server returns. One that
+// persists in a healed cluster violates `LEADER_ELECTED`.
+pub const NON_VOTER_BLOCKS_NO_ELECTION: Rule = liveness(
+    "a non-voter's log never keeps a majority from electing a leader",
+    "contract of `change_configuration`",
+)
+.owned_by(&["2f::change_is_interrupted"]);
 pub const VOTES_IGNORE_CONFIGURATION: Rule =
     liveness("a server grants its vote without consulting its configuration", "thesis 4.1").by_action();
 pub const SNAPSHOT_HAS_CONFIGURATION: Rule =

@@ -46,8 +46,7 @@ impl Cluster {
         let (leader, EntryId { index, .. }) = self.commit(self.len(), Cluster::fresh_command);
         let voters = self.voters();
         for server in self.connected_voters() {
-            let used = self.members[server].server.configuration(self.world());
-            let Some(used) = used.unwrap_or_else(|violation| self.end_run(violation)) else { continue };
+            let Some(used) = self.configuration_of(server) else { continue };
             self.expect(
                 rule::LATEST_CONFIGURATION,
                 format_args!("S{server} uses the configuration {voters}"),
@@ -59,6 +58,15 @@ impl Cluster {
             );
         }
         leader
+    }
+
+    /// The result of a server's `configuration`; `None` if it is down, or if the membership is fixed.
+    pub(super) fn configuration_of(&self, server: ServerId) -> Option<Configuration> {
+        self.monitor.initial()?;
+        self.members[server]
+            .server
+            .configuration(self.world())
+            .unwrap_or_else(|violation| self.end_run(violation))
     }
 
     /// Calls `change_configuration` on a server. One that is down counts as not being the leader.
@@ -212,7 +220,7 @@ impl Cluster {
                 .iter()
                 .all(|&other| other == server || self.last_saved(other) < self.last_saved(server));
             let question = match is_longest {
-                true => "It has the longest log. Was it sent its own removal before that was committed?",
+                true => "It has the longest log. Does it hold its own uncommitted removal? See task 3.",
                 false => "Does it deny its vote for that reason, or because of a leader that is gone?",
             };
             (!used.contains(server))

@@ -47,12 +47,20 @@ impl Cluster {
     /// Stops the threads of [`Cluster::keep_changing`], and waits until the last change is committed or lost. All
     /// faults must have ended.
     pub fn stop_changing(&mut self) {
-        let Some(operators) = self.operators.take() else { return };
-        operators.is_over.set(true);
+        if self.stop_operators().is_none() {
+            return;
+        }
         // A stalled operator may still be about to make its last call.
         self.wait_until_fault_free();
         self.one(1);
         self.check_agreement();
+    }
+
+    /// Tells the operators to stop, if there are any, and returns their number per server.
+    pub(super) fn stop_operators(&mut self) -> Option<u64> {
+        let operators = self.operators.take()?;
+        operators.is_over.set(true);
+        Some(operators.per_server)
     }
 
     pub(super) fn start_operators(&self, server: ServerId) {
