@@ -330,8 +330,8 @@ pub(super) fn refused_by_later_term(test: Graded) {
             format_args!("S0 is in term {later} or higher, and is no longer the leader of term {term}"),
             now >= later && !(is_leader && now == term),
             format_args!(
-                "S0 reports term {now}, leader: {is_leader}, one second after receiving a reply with term \
-                 {later}"
+                "S0's `get_state` returned ({now}, {is_leader}) one second after a reply with term {later}, \
+                 but S0 should be a follower in that term"
             ),
         );
     });

@@ -6,14 +6,14 @@
 use std::time::Duration;
 
 use harness::{
-    FollowerLog, Graded, NO_ENTRY, Script, append, command, entry_id, heartbeat, index_of, rule, terms_of,
-    vote_request, vote_request_with,
+    FollowerLog, Graded, NO_ENTRY, POLL_INTERVAL, SILENCE_MAX, Script, append, command, entry_id, heartbeat,
+    index_of, rule, terms_of, vote_request, vote_request_with,
 };
 use labgrading::Class;
 use labraft::{AppendEntriesArgs, PersistentState, Term};
 use labrpc::{Leg, Moment};
 
-/// The term and the vote are persisted before the reply is sent.
+/// The term and the vote are persisted before the reply is sent, and the vote no earlier than its term.
 pub(super) fn vote_is_saved(test: Graded) {
     test.with_script(3, |script| {
         let granted = script.request_vote(2, vote_request(10, 2)).vote_granted;
@@ -24,6 +24,25 @@ pub(super) fn vote_is_saved(test: Graded) {
             "S0 votes for S2 in term 10, and persists the term and the vote",
             disk.current_term == 10 && disk.voted_for == Some(2),
             format_args!("S0 voted for S2 in term 10, but its disk has {disk:?}"),
+        );
+        // S0's next vote is for another candidate, or for itself.
+        script.crash_at(Moment::AfterSave, 1);
+        if script.world().seed() % 2 == 1 {
+            script.try_ask(1, vote_request(20, 1));
+        } else {
+            script.wait_until(SILENCE_MAX, POLL_INTERVAL, || !script.is_up());
+        }
+        let PersistentState { current_term, voted_for, .. } = script.disk();
+        // Without any vote, S0 could vote a second time in term 10.
+        let (rule, vote) = match voted_for {
+            Some(vote) => (rule::VOTE_SAVED_WITH_TERM, format!("a vote for S{vote}")),
+            None => (rule::ONE_VOTE, "no vote".into()),
+        };
+        script.expect_of_save(
+            rule,
+            "S0 saves its next term and its next vote together",
+            current_term != 10 || voted_for == Some(2),
+            format_args!("S0 voted for S2 in term 10, but then saved term 10 and {vote}"),
         );
     });
 }

@@ -9,8 +9,8 @@ mod terms;
 use std::time::Duration;
 
 use harness::{
-    Arrived, FollowerLog, Graded, HeardOften, NO_ENTRY, RaftRequest, Rule, Script, append, command, entry_id,
-    heartbeat, index_of, rule, snapshot, terms_of, vote_request_with,
+    AGREED_WITHIN, Arrived, FollowerLog, Graded, HeardOften, NO_ENTRY, RaftRequest, Rule, SCRIPT_POLL,
+    Script, append, command, entry_id, heartbeat, index_of, rule, snapshot, terms_of, vote_request_with,
 };
 use labgrading::Class;
 use labraft::{ApplyMsg, EntryId, InstallSnapshotArgs, Term};
@@ -98,28 +98,43 @@ pub(super) fn snapshot_is_installed(test: Graded) {
     test.with_script(3, |script| {
         script.append_entries(1, append(2, 1, NO_ENTRY, &[1, 1], 1));
         script.wait_applied(1);
-        let sent = snapshot(3, 1, entry_id(10, 3));
+        let sent = snapshot(3, 1, entry_id(10, 2));
         script.install_snapshot(1, sent.clone());
-        let applied = script.wait_applied(2);
-        let expected = ApplyMsg::Snapshot { index: 10, term: 3, snapshot: sent.snapshot };
-        script.expect(
-            rule::SNAPSHOT_INSTALLED,
-            "S0's service receives the snapshot up to entry 10",
-            applied.last() == Some(&expected),
-            format_args!("S0's service received {:?}", applied.last()),
-        );
+        // Only in this test does the leader send no heartbeats after its snapshot.
+        let is_delivered = script.wait_until(AGREED_WITHIN, SCRIPT_POLL, || script.applied().len() > 1);
+        if !is_delivered && script.disk().last_included.index == 10 {
+            script.fail(
+                rule::SNAPSHOT_DELIVERED_AT_ONCE,
+                "S0's service receives the snapshot, even if no other message arrives",
+                "S0 saved the snapshot up to entry 10, but has not sent it to `apply`",
+            );
+        }
+        match script.wait_applied(2).last().expect("there are two") {
+            ApplyMsg::Snapshot { index: 10, term, snapshot } if *snapshot == sent.snapshot => script.expect(
+                rule::DELIVERED_SNAPSHOT_TERM,
+                "S0's service receives the snapshot with term 2, the term of entry 10",
+                *term == 2,
+                format_args!("S0 delivered a snapshot up to entry 10 with term {term} instead of 2"),
+            ),
+            other => script.fail_on_applied(
+                other,
+                rule::SNAPSHOT_INSTALLED,
+                "S0's service receives the snapshot up to entry 10",
+                format_args!("S0's service received {other:?}, which is not the leader's snapshot"),
+            ),
+        }
         let disk = script.disk();
         script.expect(
             rule::SNAPSHOT_INSTALLED,
-            "S0's disk has the snapshot up to entry 10 of term 3, and an empty log",
-            disk.last_included == entry_id(10, 3) && disk.log.is_empty(),
+            "S0's disk has the snapshot up to entry 10 of term 2, and an empty log",
+            disk.last_included == entry_id(10, 2) && disk.log.is_empty(),
             format_args!("S0's disk has {disk:?}"),
         );
         // The log continues after the snapshot.
         script.expect(
             rule::SNAPSHOT_INSTALLED,
-            "S0 accepts entry 11, which follows the snapshot's last entry, 10 of term 3",
-            script.append_entries(1, append(3, 1, entry_id(10, 3), &[3], 11)).success,
+            "S0 accepts entry 11, which follows the snapshot's last entry, 10 of term 2",
+            script.append_entries(1, append(3, 1, entry_id(10, 2), &[3], 11)).success,
             "S0 rejected entry 11",
         );
         script.wait_applied(3);
@@ -138,12 +153,14 @@ pub(super) fn old_snapshot_ignored(test: Graded) {
         let term = script.lead(1);
         script.append_entries(1, append(term, 1, entry_id(6, 3), &[term], 7));
         let applied = script.wait_applied(7);
+        let expected = "S0's service receives entries 1 to 7, in order";
+        late::check_not_back(script, rule::SERVICE_NEVER_GOES_BACK, expected);
         let indexes: Vec<usize> = applied.iter().map(index_of).collect();
         script.expect(
             rule::SERVICE_NEVER_GOES_BACK,
-            "S0's service receives entries 1 to 7, in order",
+            expected,
             indexes == [1, 2, 3, 4, 5, 6, 7],
-            format_args!("S0's service received {indexes:?}"),
+            format_args!("S0's service received {indexes:?} instead of entries 1 to 7"),
         );
         script.wait_for_cut(7);
         script.restart();
@@ -322,12 +339,12 @@ pub(super) fn crash_in_install(test: Graded) {
         let (disk, snapshot) = (script.disk(), script.disk_snapshot());
         let covered = if snapshot == sent.snapshot { 8 } else { 0 };
         let cut = disk.last_included.index;
-        script.expect(
+        script.expect_of_save(
             rule::NO_HOLE,
-            "the log and the snapshot on S0's disk are consistent: both new or both old",
+            "S0 saves the compacted log and the snapshot in one `save_with_snapshot`",
             cut <= covered,
             format_args!(
-                "S0's disk has a log that begins at entry {}, but a snapshot up to entry {covered}",
+                "S0 saved a log that begins at entry {}, but has not saved the leader's snapshot",
                 cut + 1
             ),
         );
@@ -341,7 +358,7 @@ pub(super) fn crash_in_install(test: Graded) {
             rule::SNAPSHOT_INSTALLED.with_class(Class::Liveness),
             "after the crash, S0's service receives entry 9",
             goes_on,
-            format_args!("S0's service has received {:?}", script.applied()),
+            format_args!("S0's service has not received entry 9, only {:?}", script.applied()),
         );
     });
 }

@@ -150,15 +150,36 @@ pub(super) fn stalled_votes(script: &mut Script) {
             script.append_entries(2, heartbeat(term, 2));
         });
         let claims = |arrived: &Arrived| arrived.request.is_leaders() && arrived.request.term() == term;
-        let leads = script.arrived().iter().any(claims);
-        script.expect(
+        let Some(claim) = script.arrived().into_iter().find(claims) else { continue };
+        script.fail_on_request(
+            &claim,
             rule::VOTE_COUNTS_IN_ITS_TERM,
             format_args!("S0 does not become leader in term {term}, which S2 has won"),
-            !leads,
             format_args!(
                 "S0 sent AppendEntries in term {term}, but its votes were for term {granted}. Does a thread \
                  release the lock and then continue without rechecking the term?"
             ),
+        );
+    }
+}
+
+/// S2 requests S0's vote while S1's vote for S0 is still on its way. If S0 grants it, S0 must not win as well.
+pub(super) fn rival_asks_first(script: &mut Script) {
+    script.answer_votes(|peer, args| RequestVoteReply { term: args.term, vote_granted: peer == 1 });
+    let led = script.lead(2);
+    script.hold_replies(1);
+    let (_, term) = stands_after(script, led);
+    if !script.request_vote(2, vote_request(term, 2)).vote_granted {
+        return;
+    }
+    script.release();
+    let claims = |arrived: &Arrived| arrived.request.is_leaders() && arrived.request.term() == term;
+    if let Some(claim) = script.next_request(Duration::from_secs(1), claims) {
+        script.fail_on_request(
+            &claim,
+            rule::ONE_VOTE,
+            format_args!("S0, a candidate in term {term}, denies its vote to S2"),
+            format_args!("S0 voted for S0 and for S2 in term {term}, and became leader"),
         );
     }
 }
@@ -181,7 +202,9 @@ pub(super) fn leader_stays(script: &mut Script) {
             rule::LEADER_STAYS,
             format_args!("S0 remains leader in term {term} after S4 requests its vote in the same term"),
             (now, is_leader) == (term, true),
-            format_args!("S0 reports term {now}, leader: {is_leader}"),
+            format_args!(
+                "S0's `get_state` returned ({now}, {is_leader}), but S0 should still be leader in term {term}"
+            ),
         );
         script.sleep(Duration::from_millis(10));
     }

@@ -39,7 +39,7 @@ pub(super) fn applies_in_order(script: &mut Script) {
             rule::APPLIED_IN_ORDER,
             format_args!("S0 applies {expected:?}"),
             message == expected,
-            format_args!("S0 applied {message:?}"),
+            format_args!("S0 applied {message:?} instead of {expected:?}"),
         );
     }
 }
@@ -69,7 +69,7 @@ pub(super) fn commits_with_leader(script: &mut Script) {
             rule::STATE_MACHINE_SAFETY,
             format_args!("S0 applies the command of {entry:?}"),
             matches!(message, ApplyMsg::Command { command, .. } if *command == entry.command),
-            format_args!("S0 applied {message:?}"),
+            format_args!("S0 applied {message:?} instead of {entry:?}"),
         );
     }
     // An older message with a lower commit index arrives late.
@@ -195,7 +195,7 @@ pub(super) fn check_applied_up_to(script: &Script, most: usize, rule: Rule, why:
             message,
             rule,
             format_args!("S0 applies {what}, because {why}"),
-            format_args!("S0 applied {message:?}"),
+            format_args!("S0 applied {message:?}, although {why}"),
         );
     }
 }

@@ -118,7 +118,9 @@ fn check_steps_down(script: &Script, term: Term, later: Term, what: &str) {
         rule::REFUSING_LEADER_STEPS_DOWN,
         &expected,
         adopts,
-        format_args!("S0 reports term {now}, leader: {is_leader}"),
+        format_args!(
+            "S0's `get_state` returned ({now}, {is_leader}), but S0 should be a follower in term {later}"
+        ),
     );
     script.expect(
         rule::REFUSING_LEADER_STEPS_DOWN.with_class(Class::Safety),

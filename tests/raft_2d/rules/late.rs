@@ -177,19 +177,19 @@ pub(super) fn check_leader_ignores(script: &mut Script, stale: &InstallSnapshotA
 
 /// Waits until the service has received `index`.
 fn wait_for(script: &Script, index: usize, what: &str) {
-    let receives = script.wait_until(Duration::from_secs(2), Duration::from_millis(5), || {
+    let receives = script.wait_for_service(Duration::from_millis(5), || {
         script.applied().iter().any(|message| index_of(message) == index)
     });
     script.expect(
         rule::COMMITTED_OR_COVERED_IS_APPLIED,
         format_args!("S0's service receives {what}"),
         receives,
-        format_args!("S0's service has received {}", told(&script.applied())),
+        format_args!("S0's service has not received {what}; it has received {}", told(&script.applied())),
     );
 }
 
 /// Checks that each message picks up where the previous one left off.
-fn check_not_back(script: &Script, rule: Rule, expected: &str) {
+pub(super) fn check_not_back(script: &Script, rule: Rule, expected: &str) {
     let applied = script.applied();
     let mut last = 0;
     for message in &applied {
@@ -199,7 +199,8 @@ fn check_not_back(script: &Script, rule: Rule, expected: &str) {
             ApplyMsg::Snapshot { .. } => index > last,
         };
         if !goes_on {
-            script.fail(
+            script.fail_on_applied(
+                message,
                 rule,
                 expected,
                 format_args!(
@@ -217,7 +218,7 @@ fn check_not_back(script: &Script, rule: Rule, expected: &str) {
 fn told(messages: &[ApplyMsg]) -> String {
     let word = |message: &ApplyMsg| match message {
         ApplyMsg::Command { index, .. } => format!("entry {index}"),
-        ApplyMsg::Snapshot { index, .. } => format!("a snapshot up to {index}"),
+        ApplyMsg::Snapshot { index, .. } => format!("a snapshot up to entry {index}"),
     };
     match messages {
         [] => "nothing".into(),

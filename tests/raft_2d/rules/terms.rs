@@ -17,7 +17,9 @@ pub(super) fn higher_terms(script: &mut Script) {
         rule::LATER_TERM_FOLLOWED,
         format_args!("S0 becomes a follower in term {later}, the term of S2's InstallSnapshot"),
         term > later || (term == later && !is_leader),
-        format_args!("S0 reports term {term}, leader: {is_leader}"),
+        format_args!(
+            "S0's `get_state` returned ({term}, {is_leader}), but S0 should be a follower in term {later}"
+        ),
     );
     script.expect(
         rule::SNAPSHOT_REPLY_CARRIES_TERM,

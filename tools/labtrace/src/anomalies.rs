@@ -19,6 +19,9 @@ const STALE_AFTER: Duration = Duration::from_millis(200);
 /// The minimum number of stale requests worth reporting.
 const STALE_MIN: usize = 3;
 
+/// More rejections of one request than can be in flight at a time.
+const REJECTIONS_MIN: usize = 10;
+
 /// Longer than any heartbeat interval in use.
 const LONG_SILENCE: Duration = Duration::from_millis(600);
 
@@ -44,6 +47,7 @@ impl Trace {
             let stale = strongest(&|node| search.stale_requests(node));
             found.push(stale.or_else(|| strongest(&|node| search.neglected_follower(node))));
             found.push(strongest(&|node| search.unannounced_terms(node)));
+            found.push(strongest(&|node| search.repeated_rejection(node)));
         }
         found.into_iter().flatten().collect()
     }
@@ -216,6 +220,32 @@ impl<'a> Search<'a> {
             seconds(from)
         );
         Some(Anomaly { rank: silence.as_nanos(), text })
+    }
+
+    /// The follower whose latest replies all reject the same position in this leader's log.
+    fn repeated_rejection(&self, node: usize) -> Option<Anomaly> {
+        let mut runs = BTreeMap::new();
+        for event in self.events_of(node).filter(|event| event.at >= self.since) {
+            let EventKind::Received { sent } = event.deed else { continue };
+            let reply = &self.events[sent];
+            let Some(Message { said: Payload::Reply { to, term, is_positive, .. }, .. }) = reply.message()
+            else {
+                continue;
+            };
+            let before = runs.remove(&reply.node);
+            if let Outline::Append { entries, .. } = &**to
+                && !is_positive
+                && *term == to.term()
+            {
+                let count = before.filter(|&(_, at)| at == entries.previous).map_or(0, |(count, _)| count);
+                runs.insert(reply.node, (count + 1, entries.previous));
+            }
+        }
+        let (follower, (count, previous)) = runs.into_iter().find(|(_, run)| run.0 >= REJECTIONS_MIN)?;
+        let (name, follower) = (self.name(node), self.name(follower));
+        let text =
+            format!("{follower} rejected {count} requests in a row from {name}, all with prev {previous}.");
+        Some(Anomaly { rank: count as u128, text })
     }
 
     /// The peers of a server that were up and not partitioned from it just before the failure.

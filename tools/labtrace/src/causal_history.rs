@@ -82,7 +82,8 @@ struct ReportedEvent {
     place: usize,
     weight: Weight,
     times: usize,
-    last: Duration,
+    /// The last of the equivalent events.
+    last: usize,
 }
 
 impl Trace {
@@ -100,7 +101,12 @@ impl Trace {
             Some(node) => event.node == node,
             None => group.map_or(event.node > 0, |group| group.has(event.node)),
         };
-        let is_meant = |event: &Event| is_meant(event) && !matches!(event.deed, EventKind::Stalled(_));
+        let is_meant = |event: &Event| match event.deed {
+            EventKind::Stalled(_) => false,
+            // A script may crash its server at the instant of the violation.
+            EventKind::Crashed if self.is_scripted => false,
+            _ => is_meant(event),
+        };
         let Some(last) = self.events[..end].iter().rposition(is_meant) else {
             return CausalHistory::default();
         };
@@ -224,7 +230,12 @@ impl HistoryBuilder<'_> {
         match told.times {
             1 => Line { is_marked, ..line },
             times => {
-                let end = format!("{} ({times} times, last at {})", line.end, seconds(told.last));
+                let term = |place| election_of(&self.trace.events[place]);
+                let last = match term(told.last).filter(|&last| Some(last) != term(told.first)) {
+                    Some(term) => format!("up to term {term}"),
+                    None => format!("last at {}", seconds(self.trace.events[told.last].at)),
+                };
+                let end = format!("{} ({times} times, {last})", line.end);
                 Line { end, is_marked, ..line }
             }
         }
@@ -238,6 +249,7 @@ impl HistoryBuilder<'_> {
         let mut told: Vec<ReportedEvent> = Vec::new();
         let mut alike: BTreeMap<String, usize> = BTreeMap::new();
         let mut disks = BTreeMap::new();
+        let mut denied = self.denied_elections();
         for (place, event) in self.events().iter().enumerate().filter(|(place, _)| past[*place]) {
             let is_shown = match &event.deed {
                 EventKind::Sent(_) => !arrivals.contains_key(&place),
@@ -256,23 +268,47 @@ impl HistoryBuilder<'_> {
             if !is_shown || weight == Weight::None {
                 continue;
             }
-            let says = self.signature(place);
+            let says = denied.remove(&place).unwrap_or_else(|| self.signature(place));
             if let Some(&first) = alike.get(&says)
                 && weight < Weight::Key
             {
                 let first: &mut ReportedEvent = &mut told[first];
                 if acknowledges(event) {
-                    // A later acknowledgement is more informative.
-                    first.place = place;
+                    // A later acknowledgement is more informative, unless the earlier one caused the failure.
+                    if first.weight < Weight::Key {
+                        first.place = place;
+                    }
                 } else {
-                    (first.times, first.last) = (first.times + 1, event.at);
+                    (first.times, first.last) = (first.times + 1, place);
                 }
                 continue;
             }
             alike.insert(says, told.len());
-            told.push(ReportedEvent { first: place, place, weight, times: 1, last: event.at });
+            told.push(ReportedEvent { first: place, place, weight, times: 1, last: place });
         }
         told
+    }
+
+    /// Signatures for the messages of elections that scripted peers denied. A server keeps starting elections while a
+    /// script waits, so consecutive ones share their lines.
+    fn denied_elections(&self) -> BTreeMap<usize, String> {
+        let events = if self.trace.is_scripted { self.events() } else { &[] };
+        let is_news = |event: &&Event| match event.message().map(|message| &message.said) {
+            Some(Payload::Reply { to, term, is_positive, .. }) => *is_positive || *term != to.term(),
+            _ => event.node != 1,
+        };
+        let eventful: BTreeSet<Term> = events.iter().filter(is_news).filter_map(election_of).collect();
+        let (mut signatures, mut since) = (BTreeMap::new(), 0);
+        for (place, event) in events.iter().enumerate() {
+            let Some(message) = event.message() else { continue };
+            if election_of(event).is_some_and(|term| !eventful.contains(&term)) {
+                signatures
+                    .insert(place, format!("{} {} {:?} since {since}", event.node, message.to, message.lost));
+            } else {
+                since = place;
+            }
+        }
+        signatures
     }
 
     /// The send event of the last message received by the node that violated the rule.
@@ -396,6 +432,16 @@ impl Trace {
     /// The index of the send event of the message that this event concerns; for any other event, its own index.
     pub(crate) fn send_event(&self, place: usize) -> usize {
         self.events[place].sending().unwrap_or(place)
+    }
+}
+
+/// The term of the election, if the event sends a vote request or the reply to one.
+fn election_of(event: &Event) -> Option<Term> {
+    match &event.message()?.said {
+        Payload::Request(request) | Payload::Reply { to: request, .. } if !request.is_leaders() => {
+            Some(request.term())
+        }
+        _ => None,
     }
 }
 

@@ -2,7 +2,7 @@
 //!
 //! The trace does not show a server's memory, so causes are inferred from the rules of Raft: a server replies because
 //! a request arrived, becomes leader because of the last vote, and sends an entry because a client submitted it.
-//! Timeouts, client commands and faults have no cause.
+//! Timeouts, client commands, faults and scripted peers' requests have no cause.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -29,6 +29,8 @@ struct Memory {
     leads: Option<(Term, Option<usize>)>,
     /// The event at which it accepted each entry from a client.
     took: BTreeMap<EntryId, usize>,
+    /// The event at which it last received a snapshot up to each index.
+    snapshots: BTreeMap<usize, usize>,
     /// The commit index that it last sent.
     commit: usize,
     /// The last stall during which something changed on the node, and when it ended.
@@ -79,8 +81,12 @@ impl Memory {
         if let Some(sent) = event.sending() {
             return Some(sent);
         }
-        let acts = matches!(event.deed, EventKind::Sent(_) | EventKind::Saved(_) | EventKind::Applied { .. });
-        let stall = if acts { self.stall.take() } else { None };
+        let stall = match event.deed {
+            EventKind::Sent(_) | EventKind::Saved(_) => self.stall.take(),
+            // One commit can cover several entries.
+            EventKind::Applied { .. } => self.stall,
+            _ => None,
+        };
         if let Some((stall, since)) = stall
             && event.at.saturating_sub(since) <= AFTER_STALL
         {
@@ -89,6 +95,7 @@ impl Memory {
         match &event.deed {
             EventKind::Sent(message) => match (message.way, &message.said) {
                 (Direction::Reply { to }, _) => to,
+                (Direction::Request, Payload::Request(_)) if trace.is_scripted && event.node != 1 => None,
                 (Direction::Request, Payload::Request(request)) => self.cause_of_request(request, trace),
                 _ => self.notable_events,
             },
@@ -98,10 +105,16 @@ impl Memory {
             {
                 None
             }
-            EventKind::Saved(_)
-            | EventKind::Applied { .. }
-            | EventKind::AppliedSnapshot(_)
-            | EventKind::Returned { .. } => self.notable_events,
+            EventKind::AppliedSnapshot(last) => {
+                self.snapshots.get(&last.index).copied().or(self.notable_events)
+            }
+            // A thread that stalls right after a message has arrived is handling that message.
+            EventKind::Stalled(_) => {
+                self.notable_events.filter(|&last| event.at - trace.events[last].at <= AFTER_STALL)
+            }
+            EventKind::Saved(_) | EventKind::Applied { .. } | EventKind::Returned { .. } => {
+                self.notable_events
+            }
             EventKind::Started(life) if *life > 1 => self.crashed,
             _ => None,
         }
@@ -144,6 +157,11 @@ impl Memory {
                 match trace.events[*sent].message().map(|message| (&message.said, message.way)) {
                     Some((Payload::Reply { to, is_positive: true, .. }, _)) if !to.is_leaders() => {
                         self.vote = Some(place);
+                    }
+                    Some((Payload::Request(request), _)) => {
+                        if let Outline::Snapshot { covered, .. } = **request {
+                            self.snapshots.insert(covered.index, place);
+                        }
                     }
                     Some((Payload::Other, Direction::Request)) => self.asked = Some(place),
                     _ => {}

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::event::{EventKind, Payload};
+use crate::event::{EventKind, Payload, WITHOUT_SNAPSHOT};
 use crate::groups::PLAIN;
 use crate::outline::{Entries, Outline};
 use crate::trace::Trace;
@@ -93,7 +93,8 @@ impl Trace {
                 let vote = saved.vote.map_or("no vote".into(), |of| format!("vote for {letter}{of}"));
                 let last = saved.covered.index + saved.kept + saved.log.len();
                 let log = if last == 0 { "no entries".into() } else { format!("entries up to {last}") };
-                (me.into(), format!("saves term {}, {vote}, {log}", saved.term))
+                let gap = if event.leaves_gap() { WITHOUT_SNAPSHOT } else { "" };
+                (me.into(), format!("saves term {}, {vote}, {log}{gap}", saved.term))
             }
             EventKind::Started(1) => (me.into(), "starts".into()),
             EventKind::Started(_) => (me.into(), "restarts from disk".into()),

@@ -15,6 +15,9 @@ pub type Index = usize;
 /// A shared byte string, such as a command.
 pub type Bytes = Arc<[u8]>;
 
+/// Ends the text of a save that leaves a compacted log on disk without the matching snapshot.
+pub(crate) const WITHOUT_SNAPSHOT: &str = "; the snapshot is not on disk";
+
 /// Identifies a log entry.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct EntryId {
@@ -223,6 +226,11 @@ impl Event {
             | EventKind::Unanswered { sent } => Some(sent),
             _ => None,
         }
+    }
+
+    /// True for a save that leaves a gap between the snapshot and the log.
+    pub(crate) fn leaves_gap(&self) -> bool {
+        self.text.ends_with(WITHOUT_SNAPSHOT)
     }
 
     /// True if the event can change the node's state.

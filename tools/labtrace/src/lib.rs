@@ -20,6 +20,7 @@
 //! row  state_table  group_table    one event, and the servers' state at one moment, as text
 //! causes  server_state  describe   each event's cause, its effect on the servers, and its description
 //! trace                            all events in order, and how they are recorded
+//! evidence                         what the events prove about a server, and what they leave open
 //! groups  shards                   which servers form a group, and which shards they own
 //! event  outline  setup            the events, and what was unusual about the run
 //! ```
@@ -32,6 +33,7 @@ mod compat;
 mod describe;
 mod divergence;
 mod event;
+mod evidence;
 mod file;
 mod group_table;
 mod groups;

@@ -1,22 +1,16 @@
 //! Reconstructs each server's state after each event, to the extent that the run has revealed it.
 //!
 //! Messages, saves, `start`, `get_state`, the services and the servers' own `tracing` events each reveal part of the
-//! state. Nothing is guessed. `state_table.rs` formats the state at one point in time; the trace file records every
-//! change, with the rule from the paper that explains it.
+//! state. The trace file records every change to the last revealed values, with the rule from the paper that explains
+//! it. `state_table.rs` prints a value only if `evidence.rs` shows that it still holds.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::event::{EntryId, Event, EventKind, Index, Message, Payload, Saved, Term};
+use crate::evidence::Evidence;
+pub(crate) use crate::evidence::Role;
 use crate::outline::{Entries, Outline};
-
-/// A server's role in its term, as inferred from its messages.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Role {
-    Follower,
-    Candidate,
-    Leader,
-}
 
 /// What is known about a server, except for its log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,6 +42,7 @@ pub(crate) struct Log {
 pub(crate) struct ServerState {
     pub(crate) known: Known,
     pub(crate) log: Log,
+    pub(crate) evidence: Evidence,
     disk: (Term, Option<usize>),
 }
 
@@ -70,14 +65,15 @@ impl ServerStates {
         ServerStates { has_disks, sees_applied, ..ServerStates::default() }
     }
 
-    /// Updates the state with an event. Clients are tracked like servers, but never shown. `first_peer` is the node
+    /// Applies one of `events`. Clients are tracked like servers, but never shown. `first_peer` is the node
     /// of server 0 in the event's group.
-    pub(crate) fn see(&mut self, event: &Event, first_peer: usize) {
+    pub(crate) fn see(&mut self, event: &Event, events: &[Event], first_peer: usize) {
         self.at = event.at;
         if event.node > 0 {
             let state = self.servers.entry(event.node).or_default();
             state.log.changed_from = None;
             state.see(event, first_peer, self.has_disks);
+            state.evidence.see(event, events, first_peer);
         }
     }
 
@@ -118,7 +114,7 @@ impl Default for ServerState {
     fn default() -> ServerState {
         let (role, vote, commit) = (Role::Follower, None, None);
         let known = Known { is_up: true, term: None, role, vote, commit, applied: 0, cut_off_from: 0 };
-        ServerState { known, log: Log::default(), disk: (0, None) }
+        ServerState { known, log: Log::default(), evidence: Evidence::default(), disk: (0, None) }
     }
 }
 
@@ -168,6 +164,7 @@ impl ServerState {
                 "current_term" => {
                     if let Ok(term) = value.parse() {
                         self.known.is_in(term);
+                        self.evidence.reveal(term);
                     }
                 }
                 _ => {}
@@ -183,7 +180,10 @@ impl ServerState {
                 }
                 match &**request {
                     Outline::Vote { last, .. } => {
-                        (self.known.role, self.known.vote) = (Role::Candidate, Some(me));
+                        // A delayed request does not undo a vote or a win.
+                        if self.known.vote.is_none() && self.known.role != Role::Leader {
+                            (self.known.role, self.known.vote) = (Role::Candidate, Some(me));
+                        }
                         if !has_disks {
                             self.log.end_with(*last);
                         }
@@ -225,10 +225,9 @@ impl ServerState {
 
     fn saved(&mut self, me: usize, saved: &Saved, has_disks: bool) {
         self.disk = (saved.term, saved.vote);
-        let is_new = self.known.term.is_none_or(|term| term < saved.term);
         if self.known.is_in(saved.term) {
-            self.known.vote = saved.vote;
-            if is_new && saved.vote == Some(me) {
+            let is_new = std::mem::replace(&mut self.known.vote, saved.vote) != saved.vote;
+            if is_new && saved.vote == Some(me) && self.known.role == Role::Follower {
                 self.known.role = Role::Candidate;
             }
         }

@@ -17,6 +17,9 @@ const MEANWHILE_MAX: usize = 2;
 /// A thread that sends or saves something within this time after a stall is assumed to act on stale state.
 const ACTS_WITHIN: Duration = Duration::from_millis(5);
 
+/// The thread on which the harness calls `get_state`.
+const GET_STATE: &str = "'get_state'";
+
 impl Trace {
     /// The stalls that [`Trace::stalls_behind`] shows for a failure without a causal history.
     pub fn stalls_before(&self, end: Duration, except: &str) -> Vec<String> {
@@ -53,9 +56,21 @@ impl Trace {
                 _ => None,
             })
             .collect();
+        // If the last event is the result of a `get_state` call that stalled, other threads' stalls only distract.
+        let is_last_call = |(event, stall): &(&Event, &Stall)| {
+            stall.thread == GET_STATE
+                && self.act(event.node, stall).is_some_and(|act| told.last() == Some(&act))
+        };
+        if stalls.iter().any(is_last_call) {
+            stalls.retain(is_last_call);
+        }
         stalls.sort_by_cached_key(|(event, stall)| {
             let act = self.act(event.node, stall).filter(|&act| self.events[act].at <= end);
-            (act.is_some_and(|act| told.contains(&act)), act.is_some(), stall.until)
+            (
+                act.is_some_and(|act| told.contains(&act)),
+                act.is_some() && stall.thread != GET_STATE,
+                stall.until,
+            )
         });
         let mut shown: Vec<(&Event, Vec<String>)> = Vec::new();
         for (event, stall) in stalls.into_iter().rev() {
@@ -88,8 +103,16 @@ impl Trace {
         lines
     }
 
-    /// The thread's first message or save after a stall, if it followed immediately.
+    /// The thread's first message, save or result after a stall, if it followed immediately.
     fn act(&self, node: usize, stall: &Stall) -> Option<usize> {
+        if stall.thread == GET_STATE {
+            let first = self.events.partition_point(|event| event.at < stall.until);
+            let mut soon =
+                self.events[first..].iter().take_while(|event| event.at <= stall.until + ACTS_WITHIN);
+            let is_result =
+                |event: &Event| event.node == node && matches!(event.deed, EventKind::State { .. });
+            return soon.position(is_result).map(|after| first + after);
+        }
         let is_its = |act: &&Act| act.until == stall.until && act.thread == stall.thread;
         let at = self.acts.iter().find(is_its)?.at;
         if at > stall.until + ACTS_WITHIN {

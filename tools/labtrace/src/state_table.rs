@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::event::Index;
 use crate::groups::{Group, PLAIN};
-use crate::server_state::{Known, Log, Role, ServerState};
+use crate::server_state::{Role, ServerState};
 use crate::trace::Trace;
 
 /// The width of the table. A report indents it by 4, for a total of 80 columns.
@@ -12,7 +12,7 @@ const WIDTH: usize = 76;
 
 impl Trace {
     /// Formats the state of the first `shown` servers at time `at`. Returns no lines if nothing is known. `?` marks
-    /// values that the run has not revealed.
+    /// values that the run has not revealed, or on which its events disagree.
     pub fn state_table(&self, at: Duration, shown: usize) -> Vec<String> {
         self.state_table_in(Group { letter: PLAIN, first: 1, servers: shown }, at)
     }
@@ -29,12 +29,12 @@ impl Trace {
     }
 }
 
-impl Log {
+impl ServerState {
     fn cell(&self, index: Index) -> String {
-        match self.terms.get(&index) {
+        match self.log.terms.get(&index) {
             Some(term) => term.to_string(),
-            None if index <= self.covered => "s".into(),
-            None if index <= self.last() => "?".into(),
+            None if index <= self.log.covered && !self.evidence.has_gap => "s".into(),
+            None if index <= self.log.last() => "?".into(),
             None => String::new(),
         }
     }
@@ -43,16 +43,22 @@ impl Log {
 fn drawn(letter: char, servers: &[ServerState], has_disks: bool, sees_applied: bool) -> Vec<String> {
     let has_commands = servers.iter().any(|server| server.log.last() > 0);
     let mut rows = vec![String::from("    term  role       vote")];
-    for (id, ServerState { known, .. }) in servers.iter().enumerate() {
-        let term = known.term.map_or("?".into(), |term| term.to_string());
-        let vote = known.vote.map_or("-".into(), |vote| format!("{letter}{vote}"));
-        rows.push(format!("{letter}{id} {term:>5}  {:<9}  {vote:<4}", role(known)));
+    for (id, server) in servers.iter().enumerate() {
+        let term = server.evidence.term().map_or("?".into(), |term| term.to_string());
+        let vote = match server.evidence.vote() {
+            Some(Some(vote)) => format!("{letter}{vote}"),
+            Some(None) => "-".into(),
+            None => "?".into(),
+        };
+        rows.push(format!("{letter}{id} {term:>5}  {:<9}  {vote:<4}", role(server)));
     }
     if has_commands {
         rows[0].push_str("  commit  applied  ");
-        for (row, ServerState { known, .. }) in rows[1..].iter_mut().zip(servers) {
-            let commit = known.commit().filter(|_| known.is_up).map_or("?".into(), |index| index.to_string());
-            let applied = if sees_applied { known.applied.to_string() } else { "?".into() };
+        for (row, ServerState { known, evidence, .. }) in rows[1..].iter_mut().zip(servers) {
+            let is_current = |&index: &Index| known.is_up && evidence.confirms_commit(index);
+            let commit = known.commit().filter(is_current).map_or("?".into(), |index| index.to_string());
+            let applied =
+                if sees_applied && !evidence.has_gap { known.applied.to_string() } else { "?".into() };
             row.push_str(&format!("  {commit:>6}  {applied:>7}  "));
         }
         add_logs(&mut rows, servers, has_disks);
@@ -60,13 +66,13 @@ fn drawn(letter: char, servers: &[ServerState], has_disks: bool, sees_applied: b
     rows.iter().map(|row| row.trim_end().to_owned()).collect()
 }
 
-fn role(known: &Known) -> &'static str {
-    match known.role {
-        _ if !known.is_up => "(down)",
-        _ if known.term.is_none() => "?",
-        Role::Follower => "follower",
-        Role::Candidate => "candidate",
-        Role::Leader => "leader",
+fn role(server: &ServerState) -> &'static str {
+    match server.evidence.role() {
+        _ if !server.known.is_up => "(down)",
+        None => "?",
+        Some(Role::Follower) => "follower",
+        Some(Role::Candidate) => "candidate",
+        Some(Role::Leader) => "leader",
     }
 }
 
@@ -88,7 +94,7 @@ fn add_logs(rows: &mut [String], servers: &[ServerState], has_disks: bool) {
     for index in first..=last {
         rows[0].push_str(&format!("{index:>cell$}"));
         for (row, server) in rows[1..].iter_mut().zip(servers) {
-            row.push_str(&format!("{:>cell$}", server.log.cell(index)));
+            row.push_str(&format!("{:>cell$}", server.cell(index)));
         }
     }
 }

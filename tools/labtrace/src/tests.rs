@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use crate::trace::EVENTS_MAX;
 use crate::{
-    Direction, Entries, EntryId, EventKind, FailurePoint, Kind, Message, Outline, Payload, Run, Stall, Term,
-    Trace, TraceFile, Unreadable, Verdict, Writer,
+    Direction, Entries, EntryId, EventKind, FailurePoint, Kind, Message, Outline, Payload, Run, Saved, Stall,
+    Term, Trace, TraceFile, Unreadable, Verdict, Writer,
 };
 
 const NO_ENTRY: EntryId = EntryId { index: 0, term: 0 };
@@ -102,7 +102,7 @@ fn only_what_can_have_led_to_a_failure_is_told_and_late_messages_where_they_arri
         "    term  role       vote",
         "S0     1  candidate  S0",
         "S1     1  candidate  S1",
-        "S2     1  follower   S0",
+        "S2     1  follower   ?",
     ];
     assert_eq!(servers, expected);
 }
@@ -144,9 +144,9 @@ fn logs_stand_below_each_other_and_what_is_unknown_is_not_guessed() {
     let servers = script.told().state_table(Duration::from_millis(9), 3);
     let expected = [
         "    term  role       vote  commit  applied  log 1 2 3 4",
-        "S0     1  leader     -          1        0      1 1 1",
+        "S0     1  leader     S0         1        0      1 1 1",
         "S1     2  follower   -          ?        0      1 2",
-        "S2     2  leader     -          1        0      1 2 ? 2",
+        "S2     2  leader     S2         1        0      1 2 ? 2",
     ];
     assert_eq!(servers, expected);
 }
@@ -291,4 +291,40 @@ fn the_reply_to_a_heartbeat_mentions_no_entries() {
     script.store(20, 1, 0, 1, &[1]);
     let lines = script.told().lines().join("\n");
     assert!(lines.contains("#1 heartbeat accepted") && lines.contains("#2 entries stored"), "{lines}");
+}
+
+#[test]
+fn the_table_shows_neither_an_unsaved_snapshot_nor_a_term_that_went_back() {
+    let mut script = Script { writer: Writer::new(Trace::new(3, true, true)), calls: 0 };
+    // S0 omits its snapshot, S1 saves its snapshot first, and S2 lowers its term.
+    let saves = [(1, 2, 2, None), (2, 2, 0, Some(9)), (2, 2, 2, None), (3, 4, 2, Some(9)), (3, 1, 2, None)];
+    for (node, term, index, snapshot) in saves {
+        let saved =
+            Saved { term, vote: Some(0), covered: EntryId { index, term: 1 }, kept: 0, log: Vec::new() };
+        script.writer.saved(Duration::ZERO, node, "", saved, snapshot);
+    }
+    let expected = [
+        "    term  role       vote  commit  applied  log on disk 1 2",
+        "S0     2  ?          S0         ?        ?              ? ?",
+        "S1     2  ?          S0         ?        0              s s",
+        "S2     ?  ?          ?          ?        0              s s",
+    ];
+    assert_eq!(script.told().state_table(Duration::ZERO, 3), expected);
+}
+
+#[test]
+fn elections_that_scripted_peers_deny_share_their_lines() {
+    let mut script = Script::new();
+    script.writer.note_scripted();
+    for term in 1..=4 {
+        let call = script.send(term, 0, 1, &Outline::Vote { term, last: NO_ENTRY });
+        script.reply(term, call, 1, 0, &format!("reply {term}"), term == 4);
+    }
+    let expected = [
+        "0.001000  S0 -> S1  RequestVote term 1, no entries (3 times, up to term 3)",
+        "0.001000  S1 -> S0  reply 1 (3 times, up to term 3)",
+        "0.004000  S0 -> S1  RequestVote term 4, no entries",
+        "0.004000  S1 -> S0  reply 4",
+    ];
+    assert_eq!(script.told().events_before(FailurePoint { is_silence: true, ..moment(4) }).lines, expected);
 }

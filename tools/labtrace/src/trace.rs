@@ -1,11 +1,12 @@
 //! The events of a run, and the writer that records them.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::event::{Direction, Event, EventKind, Message, Payload, Stall};
+use crate::event::{Direction, Event, EventKind, Index, Message, Payload, Saved, Stall, WITHOUT_SNAPSHOT};
 use crate::groups::{Group, renamed};
 use crate::outline::Outline;
 use crate::server_state::ServerStates;
@@ -40,6 +41,8 @@ pub struct Trace {
     pub(crate) setup: Setup,
     /// True if some servers may not be voters, so a leader need not contact them all.
     pub(crate) is_reconfigurable: bool,
+    /// True if all servers but the first are scripted.
+    pub(crate) is_scripted: bool,
 }
 
 /// The first time that a thread sent or saved something after a stall.
@@ -74,6 +77,8 @@ pub struct Writer {
     stalls: EventIndex,
     /// The last invocation of each client, by node.
     calls: EventIndex,
+    /// By node: the last index that its saved log omits, and an upper bound on what its saved snapshot covers.
+    compacted: BTreeMap<usize, (Index, Index)>,
 }
 
 /// Maps numbers to event indices; `None` for an event that is no longer in the trace.
@@ -148,7 +153,7 @@ impl Trace {
     pub(crate) fn states_at(&self, at: Duration) -> Option<ServerStates> {
         let mut then = (self.earlier.at <= at).then(|| self.earlier.clone())?;
         for event in self.events.iter().take_while(|event| event.at <= at) {
-            then.see(event, self.first_peer(event.node));
+            then.see(event, &self.events, self.first_peer(event.node));
         }
         Some(then)
     }
@@ -158,11 +163,10 @@ impl Trace {
         let events = std::mem::take(&mut self.events);
         let half = events.len() / 2;
         let mut places = vec![None; events.len()];
-        for (place, mut event) in events.into_iter().enumerate() {
-            if place < half {
-                self.earlier.see(&event, self.first_peer(event.node));
-                continue;
-            }
+        for event in &events[..half] {
+            self.earlier.see(event, &events, self.first_peer(event.node));
+        }
+        for (place, mut event) in events.into_iter().enumerate().skip(half) {
             match &mut event.deed {
                 EventKind::Received { sent }
                 | EventKind::Lost { sent }
@@ -216,6 +220,21 @@ impl Writer {
         };
         self.trace.events.push(Event { at, node, text, deed });
         place
+    }
+
+    /// Records a save. `snapshot` is the size of the snapshot that it wrote, if any.
+    pub fn saved(&mut self, at: Duration, node: usize, text: &str, saved: Saved, snapshot: Option<usize>) {
+        let (omitted, covered) = self.compacted.entry(node).or_default();
+        match snapshot {
+            Some(0) => *covered = 0,
+            // A server may save a snapshot before it compacts its log.
+            Some(_) if saved.covered.index == *omitted && *covered >= *omitted => *covered = Index::MAX,
+            Some(_) => *covered = saved.covered.index,
+            None => {}
+        }
+        *omitted = saved.covered.index;
+        let gap = if covered < omitted { WITHOUT_SNAPSHOT } else { "" };
+        self.add(at, node, &format!("{text}{gap}"), EventKind::Saved(Box::new(saved)));
     }
 
     /// Records the sending of a request.
@@ -301,6 +320,11 @@ impl Writer {
     /// Records that the cluster's membership can change.
     pub fn note_reconfigurable(&mut self) {
         self.trace.is_reconfigurable = true;
+    }
+
+    /// Records that all servers but the first are scripted.
+    pub fn note_scripted(&mut self) {
+        self.trace.is_scripted = true;
     }
 
     /// Records that a node's clock now advances by `rate` nanoseconds per millisecond.

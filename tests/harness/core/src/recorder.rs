@@ -112,12 +112,13 @@ fn enter(trace: &mut Writer, decoder: &Decoder, event: &Event<'_>, text: &mut St
         What::Unanswered { from, call, .. } => {
             trace.fate(at, place(from.node), (call, 0), "", |sent| EventKind::Unanswered { sent });
         }
-        What::Saved { node, kept, body, .. } => {
+        What::Saved { node, kept, body, blob, .. } => {
             text.push_str("saved ");
             write!(text, "{body:?}").expect("writing to a String cannot fail");
-            let deed = (decoder.saved)(body, kept)
-                .map_or(EventKind::Note, |saved| EventKind::Saved(Box::new(saved)));
-            trace.add(at, place(node), text, deed);
+            match (decoder.saved)(body, kept) {
+                Some(saved) => trace.saved(at, place(node), text, saved, blob.map(|blob| blob.len())),
+                None => drop(trace.add(at, place(node), text, EventKind::Note)),
+            }
         }
         What::Network { text } => drop(trace.add(at, 0, text, EventKind::Network)),
         What::Note { node, text } => drop(trace.add(at, place(node), text, EventKind::Note)),

@@ -64,8 +64,12 @@ impl Checkers {
         self.information_flow.on_event(seen)?;
         // Last, because the run continues after these violations, and every check must have seen the event.
         let hint = self.hints.as_mut().map_or(Ok(()), |hints| hints.on_event(seen));
+        let warning = self.checks.take_warning().and(hint);
         let voters_of = |leader, term| self.checks.voters_of(leader, term);
-        self.heartbeats.as_mut().map_or(Ok(()), |heartbeats| heartbeats.on_event(seen, voters_of)).and(hint)
+        self.heartbeats
+            .as_mut()
+            .map_or(Ok(()), |heartbeats| heartbeats.on_event(seen, voters_of))
+            .and(warning)
     }
 }
 

@@ -7,7 +7,7 @@ use super::parse::{parse_count, parse_seed};
 use crate::error::Error;
 use crate::exit::{FAILED, PASSED};
 use crate::kit::{Code, Kit};
-use crate::run::grade::{Grade, Grades};
+use crate::run::grade::{Grade, Grades, is_reportable};
 use crate::run::next_step::Work;
 use crate::run::{runner, saved_grades};
 use crate::terminal::{self, fitted, put};
@@ -65,9 +65,11 @@ pub(super) fn grade_and_save(
     json: bool,
 ) -> Result<u8, Error> {
     let binaries = build::stages(catalog, kit, tests, code, None)?;
-    // Failures are shown at the end, grouped by cause. On a terminal, the first one is also shown early.
+    // From the first failure on, results are shown at the end. On a terminal, that failure is also shown early.
+    let mut has_failed = false;
     let tell = |grade: &Grade| {
-        if !json && grade.class().is_none() {
+        has_failed |= is_reportable(grade);
+        if !json && !has_failed && grade.class().is_none() {
             put(show::grade_line(grade));
         }
     };

@@ -1,6 +1,7 @@
 //! The results of `cargo lab test`: one line per passed test, one per cause of failure, the most informative reports,
 //! and the score.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
@@ -13,8 +14,11 @@ use crate::run::saved_grades::Changes;
 use crate::students::up_to_lab;
 use crate::terminal::{BAD, DULL, GOOD, STRONG, fitted, labelled, painted};
 
-/// The number of causes that are reported in full.
+/// The number of causes that are reported in full, besides the one that costs the most.
 const REPORTS_SHOWN: usize = 2;
+
+/// With more failed tests than this, passed tests share a row.
+const FEW_FAILURES: usize = 5;
 
 /// Formats the result line for one test.
 pub fn grade_line(grade: &Grade) -> String {
@@ -40,17 +44,21 @@ pub fn grade_line(grade: &Grade) -> String {
     format!("{}\n", line.trim_end())
 }
 
-/// Formats everything that follows the list of passed tests.
+/// Formats everything that follows the tests that passed before the first failure.
 pub(crate) fn results(catalog: &Catalog, grades: &Grades, code: Code, width: usize) -> String {
     let causes = causes(grades);
-    let mut text: String = causes.iter().map(|cause| cause.line(width)).collect();
+    let mut text = passed_after_failure(grades);
+    text.extend(causes.iter().map(|cause| cause.line(width)));
     text.push_str(&warnings::of_tests(catalog, grades, width));
     let reported: Vec<&Cause<'_>> = causes.iter().filter(|cause| cause.has_report()).collect();
-    for cause in reported.iter().take(REPORTS_SHOWN) {
+    let mut shown: Vec<&Cause<'_>> = reported.iter().copied().take(REPORTS_SHOWN).collect();
+    let costliest = (0..reported.len()).min_by_key(|&place| Reverse(reported[place].cost()));
+    shown.extend(costliest.filter(|&place| place >= REPORTS_SHOWN).map(|place| reported[place]));
+    for cause in &shown {
         text.push_str(&format!("\n{}", fitted(&cause.failure().report, width)));
     }
-    if reported.len() > REPORTS_SHOWN {
-        let more = reported.len() - REPORTS_SHOWN;
+    if reported.len() > shown.len() {
+        let more = reported.len() - shown.len();
         let (causes, have) = if more == 1 { ("cause", "has") } else { ("causes", "have") };
         text.push_str(&format!(
             "\n{more} more {causes} {have} a report; see cargo lab replay ID --seed S{}\n",
@@ -58,6 +66,18 @@ pub(crate) fn results(catalog: &Catalog, grades: &Grades, code: Code, width: usi
         ));
     }
     text + &points(catalog, grades) + &fitted(&notes(grades, code), width)
+}
+
+/// The rows of the tests that passed after the first failure.
+fn passed_after_failure(grades: &Grades) -> String {
+    let rest = grades.0.iter().skip_while(|grade| !is_reportable(grade));
+    let passed: Vec<&Grade> = rest.clone().filter(|grade| grade.class().is_none()).collect();
+    if passed.len() < 2 || rest.filter(|grade| is_reportable(grade)).count() <= FEW_FAILURES {
+        return passed.into_iter().map(grade_line).collect();
+    }
+    let points: u32 = passed.iter().map(|grade| grade.points()).sum();
+    let (word, points) = (painted(GOOD, "ok       "), format!("{points}/{points}"));
+    format!("{word}  {points:>7}  {}{}\n", passed[0].test.id, and_more(passed.len()))
 }
 
 /// The failure with the most useful report; `None` if no failure has a report.
@@ -117,6 +137,10 @@ impl<'a> Cause<'a> {
         (!is_reportable(grade), rank(&grade.test, failure))
     }
 
+    fn cost(&self) -> u32 {
+        self.grades.iter().map(|(grade, _)| grade.max_points()).sum()
+    }
+
     fn has_report(&self) -> bool {
         is_reportable(self.first().0)
     }
@@ -124,7 +148,7 @@ impl<'a> Cause<'a> {
     /// Formats this cause's table row, followed by its description, which is never truncated.
     fn line(&self, width: usize) -> String {
         let (grade, failure) = self.first();
-        let possible: u32 = self.grades.iter().map(|(grade, _)| grade.max_points()).sum();
+        let possible = self.cost();
         let more = and_more(self.grades.len());
         let count = match self.grades.len() {
             1 => "1 test".into(),

@@ -94,10 +94,26 @@ fn grades(catalog: &Catalog) -> Grades {
 fn the_results_of_a_stage() {
     let catalog = sample_catalog();
     let grades = grades(&catalog);
-    let passed = grades.0.iter().filter(|grade| grade.class().is_none()).map(grade_line).collect::<String>();
+    let passed =
+        grades.0.iter().take_while(|grade| grade.class().is_none()).map(grade_line).collect::<String>();
     let (green, red) = (vec!["2b::append_table".into()], vec!["2b::resends".into()]);
     let changed = changes(&Changes { green, red, further: None }, usize::MAX, WIDTH);
     check("screen-test", &format!("{passed}{}\n{changed}", results(&catalog, &grades, Code::STUDENT, WIDTH)));
+}
+
+#[test]
+fn many_failures_fold_the_passed_tests_and_report_the_costliest_cause() {
+    let catalog = sample_catalog();
+    let mut grades = grades(&catalog);
+    for (place, grade) in grades.0.iter_mut().enumerate() {
+        let failed = |cause: &str| Outcome::Failed(failure(Class::Safety, cause, Evidence::Act, cause));
+        grade.run.outcome = match grade.test.task {
+            None => failed("the costliest rule"),
+            Some(_) if place < 3 => failed(&format!("rule {place}")),
+            Some(_) => Outcome::Passed,
+        };
+    }
+    check("screen-many-failures", &results(&catalog, &grades, Code::STUDENT, WIDTH));
 }
 
 #[test]

@@ -102,7 +102,7 @@ impl Changes {
                 continue;
             }
             let before = brief(now.get(event.node));
-            now.see(event, trace.first_peer(event.node));
+            now.see(event, &trace.events, trace.first_peer(event.node));
             let Some(state) = now.get(event.node) else { continue };
             let after = brief(Some(state));
             let distance = (place - last) as u32;

@@ -30,6 +30,9 @@ pub const LEADER_STAYS: Rule =
 
 // Votes and leaders.
 pub const ONE_VOTE: Rule = safety("a server votes for at most one candidate per term", "Raft 5.2");
+pub const ONLY_CANDIDATES_ASK: Rule =
+    contract("a server requests votes only in a term in which it votes for itself", "Raft 5.2")
+        .owned_by(&["2a::stalled_elections"]);
 pub const VOTES_FOR_FIRST: Rule =
     liveness("in each term, a server votes for the first candidate that requests its vote", "Raft 5.2");
 pub const UP_TO_DATE_VOTE: Rule = safety(
@@ -265,6 +268,9 @@ pub const COMMITTED_IS_APPLIED_ALONE: Rule =
 // Persistence and crashes.
 pub const SAVED_BEFORE_ANSWER: Rule =
     safety("a server persists its state before it replies", "Raft Figure 2, persistent state");
+pub const VOTE_SAVED_WITH_TERM: Rule =
+    contract("a server saves a vote together with its term", "Raft Figure 2, persistent state")
+        .owned_by(&["2c::vote_is_saved"]);
 pub const SAVED_BEFORE_LEADING: Rule = safety(
     "a server persists its term before it sends anything as leader",
     "Raft Figure 2, persistent state",
@@ -320,6 +326,14 @@ pub const OLD_TERMS_SNAPSHOT_REJECTED: Rule =
     safety("a server rejects requests with a stale term", "Raft 5.1, Figure 13, 1");
 pub const SNAPSHOT_INSTALLED: Rule =
     safety("a follower installs a snapshot that is ahead of its own state", "Raft 7, Figure 13");
+pub const SNAPSHOT_DELIVERED_AT_ONCE: Rule = performance(
+    "an installed snapshot reaches the service without waiting for another message",
+    "Raft Figure 13, 8",
+)
+.owned_by(&["2d::snapshot_is_installed"]);
+pub const DELIVERED_SNAPSHOT_TERM: Rule =
+    contract("the service receives a snapshot with the term of its last entry", "contract of `ApplyMsg`")
+        .owned_by(&["2d::snapshot_is_installed"]);
 pub const SUFFIX_STAYS: Rule = safety(
     "a follower keeps the entries after a snapshot if its log contains the snapshot's last entry",
     "Raft 7, Figure 13, 6",

@@ -146,6 +146,11 @@ impl ClusterState {
         self.heard[server] > term
     }
 
+    /// True if the server can never be a candidate in `term` again, even after a crash.
+    pub(crate) fn has_left(&self, server: ServerId, term: Term) -> bool {
+        self.disks.get(server).is_some_and(|disk| disk.state.current_term > term)
+    }
+
     /// True if a successful reply to `args` is binding: it acknowledges entries from the leader's own term, which the
     /// leader is about to commit.
     pub(crate) fn binds(&self, server: ServerId, args: &AppendEntriesArgs) -> bool {

@@ -11,6 +11,7 @@ use labraft::{AppendEntriesArgs, EntryId, Index, PersistentState, ServerId, Term
 use super::cluster_state::{ClusterState, holds};
 use super::dense_maps::{Few, PerIncarnation, place_of};
 use super::raft_event::RaftEvent;
+use super::terms::fallen;
 use crate::entry_id::{entry_id, last_sent_entry, previous_entry, up_to_date};
 use crate::message::{RaftReply, RaftRequest};
 
@@ -30,12 +31,7 @@ impl Durability {
         match *seen {
             RaftEvent::ReplyLeft { from, asker, request, reply, .. } if reply.grants_vote() => {
                 let (server, vote) = (from.server, (request.term(), asker));
-                Self::check_vote(
-                    server,
-                    &cluster.disks[server].state,
-                    vote,
-                    "when it replied, its disk had",
-                )?;
+                Self::check_vote(server, vote, cluster)?;
                 let latest = place_of(&mut self.votes, server).get_or_insert(vote);
                 if vote.0 > latest.0 {
                     *latest = vote;
@@ -61,28 +57,17 @@ impl Durability {
         }
     }
 
-    fn check_vote(
-        server: ServerId,
-        state: &PersistentState,
-        vote: (Term, ServerId),
-        when: &str,
-    ) -> Result<(), Violation> {
-        let (term, candidate) = vote;
-        let holds =
-            state.current_term > term || (state.current_term == term && state.voted_for == Some(candidate));
-        if holds {
+    fn check_vote(server: ServerId, vote: (Term, ServerId), cluster: &ClusterState) -> Result<(), Violation> {
+        let ((term, candidate), state) = (vote, &cluster.disks[server].state);
+        if keeps_vote(state, vote) || (state.current_term == term && has_void_vote(server, state, cluster)) {
             return Ok(());
         }
-        let has = match state.voted_for {
-            Some(other) => format!("a vote for S{other}"),
-            None => "no vote".into(),
-        };
         Err(Violation::new(
             rule::SAVED_BEFORE_ANSWER,
             format!("S{server} keeps its vote for S{candidate} in term {term} on disk"),
             format!(
-                "S{server} voted for S{candidate} in term {term}, but {when} term {} and {has}",
-                state.current_term
+                "S{server} voted for S{candidate} in term {term}, but when it replied, its disk had {}",
+                term_and_vote(state)
             ),
         ))
     }
@@ -108,14 +93,21 @@ impl Durability {
         if disk.state.current_term < args.term {
             return missing(format!("term {}", args.term));
         }
-        if args.prev_log_index > 0 && !disk.holds(previous_entry(args)) {
-            return missing(format!("entry {} of term {}", args.prev_log_index, args.prev_log_term));
-        }
-        let mut carried = (args.prev_log_index + 1..).zip(&args.entries);
-        match carried.find(|(index, entry)| !disk.holds(entry_id(*index, entry.term))) {
-            Some((index, entry)) => missing(format!("entry {index} of term {}", entry.term)),
-            None => Ok(()),
-        }
+        let carried =
+            (args.prev_log_index + 1..).zip(&args.entries).map(|(index, entry)| entry_id(index, entry.term));
+        let absent = [previous_entry(args)].into_iter().chain(carried).find(|&entry| !disk.holds(entry));
+        let Some(EntryId { index, term }) = absent else { return Ok(()) };
+        let Some(other) = cluster.term_on_disk(server, index) else {
+            return missing(format!("entry {index} of term {term}"));
+        };
+        Err(Violation::new(
+            if index == args.prev_log_index { rule::CONSISTENCY_CHECK } else { rule::CONFLICT_REPLACED },
+            format!("S{server} replies with success only if it has stored entry {index} of term {term}"),
+            format!(
+                "S{server} acknowledged entry {index} of term {term}, but its disk has a conflicting entry of \
+                 term {other}.\nEither the entry was not replaced, or the change was not saved."
+            ),
+        ))
     }
 
     fn check_save(
@@ -124,24 +116,51 @@ impl Durability {
         state: &PersistentState,
         cluster: &ClusterState,
     ) -> Result<(), Violation> {
-        if let Some(&Some(vote)) = self.votes.get(server) {
-            Self::check_vote(server, state, vote, "its disk now has")?;
+        let vote = self.votes.get(server).copied().flatten();
+        let stored = self.stored.get(server).copied().flatten();
+        let stored = stored.filter(|stored| !cluster.has_lapsed(server, stored.term));
+        let promised = vote.map(|(term, _)| term).max(stored.map(|stored| stored.term));
+        if promised.is_some_and(|term| state.current_term < term) {
+            return Err(fallen(
+                server,
+                cluster.disks[server].state.current_term,
+                state.current_term,
+                "saved",
+            ));
         }
-        if let Some(&Some(stored)) = self.stored.get(server)
-            && !cluster.has_lapsed(server, stored.term)
-            && !(state.current_term >= stored.term && holds(state, stored))
-        {
+        if let Some(stored) = stored.filter(|&stored| !holds(state, stored)) {
             return Err(lost(server, stored, state, "the server has acknowledged it"));
         }
         let index = cluster.commits.kept_by(server);
         let kept = cluster.commits.at(index).map(|committed| entry_id(index, committed.term));
-        match kept {
-            Some(kept) if !holds(state, kept) => {
-                Err(lost(server, kept, state, "this replica counted towards committing it"))
-            }
-            _ => Ok(()),
+        if let Some(kept) = kept.filter(|&kept| !holds(state, kept)) {
+            return Err(lost(server, kept, state, "this replica counted towards committing it"));
         }
+        let Some((term, candidate)) = vote.filter(|&vote| !keeps_vote(state, vote)) else { return Ok(()) };
+        Err(Violation::new(
+            if has_void_vote(server, state, cluster) { rule::VOTE_SAVED_WITH_TERM } else { rule::ONE_VOTE },
+            format!("S{server} keeps its vote for S{candidate} on disk until it saves a term above {term}"),
+            format!(
+                "S{server} voted for S{candidate} in term {term}, but then saved {}",
+                term_and_vote(state)
+            ),
+        ))
     }
+}
+
+fn keeps_vote(state: &PersistentState, (term, candidate): (Term, ServerId)) -> bool {
+    state.current_term > term || (state.current_term == term && state.voted_for == Some(candidate))
+}
+
+/// True if a server that restarts from `state` can help nobody win that term: it restarts as a follower, and its vote
+/// is for itself or for a server that has left the term.
+fn has_void_vote(server: ServerId, state: &PersistentState, cluster: &ClusterState) -> bool {
+    state.voted_for.is_some_and(|vote| vote == server || cluster.has_left(vote, state.current_term))
+}
+
+fn term_and_vote(state: &PersistentState) -> String {
+    let vote = state.voted_for.map_or("no vote".into(), |vote| format!("a vote for S{vote}"));
+    format!("term {} and {vote}", state.current_term)
 }
 
 fn lost(server: ServerId, entry: EntryId, state: &PersistentState, why: &str) -> Violation {

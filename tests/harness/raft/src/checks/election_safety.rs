@@ -14,33 +14,63 @@ use crate::message::RaftRequest;
 /// harmless.
 #[derive(Default)]
 pub(super) struct OneLeader {
-    leaders: Recent<Term, ServerId>,
+    leaders: Recent<Term, (Incarnation, Claim)>,
+}
+
+/// How a server has claimed leadership, from the weakest evidence to the strongest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Claim {
+    GetState,
+    Start,
+    Request,
 }
 
 impl OneLeader {
-    /// Checks an event against the preceding state.
+    /// Checks an event against the preceding state. `wins` is `None` if votes cannot be observed.
     #[inline(always)]
-    pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
-        let (server, term) = match *seen {
+    pub(super) fn on_event(
+        &mut self,
+        seen: &RaftEvent<'_>,
+        wins: Option<&JustifiedWin>,
+    ) -> Result<(), Violation> {
+        let (by, term, claim) = match *seen {
             RaftEvent::RequestLeft { from, request, .. } if request.is_leaders() => {
-                (from.server, request.term())
+                (from, request.term(), Claim::Request)
             }
-            RaftEvent::State { of, term, is_leader: true } => (of.server, term),
-            RaftEvent::Claimed { of, term } => (of.server, term),
-            RaftEvent::Started { of, started, .. } => (of.server, started.term),
+            RaftEvent::State { of, term, is_leader: true } | RaftEvent::Claimed { of, term } => {
+                (of, term, Claim::GetState)
+            }
+            RaftEvent::Started { of, started, .. } => (of, started.term, Claim::Start),
             _ => return Ok(()),
         };
-        let first = *self.leaders.get_or_insert_with(term, || server);
-        if first == server {
-            return Ok(());
+        let first = self.leaders.get_or_insert_with(term, || (by, claim));
+        if first.0.server != by.server {
+            return Err(two_claims(term, [*first, (by, claim)], wins));
         }
-        Err(Violation::new(
-            rule::ONE_LEADER,
-            format!("only S{first} is leader in term {term}"),
-            format!("term {term} has 2 (>1) leaders: S{first} and S{server}"),
-        )
-        .with(Details { rival: Some((first, term)), ..Details::default() }))
+        first.1 = claim.max(first.1);
+        Ok(())
     }
+}
+
+/// Says where each claim comes from and which votes support it, because either claim may be false.
+fn two_claims(term: Term, claims: [(Incarnation, Claim); 2], wins: Option<&JustifiedWin>) -> Violation {
+    let [first, second] = claims.map(|(by, _)| by.server);
+    let [one, other] = claims.map(|(Incarnation { server, .. }, claim)| match claim {
+        Claim::GetState => format!("S{server}'s `get_state` returned ({term}, true)"),
+        Claim::Start => format!("S{server}'s `start` accepted a command"),
+        Claim::Request => format!("S{server} sent requests as leader"),
+    });
+    let mut seen = format!("two servers claim to be leader in term {term}: {one}, and {other}");
+    if let Some(wins) = wins {
+        let [one, other] = claims.map(|(by, _)| {
+            wins.votes
+                .get((term, by))
+                .map_or("no votes".into(), |voters| format!("votes from {}", names(voters)))
+        });
+        seen.push_str(&format!(".\nFor that term, S{first} received {one}; S{second} received {other}."));
+    }
+    Violation::new(rule::ONE_LEADER, format!("only one server claims to be leader in term {term}"), seen)
+        .with(Details { by: Some(second), rival: Some((first, term)), ..Details::default() })
 }
 
 /// A leader must have votes for its term from a majority of *all* voters. These are the votes delivered to its

@@ -64,6 +64,8 @@ pub(crate) struct Checks {
     of_logs: Option<LogChecks>,
     of_disks: Option<Durability>,
     of_snapshots: Option<SnapshotConsistency>,
+    /// A harmless violation in the last event.
+    warning: Option<Violation>,
 }
 
 struct ElectionChecks {
@@ -111,6 +113,7 @@ impl Checks {
             of_logs: None,
             of_disks: None,
             of_snapshots: None,
+            warning: None,
         }
     }
 
@@ -139,6 +142,12 @@ impl Checks {
             .for_each(|configurations| configurations.checks_changes = false);
     }
 
+    /// Returns the harmless violation that [`Checks::on_event`] has set aside, if any.
+    #[inline]
+    pub(crate) fn take_warning(&mut self) -> Result<(), Violation> {
+        self.warning.take().map_or(Ok(()), Err)
+    }
+
     pub(crate) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         let committed = self.cluster.commits.last();
         // Each arm is compiled separately and keeps only the checks that handle its kind of event.
@@ -162,12 +171,20 @@ impl Checks {
     #[inline(always)]
     fn dispatch(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         let cluster = &self.cluster;
-        self.one_leader.on_event(seen)?;
-        self.terms.on_event(seen, cluster)?;
+        // The run continues after a harmless violation, so the remaining checks must still see the event.
+        let mut defer = |violation: Violation| {
+            if violation.rule.owners().is_empty() {
+                return Err(violation);
+            }
+            self.warning = Some(violation);
+            Ok(())
+        };
+        self.one_leader.on_event(seen, self.of_votes.as_ref().map(|checks| &checks.justified_win))?;
+        self.terms.on_event(seen, cluster).or_else(&mut defer)?;
         self.stream.on_event(seen, cluster)?;
         read_index::on_event(seen, cluster)?;
         if let Some(ElectionChecks { one_vote, justified_win }) = &mut self.of_votes {
-            one_vote.on_event(seen)?;
+            one_vote.on_event(seen, cluster).or_else(&mut defer)?;
             justified_win.on_event(seen, cluster)?;
         }
         if let Some(LogChecks { restriction, completeness, matches, stale_appends }) = &mut self.of_logs {
@@ -177,10 +194,10 @@ impl Checks {
             stale_appends.on_event(seen, cluster)?;
         }
         if let Some(durability) = &mut self.of_disks {
-            durability.on_event(seen, cluster)?;
+            durability.on_event(seen, cluster).or_else(&mut defer)?;
         }
         if let Some(states) = &mut self.of_snapshots {
-            states.on_event(seen, cluster)?;
+            states.on_event(seen, cluster).or_else(&mut defer)?;
         }
         self.cluster.on_event(seen)
     }

@@ -29,7 +29,9 @@ fn check_save(
         };
         return Err(Violation::new(
             rule::NO_HOLE,
-            format!("S{server}'s snapshot covers entries up to {index}, because its log begins after that"),
+            format!(
+                "S{server} saves that log and the snapshot up to entry {index} in one `save_with_snapshot`"
+            ),
             format!("S{server} saved a log that begins at entry {}, but has {has}", index + 1),
         ));
     }
@@ -80,7 +82,9 @@ impl SnapshotConsistency {
                 check_save(by.server, state, on_disk, cluster)
             }
             RaftEvent::Applied { by, message: ApplyMsg::Snapshot { index, term, .. } } => {
+                // Unlike a saved or sent term, this one never takes part in a comparison of logs.
                 check_term(by.server, "delivered", entry_id(*index, *term), cluster)
+                    .map_err(|wrong| Violation { rule: rule::DELIVERED_SNAPSHOT_TERM, ..wrong })
             }
             RaftEvent::RequestLeft { from, request: RaftRequest::Snapshot(args), .. } => {
                 check_sent(from.server, args.last_included_index, &args.snapshot, cluster)?;

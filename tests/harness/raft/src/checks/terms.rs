@@ -38,7 +38,8 @@ impl MonotonicTerms {
             }
             RaftEvent::ReplyLeft { from, request, reply, delivery, .. } => {
                 let floor = self.floors.get(delivery as usize).copied().unwrap_or(0);
-                if reply.term() < floor {
+                // A stale leader would take this reply as confirmation that it is still leader.
+                if reply.term() < floor && request.term() < floor && request.is_leaders() {
                     return Err(fallen(from.server, floor, reply.term(), "replied with"));
                 }
                 if reply.is_positive() && request.term() < floor {
@@ -60,6 +61,17 @@ impl MonotonicTerms {
                 };
                 if binds {
                     self.promise(from.server, request.term());
+                }
+                if reply.term() < floor {
+                    let rule = match request {
+                        RaftRequest::Vote(_) => rule::VOTE_REPLY_CARRIES_TERM,
+                        RaftRequest::Append(_) => rule::REPLY_CARRIES_TERM,
+                        RaftRequest::Snapshot(_) => rule::SNAPSHOT_REPLY_CARRIES_TERM,
+                    };
+                    return Err(Violation {
+                        rule,
+                        ..fallen(from.server, floor, reply.term(), "replied with")
+                    });
                 }
             }
             RaftEvent::State { of, term, .. } => {
@@ -96,10 +108,10 @@ impl MonotonicTerms {
     }
 }
 
-fn fallen(server: ServerId, before: Term, after: Term, how: &str) -> Violation {
+pub(super) fn fallen(server: ServerId, before: Term, after: Term, how: &str) -> Violation {
     Violation::new(
         rule::TERM_NEVER_FALLS,
         format!("S{server} stays in term {before} or moves to a higher term"),
-        format!("S{server} {how} term {after}"),
+        format!("S{server} {how} term {after}, although it had been in term {before}"),
     )
 }

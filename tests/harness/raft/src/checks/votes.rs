@@ -3,29 +3,33 @@
 use harness_core::{Incarnation, Violation, rule};
 use labraft::{ServerId, Term};
 
-use super::dense_maps::Recent;
+use super::cluster_state::ClusterState;
+use super::dense_maps::{PerIncarnation, Recent};
 use super::raft_event::RaftEvent;
 use crate::message::RaftRequest;
 
 /// Each server's vote in each term.
 ///
 /// A reply that grants a vote counts for the requesting candidate, in the *request's* term. Acting as leader counts
-/// as a self-vote. Starting an election also counts, with two caveats. First, that self-vote binds only the current
-/// incarnation: a server may request votes while its own vote is still being saved, crash, and then vote for another
-/// server. Second, it is binding only until the server hears from the term's leader: the server can then no longer
-/// win that term, so another vote is harmless.
+/// as a self-vote.
+///
+/// Requesting votes and voting for another server in the same term is harmless unless the server goes on to lead that
+/// term, so it has a rule of its own. Even that rule binds only the current incarnation, which may request votes while
+/// its own vote is still being saved, and only until the server hears from the term's leader.
 #[derive(Default)]
 pub(super) struct OneVote {
     granted: Recent<(Term, ServerId), ServerId>,
     led: Recent<(Term, ServerId)>,
     stood: Recent<(Term, Incarnation)>,
     heard_leader: Recent<(Term, Incarnation)>,
+    /// The term and the vote that each incarnation found on its disk.
+    restored: PerIncarnation<(Term, Option<ServerId>)>,
 }
 
 impl OneVote {
     /// Checks an event against the preceding state.
     #[inline(always)]
-    pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
+    pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
         match *seen {
             RaftEvent::RequestLeft { from, request, .. } if request.is_leaders() => {
                 self.led.add((request.term(), from.server));
@@ -42,23 +46,34 @@ impl OneVote {
                 self.heard_leader.add((request.term(), to));
                 Ok(())
             }
+            RaftEvent::Booted { incarnation } => {
+                let disk = &cluster.disks[incarnation.server].state;
+                *self.restored.of(incarnation) = (disk.current_term, disk.voted_for);
+                Ok(())
+            }
             RaftEvent::ReplyLeft { from, asker, request, reply, .. } if reply.grants_vote() => {
                 let term = request.term();
-                if asker != from.server && self.promises_itself(from, term) {
-                    return Err(two_votes(from.server, term, from.server, asker));
+                // A crash between saving a vote and saving its term leaves such a vote, which nobody can count.
+                if self.restored.get(from) == Some(&(term, Some(asker))) && cluster.has_left(asker, term) {
+                    return Ok(());
                 }
-                match self.granted.insert((term, from.server), asker) {
-                    Some(earlier) if earlier != asker => Err(two_votes(from.server, term, earlier, asker)),
-                    _ => Ok(()),
-                }
+                self.check_grant(from, term, asker)
             }
             _ => Ok(()),
         }
     }
 
-    fn promises_itself(&self, voter: Incarnation, term: Term) -> bool {
-        let candidate = self.stood.contains((term, voter)) && !self.heard_leader.contains((term, voter));
-        candidate || self.led.contains((term, voter.server))
+    fn check_grant(&mut self, voter: Incarnation, term: Term, asker: ServerId) -> Result<(), Violation> {
+        let server = voter.server;
+        match self.granted.insert((term, server), asker) {
+            Some(earlier) if earlier != asker => Err(two_votes(server, term, earlier, asker)),
+            _ if asker == server => Ok(()),
+            _ if self.led.contains((term, server)) => Err(two_votes(server, term, server, asker)),
+            _ if self.stood.contains((term, voter)) && !self.heard_leader.contains((term, voter)) => {
+                Err(stray_request(server, term, asker))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Checks a server whose request implies a vote for itself.
@@ -73,10 +88,23 @@ impl OneVote {
 /// The violation for a server that sends `request` after voting for `other`. No second vote has been observed.
 fn implied_vote(voter: ServerId, other: ServerId, request: &RaftRequest) -> Violation {
     let (term, kind) = (request.term(), request.kind());
-    let role = if request.is_leaders() { "leader of" } else { "a candidate in" };
+    if !request.is_leaders() {
+        return stray_request(voter, term, other);
+    }
     let seen =
-        format!("S{voter} voted for S{other} in term {term}, but then sent {kind} as {role} that term");
+        format!("S{voter} voted for S{other} in term {term}, but then sent {kind} as leader of that term");
     Violation { seen, ..two_votes(voter, term, other, voter) }
+}
+
+fn stray_request(voter: ServerId, term: Term, other: ServerId) -> Violation {
+    Violation::new(
+        rule::ONLY_CANDIDATES_ASK,
+        format!("in term {term}, S{voter} either requests votes or votes for S{other}"),
+        format!(
+            "S{voter} both requested votes and voted for S{other} in term {term}.\nIs the term for RequestVote \
+             read after the lock was released? Does a candidate record and keep its own vote?"
+        ),
+    )
 }
 
 fn two_votes(voter: ServerId, term: Term, first: ServerId, second: ServerId) -> Violation {

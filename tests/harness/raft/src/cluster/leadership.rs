@@ -7,7 +7,7 @@ use std::time::Duration;
 use harness_core::limits::{
     FAILED_ELECTIONS_MAX, LEADER_AT_LAST, LEADER_WAIT, POLL_INTERVAL, QUIET_AFTER, SILENCE_MAX,
 };
-use harness_core::rule;
+use harness_core::{Violation, rule};
 use labraft::{ServerId, Term};
 
 use super::Cluster;
@@ -93,7 +93,7 @@ impl Cluster {
         let connected = self.connected_voters();
         let stand = self.monitor.elections(|elections| elections.election_after(start, &connected));
         if let Some((at, server, new_term)) = stand {
-            self.fail(
+            let violation = Violation::new(
                 rule::NO_NEEDLESS_ELECTION,
                 format_args!("the cluster stays in term {term}, because there were no failures"),
                 format_args!(
@@ -102,6 +102,7 @@ impl Cluster {
                     at.as_secs_f64()
                 ),
             );
+            self.end_run(Violation { at, ..violation });
         }
         self.context().note_checked(format_args!("term {term} is stable"));
     }

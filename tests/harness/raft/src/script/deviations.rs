@@ -33,8 +33,8 @@ impl Script {
             // S0 may be waiting for a reply to that request.
             Some(kind) => self.not_judged(&format!("also sends {kind} requests")),
             None => {
-                // `ignores_candidates` changes S0's term.
-                let note = self.expected_term.note();
+                // `ignores_candidates` changes S0's term. The note is about now, not about an earlier violation.
+                let note = self.expected_term.note().filter(|_| violation.at.is_zero());
                 self.ignores_candidates().unwrap_or_else(|| with_note(self.with_busy_thread(violation), note))
             }
         }

@@ -5,6 +5,7 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::fmt::Debug;
 use std::rc::Rc;
 
 use harness_core::rule::{self, Rule};
@@ -12,6 +13,7 @@ use harness_core::{majority, names, node_of, server_of};
 use labraft::{AppendEntriesArgs, EntryId, Index, PersistentState, ServerId, Term};
 use labrpc::{Event, Leg, Message, NodeId, Observer, What};
 
+use super::messages::append;
 use crate::entry_id::{entry_id, last_sent_entry};
 use crate::message::{RaftReply, RaftRequest};
 
@@ -30,7 +32,7 @@ struct State {
     /// Requests to and from S0, keyed by call number. Excludes vote requests.
     requests: BTreeMap<u64, RaftRequest>,
     led: Option<Led>,
-    /// The last AppendEntries that S0 replied to.
+    /// The last request from a leader that S0 replied to.
     followed: Option<Followed>,
     /// The kind of a non-standard request that S0 has sent, if any.
     own_request: Option<&'static str>,
@@ -51,7 +53,7 @@ struct Led {
 
 struct Followed {
     leader: ServerId,
-    args: AppendEntriesArgs,
+    request: RaftRequest,
     success: bool,
     /// The commit index implied by the messages that S0 has accepted.
     commit: Index,
@@ -80,7 +82,7 @@ impl MessageLog {
     pub(crate) fn has_led_again_after(&self, term: Term) -> bool {
         let State { led, followed, .. } = &*self.facts.borrow();
         led.as_ref().is_some_and(|led| led.term > term)
-            && followed.as_ref().is_none_or(|followed| followed.args.term <= term)
+            && followed.as_ref().is_none_or(|followed| followed.request.term() <= term)
     }
 
     /// The kind of a non-standard request that S0 has sent, if any.
@@ -88,10 +90,23 @@ impl MessageLog {
         self.facts.borrow().own_request
     }
 
+    /// The leader's next heartbeat, if S0 has accepted its snapshot and has not led or heard from a leader since.
+    pub(crate) fn heartbeat_after_snapshot(&self) -> Option<AppendEntriesArgs> {
+        let State { led, followed, .. } = &*self.facts.borrow();
+        let Some(Followed { leader, request: RaftRequest::Snapshot(args), success: true, .. }) = followed
+        else {
+            return None;
+        };
+        let last = entry_id(args.last_included_index, args.last_included_term);
+        led.as_ref()
+            .is_none_or(|led| led.term < args.term)
+            .then(|| append(args.term, *leader, last, &[], last.index))
+    }
+
     /// The reason why S0's service should have received entries after `applied`.
     pub(crate) fn reason(&self, applied: Index) -> Reason {
         let facts = self.facts.borrow();
-        let followed_in = facts.followed.as_ref().map_or(0, |followed| followed.args.term);
+        let followed_in = facts.followed.as_ref().map_or(0, |followed| followed.request.term());
         match (&facts.led, &facts.followed) {
             (Some(led), _) if led.term >= followed_in => self.reason_as_leader(led, applied),
             (_, Some(followed)) => reason_as_follower(followed, applied),
@@ -178,10 +193,9 @@ impl MessageLog {
             }
             Leg::Reply if from_s0 => {
                 let leader = server_of(message.to);
-                let Some(RaftReply::Append(reply)) = RaftReply::of(body) else { return };
-                let Some(RaftRequest::Append(args)) = facts.requests.get(&message.call) else { return };
-                let args = args.clone();
-                facts.follows(leader, args, reply.success);
+                let Some(reply) = RaftReply::of(body) else { return };
+                let Some(request) = facts.requests.get(&message.call).cloned() else { return };
+                facts.follows(leader, request, &reply);
             }
             Leg::Reply => {}
         }
@@ -216,7 +230,12 @@ impl MessageLog {
 }
 
 fn reason_as_follower(followed: &Followed, applied: Index) -> Reason {
-    let Followed { leader, args, success, commit } = followed;
+    let Followed { leader, request, success, commit } = followed;
+    let args: &dyn Debug = match request {
+        RaftRequest::Vote(args) => args,
+        RaftRequest::Append(args) => args,
+        RaftRequest::Snapshot(args) => args,
+    };
     if *commit > applied {
         return Reason {
             rule: rule::FOLLOWER_COMMITS,
@@ -247,11 +266,17 @@ impl State {
         }
     }
 
-    fn follows(&mut self, leader: ServerId, args: AppendEntriesArgs, success: bool) {
+    fn follows(&mut self, leader: ServerId, request: RaftRequest, reply: &RaftReply) {
         let before = self.followed.as_ref().map_or(0, |followed| followed.commit);
-        let told = args.leader_commit.min(last_sent_entry(&args).index);
+        let (told, success) = match &request {
+            RaftRequest::Append(args) => {
+                (args.leader_commit.min(last_sent_entry(args).index), reply.is_positive())
+            }
+            RaftRequest::Snapshot(args) => (args.last_included_index, reply.term() <= args.term),
+            RaftRequest::Vote(_) => return,
+        };
         let commit = if success { told.max(before) } else { before };
-        self.followed = Some(Followed { leader, args, success, commit });
+        self.followed = Some(Followed { leader, request, success, commit });
     }
 }
 

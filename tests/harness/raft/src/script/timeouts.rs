@@ -91,7 +91,8 @@ impl Script {
         if let Some(stand) = stand {
             let last = spoken.iter().rfind(|&&spoken| spoken <= stand.at).copied().unwrap_or_default();
             let waited = (stand.at - last).as_millis();
-            self.fail(
+            self.fail_on_request(
+                &stand,
                 rule,
                 format_args!("S0 stays in term {term}, because {} every {interval:.0?}", what.happens),
                 format_args!(
