@@ -170,6 +170,26 @@ impl Context {
         }
     }
 
+    /// Begins step `number` of a generated test, counting from 1. Returns false if the test must skip the step: a
+    /// failure is shrunk by removing steps, like the faults of a storm.
+    pub fn begin_step(&self, number: usize) -> bool {
+        let is_kept = self.outputs.faults.has(number);
+        if is_kept {
+            self.outputs.faults.listed.lock().push((number, String::new()));
+        }
+        is_kept
+    }
+
+    /// Adds `action` to the report's description of the current step.
+    pub fn describe_step(&self, action: &dyn Display) {
+        if self.world.is_recording()
+            && let Some((_, text)) = self.outputs.faults.listed.lock().last_mut()
+        {
+            let separator = if text.is_empty() { "" } else { "; " };
+            text.push_str(&format!("{separator}{action}"));
+        }
+    }
+
     /// Fails the run with a violation of `rule`.
     pub fn fail(&self, rule: Rule, expected: impl Display, seen: impl Display) -> ! {
         self.end_run(Violation::new(rule, expected, seen))

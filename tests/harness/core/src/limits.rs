@@ -144,6 +144,14 @@ pub const READ_CALLS_MAX: f64 = 40.0;
 /// even if no more commands arrive. This is tens of heartbeats at the slowest rate in use.
 pub const APPLIED_WITHIN: Duration = Duration::from_secs(10);
 
+/// Without faults or commands, every follower must store the leader's log within this time. The limit allows for a call
+/// that was lost, and then for a hundred rejections, one per heartbeat.
+pub const IDLE_CATCH_UP_WITHIN: Duration = Duration::from_secs(20);
+
+/// Once every follower stores its log, an idle leader may go on sending entries for this long, because their
+/// acknowledgements may have been lost.
+pub const IDLE_QUIET_WITHIN: Duration = Duration::from_secs(2);
+
 /// A new server may lack this many entries when it becomes a voter.
 pub const LEARNER_LAG_MAX: usize = 1_000;
 

@@ -53,10 +53,17 @@ struct Checkers {
     heartbeats: Option<Heartbeats>,
     elections: ElectionHistory,
     situations: Option<Situations>,
+    /// True if all servers but S0 are a model. They share state without messages and have no timers, so only `checks`
+    /// apply, and only to S0.
+    has_model: bool,
 }
 
 impl Checkers {
     fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
+        if self.has_model {
+            let is_models = seen.endpoint().is_some_and(|server| server != 0);
+            return if is_models { self.checks.assume(seen) } else { self.checks.on_event(seen) };
+        }
         self.elections.on_event(self.world.now(), seen);
         self.situations.iter_mut().for_each(|situations| situations.on_event(seen));
         // `checks` run first, because their violations are more informative.
@@ -89,6 +96,7 @@ impl Monitor {
             heartbeats: Some(Heartbeats::new(world.clone(), nodes, scope)),
             elections: ElectionHistory::default(),
             situations: Situations::new(context),
+            has_model: false,
         };
         let costs = RefCell::new(Costs::new(world.clone(), nodes, scope, initial.is_none()));
         Rc::new(Monitor {
@@ -116,6 +124,18 @@ impl Monitor {
         let monitor = Monitor::with_initial(context, Some(initial));
         context.observe(monitor.clone());
         monitor
+    }
+
+    /// Like [`Monitor::install`], for a model-based test.
+    pub(crate) fn install_for_model(context: &Context) -> Rc<Monitor> {
+        let monitor = Monitor::install(context);
+        monitor.inner.borrow_mut().checkers.has_model = true;
+        monitor
+    }
+
+    /// Records the state of a modelled peer, whose first `kept` entries are unchanged.
+    pub(crate) fn model_saved(&self, peer: ServerId, state: &PersistentState, kept: usize) {
+        self.check_by(|inner| inner.checkers.checks.assume_saved(peer, state, kept));
     }
 
     /// The initial configuration; `None` if the membership is fixed.
@@ -422,7 +442,7 @@ impl Observer for Monitor {
             }
             _ => {}
         }
-        if self.is_on.get() {
+        if self.is_on.get() && !self.inner.borrow().checkers.has_model {
             let verdict = self.costs.borrow_mut().on_event(event);
             verdict.unwrap_or_else(|violation| self.context.report(violation));
         }

@@ -176,6 +176,12 @@ pub const SENT_ABOUT_ONCE: Rule =
 pub const ACKNOWLEDGED_ONCE: Rule =
     performance("a leader does not resend entries that a follower has acknowledged", "Raft 5.3")
         .owned_by(&["2b::acknowledged_once"]);
+pub const IDLE_CATCH_UP: Rule =
+    performance("a leader brings every follower up to date without waiting for a command", "Raft 5.3")
+        .owned_by(&["2b::random_peers"]);
+pub const IDLE_TRAFFIC: Rule =
+    performance("an idle leader sends only heartbeats to a follower that is up to date", "Raft 5.2, 5.3")
+        .owned_by(&["2b::random_peers"]);
 pub const SILENT_FOLLOWER: Rule =
     performance("a leader sends no more requests to an unresponsive follower than to any other", "Raft 5.3")
         .owned_by(&["2b::silent_follower"]);

@@ -165,7 +165,9 @@ impl Grader<'_> {
     /// The storm faults needed to violate the same rule again, minimized as far as the budget allows.
     fn needed_faults(self, first: &SeedRun, violation: &Violation) -> Vec<usize> {
         let faults = first.faults.iter().map(|(number, _)| *number).collect();
-        shrink(faults, Budget::OF_A_FAILURE, |plan| {
+        let budget =
+            if self.run.scenario.style.is_script() { Budget::OF_A_MODEL } else { Budget::OF_A_FAILURE };
+        shrink(faults, budget, |plan| {
             let SeedRun { outcome, steps, .. } =
                 run_seed(RunSpec { keep: Some(plan), ..self.run }, first.seed);
             let is_alike = |other: Violation| other.rule == violation.rule;

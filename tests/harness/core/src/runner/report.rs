@@ -86,7 +86,7 @@ pub(super) fn report(
     }
     let sections = match details.trace.zip(details.history) {
         Some((trace, history)) => sections(violation, trace, history, details),
-        None => vec![faults(details.faults)],
+        None => vec![faults(details.faults, details.is_scripted)],
     };
     for (title, lines) in sections.iter().filter(|(_, lines)| !lines.is_empty()) {
         put(&format!("  {title}"));
@@ -141,10 +141,15 @@ fn setup(trace: &Trace, at: Duration) -> Vec<String> {
 /// A titled part of a report. It is omitted if it has no lines.
 type Section = (String, Vec<String>);
 
-fn faults(faults: &[(usize, String)]) -> Section {
+/// The faults of a storm, or the steps of a model-based test.
+fn faults(faults: &[(usize, String)], is_scripted: bool) -> Section {
+    let (title, width) =
+        if is_scripted { ("steps     taken by the test", 4) } else { ("faults    injected by the storm", 2) };
+    let described = faults.iter().filter(|(_, fault)| !fault.is_empty());
     // Wrap each line with the indentation that the report will add.
-    let lines = faults.iter().flat_map(|(number, fault)| wrap(&format!("    {number:>2}  {fault}"), 8));
-    ("faults    injected by the storm".into(), lines.map(|line| line[4..].to_owned()).collect())
+    let lines =
+        described.flat_map(|(number, fault)| wrap(&format!("    {number:>width$}  {fault}"), width + 6));
+    (title.into(), lines.map(|line| line[4..].to_owned()).collect())
 }
 
 /// The events that led to a violation.
@@ -217,14 +222,14 @@ fn sections(
     let (few_faults, many_faults) =
         details.faults.split_at(if details.faults.len() <= FEW_FAULTS { details.faults.len() } else { 0 });
     vec![
-        faults(few_faults),
+        faults(few_faults, details.is_scripted),
         (
             "stalled   by the operating system before the failure".into(),
             trace.stalls_in(group, violation.at, HARNESS, &told),
         ),
         (format!("events    {title}"), events),
         passing_run.unwrap_or_default(),
-        faults(many_faults),
+        faults(many_faults, details.is_scripted),
         ("groups    and their shards at the time of the failure".into(), trace.groups_at(violation.at)),
         ("servers   at the time of the failure".into(), servers),
     ]

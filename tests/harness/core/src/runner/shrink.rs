@@ -18,6 +18,9 @@ impl Budget {
     /// continuously, hits its step limit in every run. That leaves only one or two attempts, but those remove most of
     /// the faults.
     pub(super) const OF_A_FAILURE: Budget = Budget { runs: 80, steps: 40_000_000 };
+
+    /// The budget for a model-based test. Its plan is far longer than a storm's, but its runs get shorter as it shrinks.
+    pub(super) const OF_A_MODEL: Budget = Budget { runs: 2_000, steps: 10_000_000 };
 }
 
 /// The result of a run with a smaller plan.

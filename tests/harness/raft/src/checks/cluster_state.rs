@@ -260,7 +260,7 @@ impl ClusterState {
         Ok(())
     }
 
-    fn saved(
+    pub(super) fn saved(
         &mut self,
         server: ServerId,
         state: &PersistentState,

@@ -31,7 +31,7 @@ mod vector_clocks;
 mod votes;
 
 use harness_core::{Scope, Violation};
-use labraft::{Configuration, Index, ServerId, Term};
+use labraft::{Configuration, Index, PersistentState, ServerId, Term};
 
 use self::apply_order::ApplyOrder;
 use self::cluster_state::ClusterState;
@@ -132,6 +132,21 @@ impl Checks {
     /// The voters of `leader`, the leader of `term`; `None` if the membership is fixed.
     pub(crate) fn voters_of(&self, leader: ServerId, term: Term) -> Option<Configuration> {
         self.cluster.configurations.as_ref()?.of_leader(term, self.cluster.disks[leader].last())
+    }
+
+    /// Adds a modelled peer's event to the state against which the real server is checked.
+    pub(crate) fn assume(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
+        self.cluster.on_event(seen)
+    }
+
+    /// Like [`Checks::assume`], for a change to the peer's log. It counts even in stages without disks.
+    pub(crate) fn assume_saved(
+        &mut self,
+        peer: ServerId,
+        state: &PersistentState,
+        kept: usize,
+    ) -> Result<(), Violation> {
+        self.cluster.saved(peer, state, kept, None)
     }
 
     /// Stops checking whether a membership change is safe.

@@ -92,3 +92,14 @@ pub(crate) enum RaftEvent<'a> {
         snapshot: &'a Bytes,
     },
 }
+
+impl RaftEvent<'_> {
+    /// The server at which a message leaves or is delivered; `None` for other events.
+    pub(crate) fn endpoint(&self) -> Option<ServerId> {
+        match self {
+            RaftEvent::RequestLeft { from, .. } | RaftEvent::ReplyLeft { from, .. } => Some(from.server),
+            RaftEvent::RequestDelivered { to, .. } | RaftEvent::ReplyDelivered { to, .. } => Some(to.server),
+            _ => None,
+        }
+    }
+}

@@ -141,7 +141,7 @@ impl Services {
     }
 }
 
-fn snapshot_of(index: Index) -> Bytes {
+pub(crate) fn snapshot_of(index: Index) -> Bytes {
     let mut snapshot = index.to_le_bytes().to_vec();
     snapshot.resize(size_of_snapshot(index), 0);
     snapshot.into()

@@ -31,7 +31,7 @@ impl Script {
         let own = self.message_log.own_request().filter(|_| violation.rule.is_about_timeout());
         match own {
             // S0 may be waiting for a reply to that request.
-            Some(kind) => self.not_judged(&format!("also sends {kind} requests")),
+            Some(kind) => not_judged(&format!("also sends {kind} requests")),
             None => {
                 // `ignores_candidates` changes S0's term. The note is about now, not about an earlier violation.
                 let note = self.expected_term.note().filter(|_| violation.at.is_zero());
@@ -56,15 +56,6 @@ impl Script {
             ));
         }
         violation
-    }
-
-    /// Reports that this test cannot check S0, because S0 does not use the paper's RPCs.
-    pub(super) fn not_judged(&self, why: &str) -> Violation {
-        Violation::new(
-            rule::PAPERS_MESSAGES,
-            "the server uses the paper's messages",
-            format_args!("not checked: this server {why}, which scripted peers do not understand"),
-        )
     }
 
     /// Records whether S0's reply shows that it ignored a vote request, although its membership is fixed.
@@ -98,6 +89,15 @@ impl Script {
             )
         })
     }
+}
+
+/// Reports that this test cannot check S0, because S0 does not use the paper's RPCs.
+pub(crate) fn not_judged(why: &str) -> Violation {
+    Violation::new(
+        rule::PAPERS_MESSAGES,
+        "the server uses the paper's messages",
+        format_args!("not checked: this server {why}, which scripted peers do not understand"),
+    )
 }
 
 /// Appends `note` to what the report says has happened, on its own line.

@@ -1,0 +1,183 @@
+//! The steps in which S0 leads.
+
+use std::time::Duration;
+
+use harness_core::limits::{
+    APPLIED_WITHIN, IDLE_CATCH_UP_WITHIN, IDLE_QUIET_WITHIN, POLL_INTERVAL, SILENCE_MAX,
+};
+use harness_core::{Violation, node_of, rule};
+use labraft::{AppendEntriesArgs, Entry, InstallSnapshotArgs, ServerId, Term};
+use labrpc::{Effect, Kinds, Leg, LinkRule, Links, Request, thread};
+
+use super::peers::PEERS;
+use super::plan::Fault;
+use super::{Model, S0, incarnation};
+use crate::script::command;
+
+/// Replication has finished once the peers receive only heartbeats for this long, which is more than one interval.
+const QUIET: Duration = Duration::from_millis(250);
+
+impl Model {
+    /// S0's term, if it is leader and no peer has a higher one.
+    fn leads(&self) -> Option<Term> {
+        let (term, is_leader) = self.or_fail(self.server.get_state(self.world()))?;
+        self.monitor.state(incarnation(self.world()), None, term, is_leader);
+        (is_leader && term >= self.peers.lock().term()).then_some(term)
+    }
+
+    /// Lets S0 win an election, unless it is leader.
+    fn lead(&mut self) {
+        if self.leads().is_some() {
+            return;
+        }
+        self.await_replies();
+        if let Some(leader) = self.peers.lock().leader {
+            self.describe(format_args!("S{leader} sends S0 its log"));
+        }
+        self.repair_log();
+        if self.wins_within(SILENCE_MAX / 3) {
+            return;
+        }
+        // S0's log may be too old, or S0 may be waiting for a held message.
+        self.heal();
+        self.elect(PEERS[0]);
+        self.catch_up();
+        let limit = 2 * SILENCE_MAX;
+        if !self.wins_within(limit) {
+            self.context.fail(
+                rule::LEADER_ELECTED,
+                "S0, whose log is up to date, starts an election and wins it",
+                format_args!("S0 is not leader after {} s without a request from any peer", limit.as_secs()),
+            );
+        }
+    }
+
+    fn wins_within(&self, limit: Duration) -> bool {
+        self.deadline(limit).wait_until(POLL_INTERVAL, || {
+            self.leads().inspect(|term| self.describe(format_args!("S0 wins term {term}"))).is_some()
+        })
+    }
+
+    pub(super) fn submit(&mut self, count: usize) {
+        self.lead();
+        for _ in 0..count {
+            self.commands += 1;
+            let command = command(&format!("c{}", self.commands));
+            self.describe(format_args!("S0 is given {command:?}"));
+            let started = self.or_fail(self.server.start_command(self.world(), command.clone()));
+            // A leader may step down when it does not hear from a majority.
+            let Some(entry) = started else { return };
+            self.monitor.started(incarnation(self.world()), None, entry, &command);
+            self.watcher.own_log.set(self.watcher.own_log.get().max((entry.term, entry)));
+            self.note_entry(entry);
+            self.estimate.merge(entry.index.saturating_sub(1), &[Entry { term: entry.term, command }]);
+        }
+    }
+
+    pub(super) fn set_link(&mut self, peer: ServerId, fault: Option<(Fault, Leg)>) {
+        let world = self.context.world();
+        self.links[peer].drain(..).for_each(|rule| _ = world.remove_rule(rule));
+        let Some((fault, leg)) = fault else {
+            return self.describe(format_args!("new messages between S0 and S{peer} arrive normally"));
+        };
+        let (from, to, messages) = match leg {
+            Leg::Request => (S0, peer, "requests"),
+            Leg::Reply => (peer, S0, "replies"),
+        };
+        let (effect, fate) = match fault {
+            Fault::Lose => (Effect::Lose(1.0), "lost"),
+            Fault::Hold => (Effect::Hold, "held"),
+        };
+        self.describe(format_args!("S{from}'s {messages} to S{to} are now {fate}, except in elections"));
+        for kinds in [AppendEntriesArgs::KIND, InstallSnapshotArgs::KIND].map(Kinds::Only) {
+            let (links, effect) = (Links::One(node_of(from), node_of(to)), effect.clone());
+            self.links[peer].push(world.add_rule(LinkRule { links, kinds, leg: Some(leg), effect }));
+        }
+    }
+
+    fn heal(&mut self) {
+        let rules = std::mem::take(&mut self.links).concat();
+        rules.iter().for_each(|&rule| _ = self.world().remove_rule(rule));
+        if self.world().release(|_| true) > 0 || !rules.is_empty() {
+            self.describe("the network heals, and any held messages arrive");
+        }
+    }
+
+    pub(super) fn idle(&mut self) {
+        self.heal();
+        self.lead();
+        self.describe("no more commands arrive");
+        let term = self.watcher.own_log.get().0;
+        let verdict =
+            self.check_stored().and_then(|()| self.check_applied()).and_then(|()| self.check_quiet());
+        // The faults may have made S0 step down just after they ended.
+        if let Err(violation) = verdict
+            && self.leads() == Some(term)
+        {
+            self.context.report(violation);
+        }
+    }
+
+    /// Every peer comes to store S0's log.
+    fn check_stored(&self) -> Result<(), Violation> {
+        let (term, last) = self.watcher.own_log.get();
+        let behind = || PEERS.into_iter().find(|&peer| !self.peers.lock().all[peer].log.holds(last));
+        self.deadline(IDLE_CATCH_UP_WITHIN).wait_until(POLL_INTERVAL, || behind().is_none());
+        let Some(id) = behind() else { return Ok(()) };
+        let (peer, limit) = (&self.peers.lock().all[id], IDLE_CATCH_UP_WITHIN.as_secs());
+        let mut seen =
+            format!("S{id} still lacks S0's entry {last} after {limit} s without faults or commands");
+        if let Some((index, times @ 2..)) = peer.rejected {
+            seen +=
+                &format!(".\nIt rejected AppendEntries with prev_log_index {index}, {times} times in a row.");
+        }
+        let rule =
+            if peer.snapshot_term == Some(term) { rule::SENT_AFTER_SNAPSHOT } else { rule::IDLE_CATCH_UP };
+        Err(Violation::new(
+            rule,
+            format_args!("S0, the leader of term {term}, brings S{id} up to date"),
+            seen,
+        ))
+    }
+
+    /// S0 applies its log, if the last entry is from its own term.
+    fn check_applied(&self) -> Result<(), Violation> {
+        let (term, last) = self.watcher.own_log.get();
+        let is_applied = || self.services.applied(S0) >= last.index;
+        if last.term != term || self.deadline(APPLIED_WITHIN).wait_until(POLL_INTERVAL, is_applied) {
+            return Ok(());
+        }
+        Err(Violation::new(
+            rule::COMMAND_APPLIED_EVERYWHERE,
+            format_args!("S0 commits and applies entry {last} within {} s", APPLIED_WITHIN.as_secs()),
+            format_args!(
+                "S0, the leader of term {term}, has not applied entry {last}, which every peer stores"
+            ),
+        ))
+    }
+
+    /// S0's traffic falls to heartbeats.
+    fn check_quiet(&self) -> Result<(), Violation> {
+        let deadline = self.deadline(IDLE_QUIET_WITHIN);
+        loop {
+            self.peers.lock().all.iter_mut().for_each(|peer| peer.transfers = 0);
+            thread::sleep(QUIET);
+            let transfers = PEERS.map(|peer| (peer, self.peers.lock().all[peer].transfers));
+            let Some((peer, count)) = transfers.into_iter().find(|&(_, count)| count > 0) else {
+                return Ok(());
+            };
+            if deadline.has_passed() {
+                return Err(Violation::new(
+                    rule::IDLE_TRAFFIC,
+                    format_args!("S0 sends S{peer} only heartbeats"),
+                    format_args!(
+                        "S0 keeps replicating to S{peer}, which has had its whole log for {} s.\nRequests with \
+                         entries or a snapshot in the last {} ms: {count}.",
+                        IDLE_QUIET_WITHIN.as_secs(),
+                        QUIET.as_millis()
+                    ),
+                ));
+            }
+        }
+    }
+}

@@ -1,0 +1,251 @@
+//! Model-based tests: one real server, S0, runs against a model of its four peers.
+//!
+//! A cluster of identical servers produces few of the message sequences that Raft allows, and a script produces one.
+//! The model draws them at random. Its peers are a majority, so whole terms can pass without S0.
+//!
+//! `plan.rs` draws the steps, and `peers.rs` is the model. The monitor checks S0's safety as in any cluster.
+//! `follower.rs` and `leader.rs` execute the steps for S0's two roles, and check that it makes progress.
+
+mod follower;
+mod leader;
+mod peers;
+mod plan;
+
+use std::cell::Cell;
+use std::fmt::Display;
+use std::rc::{Rc, Weak};
+use std::sync::Arc;
+use std::time::Duration;
+
+use harness_core::limits::ANSWER_WITHIN;
+use harness_core::{Context, Deadline, Incarnation, Violation, node_of};
+use labraft::{AppendEntriesArgs, EntryId, InstallSnapshotArgs, RequestVoteArgs, ServerId, Term};
+use labrpc::{
+    Effect, Event, Handlers, Kinds, Leg, LinkRule, LinkRuleId, Links, Observer, Purpose, Request, What,
+    World, thread,
+};
+use parking_lot::Mutex;
+
+use self::follower::Requests;
+use self::peers::{Log, PEERS, Peers};
+use self::plan::Step;
+use crate::cluster::stub_service::{self, Services};
+use crate::entry_id::{NO_ENTRY, last_log_entry};
+use crate::monitor::Monitor;
+use crate::script::{S0, not_judged};
+use crate::server::{Messages, Server};
+
+/// The number of servers in a model-based test, including S0.
+pub const MODEL_SERVERS: usize = 5;
+
+/// The delay of the peers' requests. It is fixed, so that removing a step does not reorder the others.
+const LATENCY: Duration = Duration::from_millis(1);
+
+/// Long enough for several requests to overtake a thread, and far below any election timeout.
+const STALL: Duration = Duration::from_millis(10);
+
+/// Runs a model-based test with [`MODEL_SERVERS`] servers. The context's scope determines what S0 must support.
+pub fn run_model(context: &Context) {
+    let mut model = Model::new(context);
+    let plan = plan::draw(context.world().stream(Purpose::Faults, 0), context.scope());
+    for (number, step) in (1..).zip(plan) {
+        if context.begin_step(number) {
+            model.execute(step);
+        }
+    }
+    model.await_replies();
+    // S0 may still be applying entries.
+    thread::sleep(2 * STALL);
+}
+
+struct Model {
+    context: Context,
+    monitor: Rc<Monitor>,
+    server: Server,
+    services: Rc<Services>,
+    /// The simulator does not know this lock, so it is never held across a call that can switch threads.
+    peers: Arc<Mutex<Peers>>,
+    watcher: Rc<Watcher>,
+    requests: Requests,
+    /// S0's log if it has handled every request in order. It only aims requests; no check relies on it.
+    estimate: Log,
+    /// The most up-to-date entry that S0 has been sent or has created.
+    newest: EntryId,
+    /// The number of commands submitted to S0.
+    commands: usize,
+    /// The faults on S0's link to each peer.
+    links: [Vec<LinkRuleId>; MODEL_SERVERS],
+}
+
+impl Model {
+    fn new(context: &Context) -> Model {
+        let (world, monitor) = (context.world(), Monitor::install_for_model(context));
+        context.nodes().add_to(world);
+        let peers = Arc::new(Mutex::new(Peers::default()));
+        peers.lock().sends_hints = world.seed().is_multiple_of(2);
+        let watcher = Rc::new(Watcher {
+            monitor: Rc::downgrade(&monitor),
+            peers: peers.clone(),
+            own_log: Cell::default(),
+            stall: Cell::default(),
+        });
+        monitor.observe_before(watcher.clone());
+        PEERS.into_iter().for_each(|peer| start_peer(world, peer, &peers));
+        let (links, effect) = (Links::To(node_of(S0)), Effect::Delay(exactly(LATENCY)));
+        world.add_rule(LinkRule { links, kinds: Kinds::All, leg: Some(Leg::Request), effect });
+        let model = Model {
+            context: context.clone(),
+            monitor,
+            server: Server::new(context, S0, None),
+            services: Rc::new(Services::new(1)),
+            peers,
+            watcher,
+            requests: Requests::default(),
+            estimate: Log::default(),
+            newest: NO_ENTRY,
+            commands: 0,
+            links: Default::default(),
+        };
+        model.boot();
+        model
+    }
+
+    fn execute(&mut self, step: Step) {
+        match step {
+            Step::Elect(peer) => _ = self.elect(peer),
+            Step::RequestVote { is_rival } => self.request_vote(is_rival),
+            Step::SplitVote => self.split_vote(),
+            Step::Append(count) => self.append(count),
+            Step::Replicate(peer) => self.replicate(|other| other == peer),
+            Step::Commit { without } => self.replicate(|other| other != without),
+            Step::SendEntries { after, back, count, is_lost } => {
+                self.send_entries(after, back, count, is_lost)
+            }
+            Step::SendSnapshot { back } => self.send_snapshot(back),
+            Step::Repeat(age) => self.repeat(age),
+            Step::AwaitReplies => {
+                self.describe("the peers wait for S0's replies");
+                self.await_replies();
+            }
+            Step::CatchUp => self.catch_up(),
+            Step::Lead(commands) => self.submit(commands),
+            Step::Link(peer, fault) => self.set_link(peer, fault),
+            Step::Release(peer) => {
+                self.describe(format_args!("the held messages between S0 and S{peer} arrive"));
+                self.world().release(|message| [message.from.node, message.to].contains(&node_of(peer)));
+            }
+            Step::Idle => self.idle(),
+            Step::Sleep(span) => {
+                self.describe(format_args!("the test waits {} ms", span.as_millis()));
+                thread::sleep(span);
+            }
+            Step::Stall(nth) => {
+                self.describe("the thread that receives S0's next message may stall");
+                self.watcher.stall.set(Some(nth));
+            }
+            Step::DiskDelay(delay) => {
+                self.describe(format_args!("S0's saves now take {} ms", delay.as_millis()));
+                self.world().set_disk_delay(node_of(S0), exactly(delay));
+            }
+            Step::Restart => self.restart(),
+            Step::SnapshotEvery(interval) => {
+                self.describe(format_args!("S0's service now takes snapshots at multiples of {interval}"));
+                self.services.snapshot_every(interval, None);
+            }
+        }
+    }
+
+    fn boot(&self) {
+        let (world, services, monitor) = (self.world().clone(), self.services.clone(), self.monitor.clone());
+        let started = self.server.start(self.world(), move |raft, messages, _| {
+            stub_service::start(&world, &services, &monitor, incarnation(&world), raft, messages);
+            Handlers::new()
+        });
+        if self.or_fail(started) == Messages::Custom {
+            self.context.end_run(not_judged("uses its own messages"));
+        }
+    }
+
+    fn restart(&mut self) {
+        self.describe("S0 crashes and restarts");
+        self.world().crash(node_of(S0));
+        self.server.forget();
+        self.requests.note_crash();
+        // The requests in flight are lost.
+        thread::sleep(2 * LATENCY);
+        self.boot();
+    }
+
+    fn world(&self) -> &World {
+        self.context.world()
+    }
+
+    fn deadline(&self, limit: Duration) -> Deadline {
+        Deadline::new(self.world(), [node_of(S0)], limit)
+    }
+
+    fn describe(&self, action: impl Display) {
+        self.context.describe_step(&action);
+    }
+
+    fn or_fail<T>(&self, result: Result<T, Violation>) -> T {
+        result.unwrap_or_else(|violation| self.context.end_run(violation))
+    }
+}
+
+/// Sees every event before the monitor does.
+struct Watcher {
+    monitor: Weak<Monitor>,
+    peers: Arc<Mutex<Peers>>,
+    /// The last term in which S0 was a candidate, and its last entry as candidate or leader of that term.
+    own_log: Cell<(Term, EntryId)>,
+    /// A pending [`Step::Stall`].
+    stall: Cell<Option<u32>>,
+}
+
+impl Observer for Watcher {
+    fn observe(&self, event: &Event<'_>) {
+        let Some(monitor) = self.monitor.upgrade() else { return };
+        match event.what {
+            What::Sent(message) => {
+                let saves = std::mem::take(&mut self.peers.lock().saves);
+                saves.iter().for_each(|(peer, state, kept)| monitor.model_saved(*peer, state, *kept));
+                let kind = message.kind;
+                if ![AppendEntriesArgs::KIND, RequestVoteArgs::KIND, InstallSnapshotArgs::KIND]
+                    .contains(&kind)
+                {
+                    monitor.context().end_run(not_judged(&format!("also sends {kind} requests")));
+                }
+                let body = message.body.filter(|_| message.from.node == node_of(S0));
+                if let Some(args) = body.and_then(|body| body.as_any().downcast_ref::<RequestVoteArgs>()) {
+                    self.own_log.set(self.own_log.get().max((args.term, last_log_entry(args))));
+                }
+            }
+            What::Delivered(message) if message.to == node_of(S0) => {
+                if let Some(nth) = self.stall.take() {
+                    monitor.context().world().stall_here(nth, STALL);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+fn start_peer(world: &World, id: ServerId, peers: &Arc<Mutex<Peers>>) {
+    let (votes, appends, snapshots) = (peers.clone(), peers.clone(), peers.clone());
+    let started = world.start(node_of(id), ANSWER_WITHIN, move || {
+        Handlers::new()
+            .with(move |args: RequestVoteArgs| votes.lock().request_vote(id, &args))
+            .with(move |args: AppendEntriesArgs| appends.lock().append_entries(id, &args))
+            .with(move |args: InstallSnapshotArgs| snapshots.lock().install_snapshot(id, &args))
+    });
+    assert_eq!(started, Ok(()), "a modelled peer starts immediately");
+}
+
+fn incarnation(world: &World) -> Incarnation {
+    Incarnation { server: S0, number: world.incarnation(node_of(S0)) }
+}
+
+fn exactly(span: Duration) -> std::ops::Range<Duration> {
+    span..span + Duration::from_nanos(1)
+}

@@ -1,0 +1,218 @@
+//! The model: four peers that follow Figure 2. Among themselves they act atomically, without messages.
+
+use harness_core::majority;
+use labraft::{
+    AppendEntriesArgs, AppendEntriesReply, ConflictHint, Entry, EntryId, Index, InstallSnapshotArgs,
+    InstallSnapshotReply, PersistentState, RequestVoteArgs, RequestVoteReply, ServerId, Term,
+};
+
+use super::MODEL_SERVERS;
+use crate::entry_id::{entry_id, last_log_entry, last_sent_entry, previous_entry, up_to_date};
+use crate::script::{entries, vote_request_with};
+
+pub(super) const PEERS: [ServerId; 4] = [1, 2, 3, 4];
+
+/// The peers skip this many terms, so that S0 never starts an election in one of theirs.
+const TERM_GAP: Term = 10;
+
+/// A log that is never compacted.
+#[derive(Clone, Default)]
+pub(super) struct Log(pub(super) Vec<Entry>);
+
+impl Log {
+    /// The entry at `index`, or the last one if the log is shorter.
+    pub(super) fn at(&self, index: Index) -> EntryId {
+        let index = index.min(self.0.len());
+        entry_id(index, self.0[..index].last().map_or(0, |entry| entry.term))
+    }
+
+    pub(super) fn last(&self) -> EntryId {
+        self.at(Index::MAX)
+    }
+
+    pub(super) fn holds(&self, entry: EntryId) -> bool {
+        self.at(entry.index) == entry
+    }
+
+    /// The last index at which both logs have the same entry.
+    pub(super) fn shared_with(&self, other: &Log) -> Index {
+        self.0.iter().zip(&other.0).take_while(|(ours, theirs)| ours.term == theirs.term).count()
+    }
+
+    /// Stores `entries` after index `previous`. If that changes the log, returns how many entries it has kept.
+    pub(super) fn merge(&mut self, previous: Index, entries: &[Entry]) -> Option<usize> {
+        let is_new = |(index, entry): (Index, &Entry)| !self.holds(entry_id(index, entry.term));
+        let first = (previous + 1..).zip(entries).position(is_new)?;
+        self.0.truncate(previous + first);
+        self.0.extend_from_slice(&entries[first..]);
+        Some(previous + first)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Peer {
+    pub(super) term: Term,
+    pub(super) log: Log,
+    pub(super) commit_index: Index,
+    /// The last term in which it accepted a snapshot from S0.
+    pub(super) snapshot_term: Option<Term>,
+    /// The `prev_log_index` of the last request, if it was rejected, and how often in a row that has happened.
+    pub(super) rejected: Option<(Index, usize)>,
+    /// The number of requests from S0 that were not heartbeats.
+    pub(super) transfers: usize,
+}
+
+#[derive(Default)]
+pub(super) struct Peers {
+    /// Indexed by server ID; S0's place is unused.
+    pub(super) all: [Peer; MODEL_SERVERS],
+    /// The peer that leads, unless any peer has seen a higher term.
+    pub(super) leader: Option<ServerId>,
+    /// The vote requests of the peers' last election: the winner's, then its rival's.
+    pub(super) candidates: Vec<RequestVoteArgs>,
+    pub(super) sends_hints: bool,
+    /// The changes that the monitor has yet to see: the peer, its state, and how many entries it has kept.
+    pub(super) saves: Vec<(ServerId, PersistentState, usize)>,
+    /// The last term in which the peers voted among themselves.
+    voted_in: Term,
+}
+
+/// The peers among themselves.
+impl Peers {
+    pub(super) fn term(&self) -> Term {
+        self.all.iter().map(|peer| peer.term).max().unwrap_or(0)
+    }
+
+    fn rank(&self, peer: ServerId) -> (Term, Index) {
+        up_to_date(self.all[peer].log.last())
+    }
+
+    /// Moves all peers to a term above `after`. Returns the vote request that each would send, the most up to date
+    /// last.
+    pub(super) fn begin_term(&mut self, after: Term) -> [RequestVoteArgs; 4] {
+        let term = self.term().max(after).next_multiple_of(TERM_GAP) + TERM_GAP;
+        self.all.iter_mut().for_each(|peer| peer.term = term);
+        (self.leader, self.voted_in) = (None, term);
+        let mut peers = PEERS;
+        peers.sort_by_key(|&peer| self.rank(peer));
+        peers.map(|peer| vote_request_with(term, peer, self.all[peer].log.last()))
+    }
+
+    /// True if `candidate` can win without S0's vote.
+    pub(super) fn can_win(&self, candidate: ServerId) -> bool {
+        let voters = PEERS.iter().filter(|&&voter| self.rank(voter) <= self.rank(candidate));
+        voters.count() >= majority(MODEL_SERVERS)
+    }
+
+    /// Elects `preferred` if it can win, and otherwise the most up-to-date peer. Returns the winner.
+    pub(super) fn elect(&mut self, preferred: ServerId, after: Term) -> ServerId {
+        let mut requests = self.begin_term(after);
+        requests.reverse();
+        if self.can_win(preferred) {
+            requests.sort_by_key(|args| args.candidate_id != preferred);
+        }
+        // The other two have the oldest logs, so they can vote for the winner.
+        self.candidates = requests[..2].to_vec();
+        *self.leader.insert(requests[0].candidate_id)
+    }
+
+    pub(super) fn append(&mut self, leader: ServerId, count: usize) {
+        let (term, last) = (self.all[leader].term, self.all[leader].log.last().index);
+        self.store(leader, last, &entries(last + 1, &vec![term; count]));
+    }
+
+    /// Copies the leader's log to `followers`, and commits it if Figure 2 allows.
+    pub(super) fn replicate(&mut self, leader: ServerId, followers: &[ServerId]) {
+        let log = self.all[leader].log.clone();
+        followers.iter().for_each(|&peer| self.store(peer, 0, &log.0));
+        let last = log.last();
+        let replicas = PEERS.iter().filter(|&&peer| self.all[peer].log.holds(last)).count();
+        if last.term == self.all[leader].term && replicas >= majority(MODEL_SERVERS) {
+            self.all[leader].commit_index = last.index;
+        }
+        followers.iter().for_each(|&peer| self.commit(peer, self.all[leader].commit_index));
+    }
+
+    /// The leader's request with up to `count` entries after index `previous`.
+    pub(super) fn request(&self, leader: ServerId, previous: Index, count: usize) -> AppendEntriesArgs {
+        let Peer { term, log, commit_index, .. } = &self.all[leader];
+        let previous = log.at(previous);
+        AppendEntriesArgs {
+            term: *term,
+            leader_id: leader,
+            prev_log_index: previous.index,
+            prev_log_term: previous.term,
+            entries: log.0[previous.index..].iter().take(count).cloned().collect(),
+            leader_commit: *commit_index,
+        }
+    }
+
+    fn store(&mut self, id: ServerId, previous: Index, entries: &[Entry]) {
+        let peer = &mut self.all[id];
+        if let Some(kept) = peer.log.merge(previous, entries) {
+            let (current_term, log) = (peer.term, peer.log.0.clone());
+            self.saves.push((id, PersistentState { current_term, log, ..PersistentState::default() }, kept));
+        }
+    }
+
+    fn commit(&mut self, id: ServerId, index: Index) {
+        self.all[id].commit_index = self.all[id].commit_index.max(index);
+    }
+}
+
+/// The handlers for S0's requests.
+impl Peers {
+    /// Returns the peer's term after it has seen `term`.
+    pub(super) fn observe_term(&mut self, id: ServerId, term: Term) -> Term {
+        if term > self.all[id].term {
+            (self.all[id].term, self.leader) = (term, None);
+        }
+        self.all[id].term
+    }
+
+    pub(super) fn request_vote(&mut self, id: ServerId, args: &RequestVoteArgs) -> RequestVoteReply {
+        let term = self.observe_term(id, args.term);
+        let is_up_to_date = up_to_date(last_log_entry(args)) >= self.rank(id);
+        RequestVoteReply { term, vote_granted: term == args.term && term > self.voted_in && is_up_to_date }
+    }
+
+    pub(super) fn append_entries(&mut self, id: ServerId, args: &AppendEntriesArgs) -> AppendEntriesReply {
+        let term = self.observe_term(id, args.term);
+        if term > args.term {
+            return AppendEntriesReply { term, success: false, conflict: None };
+        }
+        let (peer, previous) = (&mut self.all[id], args.prev_log_index);
+        peer.transfers += usize::from(!args.entries.is_empty());
+        let before = peer.rejected.take().filter(|&(index, _)| index == previous);
+        if !peer.log.holds(previous_entry(args)) {
+            peer.rejected = Some((previous, before.map_or(1, |(_, times)| times + 1)));
+            let ours = peer.log.at(previous);
+            let first = peer.log.0.partition_point(|entry| entry.term < ours.term) + 1;
+            let hint = match ours.index < previous {
+                true => ConflictHint { term: None, index: ours.index + 1 },
+                false => ConflictHint { term: Some(ours.term), index: first },
+            };
+            return AppendEntriesReply { term, success: false, conflict: self.sends_hints.then_some(hint) };
+        }
+        self.store(id, previous, &args.entries);
+        self.commit(id, args.leader_commit.min(last_sent_entry(args).index));
+        AppendEntriesReply { term, success: true, conflict: None }
+    }
+
+    pub(super) fn install_snapshot(
+        &mut self,
+        id: ServerId,
+        args: &InstallSnapshotArgs,
+    ) -> InstallSnapshotReply {
+        let term = self.observe_term(id, args.term);
+        let last = entry_id(args.last_included_index, args.last_included_term);
+        // A snapshot covers only committed entries, so some peer has them.
+        if let Some(source) = self.all.iter().find(|peer| term == args.term && peer.log.holds(last)) {
+            let covered = source.log.0[..last.index].to_vec();
+            self.store(id, 0, &covered);
+            self.all[id].snapshot_term = Some(term);
+            self.all[id].transfers += 1;
+        }
+        InstallSnapshotReply { term }
+    }
+}
