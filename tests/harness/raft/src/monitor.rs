@@ -60,15 +60,16 @@ struct Checkers {
 
 impl Checkers {
     fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
-        if self.has_model {
-            let is_models = seen.endpoint().is_some_and(|server| server != 0);
-            return if is_models { self.checks.assume(seen) } else { self.checks.on_event(seen) };
+        if self.has_model && seen.endpoint().is_some_and(|server| server != 0) {
+            return self.checks.assume(seen);
         }
         self.elections.on_event(self.world.now(), seen);
         self.situations.iter_mut().for_each(|situations| situations.on_event(seen));
         // `checks` run first, because their violations are more informative.
         self.checks.on_event(seen)?;
-        self.information_flow.on_event(seen)?;
+        if !self.has_model {
+            self.information_flow.on_event(seen)?;
+        }
         // Last, because the run continues after these violations, and every check must have seen the event.
         let hint = self.hints.as_mut().map_or(Ok(()), |hints| hints.on_event(seen));
         let warning = self.checks.take_warning().and(hint);
@@ -129,7 +130,11 @@ impl Monitor {
     /// Like [`Monitor::install`], for a model-based test.
     pub(crate) fn install_for_model(context: &Context) -> Rc<Monitor> {
         let monitor = Monitor::install(context);
-        monitor.inner.borrow_mut().checkers.has_model = true;
+        {
+            let checkers = &mut monitor.inner.borrow_mut().checkers;
+            checkers.has_model = true;
+            (checkers.hints, checkers.heartbeats, checkers.situations) = (None, None, None);
+        }
         monitor
     }
 

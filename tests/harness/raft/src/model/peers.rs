@@ -91,7 +91,10 @@ impl Peers {
     /// last.
     pub(super) fn begin_term(&mut self, after: Term) -> [RequestVoteArgs; 4] {
         let term = self.term().max(after).next_multiple_of(TERM_GAP) + TERM_GAP;
-        self.all.iter_mut().for_each(|peer| peer.term = term);
+        for id in PEERS {
+            self.all[id].term = term;
+            self.save(id, self.all[id].log.0.len());
+        }
         (self.leader, self.voted_in) = (None, term);
         let mut peers = PEERS;
         peers.sort_by_key(|&peer| self.rank(peer));
@@ -148,11 +151,14 @@ impl Peers {
     }
 
     fn store(&mut self, id: ServerId, previous: Index, entries: &[Entry]) {
-        let peer = &mut self.all[id];
-        if let Some(kept) = peer.log.merge(previous, entries) {
-            let (current_term, log) = (peer.term, peer.log.0.clone());
-            self.saves.push((id, PersistentState { current_term, log, ..PersistentState::default() }, kept));
+        if let Some(kept) = self.all[id].log.merge(previous, entries) {
+            self.save(id, kept);
         }
+    }
+
+    fn save(&mut self, id: ServerId, kept: usize) {
+        let (current_term, log) = (self.all[id].term, self.all[id].log.0.clone());
+        self.saves.push((id, PersistentState { current_term, log, ..PersistentState::default() }, kept));
     }
 
     fn commit(&mut self, id: ServerId, index: Index) {
