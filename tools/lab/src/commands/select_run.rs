@@ -24,7 +24,7 @@ pub struct RunArguments {
     /// The seed. Default: the seed of the test's last failing run.
     #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
     pub seed: Option<u64>,
-    /// Inject only these faults of a storm, numbered as in the report: 3,8,12.
+    /// Keep only these faults or model steps, numbered as in the report: 3,8,12.
     #[arg(long, value_name = "N,...", value_delimiter = ',', num_args = 1, requires = "seed")]
     pub keep: Option<Vec<usize>>,
 }
@@ -38,7 +38,7 @@ pub struct RecordedRun {
     /// The seed. Default: the seed of the test's last failing run.
     #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
     pub seed: Option<u64>,
-    /// Inject only these faults of a storm, numbered as in the report: 3,8,12.
+    /// Keep only these faults or model steps, numbered as in the report: 3,8,12.
     #[arg(long, value_name = "N,...", value_delimiter = ',', num_args = 1, requires = "seed")]
     pub keep: Option<Vec<usize>>,
 }

@@ -27,6 +27,7 @@ use labrpc::{
 use parking_lot::Mutex;
 
 use self::follower::Requests;
+pub use self::peers::MODEL_SERVERS;
 use self::peers::{Log, PEERS, Peers};
 use self::plan::Step;
 use crate::cluster::stub_service::{self, Services};
@@ -34,9 +35,6 @@ use crate::entry_id::{NO_ENTRY, last_log_entry};
 use crate::monitor::Monitor;
 use crate::script::{S0, not_judged};
 use crate::server::{Messages, Server};
-
-/// The number of servers in a model-based test, including S0.
-pub const MODEL_SERVERS: usize = 5;
 
 /// The delay of the peers' requests. It is fixed, so that removing a step does not reorder the others.
 const LATENCY: Duration = Duration::from_millis(1);

@@ -6,9 +6,11 @@ use labraft::{
     InstallSnapshotReply, PersistentState, RequestVoteArgs, RequestVoteReply, ServerId, Term,
 };
 
-use super::MODEL_SERVERS;
 use crate::entry_id::{entry_id, last_log_entry, last_sent_entry, previous_entry, up_to_date};
 use crate::script::{entries, vote_request_with};
+
+/// The number of servers in a model-based test, including S0.
+pub const MODEL_SERVERS: usize = 5;
 
 pub(super) const PEERS: [ServerId; 4] = [1, 2, 3, 4];
 
