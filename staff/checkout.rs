@@ -7,13 +7,14 @@
 
 use std::fs;
 
-use labgrading::{Catalog, Stage};
+use labgrading::{Catalog, Stage, find_todos};
 
 #[test]
 fn the_labs_are_written() {
     let is_unfinished = |stage: &&Stage| {
-        let todo = format!("todo!(\"{}:", stage.id.to_uppercase());
-        fs::read_to_string(&stage.file).is_ok_and(|text| text.contains(&todo))
+        let prefix = format!("{}:", stage.id.to_uppercase());
+        let code = fs::read_to_string(&stage.file).unwrap_or_default();
+        find_todos(&code).into_iter().filter_map(|(_, message)| message).any(|text| text.starts_with(&prefix))
     };
     let catalog = Catalog::load().expect("the build script has read it");
     if let Some(stage) = catalog.stages.iter().filter(|stage| !stage.is_further).find(is_unfinished) {

@@ -1,5 +1,7 @@
 //! Distinguishes an untouched skeleton from an edited file.
 
+use labgrading::find_todos;
+
 /// Functions that the skeletons provide fully implemented.
 const GIVEN: [&str; 3] = ["make", "fmt", "parse"];
 
@@ -28,7 +30,7 @@ pub(super) fn first_written<'a>(path: &str, text: &'a str) -> Option<&'a str> {
             let is_given_here = given_here.clone().any(|start| rest.starts_with(start));
             written = rest.split(['(', '<']).next().filter(|name| !is_given_here && !GIVEN.contains(name));
         }
-        if line.contains("todo!(") {
+        if !find_todos(line).is_empty() {
             written = None;
         }
     }
@@ -48,7 +50,7 @@ mod tests {
         assert_eq!(first_written("a.rs", &begun), Some("b"));
         assert_eq!(first_written("a.rs", &format!("{begun}{skeleton}")), Some("b"));
         assert_eq!(first_written("a.rs", &format!("{skeleton}fn last() {{}}\n")), Some("last"));
-        assert_eq!(first_written("a.rs", "// todo!(\nfn e() {}\n"), Some("e"));
+        assert_eq!(first_written("a.rs", "fn e() {} // todo!()\n"), Some("e"));
     }
 
     #[test]

@@ -133,12 +133,17 @@ pub(super) fn quickly(
     let named = |id: Option<&str>| Vec::from_iter(tests.iter().copied().filter(|test| Some(&*test.id) == id));
     let checkpoints = Vec::from_iter(tests.iter().copied().filter(|test| test.is_checkpoint));
     let mut failures: Vec<Failure> = Vec::new();
+    // The tests that have failed, or have passed on all seeds.
+    let mut settled = Vec::new();
     let mut run = |tests: &[&Test], binaries, range| -> Result<Option<Detection>, Error> {
         for test in tests {
-            if failures.iter().all(|failure| failure.test != test.id) {
+            if !settled.contains(&test.id) {
                 let failed = runner::failure_of(test, binaries, range)?;
                 // Metrics need all seeds.
                 let failed = failed.filter(|grade| range == seeds || grade.failed_seed().is_some());
+                if failed.is_some() || range == seeds {
+                    settled.push(test.id.clone());
+                }
                 failures.extend(failed.as_ref().and_then(Failure::of));
             }
         }

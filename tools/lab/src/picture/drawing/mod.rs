@@ -149,8 +149,10 @@ impl Picture<'_> {
         let places: Vec<usize> = if told.is_empty() { all.collect() } else { told };
         let shown: Vec<&Row<'_>> =
             places.iter().map(|&place| &self.rows[place]).filter(|row| is_shown(row)).collect();
-        let mut lines: Vec<String> =
-            verdict.map(|verdict| format!("{}.", verdict.summary)).into_iter().collect();
+        let mut lines: Vec<String> = verdict
+            .map(|verdict| format!("{}.", verdict.summary.trim_end_matches('.')))
+            .into_iter()
+            .collect();
         lines.extend(shown.iter().take(EVENTS_MAX).map(|row| {
             let name = &self.trace.names[row.node];
             format!("{} s: {name} {}.", seconds(row.at), row.describe(&self.trace.names))
