@@ -9,7 +9,7 @@ mod log;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use harness::{Answer, Graded, ServiceScript, Tried, append_of, get_of, put_of, rule};
+use harness::{Answer, Graded, RequestCase, ServiceScript, Tried, append_of, get_of, put_of, rule};
 
 /// The client tries each server in turn, moving on if it is rejected or gets no reply, until a server executes the
 /// operation. This may take many attempts.
@@ -131,6 +131,8 @@ pub(super) fn answers_for_its_own(test: Graded) {
 
 /// An isolated leader fails pending requests. It may serve reads for a while if it has a lease. The server keeps
 /// working if an entry commits just as its handler times out.
+///
+/// This holds for every kind of request, even one that finds or changes nothing.
 pub(super) fn lone_leader_lets_go(test: Graded) {
     test.with_service_script(3, None, |script| {
         script.raft.elect();
@@ -149,6 +151,13 @@ pub(super) fn lone_leader_lets_go(test: Graded) {
         } else {
             script.commit_at_timeout(&put_of(0xc1, 3, "k", "c"), &put_of(0xc1, 4, "k", "d"));
         }
+        script.check_deposed(&[
+            RequestCase::rejected(get_of(0xd1, 1, "k")),
+            RequestCase::rejected(get_of(0xd2, 1, "missing")),
+            RequestCase::rejected(put_of(0xd3, 1, "k", "e")),
+            RequestCase::rejected(put_of(0xd4, 1, "missing", "")),
+            RequestCase::rejected(append_of(0xd5, 1, "k", "f")),
+        ]);
     });
 }
 
@@ -200,6 +209,7 @@ pub(super) fn repeated_request_once(test: Graded) {
 }
 
 /// An append that appears in the log twice, because it was retried before it committed, takes effect only once.
+/// So does any kind of request that a new leader appends again.
 pub(super) fn logged_twice_executed_once(test: Graded) {
     test.with_service_script(3, None, log::logged_twice_executed_once);
 }

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use harness::{Graded, Rule, ServiceScript, append_of, get_of, heartbeat, rule};
+use harness::{Graded, Rule, ServiceScript, append_of, get_of, heartbeat, put_of, rule};
 use labraft::{InstallSnapshotArgs, Term};
 
 /// The client whose operation is covered by a snapshot.
@@ -29,12 +29,15 @@ pub(super) fn snapshot_at_limit(test: Graded) {
 }
 
 /// After a restart, the service restores its state from its snapshot.
+///
+/// Frequent restarts do not make the log grow, and snapshots do not pile up while the log is reapplied.
 pub(super) fn starts_from_snapshot(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
         restart_from_snapshot(script, ServiceScript::write_samples);
         let story = "S0 took a snapshot and restarted";
         check_early(script, rule::STARTS_FROM_SNAPSHOT, story);
         script.check_samples(rule::STARTS_FROM_SNAPSHOT, story);
+        script.check_compaction(|number, value| put_of(BUSY_AGAIN, number, "busy", value));
     });
 }
 

@@ -2,7 +2,7 @@
 //!
 //! S0 runs the student's Raft and service; the harness simulates its peers and clients: see `ServiceScript`.
 
-use harness::{Graded, ServiceScript, get_of, put_of, rule, swap_of};
+use harness::{Graded, RequestCase, ServiceScript, get_of, put_of, rule, swap_of};
 use labkv::SwapArgs;
 
 /// The value before a swap, the expected value, the new value, and the value after the swap.
@@ -10,6 +10,8 @@ type Row<'a> = (&'a str, &'a str, &'a str, &'a str);
 
 /// A swap replaces the value if it equals the expected value, and returns the previous value. A missing key counts as
 /// the empty string.
+///
+/// A deposed leader cannot tell whether a swap succeeds or fails.
 pub(super) fn swap_table(test: Graded) {
     test.with_service_script(3, None, |script| {
         script.raft.elect();
@@ -33,14 +35,20 @@ pub(super) fn swap_table(test: Graded) {
         check_swap(script, 9, &key, (&value, &similar, "c", &value));
         check_swap(script, 10, &key, (&value, &value, &value, &value));
         check_swap(script, 11, &key, (&value, &value, "c", "c"));
+        script.check_deposed(&[
+            RequestCase::rejected(swap_of(4, 1, "k", "ab", "c")),
+            RequestCase::rejected(swap_of(5, 1, "k", "ab", "ab")),
+            RequestCase::rejected(swap_of(6, 1, "k", "b", "c")),
+            RequestCase::rejected(swap_of(7, 1, "missing", "a", "b")),
+        ]);
     });
 }
 
-/// Swaps are retried after other clients have changed the value, and after a restart from a snapshot. Each retry gets
-/// the original reply and has no effect. Swaps that fail still lead to snapshots.
+/// Swaps are retried after other clients have changed the value, at a new leader, and after a restart from a snapshot.
+/// Each retry gets the original reply and has no effect. Swaps that fail still lead to snapshots.
 pub(super) fn repeated_swap(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
-        let term = script.raft.elect();
+        script.raft.elect();
         // The first swap replaces the value, and the second does not.
         let swaps = [swap_of(1, 1, "k", "", "a"), swap_of(2, 1, "k", "", "b")];
         let answers = swaps.each_ref().map(|swap| script.ask(swap));
@@ -48,10 +56,18 @@ pub(super) fn repeated_swap(test: Graded) {
         check_repeated(script, &swaps, 1, "a", "the value is still \"a\"");
         script.ask(&put_of(3, 1, "k", ""));
         check_repeated(script, &swaps, 2, "", "in between, a put restored the original value");
+        let cases = Vec::from_iter(
+            swaps
+                .iter()
+                .cloned()
+                .map(|(swap, first)| RequestCase::allowing(swap, move |reply| *reply == first)),
+        );
+        let term = script.check_late_duplicates(rule::REPEATED_SWAP, &cases);
+        check_repeated(script, &swaps, 3, "", "both swaps also arrived before S0 had reapplied its log");
         script.make_snapshot(4);
         script.raft.restart();
         script.raft.elect_after(term);
-        check_repeated(script, &swaps, 3, "", "in between, S0 took a snapshot and restarted");
+        check_repeated(script, &swaps, 4, "", "in between, S0 took a snapshot and restarted");
         script.check_log_stays_short("failed swaps", |number, key| swap_of(9, number, key, "a", "b"));
     });
 }

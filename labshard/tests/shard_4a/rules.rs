@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use harness::shard::{GroupScript, Setup, ShardCluster, X, Y, Z, append_to, put_to};
-use harness::{Graded, rule};
+use harness::{Graded, RequestCase, rule};
 use labrpc::{Effect, Kinds, Leg, LinkRule, Links};
-use labshard::{Config, Content, ExecuteArgs, GroupId, InstallArgs, SHARDS, ShardId};
+use labshard::{Action, Config, Content, ExecuteArgs, GroupId, InstallArgs, Outcome, SHARDS, ShardId};
 
 /// Every group gets shards, and the shard counts differ by at most one.
 pub(super) fn divides_evenly(test: Graded) {
@@ -129,6 +129,8 @@ pub(super) fn new_group_serves_nothing(test: Graded) {
 }
 
 /// A group serves the shard that was installed, and no other.
+///
+/// A deposed leader serves none. It may reply `NotHere`, because the client then retries.
 pub(super) fn installed_shard_serves(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = GroupScript::serving(script, &[1]);
@@ -146,10 +148,22 @@ pub(super) fn installed_shard_serves(test: Graded) {
             group.check_value(1, value, rule::READS_WHAT_IS_WRITTEN, story);
         }
         group.check_not_here(2, rule::ONE_OWNER, "only shard 1 has been installed");
+        let get = |key: &str, client| ExecuteArgs {
+            key: key.into(),
+            action: Action::Get,
+            ..put_to(1, "", client, 1)
+        };
+        let requests =
+            [get("k1", 0xd1), get("missing1", 0xd2), put_to(1, "b", 0xd3, 1), append_to(1, "c", 0xd4, 1)];
+        group.check_deposed(
+            &requests.map(|args| RequestCase::allowing(args, |reply| *reply == Outcome::NotHere)),
+        );
     });
 }
 
 /// A duplicate write has no effect, even after a later write from the same client.
+///
+/// This also holds at a new leader, and for a write that changed nothing.
 pub(super) fn repeated_write_once(test: Graded) {
     test.with_group_script(None, |script| {
         let mut group = GroupScript::serving(script, &[1]);
@@ -171,6 +185,15 @@ pub(super) fn repeated_write_once(test: Graded) {
             rule::EXECUTED_ONCE,
             &format!("the {kind} of \"a\" arrived twice before the {next} of \"b\", and once after it"),
         );
+        let unchanged = put_to(1, if next == "put" { "b" } else { "ab" }, 0xc2, 1);
+        group.execute(&unchanged);
+        group.execute(&put_to(1, "c", 0xc3, 1));
+        group.check_late_duplicates(
+            rule::EXECUTED_ONCE,
+            &[first, second, unchanged].map(RequestCase::any_reply),
+        );
+        let story = "duplicates of earlier writes arrived before S0 had reapplied its log";
+        group.check_value(1, "c", rule::EXECUTED_ONCE, story);
     });
 }
 

@@ -2,7 +2,7 @@
 //!
 //! The harness acts as the other controller, and its `migrations.rs` checks how the student's controller reacts.
 
-use harness::shard::{GroupScript, Setup, ShardCluster, X, Y, Z, append_to};
+use harness::shard::{GroupScript, Setup, ShardCluster, X, Y, Z, append_to, put_to};
 use harness::{Graded, ServiceScript, rule};
 use labshard::Content;
 
@@ -61,6 +61,7 @@ pub(super) fn done_comes_last(test: Graded) {
         store.sleep_ms(10_000);
         store.switch_on(X);
         store.wait(finish);
+        store.check_acknowledged(2);
     });
 }
 
@@ -154,6 +155,8 @@ fn check_snapshot<'a>(
 
 /// A snapshot keeps the configuration numbers of shards that have moved away. Requests that change nothing still lead
 /// to snapshots.
+///
+/// Frequent restarts do not make the log grow, and snapshots do not pile up while the log is reapplied.
 pub(super) fn numbers_after_restart(test: Graded) {
     test.with_group_script(LIMIT, |script| {
         let mut group = GroupScript::serving(script, &[1]);
@@ -166,6 +169,7 @@ pub(super) fn numbers_after_restart(test: Graded) {
         group.check_not_here(1, rule::SHARDS_IN_SNAPSHOT, story);
         group.install(2, 1, &Content::default());
         group.check_idle_requests(2, 1);
+group.check_compaction(|number, value| put_to(2, value, 0xc2, number));
     });
 }
 

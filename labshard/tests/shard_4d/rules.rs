@@ -6,10 +6,10 @@
 use std::time::Duration;
 
 use harness::shard::{GroupScript, Y, append, append_to, attempt_of, expect, get, prepare_of, put, put_to};
-use harness::{Graded, rule};
+use harness::{Graded, RequestCase, rule};
 use labrpc::{Effect, Leg};
 use labshard::transactions::Decision::{Abort, Commit};
-use labshard::transactions::{DecideArgs, Mismatch, PrepareArgs, ResolveArgs, Vote};
+use labshard::transactions::{DecideArgs, Mismatch, PrepareArgs, ResolveArgs, Served, Vote};
 use labshard::{Action, ExecuteArgs, Outcome, SHARDS};
 
 use super::{SPLIT, with_two_groups};
@@ -186,6 +186,8 @@ pub(super) fn commit_applies_writes(test: Graded) {
 }
 
 /// An abort leaves no trace. A delayed duplicate of it does not affect the client's next attempt.
+///
+/// A deposed leader acknowledges no Resolve, and votes neither Yes nor No.
 pub(super) fn abort_discards_writes(test: Graded) {
     test.with_participant_script(None, |script| {
         let mut group = GroupScript::serving(script, &[1]);
@@ -211,13 +213,34 @@ pub(super) fn abort_discards_writes(test: Graded) {
             rule::WRITES_AT_COMMIT,
             "attempt 1 was aborted twice, and attempt 2 committed",
         );
+        let holder = attempt_of(0xc2, 1);
+        group.prepare(holder, &[append("held1", "e")], &[]);
+        let prepare = |client, operation| {
+            let is_retried = |reply: &_| matches!(reply, Served::NotHere | Served::Here(Vote::Locked(_)));
+            RequestCase::allowing(prepare_of(attempt_of(client, 1), &[operation]), is_retried)
+        };
+        let resolve = |id, decision| {
+            RequestCase::allowing(ResolveArgs { id, shard: 1, decision }, |reply| *reply == Served::NotHere)
+        };
+        group.check_deposed(&[
+            prepare(0xd1, get("k1")),
+            prepare(0xd2, append("new1", "f")),
+            prepare(0xd3, expect("read1", "g")),
+            prepare(0xd4, get("held1")),
+            resolve(holder, Commit),
+            // A new leader may have prepared these attempts.
+            resolve(attempt_of(0xd5, 1), Commit),
+            resolve(attempt_of(0xd6, 1), Abort),
+        ]);
     });
 }
 
 /// A Prepare is stale after its own Resolve, even one that overtook it, and after that of a later attempt.
+///
+/// This also holds at a new leader, whatever the original vote was.
 pub(super) fn late_prepare_is_stale(test: Graded) {
     test.with_participant_script(None, |script| {
-        let group = GroupScript::serving(script, &[1]);
+        let mut group = GroupScript::serving(script, &[1]);
         let (attempt, write) = (|number| attempt_of(0xc1, number), [append("k1", "a")]);
         let check_stale = |number, story: &str| {
             group.check_reply(
@@ -238,6 +261,26 @@ pub(super) fn late_prepare_is_stale(test: Graded) {
         // Other clients and later attempts are not affected.
         group.prepare(attempt_of(0xc2, 1), &[get("other1")], &[""]);
         group.prepare(attempt(4), &[get("k1")], &["a"]);
+
+        // The first gets the vote Locked, and the second No. Both would get Yes by the time their duplicates arrive.
+        let refused = [
+            prepare_of(attempt_of(0xc3, 1), &write),
+            prepare_of(attempt_of(0xc4, 1), &[expect("new1", "b")]),
+        ];
+        for args in &refused {
+            group.ask(args);
+            group.resolve(args.id, 1, Abort);
+        }
+        group.resolve(attempt(4), 1, Abort);
+        group.execute(&ExecuteArgs { key: "new1".into(), ..put_to(1, "b", PLAIN, 1) });
+        let is_stale = |reply: &_| matches!(reply, Served::NotHere | Served::Here(Vote::Stale));
+        let mut cases = Vec::from(refused.map(|args| RequestCase::allowing(args, is_stale)));
+        cases.push(RequestCase::allowing(prepare_of(attempt(1), &write), is_stale));
+        cases.push(RequestCase::any_reply(ResolveArgs { id: attempt(1), shard: 1, decision: Commit }));
+        group.check_late_duplicates(rule::LATE_PREPARE_IS_STALE, &cases);
+        let story = "duplicates for resolved attempts arrived before S0 had reapplied its log";
+        group.check_value(1, "a", rule::WRITES_AT_COMMIT, story);
+        group.check_unlocked(&["k1", "new1"], story);
     });
 }
 

@@ -5,16 +5,20 @@
 use std::time::Duration;
 
 use harness::shard::{GroupScript, ShardCluster, append, append_to, attempt_of, expect, get};
-use harness::{Graded, rule};
+use harness::{Graded, RequestCase, rule};
 use labrpc::{Effect, Leg};
 use labshard::transactions::Decision::{Abort, Commit};
-use labshard::transactions::{DecideArgs, LockHolderArgs, PrepareArgs, ResolveArgs, TransactionId, Vote};
+use labshard::transactions::{
+    DecideArgs, LockHolderArgs, PrepareArgs, ResolveArgs, Served, TransactionId, Vote,
+};
 use labshard::{Action, ExecuteArgs};
 
 use super::{SPLIT, with_two_groups};
 
 /// Whichever proposal comes first is the reply to all later ones, also after a restart. The primary shard need not have
 /// seen a Prepare.
+///
+/// A deposed leader decides nothing, not even Abort.
 pub(super) fn first_proposal_wins(test: Graded) {
     test.with_participant_script(None, |script| {
         let mut group = GroupScript::serving(script, &[1]);
@@ -36,6 +40,16 @@ pub(super) fn first_proposal_wins(test: Graded) {
         }
         let elsewhere = TransactionId { primary: 2, ..attempt_of(0xc4, 1) };
         group.check_rejected(&DecideArgs { id: elsewhere, proposal: Abort }, "shard 2 was never installed");
+        let losers = cases.map(|(id, first)| {
+            let args = DecideArgs { id, proposal: if first == Commit { Abort } else { Commit } };
+            RequestCase::allowing(args, move |reply| [Served::Here(first), Served::NotHere].contains(reply))
+        });
+        group.check_late_duplicates(rule::FIRST_PROPOSAL_WINS, &losers);
+        group.prepare(attempt_of(0xd1, 1), &[append("new1", "c")], &[]);
+        group.check_deposed(&[(0xd1, Commit), (0xd1, Abort), (0xd2, Abort)].map(|(client, proposal)| {
+            let args = DecideArgs { id: attempt_of(client, 1), proposal };
+            RequestCase::allowing(args, |reply| *reply == Served::NotHere)
+        }));
     });
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use harness::{Sent, ServiceScript, append_of, get_of, put_of, rule};
+use harness::{RequestCase, Sent, ServiceScript, append_of, get_of, put_of, rule};
 
 use super::check_value;
 
@@ -75,6 +75,17 @@ pub(super) fn logged_twice_executed_once(script: &mut ServiceScript) {
         .wait_until(Duration::from_secs(5), Duration::from_millis(10), || copies.iter().all(Sent::is_over));
     script.ask(&write);
     check_value(script, 1, "a", "append(\"k\", \"a\") arrived twice before it was committed");
+
+    // The first put changes nothing, and its client then moves on to a get.
+    let (unchanged, put, get) = (put_of(0xc3, 1, "k", "a"), put_of(0xc4, 1, "k", "b"), get_of(0xc3, 2, "k"));
+    script.ask(&unchanged);
+    script.ask(&put);
+    script.ask(&get);
+    script.ask(&append_of(0xc5, 1, "k", "c"));
+    let mut cases = Vec::from([write, unchanged, put].map(RequestCase::any_reply));
+    cases.push(RequestCase::allowing(get, |value| value == "b" || value == "bc"));
+    script.check_late_duplicates(rule::EXECUTED_ONCE, &cases);
+    check_value(script, 2, "bc", "duplicates of earlier writes arrived before S0 had reapplied its log");
 }
 
 pub(super) fn answers_for_its_own(script: &mut ServiceScript) {

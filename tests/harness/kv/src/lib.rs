@@ -23,7 +23,7 @@ pub use self::generators::{ClientLoad, ClientProfile};
 pub use self::history::{History, Invocation};
 pub use self::lock::{Doing, Interruption, LEASE, Program, Programs, Refused, Turn};
 pub use self::script::{
-    Answer, ClientScript, Sent, ServiceScript, Tried, append_of, get_of, put_of, swap_of,
+    Answer, ClientScript, RequestCase, Sent, ServiceScript, Tried, append_of, get_of, put_of, swap_of,
 };
 pub use self::service::{KV_SERVICE, MakeService, Service, ServiceChecks, SnapshotHistory};
 pub use self::values::{has_value, shows_values};

@@ -238,7 +238,7 @@ impl CallLog {
             Asked::Operation(self.operation_sent(by, group, args))
         } else if let Some((request, content)) = group.and_then(|group| move_request_in(body, group)) {
             let verdict = self.migrations.borrow_mut().send(&self.actor(by), request, content);
-            if let Err(violation) = verdict {
+            if let Err(violation) = verdict.or_else(|violation| self.context.tolerate(violation)) {
                 self.note(message, Topic::Move(request.shard), || format!("sends {request}"));
                 self.fail(violation, Some(request.shard));
             }

@@ -115,6 +115,19 @@ impl ShardCluster {
         self.wait(self.begin_finish(&self.new_controller()));
     }
 
+    /// Checks that every step of a configuration that is done has been acknowledged. Elsewhere, a missing Delete is
+    /// tolerated.
+    pub fn check_acknowledged(&self, number: u64) {
+        let Some(request) = self.call_log.migrations().missing(number) else { return };
+        let seen = format!(
+            "the controller appended `{number} done`, but {} has not acknowledged {request}",
+            request.group
+        );
+        let rule = rule::DONE_COMES_LAST.with_class(labgrading::Class::Contract);
+        self.call_log
+            .fail(Violation::new(rule, "every step is acknowledged first", seen), Some(request.shard));
+    }
+
     /// The number of migration steps that a controller has sent.
     pub fn steps_sent(&self, controller: &Controller) -> usize {
         let calls = self.call_log.calls.borrow();
@@ -146,16 +159,22 @@ impl ShardCluster {
 /// `done` line until some node reads it.
 fn check_done(call_log: &CallLog, call: &str, number: u64) {
     let missing = call_log.migrations().missing(number);
+    let lacks_done = call_log.sees_whole_list() && call_log.migrations().done < number;
     let why = match missing {
         Some(request) => format!("{} has not acknowledged {request}", request.group),
-        None if call_log.sees_whole_list() && call_log.migrations().done < number => {
+        None if lacks_done => {
             format!("the configuration log has no line `{number} done`")
         }
         None => return,
     };
     let expected = format!("every migration step is acknowledged, then `{number} done` is appended");
-    let violation = Violation::new(rule::RETURNS_WHEN_DONE, expected, format!("{call} returned, but {why}"));
-    call_log.fail(violation, missing.map(|request| request.shard));
+    // Without `done`, the next controller would wait for a group that may have been decommissioned.
+    let is_harmless = !lacks_done && call_log.migrations().lacks_only_deletes(number);
+    let rule = if is_harmless { rule::OLD_COPY_DELETED } else { rule::RETURNS_WHEN_DONE };
+    let violation = Violation::new(rule, expected, format!("{call} returned, but {why}"));
+    if let Err(violation) = call_log.context.tolerate(violation) {
+        call_log.fail(violation, missing.map(|request| request.shard));
+    }
 }
 
 /// The harness as a controller.

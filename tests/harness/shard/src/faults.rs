@@ -188,12 +188,19 @@ impl ShardCluster {
         ends
     }
 
-    /// Ends a storm's faults, and completes its changes.
+    /// Ends a storm's faults. A random bare majority of each group must complete the storm's changes and serve a new
+    /// client before the other servers come back.
     pub(super) fn finish_changes(&mut self, changes: Vec<(Controller, Job<Config>)>) {
         self.heal();
+        for cluster in self.clusters.values() {
+            let server = self.random().below(SERVERS as u64) as usize;
+            cluster.borrow_mut().crash1(server);
+        }
         changes.into_iter().for_each(|(_, change)| _ = self.wait_or_crash(change));
         self.wait_for_orphaned_lines();
         self.finish();
+        self.check_each_group_serves();
+        self.heal();
     }
 
     /// Starts another change unless three are in progress, then sleeps. The change's controller may crash or be

@@ -95,9 +95,15 @@ impl Migrations {
             .collect()
     }
 
-    /// The first unacknowledged request for this configuration.
+    /// The first unacknowledged request for this configuration. It is a Delete only if every shard has arrived.
     pub(super) fn missing(&self, number: u64) -> Option<MoveRequest> {
-        self.requests(number).into_iter().find(|request| !self.answered.contains(request))
+        let missing = self.requests(number).into_iter().filter(|request| !self.answered.contains(request));
+        missing.min_by_key(|request| request.step == Step::Delete)
+    }
+
+    /// True if only Deletes are unacknowledged. That merely wastes space, because a frozen copy serves nobody.
+    pub(super) fn lacks_only_deletes(&self, number: u64) -> bool {
+        self.missing(number).is_some_and(|request| request.step == Step::Delete)
     }
 
     /// The shard data that Freeze returned in the migration that `request` belongs to.
@@ -147,6 +153,10 @@ impl Migrations {
                 if let Some(why) = missing.or_else(unknown) {
                     let expected = format!("{by} retries each migration step until the group replies Ok");
                     let seen = format!("{by} appended `{number} done`, but {why}");
+                    if self.lacks_only_deletes(number) {
+                        self.done = number;
+                        return Err(Violation::new(rule::OLD_COPY_DELETED, expected, seen));
+                    }
                     return Err(Violation::new(rule::DONE_COMES_LAST, expected, seen));
                 }
                 self.done = number;
@@ -185,8 +195,10 @@ impl Migrations {
             }
             (Some(content), [freeze, _, _]) if !self.contents(request).contains(content) => {
                 let why = format!("with {content:?} that {} did not return for {freeze}", freeze.group);
+                // A group that has installed the shard ignores the request.
+                let is_ignored = self.answered.contains(&request);
                 return broken(
-                    rule::CONTENT_ARRIVES,
+                    if is_ignored { rule::NO_INSTALL_WITHOUT_DATA } else { rule::CONTENT_ARRIVES },
                     "the shard data from Freeze, or no Install if Freeze returned `None`",
                     &why,
                 );
@@ -244,6 +256,10 @@ impl Migrations {
         }
         let delete = MoveRequest { step: Step::Delete, ..request };
         if !self.sent.contains(&delete) {
+            // A copy that was never deleted is replaced when its shard moves back.
+            if request.number <= self.done {
+                return Ok(request);
+            }
             let seen = format!("{by} replied `None` to {request}, but {delete} has not been sent");
             return Err(Violation::new(rule::CONTENT_KEPT, "the shard data", seen));
         }

@@ -46,6 +46,18 @@ impl ShardCluster {
         }
     }
 
+    /// Checks that each group with a shard serves a new client, on a key that no transaction locks. The newest
+    /// configuration must be done.
+    pub(super) fn check_each_group_serves(&self) {
+        let (client, mut checked) = (self.new_client(), BTreeSet::new());
+        let owners = self.listed().into_iter().flat_map(|config| config.owners);
+        for (shard, _) in owners.enumerate().filter(|&(_, group)| checked.insert(group)) {
+            for input in [KvInput::Get, KvInput::Append(())] {
+                self.wait(self.begin_operation(&client, &format!("majority{shard}"), input));
+            }
+        }
+    }
+
     /// Waits until a change has installed its first shard.
     pub fn wait_arrived(&self, change: &Job<Config>) {
         let is_new = |shard| self.served_by(shard).is_some_and(|(_, is_new)| is_new);

@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use harness_core::{Violation, rule};
 use labrpc::NodeId;
-use labshard::{Action, ClientId, ExecuteArgs, Write};
+use labshard::{Action, ClientId, ExecuteArgs, ShardId, Write, shard_of};
 
 /// The first request of a write, and its sender.
 type FirstRequest = (NodeId, Rc<ExecuteArgs>);
@@ -15,7 +15,8 @@ type FirstRequest = (NodeId, Rc<ExecuteArgs>);
 /// The writes that clients have sent.
 #[derive(Default)]
 pub(super) struct SequenceNumbers {
-    writes: BTreeMap<(ClientId, u64), FirstRequest>,
+    /// Each shard may have its own sessions, so a number that recurs on another shard need not lose a write.
+    writes: BTreeMap<(ClientId, u64, ShardId), FirstRequest>,
     /// The latest write from each node.
     latest: BTreeMap<NodeId, Rc<ExecuteArgs>>,
 }
@@ -33,21 +34,22 @@ impl SequenceNumbers {
             let seen = format!("{} sent {earlier:?},\nand then {} sent {args:?}", name(other), name(by));
             Err(Violation::new(rule, expected, seen))
         };
-        if let Some((other, first)) = self.writes.get(&(args.client, args.number)) {
+        let id = (args.client, args.number, shard_of(&args.key));
+        if let Some((other, first)) = self.writes.get(&id) {
             if (*other, first) == (by, args) {
                 return Ok(());
             }
             let expected = "a unique ID for each client, and a new sequence number for each operation";
             return broken(rule::OWN_NUMBER, expected, *other, first);
         }
-        self.writes.insert((args.client, args.number), (by, args.clone()));
+        self.writes.insert(id, (by, args.clone()));
         match self.latest.insert(by, args.clone()) {
             // Written values are unique within a run, except for the empty one.
             Some(last) if last.action == args.action && !value.is_empty() => {
                 let expected = "the same sequence number in every retry, to any group";
                 broken(rule::REPEATED_WITH_ITS_NUMBER, expected, by, &last)
             }
-            Some(last) if last.client == args.client && last.number > args.number => {
+            Some(last) if last.client == args.client && last.number >= args.number => {
                 let expected = "a higher sequence number for each new operation, whatever its shard";
                 broken(rule::NUMBERS_INCREASE, expected, by, &last)
             }

@@ -83,6 +83,8 @@ pub const SNAPSHOT_NOT_BEFORE_LIMIT: Rule =
 pub const SNAPSHOT_FREES_LOG: Rule =
     performance("a snapshot frees enough log to be worth its cost", "Raft 7")
         .owned_by(&["3b::snapshot_size", "4c::content_deleted"]);
+pub const ONE_SNAPSHOT_AT_A_TIME: Rule = performance("a service takes one snapshot at a time", "")
+    .owned_by(&["3b::starts_from_snapshot", "4c::numbers_after_restart"]);
 pub const NO_SNAPSHOT_WITHOUT_LIMIT: Rule =
     performance("a server whose `limit` is `None` never takes a snapshot", "")
         .owned_by(&["3a::basic", "4a::unreliable"]);

@@ -62,6 +62,12 @@ pub const CHANGE_IS_BALANCED: Rule = performance(
 )
 .owned_by(&["4c::acts_on_the_list_only"]);
 pub const CONTENT_ARRIVES: Rule = safety("Install carries the shard data that Freeze returned", "handout 4B");
+pub const NO_INSTALL_WITHOUT_DATA: Rule =
+    contract("a controller sends no Install if Freeze returned `None`", "contract of `freeze`")
+        .owned_by(&["4c::finishes_any_step"]);
+pub const OLD_COPY_DELETED: Rule =
+    contract("a change is done only after the old groups have acknowledged Delete", "handout 4B")
+        .owned_by(&["4b::asks_until_answered"]);
 pub const INSTALL_BEFORE_DELETE: Rule =
     safety("a shard is deleted only after its new group has installed it", "handout 4B");
 pub const DONE_COMES_LAST: Rule =

@@ -274,7 +274,8 @@ impl KvCluster {
         let requests = [writes, GetArgs::KIND];
         let storm = Storm { span, count, mix: Mix::Service, clients, has_limits, requests };
         let recovered = self.servers.run_nemesis(storm);
-        self.heal();
+        workload.stop();
+        self.check_bare_majority();
         self.stop_work(&workload);
         self.read_from_each(recovered);
     }

@@ -70,7 +70,7 @@ impl Programs<'_> {
         let storm =
             Storm { clients: self.len(), requests: REQUESTS, ..Storm::new(span, count, Mix::Service) };
         self.kv.servers.run_nemesis(storm);
-        self.kv.heal();
+        self.kv.check_bare_majority();
         self.finish_work(&ended.recv().expect("the nemesis thread does not crash"));
         (0..self.len()).for_each(|program| _ = self.take_turn(program));
     }

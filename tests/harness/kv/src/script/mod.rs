@@ -4,11 +4,14 @@
 //! scripted servers. Both check only messages: a server's replies and a client's requests.
 
 mod client;
+mod compaction;
 mod entries;
+mod failover;
 mod gate;
 mod samples;
 mod server;
 mod timeouts;
 
 pub use self::client::{Answer, ClientScript, Tried};
+pub use self::failover::RequestCase;
 pub use self::server::{Sent, ServiceScript, append_of, get_of, put_of, swap_of};

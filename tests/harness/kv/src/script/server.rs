@@ -12,7 +12,7 @@ use harness_core::limits::{ANSWER_WITHIN, LET_GO_WITHIN, OPERATION_WITHIN, POLL_
 use harness_core::{Context, Task, node_of, rule};
 use harness_raft::Script;
 use labkv::{ClientId, GetArgs, KvClient, PutAppendArgs, SwapArgs, Write, WrongLeader};
-use labraft::{Bytes, PersistentState, Persister};
+use labraft::{Bytes, PersistentState, Persister, Term};
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Disk, Handlers, NodeId, Peer, Request};
 
@@ -28,7 +28,7 @@ pub struct ServiceScript {
     pub raft: Script,
     pub(super) context: Context,
     /// The node that all scripted clients share.
-    clients: NodeId,
+    pub(super) clients: NodeId,
     /// The log size at which S0 takes a snapshot. A change takes effect at the next restart.
     pub limit: Rc<Cell<Option<usize>>>,
     /// The gate between Raft and the service on S0. Set once a script calls `hold_service`.
@@ -191,13 +191,19 @@ impl ServiceScript {
         let key = "k".repeat(500);
         self.context.probe(format_args!("log filled by {what}"));
         (1..=REQUESTS).for_each(|number| _ = self.ask(&request(number, &key)));
+        self.check_log_is_short(&format!(
+            "{REQUESTS} {what}.\nTheir entries change no value, but they still take up space."
+        ));
+    }
+
+    /// Checks that the log shrinks to eight times a limit of 1,000 bytes. `after` describes what has filled it.
+    pub(super) fn check_log_is_short(&self, after: &str) {
         self.raft.expect(
             rule::SNAPSHOT_AT_LIMIT,
             "S0 takes a snapshot once `log_bytes()` reaches `limit`, 1,000 bytes, whatever its entries do",
             self.raft.wait_until(Duration::from_secs(2), POLL_INTERVAL, || self.log_bytes() <= 8_000),
             format_args!(
-                "log size too large: S0 has {} bytes of log on disk after {REQUESTS} {what}.\nTheir entries change \
-                 no value, but they still take up space.",
+                "log size too large: S0 has {} bytes of log on disk after {after}",
                 self.log_bytes()
             ),
         );
@@ -206,6 +212,13 @@ impl ServiceScript {
     /// The size of the log on S0's disk, in bytes.
     pub fn log_bytes(&self) -> usize {
         Persister::new(Disk::simulated(node_of(0))).log_bytes()
+    }
+
+    /// Restarts S0 and elects it again. Returns its new term.
+    pub(super) fn restart_as_leader(&mut self) -> Term {
+        let (term, _) = self.raft.get_state();
+        self.raft.restart();
+        self.raft.elect_after(term)
     }
 
     /// Replaces S0 with a new server that has an empty disk.
