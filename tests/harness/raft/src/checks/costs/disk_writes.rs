@@ -103,7 +103,7 @@ impl Saves {
             self.idle += 1;
             self.reasons = self.changing + calls_of(node, world);
         }
-        if self.offered > 0 {
+        if self.offered > 0 && snapshot.is_none() {
             self.offered -= 1;
         } else if snapshot.is_none() {
             self.in_a_row += 1;
