@@ -144,12 +144,14 @@ fn change_as_new_leader(script: &mut Script, after: Term, new: Configuration) ->
 
 /// Checks that S0 refuses the change to `new` with the `expected` error. `why` says what is wrong with the change.
 fn check_error(script: &Script, new: Configuration, expected: ChangeError, why: &str) {
+    let old = script.configuration();
     let (rule, seen) = match script.change_configuration(new) {
         Err(error) if error == expected => return,
         Err(error) => (rule::CHANGE_ERRORS, format!("S0 returned {error:?} for {new}, but {why}")),
         Ok(_) if expected == ChangeError::NotLeader => {
             (rule::ENTRIES_COME_FROM_LEADER, format!("S0 accepted the change to {new}, although {why}"))
         }
+        Ok(_) if new == old => (rule::CHANGE_ERRORS, format!("S0 accepted {new}, although {why}")),
         Ok(_) => (rule::SINGLE_SERVER_CHANGE, format!("S0 accepted the change to {new}, although {why}")),
     };
     script.expect(rule, format_args!("S0's `change_configuration` returns {expected:?}"), false, seen);

@@ -5,7 +5,7 @@ use labraft::{ApplyMsg, Bytes, Configuration, EntryId, Index, InstallSnapshotArg
 
 use super::steps::{change, check_accepts, check_configuration, lead_after};
 
-/// A snapshot holds the configuration as of its last entry: not an older one, and not an uncommitted later one.
+/// A snapshot holds the configuration as of its last entry: not an older one, and not a later one.
 pub(crate) fn own_snapshot(test: Graded) {
     test.with_membership_script(5, 0..3, |script| {
         let (four, five) = (Configuration::new(0..4), Configuration::new(0..5));
@@ -40,7 +40,21 @@ pub(crate) fn own_snapshot(test: Graded) {
         script.snapshot_at(7);
         lead_after(script, 200);
         script.wait_for_cut(7);
-        check_accepts(script, four);
+        let last = check_accepts(script, four);
+
+        // The next change is committed before the service takes its snapshot.
+        let (term, index) = (last.term + 10, last.index + 1);
+        script.snapshot_at(index);
+        let mut args = append(term, 2, last, &[term, term], index + 1);
+        args.entries[1].command = five.to_command();
+        script.append_entries(2, args);
+        script.wait_for_cut(index);
+        script.expect(
+            rule::SNAPSHOT_OMITS_LATER_CHANGES,
+            format_args!("the snapshot holds {four}, the configuration as of entry {index}"),
+            script.disk_configuration() != Some(five),
+            format_args!("S0 saved a snapshot up to entry {index} with {five}, which is in the next entry"),
+        );
     });
 }
 

@@ -22,6 +22,9 @@ pub const VOTES_IGNORE_CONFIGURATION: Rule =
     liveness("a server grants its vote without consulting its configuration", "thesis 4.1").by_action();
 pub const SNAPSHOT_HAS_CONFIGURATION: Rule =
     safety("a snapshot holds the configuration as of its last entry", "Raft 7");
+pub const SNAPSHOT_OMITS_LATER_CHANGES: Rule =
+    contract("a snapshot holds no configuration from after its last entry, even a committed one", "Raft 7")
+        .owned_by(&["2f::own_snapshot"]);
 
 // Changes.
 pub const SINGLE_SERVER_CHANGE: Rule = safety("a change adds or removes exactly one server", "thesis 4.1");

@@ -85,7 +85,9 @@ impl Configurations {
             if previous.term < entry.term {
                 self.before_term.entry(entry.term).or_insert(previous);
             }
+            // An entry that repeats the configuration changes no majority.
             if let Some(new) = command.configuration()
+                && self.at(previous) != Some(new)
                 && self.changes.insert((entry.term, entry.index), new).is_none()
                 && self.checks_changes
             {
@@ -138,14 +140,24 @@ impl Configurations {
         how: &str,
         last: EntryId,
         attached: Option<Configuration>,
+        is_committed: impl Fn(EntryId) -> bool,
     ) -> Result<(), Violation> {
         let Some(expected) = self.at(last).filter(|&expected| expected != attached.unwrap_or(self.initial))
         else {
             return Ok(());
         };
         let with = attached.map_or("without a configuration".into(), |attached| format!("with {attached}"));
+        let is_committed_later = self.changes.iter().any(|(&(term, index), &later)| {
+            index > last.index
+                && later == attached.unwrap_or(self.initial)
+                && is_committed(entry_id(index, term))
+        });
         Err(Violation::new(
-            rule::SNAPSHOT_HAS_CONFIGURATION,
+            if is_committed_later {
+                rule::SNAPSHOT_OMITS_LATER_CHANGES
+            } else {
+                rule::SNAPSHOT_HAS_CONFIGURATION
+            },
             format!("the snapshot holds {expected}, the configuration as of entry {}", last.index),
             format!("S{server} {how} a snapshot up to entry {} {with}", last.index),
         ))

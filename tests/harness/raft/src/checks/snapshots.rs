@@ -92,7 +92,10 @@ impl SnapshotConsistency {
                 check_term(from.server, "sent", last, cluster)
             }
             RaftEvent::Attached { by, how, last, configuration } => match &cluster.configurations {
-                Some(configurations) => configurations.check_snapshot(by, how, last, configuration),
+                Some(configurations) => {
+                    configurations
+                        .check_snapshot(by, how, last, configuration, |entry| cluster.commits.holds(entry))
+                }
                 None => Ok(()),
             },
             _ => Ok(()),
