@@ -12,8 +12,8 @@ use labraft::{
 use labrpc::{Body, Event, Leg, Message, NodeId, Observer, What, World};
 
 use crate::checks::{
-    Checks, Costs, ElectionHistory, Heartbeats, HintInRange, InformationFlow, RaftEvent, Situations, Stamp,
-    place_of,
+    Checks, Costs, ElectionHistory, Heartbeats, HintInRange, InformationFlow, RaftEvent, Replication,
+    Situations, Stamp, place_of,
 };
 use crate::decoder::RaftFact;
 use crate::entry_id::entry_id;
@@ -52,6 +52,7 @@ struct Checkers {
     /// `None` for servers with custom messages.
     heartbeats: Option<Heartbeats>,
     elections: ElectionHistory,
+    replication: Replication,
     situations: Option<Situations>,
     /// True if all servers but S0 are a model. They share state without messages and have no timers, so only `checks`
     /// apply, and only to S0.
@@ -64,6 +65,7 @@ impl Checkers {
             return self.checks.assume(seen);
         }
         self.elections.on_event(self.world.now(), seen);
+        self.replication.on_event(seen);
         self.situations.iter_mut().for_each(|situations| situations.on_event(seen));
         // `checks` run first, because their violations are more informative.
         self.checks.on_event(seen)?;
@@ -96,6 +98,7 @@ impl Monitor {
             hints: (scope >= Scope::Logs).then(|| HintInRange::new(nodes.servers)),
             heartbeats: Some(Heartbeats::new(world.clone(), nodes, scope)),
             elections: ElectionHistory::default(),
+            replication: Replication::new(nodes.servers),
             situations: Situations::new(context),
             has_model: false,
         };
@@ -275,6 +278,11 @@ impl Monitor {
     /// Checks a snapshot that a service is about to pass to its server.
     pub(crate) fn snapshotted(&self, by: Option<Incarnation>, index: Index, snapshot: &Bytes) {
         self.check(&RaftEvent::Snapshotted { by, index, snapshot });
+    }
+
+    /// Calls `f` with the progress of replication.
+    pub(crate) fn replication<R>(&self, f: impl FnOnce(&Replication) -> R) -> R {
+        f(&self.inner.borrow().checkers.replication)
     }
 
     /// Calls `f` with the election history.

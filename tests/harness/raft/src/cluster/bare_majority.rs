@@ -6,7 +6,7 @@
 use std::iter;
 use std::time::Duration;
 
-use harness_core::limits::{POLL_INTERVAL, SILENCE_MAX};
+use harness_core::limits::{AGREED_AT_LAST, LEADER_AT_LAST, POLL_INTERVAL, SILENCE_MAX};
 use harness_core::{SystemUnderTest, Violation, majority, rule};
 use labraft::{Configuration, Index, Persister, ServerId, Term};
 use labrpc::Disk;
@@ -19,11 +19,16 @@ const FAST_CLOCK: i64 = 3_000_000;
 impl Cluster {
     /// Ends all faults, isolates as many servers as the cluster must tolerate, and checks that the rest commit a fresh
     /// command. `first` is isolated if possible, and the others are drawn at random. Finally reconnects them all.
+    ///
+    /// In a stage whose tests submit no commands directly, the rest need only follow one leader.
     pub fn check_bare_majority(&mut self, first: Option<ServerId>) {
         let operators = self.stop_operators();
         self.recover();
         let rest = self.isolate_all_but_majority(first);
-        self.check_commit_among(rest);
+        match self.monitor.initial() {
+            Some(_) => self.check_commit_among(rest),
+            None => self.check_fixed_majority(rest),
+        }
         self.heal();
         if let Some(per_server) = operators {
             self.keep_changing(per_server);
@@ -53,13 +58,38 @@ impl Cluster {
         configurations
     }
 
+    /// No clock is sped up here, because the election that follows would replace a leader that is stuck.
+    fn check_fixed_majority(&mut self, servers: Configuration) {
+        let why = format!("they are a majority of the {} servers", self.len());
+        if self.followed_leader_within(LEADER_AT_LAST).is_none() {
+            self.fail(
+                rule::LEADER_ELECTED,
+                format_args!("{servers} elect a leader: {why}"),
+                format_args!(
+                    "on their own, {servers} have not agreed on a leader in {} s",
+                    LEADER_AT_LAST.as_secs()
+                ),
+            );
+        }
+        self.check_idle();
+        if self.has_commands() && !self.try_commit(AGREED_AT_LAST) {
+            self.fail(
+                rule::AGREEMENT,
+                format_args!("{servers} commit a command: {why}"),
+                nothing_applied(servers, AGREED_AT_LAST),
+            );
+        }
+        self.context().note_checked(format_args!("{servers} have made progress on their own"));
+    }
+
     fn check_commit_among(&mut self, servers: Configuration) {
         let begun = self.now();
         // A candidate that is missing from the others' configurations learns their terms late, and can lose many
         // elections by chance. So if the first attempt fails, each server gets one with a fast clock.
         for fast in iter::once(None).chain(servers.voters().map(Some)) {
             fast.into_iter().for_each(|server| self.drift(server, FAST_CLOCK));
-            let has_committed = self.try_commit();
+            let longest = servers.voters().map(|server| self.last_saved(server)).max().unwrap_or(0);
+            let has_committed = self.try_commit(SILENCE_MAX + self.bound_for(longest));
             fast.into_iter().for_each(|server| self.drift(server, 0));
             if has_committed {
                 return self.context().note_checked(format_args!("{servers} have committed a command"));
@@ -73,11 +103,10 @@ impl Cluster {
     }
 
     /// Submits a command to each new leader among the connected servers. Returns true if one is applied in time.
-    fn try_commit(&mut self) -> bool {
+    fn try_commit(&mut self, limit: Duration) -> bool {
         let servers = self.connected();
-        let longest = servers.iter().map(|&server| self.last_saved(server)).max().unwrap_or(0);
         let (mut term, mut submitted) = (None, Vec::new());
-        self.deadline(SILENCE_MAX + self.bound_for(longest)).wait_until(POLL_INTERVAL, || {
+        self.deadline(limit).wait_until(POLL_INTERVAL, || {
             for &server in &servers {
                 if self.get_state(server).is_some_and(|(now, is_leader)| is_leader && Some(now) > term) {
                     let command = self.fresh_command();
@@ -93,7 +122,7 @@ impl Cluster {
     fn no_progress(&self, servers: Configuration, span: Duration) -> Violation {
         let expected =
             format!("{servers} commit a command: they are a majority of every configuration in use");
-        let seen = format!("on their own, {servers} have applied no new command in {} s", span.as_secs());
+        let seen = nothing_applied(servers, span);
         let Some((server, used)) = self.non_voter_ahead(servers) else {
             return Violation::new(rule::VOTERS_SUFFICE, expected, seen);
         };
@@ -121,6 +150,10 @@ impl Cluster {
         let saved = Persister::new(Disk::simulated(self.node(server))).load();
         (saved.log.last().map_or(saved.last_included.term, |entry| entry.term), self.last_saved(server))
     }
+}
+
+fn nothing_applied(servers: Configuration, span: Duration) -> String {
+    format!("on their own, {servers} have applied no new command in {} s", span.as_secs())
 }
 
 fn is_majority_of_each(servers: Configuration, configurations: &[Configuration]) -> bool {

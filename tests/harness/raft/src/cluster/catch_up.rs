@@ -1,10 +1,13 @@
 //! Catch-up: a lagging follower receives the entries that all other servers have.
 
 use harness_core::Violation;
-use harness_core::limits::{AGREED_AT_LAST, AGREED_POLL, POLL_INTERVAL};
+use harness_core::limits::{
+    AGREED_AT_LAST, AGREED_POLL, IDLE_CATCH_UP_WITHIN, IDLE_QUIET_WITHIN, POLL_INTERVAL, SILENCE_MAX,
+};
 use labraft::{EntryId, Index, ServerId};
 
 use super::Cluster;
+use crate::idle;
 
 /// The outcome of waiting for a follower.
 enum Waited {
@@ -60,5 +63,36 @@ impl Cluster {
             }
             self.sleep(AGREED_POLL);
         }
+    }
+
+    /// Checks that the connected voters come to store the leader's log without a new command, and then get only
+    /// heartbeats. All faults among them must have ended.
+    pub(super) fn check_idle(&mut self) {
+        if !self.is_readable() || !self.has_commands() || self.watch_idle_leader().is_ok() {
+            return;
+        }
+        // The limits apply only once the calls from before have returned. That takes seconds, which most runs can skip.
+        self.wait_until_fault_free();
+        self.watch_idle_leader().unwrap_or_else(|violation| self.context().report(violation));
+    }
+
+    /// Passes if there is no stable leader, which other checks report.
+    fn watch_idle_leader(&self) -> Result<(), Violation> {
+        let Some((leader, term)) = self.followed_leader_within(SILENCE_MAX) else { return Ok(()) };
+        let is_deposed = || self.get_state(leader) != Some((term, true));
+        let used = self.configuration_of(leader).unwrap_or_else(|| self.voters()).without(leader);
+        let followers = Vec::from_iter(self.connected().into_iter().filter(|&server| used.contains(server)));
+        let progress = |server| self.monitor.replication(|seen| seen.of(server));
+        let transfers = |server| self.monitor.replication(|seen| seen.transfers(leader, server));
+        let behind = || {
+            let last = progress(leader).last_in(term)?;
+            followers.iter().find(|&&server| progress(server).lacks(last)).map(|&server| (server, last))
+        };
+        self.deadline(IDLE_CATCH_UP_WITHIN).wait_until(POLL_INTERVAL, || behind().is_none() || is_deposed());
+        let verdict = match behind() {
+            Some((follower, last)) => Err(idle::still_behind(leader, term, follower, last)),
+            None => idle::check_traffic(leader, &followers, &self.deadline(IDLE_QUIET_WITHIN), transfers),
+        };
+        if is_deposed() { Ok(()) } else { verdict }
     }
 }

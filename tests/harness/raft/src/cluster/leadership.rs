@@ -133,6 +133,22 @@ impl Cluster {
         }
     }
 
+    /// Waits until all connected voters are in the term of a connected leader. Returns that leader and its term.
+    pub(super) fn followed_leader_within(&self, limit: Duration) -> Option<(ServerId, Term)> {
+        let followed = || {
+            let leader = self.latest_leader_of(&self.connected())?;
+            let (term, _) = self.get_state(leader)?;
+            let follows = |voter| self.get_state(voter) == Some((term, voter == leader));
+            self.connected_voters().into_iter().all(follows).then_some((leader, term))
+        };
+        let mut found = None;
+        self.deadline(limit).wait_until(POLL_INTERVAL, || {
+            found = followed();
+            found.is_some()
+        });
+        found
+    }
+
     /// The leader with the highest term among `servers`.
     pub(crate) fn latest_leader_of(&self, servers: &[ServerId]) -> Option<ServerId> {
         latest_leader(servers, |server| self.get_state(server))

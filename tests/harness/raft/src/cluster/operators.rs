@@ -47,9 +47,13 @@ impl Cluster {
     /// Stops the threads of [`Cluster::keep_changing`], and waits until the last change is committed or lost. All
     /// faults must have ended.
     pub fn stop_changing(&mut self) {
-        if self.stop_operators().is_none() {
-            return;
+        if self.stop_operators().is_some() {
+            self.wait_for_last_change();
         }
+    }
+
+    /// Waits until the last change of the stopped operators is committed or lost.
+    pub(super) fn wait_for_last_change(&mut self) {
         // A stalled operator may still be about to make its last call.
         self.wait_until_fault_free();
         self.one(1);

@@ -31,7 +31,12 @@ impl Cluster {
     /// Then ends all faults, and checks that the cluster recovers.
     pub fn storm(&mut self, span: Duration, count: usize, mix: Mix) {
         let mut recovered = self.run_nemesis(Storm::new(span, count, mix));
-        self.stop_changing();
+        let had_operators = self.stop_operators().is_some();
+        // This comes first, because a command can repair a follower's log by accident.
+        self.check_idle();
+        if had_operators {
+            self.wait_for_last_change();
+        }
         recovered.retain(|&server| self.is_voter(server));
         // Few seeds have a single server, so its recovery from disk is not left to chance.
         if self.len() == 1 && mix >= Mix::Crashes {

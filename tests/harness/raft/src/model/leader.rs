@@ -7,15 +7,13 @@ use harness_core::limits::{
 };
 use harness_core::{Violation, node_of, rule};
 use labraft::{AppendEntriesArgs, Entry, InstallSnapshotArgs, ServerId, Term};
-use labrpc::{Effect, Kinds, Leg, LinkRule, Links, Request, thread};
+use labrpc::{Effect, Kinds, Leg, LinkRule, Links, Request};
 
 use super::peers::PEERS;
 use super::plan::Fault;
 use super::{Model, S0, incarnation};
+use crate::idle;
 use crate::script::command;
-
-/// Replication has finished once the peers receive only heartbeats for this long, which is more than one interval.
-const QUIET: Duration = Duration::from_millis(250);
 
 impl Model {
     /// S0's term, if it is leader and no peer has a higher one.
@@ -124,20 +122,16 @@ impl Model {
         let behind = || PEERS.into_iter().find(|&peer| !self.peers.lock().all[peer].log.holds(last));
         self.deadline(IDLE_CATCH_UP_WITHIN).wait_until(POLL_INTERVAL, || behind().is_none());
         let Some(id) = behind() else { return Ok(()) };
-        let (peer, limit) = (&self.peers.lock().all[id], IDLE_CATCH_UP_WITHIN.as_secs());
-        let mut seen =
-            format!("S{id} still lacks S0's entry {last} after {limit} s without faults or commands");
+        let peer = &self.peers.lock().all[id];
+        let mut violation = idle::still_behind(S0, term, id, last);
         if let Some((index, times @ 2..)) = peer.rejected {
-            seen +=
+            violation.seen +=
                 &format!(".\nIt rejected AppendEntries with prev_log_index {index}, {times} times in a row.");
         }
-        let rule =
-            if peer.snapshot_term == Some(term) { rule::SENT_AFTER_SNAPSHOT } else { rule::IDLE_CATCH_UP };
-        Err(Violation::new(
-            rule,
-            format_args!("S0, the leader of term {term}, brings S{id} up to date"),
-            seen,
-        ))
+        if peer.snapshot_term == Some(term) {
+            violation.rule = rule::SENT_AFTER_SNAPSHOT;
+        }
+        Err(violation)
     }
 
     /// S0 applies its log, if the last entry is from its own term.
@@ -159,25 +153,6 @@ impl Model {
     /// S0's traffic falls to heartbeats.
     fn check_quiet(&self) -> Result<(), Violation> {
         let deadline = self.deadline(IDLE_QUIET_WITHIN);
-        loop {
-            self.peers.lock().all.iter_mut().for_each(|peer| peer.transfers = 0);
-            thread::sleep(QUIET);
-            let transfers = PEERS.map(|peer| (peer, self.peers.lock().all[peer].transfers));
-            let Some((peer, count)) = transfers.into_iter().find(|&(_, count)| count > 0) else {
-                return Ok(());
-            };
-            if deadline.has_passed() {
-                return Err(Violation::new(
-                    rule::IDLE_TRAFFIC,
-                    format_args!("S0 sends S{peer} only heartbeats"),
-                    format_args!(
-                        "S0 keeps replicating to S{peer}, which has had its whole log for {} s.\nRequests with \
-                         entries or a snapshot in the last {} ms: {count}.",
-                        IDLE_QUIET_WITHIN.as_secs(),
-                        QUIET.as_millis()
-                    ),
-                ));
-            }
-        }
+        idle::check_traffic(S0, &PEERS, &deadline, |peer| self.peers.lock().all[peer].transfers)
     }
 }

@@ -1,0 +1,100 @@
+//! How far replication has got, for the checks on an idle cluster. Servers need not save, so this works from 2B on.
+
+use labraft::{EntryId, Index, ServerId, Term};
+
+use super::raft_event::RaftEvent;
+use crate::entry_id::{entry_id, last_sent_entry};
+use crate::message::{RaftReply, RaftRequest};
+
+/// The observed progress of every server.
+pub(crate) struct Replication {
+    servers: Vec<Progress>,
+    /// The number of requests with entries or a snapshot, by sender and receiver.
+    transfers: Vec<Vec<usize>>,
+}
+
+/// The observed progress of one server. Its entries are ordered by term and then by index.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Progress {
+    /// The last term in which it was leader, and the last entry that it appended or sent in that term.
+    led: (Term, (Term, Index)),
+    /// The highest entry that it has ever appended, saved or acknowledged.
+    highest: (Term, Index),
+}
+
+impl Progress {
+    /// The last entry that the server has revealed as the leader of `term`.
+    pub(crate) fn last_in(self, term: Term) -> Option<EntryId> {
+        let (led, (last_term, index)) = self.led;
+        (led == term && index > 0).then(|| entry_id(index, last_term))
+    }
+
+    /// True if the server has never got as far as `entry`.
+    pub(crate) fn lacks(self, entry: EntryId) -> bool {
+        self.highest < (entry.term, entry.index)
+    }
+
+    fn note_entry(&mut self, entry: EntryId) {
+        self.highest = self.highest.max((entry.term, entry.index));
+    }
+
+    fn note_leaders_entry(&mut self, term: Term, entry: EntryId) {
+        self.led = self.led.max((term, (entry.term, entry.index)));
+        self.note_entry(entry);
+    }
+}
+
+impl Replication {
+    pub(crate) fn new(servers: usize) -> Replication {
+        Replication {
+            servers: vec![Progress::default(); servers],
+            transfers: vec![vec![0; servers]; servers],
+        }
+    }
+
+    pub(crate) fn of(&self, server: ServerId) -> Progress {
+        self.servers[server]
+    }
+
+    pub(crate) fn transfers(&self, from: ServerId, to: ServerId) -> usize {
+        self.transfers[from][to]
+    }
+
+    #[inline]
+    pub(crate) fn on_event(&mut self, seen: &RaftEvent<'_>) {
+        match *seen {
+            RaftEvent::Started { of, started, .. } => {
+                self.servers[of.server].note_leaders_entry(started.term, started)
+            }
+            RaftEvent::RequestLeft { from, to: Some(to), request } => {
+                let Some(last) = last_of(request) else { return };
+                self.servers[from.server].note_leaders_entry(request.term(), last);
+                let is_heartbeat = matches!(request, RaftRequest::Append(args) if args.entries.is_empty());
+                self.transfers[from.server][to] += usize::from(!is_heartbeat);
+            }
+            RaftEvent::ReplyLeft { from, request, reply, .. } => {
+                if let Some(last) = last_of(request)
+                    && (reply.is_positive() || matches!(reply, RaftReply::Snapshot(_)))
+                {
+                    self.servers[from.server].note_entry(last);
+                }
+            }
+            // A server may crash between a save and its reply.
+            RaftEvent::Saved { by, state, .. } => {
+                let term = state.log.last().map_or(state.last_included.term, |entry| entry.term);
+                self.servers[by.server]
+                    .note_entry(entry_id(state.last_included.index + state.log.len(), term));
+            }
+            _ => {}
+        }
+    }
+}
+
+/// The entry with which a leader's request ends.
+fn last_of(request: &RaftRequest) -> Option<EntryId> {
+    match request {
+        RaftRequest::Vote(_) => None,
+        RaftRequest::Append(args) => Some(last_sent_entry(args)),
+        RaftRequest::Snapshot(args) => Some(entry_id(args.last_included_index, args.last_included_term)),
+    }
+}

@@ -1,0 +1,51 @@
+//! The checks on a leader that receives no commands. Its followers may be real or modelled.
+
+use std::time::Duration;
+
+use harness_core::limits::{IDLE_CATCH_UP_WITHIN, IDLE_QUIET_WITHIN};
+use harness_core::{Deadline, Violation, rule};
+use labraft::{EntryId, ServerId, Term};
+use labrpc::thread;
+
+/// Replication has finished once the followers get only heartbeats for this long, which is more than one interval.
+const QUIET: Duration = Duration::from_millis(250);
+
+/// The violation for a follower that does not come to store `last`, an entry in its leader's log.
+pub(crate) fn still_behind(leader: ServerId, term: Term, follower: ServerId, last: EntryId) -> Violation {
+    Violation::new(
+        rule::IDLE_CATCH_UP,
+        format_args!("S{leader}, the leader of term {term}, brings S{follower} up to date"),
+        format_args!(
+            "S{follower} still lacks S{leader}'s entry {last} after {} s without faults or commands",
+            IDLE_CATCH_UP_WITHIN.as_secs()
+        ),
+    )
+}
+
+/// Checks that the traffic to `followers`, which store the leader's log, falls to heartbeats. `transfers` returns the
+/// number of other requests to a follower so far.
+pub(crate) fn check_traffic(
+    leader: ServerId,
+    followers: &[ServerId],
+    deadline: &Deadline,
+    transfers: impl Fn(ServerId) -> usize,
+) -> Result<(), Violation> {
+    loop {
+        let before = Vec::from_iter(followers.iter().map(|&follower| (follower, transfers(follower))));
+        thread::sleep(QUIET);
+        let mut counts = before.into_iter().map(|(follower, old)| (follower, transfers(follower) - old));
+        let Some((follower, count)) = counts.find(|&(_, count)| count > 0) else { return Ok(()) };
+        if deadline.has_passed() {
+            return Err(Violation::new(
+                rule::IDLE_TRAFFIC,
+                format_args!("S{leader} sends S{follower} only heartbeats"),
+                format_args!(
+                    "S{leader} keeps replicating to S{follower}, which has had its whole log for {} s.\nRequests \
+                     with entries or a snapshot in the last {} ms: {count}.",
+                    IDLE_QUIET_WITHIN.as_secs(),
+                    QUIET.as_millis()
+                ),
+            ));
+        }
+    }
+}
