@@ -169,7 +169,7 @@ pub(super) fn numbers_after_restart(test: Graded) {
         group.check_not_here(1, rule::SHARDS_IN_SNAPSHOT, story);
         group.install(2, 1, &Content::default());
         group.check_idle_requests(2, 1);
-group.check_compaction(|number, value| put_to(2, value, 0xc2, number));
+        group.check_compaction(|number, value| put_to(2, value, 0xc2, number));
     });
 }
 

@@ -1,6 +1,5 @@
 //! Checks the size of the log across restarts, and the work spent on snapshots while the disk is slow.
 
-use std::fmt::Debug;
 use std::time::Duration;
 
 use harness_core::limits::POLL_INTERVAL;
@@ -27,7 +26,7 @@ impl ServiceScript {
     /// `put` builds a write from a sequence number and a value. This changes S0's limit and term, so call it last.
     pub fn check_compaction<T: Clone + 'static, R>(&mut self, put: impl Fn(u64, &str) -> R)
     where
-        R: Request<Reply = Result<T, WrongLeader>> + Clone + Debug,
+        R: Request<Reply = Result<T, WrongLeader>> + Clone,
     {
         let mut number = 0;
         let mut write = |bytes| {
@@ -76,7 +75,8 @@ impl ServiceScript {
             !has_piled_up,
             format_args!(
                 "work piles up behind a slow save: {} of S0's threads are waiting for a lock.\nOne snapshot was due, \
-                 and {BACKLOG} short entries followed. `log_bytes()` falls only once a snapshot is on disk.", blocked()
+                 and {BACKLOG} short entries followed. `log_bytes()` falls only once a snapshot is on disk.",
+                blocked()
             ),
         );
     }

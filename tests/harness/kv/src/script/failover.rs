@@ -32,7 +32,7 @@ impl RequestCase {
     /// A request that may get any Ok reply for which `is_allowed` is true.
     pub fn allowing<T: Debug, R>(args: R, is_allowed: impl Fn(&T) -> bool + 'static) -> RequestCase
     where
-        R: Request<Reply = Result<T, WrongLeader>> + Debug,
+        R: Request<Reply = Result<T, WrongLeader>>,
     {
         let text = format!("{args:?}");
         let call = move || {
@@ -43,12 +43,12 @@ impl RequestCase {
     }
 
     /// A request that must not get an Ok reply.
-    pub fn rejected<T: Debug>(args: impl Request<Reply = Result<T, WrongLeader>> + Debug) -> RequestCase {
+    pub fn rejected<T: Debug>(args: impl Request<Reply = Result<T, WrongLeader>>) -> RequestCase {
         RequestCase::allowing(args, |_| false)
     }
 
     /// A request whose reply does not matter.
-    pub fn any_reply<T: Debug>(args: impl Request<Reply = Result<T, WrongLeader>> + Debug) -> RequestCase {
+    pub fn any_reply<T: Debug>(args: impl Request<Reply = Result<T, WrongLeader>>) -> RequestCase {
         RequestCase::allowing(args, |_| true)
     }
 }
