@@ -182,6 +182,11 @@ impl Monitor {
         self.is_on.set(false);
     }
 
+    /// True unless the checks are disabled.
+    pub(crate) fn is_on(&self) -> bool {
+        self.is_on.get()
+    }
+
     /// Adapts the checks to servers with custom messages. Called before any message is sent.
     pub(crate) fn cannot_read_messages(&self) {
         if self.is_readable.replace(false) {
