@@ -62,11 +62,10 @@ pub(super) fn repeated_swap(test: Graded) {
                 .cloned()
                 .map(|(swap, first)| RequestCase::allowing(swap, move |reply| *reply == first)),
         );
-        let term = script.check_late_duplicates(rule::REPEATED_SWAP, &cases);
+        script.check_late_duplicates(rule::REPEATED_SWAP, &cases);
         check_repeated(script, &swaps, 3, "", "both swaps also arrived before S0 had reapplied its log");
         script.make_snapshot(4);
-        script.raft.restart();
-        script.raft.elect_after(term);
+        script.restart_as_leader();
         check_repeated(script, &swaps, 4, "", "in between, S0 took a snapshot and restarted");
         script.check_log_stays_short("failed swaps", |number, key| swap_of(9, number, key, "a", "b"));
     });

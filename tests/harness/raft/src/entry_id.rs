@@ -1,6 +1,6 @@
 //! Helpers for the entry IDs that appear in messages and saved states.
 
-use labraft::{AppendEntriesArgs, EntryId, Index, RequestVoteArgs, Term};
+use labraft::{AppendEntriesArgs, EntryId, Index, PersistentState, RequestVoteArgs, Term};
 
 /// The placeholder that precedes the first entry of every log.
 pub const NO_ENTRY: EntryId = entry_id(0, 0);
@@ -29,6 +29,13 @@ pub(crate) fn previous_entry(args: &AppendEntriesArgs) -> EntryId {
 pub(crate) fn last_sent_entry(args: &AppendEntriesArgs) -> EntryId {
     let term = args.entries.last().map_or(args.prev_log_term, |entry| entry.term);
     entry_id(args.prev_log_index.saturating_add(args.entries.len()), term)
+}
+
+/// The last entry of a saved log, or of its snapshot if the log is empty.
+#[inline]
+pub(crate) fn last_saved_entry(state: &PersistentState) -> EntryId {
+    let term = state.log.last().map_or(state.last_included.term, |entry| entry.term);
+    entry_id(state.last_included.index + state.log.len(), term)
 }
 
 /// A sort key for the last entry of a log. The more up-to-date log has the greater key: terms are compared first,

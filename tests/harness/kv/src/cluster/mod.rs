@@ -9,6 +9,7 @@ mod client;
 mod coverage;
 mod diagnosis;
 mod request_log;
+mod storm;
 mod swaps;
 mod waiting;
 mod workload;

@@ -3,30 +3,13 @@
 use std::time::Duration;
 
 use harness_core::limits::{LET_GO_WITHIN, POLL_INTERVAL};
-use harness_core::{Deadline, majority, node_of, rule};
+use harness_core::{Deadline, node_of, rule};
 use labraft::ServerId;
 use labrpc::WaitReason;
 
 use super::{KvCluster, Pending};
 
 impl KvCluster {
-    /// Ends a storm: a random bare majority must serve a new client on its own, and then all faults end. The other
-    /// servers are isolated rather than crashed, so that later reads still reveal any damage to their state.
-    pub(crate) fn check_bare_majority(&mut self) {
-        self.heal();
-        let mut servers = Vec::from_iter(0..self.servers.len());
-        self.servers.faults().shuffle(&mut servers);
-        let isolated = servers.split_off(majority(servers.len()));
-        isolated.into_iter().for_each(|server| self.servers.disconnect(server));
-        servers.sort_unstable();
-        let client = self.new_client();
-        self.connect_client(client, &servers);
-        // The get comes first, because a write would commit the entries that a read may be stuck behind.
-        self.get(client, "majority");
-        self.append(client, "majority");
-        self.heal();
-    }
-
     /// Checks that an operation returns even though it was sent to `server`, an isolated leader. The client can now
     /// reach the other servers.
     pub fn check_let_go(&mut self, pending: &Pending, server: ServerId) {

@@ -273,9 +273,7 @@ impl KvCluster {
         let (clients, has_limits) = (clients.len(), self.checks.limit().is_some());
         let requests = [writes, GetArgs::KIND];
         let storm = Storm { span, count, mix: Mix::Service, clients, has_limits, requests };
-        let recovered = self.servers.run_nemesis(storm);
-        workload.stop();
-        self.check_bare_majority();
+        let recovered = self.run_nemesis(storm);
         self.stop_work(&workload);
         self.read_from_each(recovered);
     }

@@ -69,8 +69,7 @@ impl Programs<'_> {
         world.spawn_on(NodeId::TESTER, "nemesis", move || _ = done.send(nemesis.run(end)));
         let storm =
             Storm { clients: self.len(), requests: REQUESTS, ..Storm::new(span, count, Mix::Service) };
-        self.kv.servers.run_nemesis(storm);
-        self.kv.check_bare_majority();
+        self.kv.run_nemesis(storm);
         self.finish_work(&ended.recv().expect("the nemesis thread does not crash"));
         (0..self.len()).for_each(|program| _ = self.take_turn(program));
     }

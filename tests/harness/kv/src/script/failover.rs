@@ -10,7 +10,7 @@ use harness_core::rule::{self, Rule};
 use harness_core::{Task, node_of};
 use harness_raft::heartbeat;
 use labkv::WrongLeader;
-use labraft::{AppendEntriesArgs, Entry, Term};
+use labraft::{AppendEntriesArgs, Entry};
 use labrpc::{Peer, Request};
 
 use super::{Sent, ServiceScript};
@@ -81,10 +81,10 @@ impl ServiceScript {
     }
 
     /// Restarts and re-elects S0, sends it duplicates of earlier requests before its service has applied the log, and
-    /// checks the replies. Returns S0's new term. The caller checks that the duplicates had no effect.
-    pub fn check_late_duplicates(&mut self, rule: Rule, cases: &[RequestCase]) -> Term {
+    /// checks the replies. The caller checks that the duplicates had no effect.
+    pub fn check_late_duplicates(&mut self, rule: Rule, cases: &[RequestCase]) {
         self.hold_service();
-        let term = self.restart_as_leader();
+        self.restart_as_leader();
         let sent = self.send_cases(cases);
         self.release_service();
         self.check_cases(
@@ -93,7 +93,6 @@ impl ServiceScript {
             "a reply that reflects every earlier entry, or WrongLeader",
             "a late duplicate that arrived before S0 had reapplied its log",
         );
-        term
     }
 
     fn send_cases(&self, cases: &[RequestCase]) -> Vec<Sent<String>> {

@@ -12,7 +12,7 @@ use harness_core::limits::{ANSWER_WITHIN, LET_GO_WITHIN, OPERATION_WITHIN, POLL_
 use harness_core::{Context, Task, node_of, rule};
 use harness_raft::Script;
 use labkv::{ClientId, GetArgs, KvClient, PutAppendArgs, SwapArgs, Write, WrongLeader};
-use labraft::{Bytes, PersistentState, Persister, Term};
+use labraft::{Bytes, PersistentState, Persister};
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Disk, Handlers, NodeId, Peer, Request};
 
@@ -214,11 +214,11 @@ impl ServiceScript {
         Persister::new(Disk::simulated(node_of(0))).log_bytes()
     }
 
-    /// Restarts S0 and elects it again. Returns its new term.
-    pub(super) fn restart_as_leader(&mut self) -> Term {
+    /// Restarts S0 and elects it again.
+    pub fn restart_as_leader(&mut self) {
         let (term, _) = self.raft.get_state();
         self.raft.restart();
-        self.raft.elect_after(term)
+        self.raft.elect_after(term);
     }
 
     /// Replaces S0 with a new server that has an empty disk.

@@ -3,7 +3,7 @@
 use labraft::{EntryId, Index, ServerId, Term};
 
 use super::raft_event::RaftEvent;
-use crate::entry_id::{entry_id, last_sent_entry};
+use crate::entry_id::{entry_id, last_saved_entry, last_sent_entry};
 use crate::message::{RaftReply, RaftRequest};
 
 /// The observed progress of every server.
@@ -80,11 +80,7 @@ impl Replication {
                 }
             }
             // A server may crash between a save and its reply.
-            RaftEvent::Saved { by, state, .. } => {
-                let term = state.log.last().map_or(state.last_included.term, |entry| entry.term);
-                self.servers[by.server]
-                    .note_entry(entry_id(state.last_included.index + state.log.len(), term));
-            }
+            RaftEvent::Saved { by, state, .. } => self.servers[by.server].note_entry(last_saved_entry(state)),
             _ => {}
         }
     }

@@ -12,6 +12,7 @@ use labraft::{Configuration, Index, Persister, ServerId, Term};
 use labrpc::Disk;
 
 use super::Cluster;
+use crate::entry_id::{last_saved_entry, up_to_date};
 
 /// The drift of a clock that runs at four times the normal speed, in parts per million.
 const FAST_CLOCK: i64 = 3_000_000;
@@ -35,8 +36,8 @@ impl Cluster {
         }
     }
 
-    /// Returns the servers that remain connected.
-    fn isolate_all_but_majority(&mut self, first: Option<ServerId>) -> Configuration {
+    /// Isolates as many servers as the cluster must tolerate, beginning with `first`. Returns the others.
+    pub fn isolate_all_but_majority(&mut self, first: Option<ServerId>) -> Configuration {
         let configurations = self.possible_configurations();
         let mut order = Vec::from_iter(0..self.len());
         order.sort_by_cached_key(|&server| (Some(server) != first, self.faults.below(1 << 32)));
@@ -147,8 +148,7 @@ impl Cluster {
 
     /// The term and index of the last entry on a server's disk.
     fn end_of_log(&self, server: ServerId) -> (Term, Index) {
-        let saved = Persister::new(Disk::simulated(self.node(server))).load();
-        (saved.log.last().map_or(saved.last_included.term, |entry| entry.term), self.last_saved(server))
+        up_to_date(last_saved_entry(&Persister::new(Disk::simulated(self.node(server))).load()))
     }
 }
 

@@ -60,10 +60,15 @@ impl Cluster {
 
     /// Runs a storm without the checks that follow it: see [`nemesis::run`].
     pub fn run_nemesis(&mut self, storm: Storm) -> Vec<ServerId> {
+        self.track_recoveries();
+        nemesis::run(self, storm)
+    }
+
+    /// Starts to record which servers restore their state, for a lab that calls [`nemesis::run`] itself.
+    pub fn track_recoveries(&mut self) {
         let recoveries = Rc::new(Recoveries::new(self.monitor.nodes()));
         self.monitor.observe_before(recoveries.clone());
         self.recoveries = Some(recoveries);
-        nemesis::run(self, storm)
     }
 
     /// Makes each recovered server leader in turn, and commits a command each time. Then checks that no server starts
