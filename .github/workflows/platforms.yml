@@ -29,7 +29,7 @@ jobs:
     env:
       RUSTUP_TOOLCHAIN: ${{ matrix.rust }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy
       - name: Clippy
         if: matrix.rust == 'stable'
@@ -42,7 +42,7 @@ jobs:
         run: |
           cp staff/variants/one_thread_kv/*.rs staff/solutions/kv/
           cargo lab test 3b --solution --seeds 2
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.os }}-${{ matrix.rust }}
           path: hashes.txt
@@ -51,7 +51,7 @@ jobs:
     needs: grade
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
       - run: |
           test -s ubuntu-24.04-stable/hashes.txt
           for file in */hashes.txt; do diff ubuntu-24.04-stable/hashes.txt "$file"; done

@@ -22,7 +22,7 @@ jobs:
       matrix:
         shard: [1, 2, 3, 4, 5, 6, 7, 8]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Set up the sandbox
@@ -43,7 +43,7 @@ jobs:
           cargo lab grade submissions "${arguments[@]}" ${LATE_DAYS:+--metadata "$LATE_DAYS"} \
             --shard "${{ matrix.shard }}/${{ strategy.job-total }}" \
             --secret "$RUNNER_TEMP/secret" --out "$RUNNER_TEMP/results"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
           name: results-${{ matrix.shard }}
@@ -55,8 +55,8 @@ jobs:
     if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           pattern: results-*
           merge-multiple: true
@@ -64,7 +64,7 @@ jobs:
       - name: Collect
         # The indentation makes the table a Markdown code block.
         run: cargo lab collect "$RUNNER_TEMP/results" | sed 's/^/    /' | tee "$GITHUB_STEP_SUMMARY"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: results
           path: ${{ runner.temp }}/results
