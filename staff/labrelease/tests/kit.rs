@@ -70,6 +70,11 @@ fn plain_cargo_test_runs_only_the_grader() {
     let defaults = list(&metadata["workspace_default_members"]);
     let packages =
         list(&metadata["packages"]).into_iter().filter(|package| defaults.contains(&package["id"]));
+    // Cargo would build these, and therefore lab 3, before it runs the grader.
+    let root = packages.clone().find(|package| package["name"] == "harness").expect("it is a default member");
+    for target in list(&root["targets"]) {
+        assert!(target["kind"][0] != "lib" && target["kind"][0] != "example", "{target}");
+    }
     let targets: Vec<Value> = packages.flat_map(|package| list(&package["targets"])).collect();
     let tested = targets.iter().filter(|target| target["test"] == true || target["doctest"] == true);
     assert_eq!(tested.map(|target| &target["name"]).collect::<Vec<_>>(), ["grade"]);

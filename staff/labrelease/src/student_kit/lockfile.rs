@@ -53,6 +53,24 @@ fn name_of(dependency: &str) -> &str {
     dependency.split(' ').next().unwrap_or(dependency)
 }
 
+/// Adds the package `new` as a copy of `old`. Both `old` and its former dependents then depend on `new`, whose name
+/// must sort directly after `old`.
+pub(super) fn split(lock: &str, old: &str, new: &str) -> String {
+    let entry = |name: &str| format!("\n \"{name}\",");
+    let lock = lock.replace(&entry(old), &entry(new));
+    let with_copy = |text: &str| {
+        let Package { name, head, mut dependencies, .. } = Package::read(text);
+        if name != old {
+            return text.to_owned();
+        }
+        dependencies.push(new);
+        dependencies.sort_unstable();
+        let entries: String = dependencies.into_iter().map(entry).collect();
+        format!("{head}dependencies = [{entries}\n]\n{BETWEEN}{}", text.replacen(old, new, 1))
+    };
+    lock.split(BETWEEN).map(with_copy).collect::<Vec<_>>().join(BETWEEN)
+}
+
 /// The subset of `lock` that the workspace `members` depend on, directly or transitively. `members` maps each name to
 /// its manifest.
 pub(super) fn reduced(lock: &str, members: &BTreeMap<&str, &str>) -> String {
@@ -61,7 +79,11 @@ pub(super) fn reduced(lock: &str, members: &BTreeMap<&str, &str>) -> String {
     let mut packages: Vec<Package> = parts.map(Package::read).collect();
     for package in packages.iter_mut().filter(|package| package.is_local) {
         let manifest = members.get(package.name).unwrap_or(&"");
-        package.dependencies.retain(|dependency| manifest::depends_on(manifest, name_of(dependency)));
+        package.dependencies.retain(|dependency| {
+            let name = name_of(dependency);
+            let aliases = members.values().filter_map(|member| manifest::alias(member, name));
+            aliases.chain([name]).any(|name| manifest::depends_on(manifest, name))
+        });
     }
     let is_member = |package: &Package| package.is_local && members.contains_key(package.name);
     let find = |dependency: &str| packages.iter().position(|package| package.is(dependency));

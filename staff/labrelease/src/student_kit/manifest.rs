@@ -14,15 +14,26 @@ pub(super) fn depends_on(manifest: &str, dependency: &str) -> bool {
         .any(|(_, line)| line.split(|letter| !is_of_name(letter)).any(|word| word == dependency))
 }
 
+/// The name under which the workspace's members depend on `package`, if the workspace's manifest renames it.
+pub(super) fn alias<'a>(manifest: &'a str, package: &str) -> Option<&'a str> {
+    let renaming = format!(" = {{ package = \"{package}\"");
+    manifest.lines().find_map(|line| Some(line.split_once(&renaming)?.0))
+}
+
 /// Removes the tables that only tests and benchmarks need.
 pub(super) fn without_tests(manifest: &str) -> String {
     let is_for_tests =
         |table: &str| table.contains("dev-dependencies") || matches!(table, "[[test]]" | "[[bench]]");
-    lines(manifest).filter(|(table, _)| !is_for_tests(table)).map(|(_, line)| line).collect()
+    tables(manifest, |table| !is_for_tests(table))
+}
+
+/// The tables with a header that `is_wanted` accepts.
+pub(super) fn tables(manifest: &str, is_wanted: impl Fn(&str) -> bool) -> String {
+    lines(manifest).filter(|(table, _)| is_wanted(table)).map(|(_, line)| line).collect()
 }
 
 /// Each line, preceded by the header of its table. A comment belongs to the line below it.
-fn lines(manifest: &str) -> impl Iterator<Item = (&str, &str)> {
+pub(super) fn lines(manifest: &str) -> impl Iterator<Item = (&str, &str)> {
     let (mut table, mut rest) = ("", manifest);
     manifest.split_inclusive('\n').map(move |line| {
         let subject = rest.lines().find(|line| !line.starts_with('#'));

@@ -3,6 +3,7 @@
 //!
 //! The build script of `raftlab` includes this module, so it uses only std.
 
+mod harness_library;
 mod leaks;
 mod lockfile;
 mod manifest;
@@ -84,6 +85,7 @@ pub fn files(root: &Path) -> Result<Files, String> {
     }
     name_members(root, &mut files)?;
     stage_tests::exclude(&mut files);
+    harness_library::split_off(&mut files)?;
     prune_lockfile(&mut files);
     files.extend(OF_STUDENT_KITS.map(|(path, text)| (path.into(), text.into())));
     begin_with(include_str!("texts/start.md"), &mut files);
