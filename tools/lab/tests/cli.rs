@@ -92,6 +92,23 @@ fn state_outside_of_the_servers_is_refused_before_anything_is_built() {
 }
 
 #[test]
+fn a_file_that_does_not_parse_is_submitted_with_a_warning() {
+    let kit = copy_of_the_kit();
+    let warnings = || {
+        let output = lab_in(kit.path(), &["submit"]).output().expect("the command can be run");
+        assert_eq!(code(&output), 0, "{output:?}");
+        assert!(String::from_utf8_lossy(&output.stdout).contains("labkv/src/server.rs"));
+        String::from_utf8_lossy(&output.stderr).into_owned()
+    };
+    let client = kit.path().join("labkv/src/client.rs");
+    fs::write(client, "\u{feff}// Saved on Windows.\r\n").expect("it can be written");
+    assert_eq!(warnings(), "");
+    fs::write(kit.path().join("labkv/src/server.rs"), "fn unfinished( {\n").expect("it can be written");
+    let text = warnings();
+    assert!(text.starts_with("warning: labkv/src/server.rs does not parse\n  line 1: "), "{text}");
+}
+
+#[test]
 fn a_target_that_is_a_file_is_reported() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let file = folder.path().join("target");

@@ -5,12 +5,14 @@
 //! then starts it once for each.
 
 use std::env;
+use std::num::NonZero;
 use std::process::ExitCode;
 
+use anstream::ColorChoice;
 use clap::Parser;
 use labgrading::{Catalog, Class, SeedRange, Test};
 
-use super::test::{grade_and_save, verdict};
+use super::test::{Format, grade_and_save, verdict};
 use crate::error::Error;
 use crate::exit::PASSED;
 use crate::kit::{Code, Kit};
@@ -25,6 +27,8 @@ const LIBTEST_FAILED: u8 = 101;
 #[derive(Debug, Parser)]
 #[command(name = "cargo test", override_usage = "cargo test [NAME] [-- [NAME]... [OPTIONS]]")]
 #[command(after_help = "LAB_SEED=S runs only seed S, and LAB_SEEDS=N runs seeds 1 to N.")]
+// Editors append their options to those of the user.
+#[command(args_override_self = true)]
 struct Arguments {
     /// A stage (2a), a test (2a::re_election), or part of a test's name.
     #[arg(value_name = "NAME")]
@@ -38,28 +42,51 @@ struct Arguments {
     /// List the tests without running them.
     #[arg(long)]
     list: bool,
+    /// Run at most N tests at a time. Default: RUST_TEST_THREADS, or one per core.
+    #[arg(long, value_name = "N")]
+    test_threads: Option<NonZero<usize>>,
+    /// With json, print libtest's events instead of text.
+    #[arg(long, default_value = "pretty", value_parser = ["pretty", "terse", "json"])]
+    format: String,
+    /// When to use colours.
+    #[arg(long, value_name = "WHEN", default_value = "auto", value_parser = ["auto", "always", "never"])]
+    color: String,
     /// Selects the ignored tests, of which there are none.
-    #[arg(long, hide = true, requires = "list")]
+    #[arg(long, hide = true)]
     ignored: bool,
 
-    // Cargo, nextest and editors pass the following options. They have no effect here.
-    #[arg(long, hide = true)]
-    include_ignored: bool,
-    #[arg(long, hide = true, alias = "no-capture")]
-    nocapture: bool,
-    #[arg(long, hide = true)]
-    show_output: bool,
-    #[arg(long, short, hide = true)]
+    // Libtest's other options select no tests and change no grade, so they have no effect here.
+    #[arg(long, short, hide = true, aliases = FLAGS_WITHOUT_EFFECT)]
     quiet: bool,
-    #[arg(long, hide = true, value_parser = ["pretty", "terse"])]
-    format: Option<String>,
+    #[arg(short = 'Z', hide = true)]
+    unstable: Option<String>,
     #[arg(long, hide = true)]
-    color: Option<String>,
-    #[arg(long, hide = true)]
-    test_threads: Option<usize>,
+    shuffle_seed: Option<u64>,
 }
 
+const FLAGS_WITHOUT_EFFECT: [&str; 11] = [
+    "ensure-time",
+    "exclude-should-panic",
+    "fail-fast",
+    "force-run-in-process",
+    "include-ignored",
+    "no-capture",
+    "nocapture",
+    "report-time",
+    "show-output",
+    "shuffle",
+    "test",
+];
+
 impl Arguments {
+    /// The limit on concurrent tests. As in libtest, the option overrides `variable`, the value of `RUST_TEST_THREADS`.
+    fn max_parallel(&self, variable: Option<&str>) -> Result<Option<NonZero<usize>>, Error> {
+        let (None, Some(text)) = (self.test_threads, variable) else { return Ok(self.test_threads) };
+        let invalid =
+            |_| Error::Usage(format!("RUST_TEST_THREADS is '{text}', but must be a positive integer"));
+        text.parse().map(Some).map_err(invalid)
+    }
+
     /// The selected tests, in course order.
     fn select<'a>(&self, catalog: &'a Catalog) -> Result<Vec<&'a Test>, Error> {
         let mut ids = Vec::new();
@@ -101,13 +128,23 @@ pub fn cargo_test() -> ExitCode {
 }
 
 fn run(arguments: &Arguments) -> Result<u8, Error> {
+    match arguments.color.as_str() {
+        "always" => ColorChoice::Always.write_global(),
+        "never" => ColorChoice::Never.write_global(),
+        _ => {}
+    }
+    let format = if arguments.format == "json" { Format::Libtest } else { Format::Text };
     let catalog = students::catalog()?;
     let tests = arguments.select(catalog)?;
     if arguments.list {
         terminal::exit_on_closed_pipe_with(PASSED);
-        put(tests.iter().map(|test| format!("{}: test\n", test.path())).collect::<String>());
+        put(match format {
+            Format::Libtest => show::libtest::list(&tests),
+            _ => tests.iter().map(|test| format!("{}: test\n", test.path())).collect(),
+        });
         return Ok(PASSED);
     }
+    let max_parallel = arguments.max_parallel(env::var("RUST_TEST_THREADS").ok().as_deref())?;
     let chosen = SeedRange::from_environment().map_err(Error::Usage)?;
     let seeds = |test: &Test| chosen.unwrap_or(SeedRange { first: 1, last: test.seeds });
     super::watch_for_interrupts()?;
@@ -115,7 +152,7 @@ fn run(arguments: &Arguments) -> Result<u8, Error> {
     match (&tests[..], env::var("NEXTEST_RUN_ID")) {
         ([], _) => Err(Error::Usage("no test is selected, so nothing was graded".into())),
         ([test], Ok(run_id)) => run_for_nextest(catalog, &kit, test, seeds(test), &run_id),
-        _ => grade_and_save(catalog, &kit, &tests, seeds, Code::STUDENT, false),
+        _ => grade_and_save(catalog, &kit, &tests, seeds, Code::STUDENT, format, max_parallel),
     }
 }
 
@@ -147,9 +184,12 @@ mod tests {
     use super::*;
     use crate::students::sample_catalog;
 
+    fn parse(line: &str) -> Result<Arguments, clap::Error> {
+        Arguments::try_parse_from(["grade"].into_iter().chain(line.split_whitespace()))
+    }
+
     fn selected(catalog: &Catalog, line: &str) -> Result<Vec<String>, String> {
-        let arguments = Arguments::try_parse_from(["grade"].into_iter().chain(line.split_whitespace()));
-        let tests = arguments.unwrap().select(catalog).map_err(|error| error.to_string())?;
+        let tests = parse(line).unwrap().select(catalog).map_err(|error| error.to_string())?;
         Ok(tests.iter().map(|test| test.id.clone()).collect())
     }
 
@@ -181,6 +221,27 @@ mod tests {
         for line in ["2a::vote_table", "vote_table", "--exact stage_2a::vote_table --show-output"] {
             assert_eq!(selected(&catalog, line).unwrap(), ["2a::vote_table"]);
         }
+    }
+
+    #[test]
+    fn the_options_of_editors_do_not_change_the_selection() {
+        for line in [
+            "-Z unstable-options --format=json --show-output 2a",
+            "--show-output --nocapture 2a --format json -Zunstable-options --report-time --show-output",
+            "--color always --include-ignored --test -q --shuffle-seed 3 --fail-fast 2a",
+        ] {
+            assert_eq!(stages(&sample_catalog(), line), "2a", "{line}");
+        }
+        assert!(parse("--seeds 5").is_err());
+    }
+
+    #[test]
+    fn the_thread_option_overrides_the_variable() {
+        let limit = |line, variable| parse(line).unwrap().max_parallel(variable);
+        assert_eq!(limit("", None).unwrap(), None);
+        assert_eq!(limit("", Some("3")).unwrap(), NonZero::new(3));
+        assert_eq!(limit("--test-threads 1", Some("3")).unwrap(), NonZero::new(1));
+        assert!(limit("", Some("0")).is_err() && parse("--test-threads 0").is_err());
     }
 
     #[test]

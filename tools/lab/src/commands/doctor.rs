@@ -2,13 +2,12 @@
 //!
 //! After a deliberate change to a student kit, regenerate its checksums with `cargo lab doctor --write-list`.
 
-use std::process::Command;
-
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::kit::checksums::{self, Change};
 use crate::kit::identity::{IDENTITY, Identity};
 use crate::kit::pristine::{self, ORIGINAL};
+use crate::os;
 use crate::terminal::{BAD, GOOD, painted, put};
 
 /// The oldest compiler version that can build the kit, as (major, minor).
@@ -57,8 +56,7 @@ struct Diagnosis {
 }
 
 fn rust() -> Result<Diagnosis, Error> {
-    let rustc = std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into());
-    let output = Command::new(rustc).arg("--version").output();
+    let output = os::rustc().arg("--version").output();
     let output = output.map_err(|error| Error::Kit(format!("cannot run rustc: {error}")))?;
     let version = String::from_utf8_lossy(&output.stdout).trim().to_owned();
     let (major, minor) = OLDEST_RUST;

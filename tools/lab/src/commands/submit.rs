@@ -6,6 +6,7 @@ use std::path::Path;
 use labgrading::{Catalog, bytes_hash};
 use serde::{Deserialize, Serialize};
 
+use crate::build::syntax;
 use crate::error::Error;
 use crate::kit::{Code, Kit, pristine};
 use crate::lint;
@@ -14,7 +15,7 @@ use crate::os::disk;
 use crate::run::next_step::Work;
 use crate::run::saved_grades::{self, SavedGrades};
 use crate::students::{self, SourceFile};
-use crate::terminal::{put, say};
+use crate::terminal::{self, DULL, labelled, put, say};
 
 /// The file in an archive that lists its contents.
 pub const MANIFEST: &str = "submission.json";
@@ -81,11 +82,27 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
     };
     let list = serde_json::to_vec_pretty(&manifest).expect("a manifest consists of plain data");
     let mut files: BTreeMap<String, Vec<u8>> =
-        sources.into_iter().map(|source| (source.path, source.text.into_bytes())).collect();
+        sources.iter().map(|source| (source.path.clone(), source.text.clone().into_bytes())).collect();
     files.insert(MANIFEST.into(), list);
     disk::write(archive, gzip(&tar(&files)))?;
     put(format_args!("{} contains\n{}", archive.display(), describe(&manifest)));
+    warn_about_syntax(&sources);
     Ok(())
+}
+
+/// Warns about each file that does not parse. It is still submitted, because the labs below it are graded anyway.
+fn warn_about_syntax(sources: &[SourceFile]) {
+    let warn = |text: String| say(labelled(DULL, "warning: ", &text, terminal::width()).trim_end());
+    for SourceFile { path, text } in sources {
+        match syntax::first_error(text) {
+            Ok(None) => {}
+            Ok(Some((line, message))) => warn(format!(
+                "{path} does not parse\n  line {line}: {message}\n  \
+                 A lab that does not compile gets no points. Fix the file and submit again."
+            )),
+            Err(error) => return warn(format!("cannot run rustc to check your files' syntax: {error}")),
+        }
+    }
 }
 
 /// The files to submit, sorted by path. Skips optional labs that have not been started.

@@ -1,5 +1,8 @@
 //! `cargo lab test`: grades stages or individual tests.
 
+use std::num::NonZero;
+use std::time::Instant;
+
 use clap::Args;
 use labgrading::{Catalog, Class, SeedRange, Test};
 
@@ -10,7 +13,8 @@ use crate::kit::{Code, Kit};
 use crate::run::grade::{Grade, Grades, is_reportable};
 use crate::run::next_step::Work;
 use crate::run::{runner, saved_grades};
-use crate::terminal::{self, fitted, put};
+use crate::show::libtest;
+use crate::terminal::{self, fitted, put, say};
 use crate::{build, show};
 
 /// The maximum number of changed tests to list.
@@ -52,7 +56,18 @@ pub fn test(
         (Some(seed), _) => SeedRange { first: seed, last: seed },
         (None, count) => SeedRange { first: 1, last: count.unwrap_or(test.seeds) },
     };
-    grade_and_save(catalog, kit, tests, seeds, code, arguments.json)
+    let format = if arguments.json { Format::Json } else { Format::Text };
+    grade_and_save(catalog, kit, tests, seeds, code, format, None)
+}
+
+/// How grades are printed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Format {
+    Text,
+    /// One JSON object.
+    Json,
+    /// Libtest's JSON events. The score goes to standard error.
+    Libtest,
 }
 
 /// The part of [`test()`] that `cargo test` shares.
@@ -62,31 +77,44 @@ pub(super) fn grade_and_save(
     tests: &[&Test],
     seeds: impl Fn(&Test) -> SeedRange + Sync,
     code: Code,
-    json: bool,
+    format: Format,
+    max_parallel: Option<NonZero<usize>>,
 ) -> Result<u8, Error> {
-    let binaries = build::stages(catalog, kit, tests, code, None)?;
+    let binaries = build::working_stages(catalog, kit, tests, code)?;
+    let start = Instant::now();
+    if format == Format::Libtest {
+        put(libtest::suite_started(tests.len()));
+    }
     // From the first failure on, results are shown at the end. On a terminal, that failure is also shown early.
     let mut has_failed = false;
     let tell = |grade: &Grade| {
         has_failed |= is_reportable(grade);
-        if !json && !has_failed && grade.class().is_none() {
-            put(show::grade_line(grade));
+        match format {
+            Format::Text if !has_failed && grade.class().is_none() => put(show::grade_line(grade)),
+            Format::Libtest => put(libtest::test(grade)),
+            _ => {}
         }
     };
     let on_early_failure = |grade: &Grade| {
-        if !json && terminal::can_rewrite() {
+        if format == Format::Text && terminal::can_rewrite() {
             put(show::early_failure(grade, terminal::width()));
         }
     };
-    let grades = runner::all_with_early_failures(tests, &binaries, seeds, tell, on_early_failure)?;
-    put(match json {
-        true => format!("{}\n", show::json(&grades, code)),
-        false => show::results(catalog, &grades, code, terminal::width()),
-    });
+    let grades =
+        runner::all_with_early_failures(tests, &binaries, seeds, max_parallel, tell, on_early_failure)?;
+    let results = || show::results(catalog, &grades, code, terminal::width());
+    match format {
+        Format::Text => put(results()),
+        Format::Json => put(format_args!("{}\n", show::json(&grades, code))),
+        Format::Libtest => {
+            put(libtest::suite_finished(&grades, catalog.tests.len() - tests.len(), start.elapsed()));
+            say(results());
+        }
+    }
     grades.keep_traces(kit)?;
     if code.is_students() {
         let (last, changes) = saved_grades::update(kit, &binaries, &grades)?;
-        if !json {
+        if format == Format::Text {
             let next = Work::read(catalog, kit, &last, &[code])?.describe(code.suffix);
             let width = terminal::width();
             put(format_args!("\n{}{}", show::changes(&changes, CHANGES_SHOWN, width), fitted(&next, width)));

@@ -135,7 +135,7 @@ fn in_file(file: &SourceFile) -> Vec<Finding> {
     }
     let Some(tokens) = tokens_of(&file.text) else {
         words_in(&file.text, &mut find);
-        find(1, "", Verdict::Note("cannot be inspected"));
+        find(1, "", Verdict::Note("does not parse"));
         return found;
     };
     let names = Names::of(&tokens);
@@ -295,7 +295,7 @@ mod tests {
     fn what_is_no_rust_is_looked_through_all_the_same() {
         assert_eq!(refused("// unsafe\nfn f() {\n static X: u8 = 3; \"\n"), [(3, "static".to_owned())]);
         assert_eq!(names("fn f<T: 'static>() { \" "), Vec::<String>::new());
-        assert_eq!(notes(&file("fn f() { \""))[0].problem(), "cannot be inspected");
+        assert_eq!(notes(&file("fn f() { \""))[0].problem(), "does not parse");
     }
 
     #[test]

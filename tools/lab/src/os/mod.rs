@@ -18,3 +18,8 @@ pub fn nonce() -> String {
     let random = || RandomState::new().hash_one(std::process::id());
     format!("lab-{:016x}{:016x}", random(), random())
 }
+
+/// A command that runs the Rust compiler.
+pub(crate) fn rustc() -> std::process::Command {
+    std::process::Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()))
+}

@@ -12,6 +12,8 @@ use crate::os::sandbox::Sandbox;
 pub struct Binaries {
     /// Keyed by stage ID.
     pub(crate) programs: BTreeMap<String, PathBuf>,
+    /// The labs that were requested but could not be built, each with the reason.
+    pub(crate) unbuilt: BTreeMap<String, String>,
     /// For each lab, the hash of the files that its binaries must have been built from.
     pub(crate) sources: BTreeMap<String, String>,
     /// The copy of the kit that contains their source.

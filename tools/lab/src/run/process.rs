@@ -72,14 +72,19 @@ pub(crate) struct TestRun {
     pub(crate) outcome: Outcome,
     /// True if the process exited without a verdict.
     pub(crate) has_died: bool,
-    /// True if the test was not run; see [`HUNG_MAX`].
+    /// True if the test was not run.
     pub(crate) is_skipped: bool,
 }
 
 impl TestRun {
-    /// The result of a skipped test.
+    /// The result of a test that is skipped because of [`HUNG_MAX`].
     pub(crate) fn skipped(test: &Test) -> TestRun {
-        let summary = format!("not run: {HUNG_MAX} earlier tests hung or killed the process");
+        TestRun::not_run(test, &format!("{HUNG_MAX} earlier tests hung or killed the process"))
+    }
+
+    /// The result of a test that fails without running.
+    pub(crate) fn not_run(test: &Test, reason: &str) -> TestRun {
+        let summary = format!("not run: {reason}");
         let report = format!("FAIL {}  ({})\n  {summary}\n", test.id, Class::Stuck);
         let (cause, evidence) = (summary.clone(), Evidence::Silence);
         let failure = FailureReport { class: Class::Stuck, cause, evidence, summary, report };

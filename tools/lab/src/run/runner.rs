@@ -30,19 +30,22 @@ pub fn all(
     seeds: impl Fn(&Test) -> SeedRange + Sync,
     tell: impl FnMut(&Grade),
 ) -> Result<Grades, Error> {
-    all_with_early_failures(tests, binaries, seeds, tell, |_| {})
+    all_with_early_failures(tests, binaries, seeds, None, tell, |_| {})
 }
 
 /// Like [`all`], but also passes a failure to `on_early_failure` if other tests are still running a second later.
+/// It runs one test per core at a time, but no more than `max_parallel`.
 pub(crate) fn all_with_early_failures(
     tests: &[&Test],
     binaries: &Binaries,
     seeds: impl Fn(&Test) -> SeedRange + Sync,
+    max_parallel: Option<NonZero<usize>>,
     mut tell: impl FnMut(&Grade),
     on_early_failure: impl FnMut(&Grade),
 ) -> Result<Grades, Error> {
     let tally = Tally::new(tests.iter().map(|test| seeds(test).count()).sum());
-    let workers = thread::available_parallelism().map_or(1, NonZero::get).min(tests.len());
+    let cores = thread::available_parallelism().map_or(1, NonZero::get);
+    let workers = max_parallel.map_or(cores, |limit| cores.min(limit.get())).min(tests.len());
     let queue = Mutex::new(Queue::new(tests));
     let hung = Hung::default();
     let (sender, receiver) = mpsc::channel();
@@ -66,9 +69,10 @@ pub(crate) fn all_with_early_failures(
                         left -= 1;
                         tally.note(|counts| counts.ran += 1);
                     };
-                    let run = match hung.ends(test) {
-                        true => Ok(TestRun::skipped(test)),
-                        false => process::run(test, binaries, &order, &mut count),
+                    let run = match binaries.unbuilt.get(test.lab()) {
+                        Some(reason) => Ok(TestRun::not_run(test, reason)),
+                        None if hung.ends(test) => Ok(TestRun::skipped(test)),
+                        None => process::run(test, binaries, &order, &mut count),
                     };
                     if run.as_ref().is_ok_and(TestRun::has_hung) {
                         hung.has_any.store(true, Ordering::Relaxed);
@@ -254,7 +258,7 @@ fn collect(
             // The test may already have been running when the limit on hung tests was reached.
             if hung.ends(&grade.test) {
                 grade.run = TestRun::skipped(&grade.test);
-            } else if grade.run.has_hung() {
+            } else if grade.run.has_hung() && !grade.run.is_skipped {
                 hung.note(&grade.test);
             }
             progress.make_room(|| tell(&grade));

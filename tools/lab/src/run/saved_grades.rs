@@ -135,14 +135,16 @@ pub(crate) fn read(kit: &Kit) -> Result<SavedGrades, Error> {
     read_note(kit, GRADES)
 }
 
-/// Saves new grades. Returns all the latest grades, and the changes.
+/// Saves new grades. Returns all the latest grades, and the changes. Labs that were not built keep their old grades.
 pub(crate) fn update(
     kit: &Kit,
     binaries: &Binaries,
     grades: &Grades,
 ) -> Result<(SavedGrades, Changes), Error> {
     let mut status = read(kit)?;
-    let changes = Changes::since(&status, grades, &todos::remaining(kit)?);
+    let built = grades.0.iter().filter(|grade| !binaries.unbuilt.contains_key(grade.test.lab()));
+    let grades = Grades(built.cloned().collect());
+    let changes = Changes::since(&status, &grades, &todos::remaining(kit)?);
     for grade in &grades.0 {
         let remembered = SavedGrade::of(grade, binaries.source(&grade.test));
         status.tests.insert(grade.test.id.clone(), remembered);

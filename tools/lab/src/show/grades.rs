@@ -199,7 +199,8 @@ fn points(catalog: &Catalog, grades: &Grades) -> String {
 /// Notes that explain the score where it is not obvious.
 fn notes(grades: &Grades, code: Code) -> String {
     let mut text = String::new();
-    let started = grades.0.iter().filter(|grade| grade.class() != Some(Class::NotStarted));
+    let started =
+        grades.0.iter().filter(|grade| !grade.run.is_skipped && grade.class() != Some(Class::NotStarted));
     let labs: BTreeSet<&str> = started.map(|grade| grade.test.lab()).collect();
     let mut graded_on: Vec<String> = labs.into_iter().map(|lab| below(lab, code)).collect();
     graded_on.dedup();

@@ -4,6 +4,7 @@
 
 mod grades;
 mod json;
+pub(crate) mod libtest;
 mod runs;
 mod stages;
 mod trace;
