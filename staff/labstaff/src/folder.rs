@@ -29,3 +29,15 @@ pub(crate) fn entries(folder: &Path) -> Result<Vec<PathBuf>, Error> {
 pub(crate) fn name_of(file: &Path) -> String {
     file.file_stem().unwrap_or_default().to_string_lossy().into_owned()
 }
+
+/// The name of a file or folder.
+pub(crate) fn file_name(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+/// A file name without its extension, which may be `.tar.gz`, or `.tar-1.gz` after a second upload.
+pub(crate) fn stem(name: &str) -> &str {
+    let is_tar = |dot: &usize| !name[dot + ".tar".len()..].starts_with(char::is_alphabetic);
+    let dot = name.to_ascii_lowercase().rfind(".tar").filter(is_tar).or_else(|| name.rfind('.'));
+    &name[..dot.unwrap_or(name.len())]
+}

@@ -1,6 +1,7 @@
 //! Progress messages and warnings on standard error.
 
 use std::io::Write;
+use std::path::Path;
 
 use lab::terminal::wrapped;
 
@@ -9,6 +10,10 @@ const NAMES_SHOWN: usize = 3;
 
 /// Prints a line to standard error.
 pub(crate) fn say(text: &str) {
+    if cfg!(test) {
+        // The test harness captures only this macro's output.
+        return eprintln!("{text}");
+    }
     // Ignore the error if standard error is closed.
     let _ = writeln!(anstream::stderr(), "{text}");
 }
@@ -28,4 +33,11 @@ pub(crate) fn shortened(names: &[impl AsRef<str>]) -> String {
         0 => shown,
         more => format!("{shown} and {more} more"),
     }
+}
+
+/// Quotes a path for the shell.
+pub(crate) fn quoted(path: &Path) -> String {
+    let path = path.display().to_string();
+    let is_plain = |letter: char| letter.is_alphanumeric() || "/._-~".contains(letter);
+    if path.chars().all(is_plain) { path } else { format!("'{}'", path.replace('\'', "'\\''")) }
 }

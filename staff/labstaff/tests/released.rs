@@ -44,6 +44,24 @@ fn grading_results_can_be_put_together_and_exported() {
     assert_snapshot!(said(&["export", "csv", grades]));
 }
 
+#[test]
+fn results_without_hashes_keep_their_late_days_and_get_a_notice() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    copy_folder(&workspace().join("staff/released/grades-late"), folder.path());
+    let (out, file) = (path(folder.path()), folder.path().join("class.json"));
+    // The folder is from commit 6f548383. Commit 9be7bba wrote the same fields, except for this one.
+    let mut older = json(&file);
+    older.as_object_mut().and_then(|plan| plan.remove("seed_derivation")).expect("it is recorded");
+    for plan in [json(&file), older] {
+        fs::write(&file, plan.to_string()).expect("it can be written");
+        let notice = String::from_utf8(lab(&["collect", out]).stderr).expect("it is text");
+        assert!(notice.contains("from an older release"), "{notice}");
+        assert!(said(&["export", "csv", out]).contains("ann,graded,0,1,1,\"100 % off"));
+    }
+    let other = lab(&["grade", path(&workspace().join("staff/released/class")), "2b", "--out", out]);
+    assert!(String::from_utf8_lossy(&other.stderr).contains("late days for other tests"), "{other:?}");
+}
+
 /// A copy of the released results.
 fn released_grades() -> tempfile::TempDir {
     let folder = tempfile::tempdir().expect("a temporary folder can be created");

@@ -8,8 +8,7 @@ use lab::Error;
 use labgrading::Catalog;
 
 use super::sweep;
-use crate::roster::authors::authors;
-use crate::stderr::{say, shortened};
+use crate::stderr::say;
 use crate::submissions::plan::Plan;
 use crate::submissions::report::Report;
 use crate::submissions::{late_days, results};
@@ -20,7 +19,8 @@ Combine the results of a class that was graded in shards.
 
 `cargo lab grade DIR --shard 3/16 --out OUT` grades the third of sixteen shards. Once all shards are done, this command \
 writes grades.json into OUT and prints the table, just as a single run would. If results are missing, it lists them \
-with their shards, and writes nothing. Rerun those shards: submissions that already have results are skipped.
+with their shards, and writes nothing. A result for other files or other tests than those of the latest run counts as \
+missing. Rerun those shards: submissions that already have results are skipped.
 
 With --metadata, it applies the penalties for late days and attempts, without regrading.
 
@@ -56,54 +56,30 @@ pub(crate) fn run(catalog: &Catalog, arguments: &CollectArguments) -> Result<boo
             out.display()
         )));
     };
-    let mut reports = Vec::new();
-    let mut missing = Vec::new();
-    for (place, name) in plan.submissions.iter().enumerate() {
-        match results::read(out, name) {
-            Some(report) => reports.push(report),
-            None => missing.push((plan.shard_of(place).number, name)),
-        }
-    }
-    if missing.is_empty() {
-        if let Some(file) = &arguments.metadata {
-            apply_late_days(catalog, out, file, &mut plan, &mut reports)?;
-        }
-        warn_of_different_seeds(out, &plan);
-        return results::finish(catalog, out, &reports, &plan, arguments.json).map(|()| true);
-    }
-    let names: Vec<&String> = missing.iter().map(|(_, name)| *name).collect();
-    let mut shards: Vec<usize> = missing.iter().map(|(shard, _)| *shard).collect();
-    shards.sort_unstable();
-    shards.dedup();
-    let shards: Vec<String> = shards.iter().map(usize::to_string).collect();
-    Err(Error::Kit(format!(
-        "{} of {} submissions have no result yet: {}.\nIncomplete shards (of {}): {}. Grade them with \
-         `cargo lab grade DIR --out OUT --shard {}/{}` and so on.",
-        missing.len(),
-        plan.submissions.len(),
-        shortened(&names),
-        plan.shards,
-        shards.join(","),
-        shards[0],
-        plan.shards
-    )))
+    let reports = combine(catalog, out, &mut plan, arguments.metadata.as_deref())?;
+    warn_of_different_seeds(out, &plan);
+    results::print(catalog, out, &reports, &plan, arguments.json).map(|()| true)
 }
 
-/// Applies the table in `file` to the results, and stores it for later runs.
-fn apply_late_days(
+/// Applies the late days to all results, and writes the summary. A new table is stored for later runs.
+pub(super) fn combine(
     catalog: &Catalog,
     out: &Path,
-    file: &Path,
     plan: &mut Plan,
-    reports: &mut [Report],
-) -> Result<(), Error> {
-    let authors = authors(&plan.submissions, &plan.submitters);
-    let (late, handed_in) = late_days::late_days(Some(file), Some(&plan.late), &authors)?;
-    plan.late = late;
-    plan.write(out)?;
-    plan.submissions.iter().zip(reports).try_for_each(|(name, report)| {
-        results::deduct(out, report, &catalog.policy, handed_in.get(name).copied().unwrap_or_default())
-    })
+    table: Option<&Path>,
+) -> Result<Vec<Report>, Error> {
+    let mut reports = results::read_all(out, plan)?;
+    if table.is_some() {
+        plan.late = late_days::late_days(table, Some(&plan.late), &plan.authors())?.0;
+        results::prepare(out, false)?;
+        plan.write(out)?;
+    }
+    // A shard may have run with an earlier table. An older folder may have penalties, but no table.
+    if table.is_some() || plan.assignment.is_some() {
+        results::deduct_all(out, plan, &catalog.policy, &mut reports)?;
+    }
+    results::write_summary(out, plan, &reports)?;
+    Ok(reports)
 }
 
 /// Warns if the shards used different secrets or derivations.

@@ -11,6 +11,8 @@ mod refresh;
 mod release;
 mod similar;
 mod sweep;
+#[cfg(test)]
+mod whole_classes;
 
 use lab::build::{self, Binaries};
 use lab::commands::{self, ClusterArguments, cluster};

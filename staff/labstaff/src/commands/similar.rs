@@ -54,11 +54,8 @@ pub(crate) fn run(kit: &Kit, arguments: &SimilarArguments) -> Result<(), Error> 
             disk::write(&out.join("submissions").join(&name).join(flat(&file.path)), &file.content)?;
         }
         if submission.files.is_empty() {
-            let why = submission.what_to_do().map(|advice| advice.replace("grade again", "try again"));
-            say(&folded(&format!(
-                "left out {name}: {}",
-                why.as_deref().unwrap_or("it has no files to compare")
-            )));
+            let why = submission.doubt.as_deref().unwrap_or("it has no files to compare");
+            say(&folded(&format!("left out {name}: {why}")));
         } else {
             count += 1;
         }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::csv::heading;
 use super::identity::{Identity, Submitters};
-use super::names::{letters, plain};
+use super::names::{is_number, letters, plain};
 use super::systems::{self, classroom};
 
 /// An author of a submission. A group's submission may have several.
@@ -15,6 +15,8 @@ pub(crate) struct Author {
     pub(crate) identity: Identity,
     /// The student to whom the instructor has assigned the submission. It overrides everything else.
     pub(crate) assigned: Option<String>,
+    /// True if the submission may combine files with different prefixes, which were taken for Canvas's attachments.
+    pub(crate) is_merged: bool,
 }
 
 impl Author {
@@ -30,9 +32,13 @@ pub(crate) fn authors(submissions: &[String], submitters: &Submitters) -> Vec<Au
     let of_submission = |name: &String| {
         let identities = match submitters.get(name) {
             Some(submitters) => submitters.iter().map(Identity::from).collect(),
-            None => vec![systems::parse(name).map(|download| download.author).unwrap_or_default()],
+            None => {
+                let author = systems::parse(name).map(|download| download.author).unwrap_or_default();
+                vec![Identity { needs_name: author.ids.values().any(|id| is_number(id)), ..author }]
+            }
         };
-        let author = |identity| Author { submission: name.clone(), identity, assigned: None };
+        let author =
+            |identity| Author { submission: name.clone(), identity, assigned: None, is_merged: false };
         identities.into_iter().map(author).collect::<Vec<_>>()
     };
     submissions.iter().flat_map(of_submission).collect()
@@ -43,14 +49,30 @@ pub(crate) fn authors(submissions: &[String], submitters: &Submitters) -> Vec<Au
 ///
 /// # Errors
 ///
-/// If it is unclear which column is which.
+/// If it is unclear which column is which, or if the table separates files that were graded together.
 pub(crate) fn assign(authors: &mut Vec<Author>, rows: &[Vec<String>]) -> Result<Vec<String>, String> {
     let submissions: BTreeSet<String> = authors.iter().map(|author| author.submission.clone()).collect();
     let (known, unknown): (Vec<_>, Vec<_>) =
         pairs(rows, &submissions)?.into_iter().partition(|(submission, _)| submissions.contains(submission));
-    authors.retain(|author| known.iter().all(|(submission, _)| *submission != author.submission));
+    let is_listed = |author: &Author| known.iter().any(|(submission, _)| *submission == author.submission);
+    let shared = |name: &str| systems::parse(name).map(|download| download.shared);
+    for Author { submission, .. } in authors.iter().filter(|author| author.is_merged && is_listed(author)) {
+        let is_other = |student: &String| !known.contains(&(submission.clone(), student.clone()));
+        let is_part = |name: &str| shared(name).is_some() && shared(name) == shared(submission);
+        if let Some((name, _)) = unknown.iter().find(|(name, student)| is_part(name) && is_other(student)) {
+            return Err(format!(
+                "{name} may have been graded as part of {submission}; put each into a folder, and grade again"
+            ));
+        }
+    }
+    authors.retain(|author| !is_listed(author));
     for (submission, student) in known.into_iter().filter(|(_, student)| !student.is_empty()) {
-        authors.push(Author { submission, identity: Identity::default(), assigned: Some(student) });
+        authors.push(Author {
+            submission,
+            identity: Identity::default(),
+            assigned: Some(student),
+            is_merged: false,
+        });
     }
     Ok(unknown.into_iter().map(|(submission, _)| submission).filter(|name| !name.is_empty()).collect())
 }

@@ -1,6 +1,7 @@
 //! Finds each author's row in a gradebook or a table of late days.
 //!
-//! 1. If an author and a row have the same kind of ID, that ID decides, whatever the names are.
+//! 1. If an author and a row have the same kind of ID, that ID decides. But a number from a longer file name counts only
+//!    if the name agrees too, or if the instructor has named its column.
 //! 2. Otherwise, the name must be equal to that of exactly one row.
 //! 3. A row that fits two people equally well belongs to neither.
 
@@ -8,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::authors::Author;
 use super::identity::{Identity, Kind};
-use super::names::{full_name, is_number, letters, sortable_names};
+use super::names::{full_name, is_number, letters, plain, sortable_names, without_accents};
 use super::systems::classroom;
 
 /// What a column says about a student.
@@ -30,11 +31,14 @@ enum Role {
 const TITLES: [(Role, &[&str]); 10] = [
     (Role::SomeId, &["id"]),
     (Role::Identifier, &["identifier"]),
-    (Role::Id(Kind::Number), &["sisuserid", "sid", "studentid", "studentnumber", "idnumber", "orgdefinedid"]),
+    (
+        Role::Id(Kind::Number),
+        &["sisuserid", "sid", "studentid", "studentnumber", "idnumber", "idnummer", "orgdefinedid"],
+    ),
     (Role::Id(Kind::Login), &["sisloginid", "login", "username"]),
     (Role::Id(Kind::GitHub), &["githubusername"]),
-    (Role::Id(Kind::Email), &["email", "emailaddress"]),
-    (Role::Name, &["name", "fullname", "student", "studentname"]),
+    (Role::Id(Kind::Email), &["email", "emailaddress", "emailadresse"]),
+    (Role::Name, &["name", "fullname", "student", "studentname", "vollständigername"]),
     (Role::Given, &["firstname", "givenname", "forename", "vorname"]),
     (Role::Family, &["lastname", "surname", "familyname", "nachname"]),
     (Role::Other, &["submission", "integrationid"]),
@@ -56,6 +60,8 @@ enum Key {
 enum Evidence {
     /// The IDs are equal, but need a name to confirm them.
     Unconfirmed,
+    /// The column that the instructor has named contains a number from the submission's name.
+    Number,
     Name,
     Id,
     Assigned,
@@ -66,6 +72,9 @@ enum Evidence {
 pub(crate) struct Roster {
     people: BTreeMap<usize, Person>,
     rows: BTreeMap<Key, BTreeSet<usize>>,
+    roles: Vec<Option<Role>>,
+    /// True if the instructor has named the column that the submissions are named after.
+    pub(crate) trusts_numbers: bool,
 }
 
 /// The student in a row.
@@ -136,7 +145,11 @@ impl Roster {
             }
             roster.people.insert(row, person);
         }
-        Some(roster)
+        Some(Roster { roles, ..roster })
+    }
+
+    pub(crate) fn uses_column(&self, place: usize) -> bool {
+        self.roles[place].is_some()
     }
 
     /// The indexes of the rows that identify a student.
@@ -173,7 +186,11 @@ impl Roster {
             }
             let mut rivals =
                 authors.iter().zip(&fits).filter(|(_, fits)| fits.get(&row) >= Some(&Some(best)));
-            match rivals.find(|(other, _)| !other.is_same(author)) {
+            let is_same = |other: &Author| match best {
+                Evidence::Number => other.submission == author.submission,
+                _ => other.is_same(author),
+            };
+            match rivals.find(|(other, _)| !is_same(other)) {
                 Some((other, _)) => Err(Mismatch::Contested(row, other.submission.clone())),
                 None => Ok(row),
             }
@@ -209,6 +226,20 @@ impl Roster {
         };
         let mut fits: BTreeMap<usize, Option<Evidence>> =
             keys.into_iter().flat_map(rows).map(|row| (row, evidence(&self.people[&row]))).collect();
+        if self.trusts_numbers && !author.is_merged {
+            // Canvas's pattern also fits names that were made by hand, in which any number may be the ID.
+            let numbers: Vec<&str> = match ids.keys().all(|kind| *kind == Kind::Canvas) {
+                true => author.submission.split(|letter: char| !letter.is_alphanumeric()).collect(),
+                false => ids.get(&Kind::Login).map(String::as_str).into_iter().collect(),
+            };
+            for row in
+                numbers.into_iter().filter(|word| is_number(word)).flat_map(|id| rows(Key::Label(plain(id))))
+            {
+                fits.insert(row, fits.get(&row).copied().flatten().max(Some(Evidence::Number)));
+                // The student whose name it bears is just as likely.
+                fits.values_mut().for_each(|fit| *fit = fit.or(Some(Evidence::Number)));
+            }
+        }
         // A name that a course system has generated contains an ID.
         let evidence = if author.identity == Identity::default() { Evidence::Name } else { Evidence::Id };
         fits.extend(rows(Key::Label(full_name(&author.submission))).map(|row| (row, Some(evidence))));
@@ -286,7 +317,7 @@ impl Person {
     fn is_called(&self, name: &str) -> bool {
         let own = &self.identity.name;
         (!own.is_empty() && letters(&full_name(name)).ends_with(&letters(&full_name(own))))
-            || sortable_names(own).contains(&letters(name))
+            || sortable_names(own).iter().any(|own| without_accents(own) == without_accents(&letters(name)))
             || self.anonymous == Some(letters(name))
     }
 }

@@ -1,6 +1,7 @@
 //! Normalizes names and IDs for comparison. Only case, spacing and notation are ignored, never spelling or word order.
 
 use unicode_normalization::UnicodeNormalization;
+use unicode_normalization::char::is_combining_mark;
 
 /// True for a nonempty string of digits.
 pub(crate) fn is_number(text: &str) -> bool {
@@ -23,6 +24,11 @@ pub(crate) fn plain(text: &str) -> String {
 /// Only the letters and digits of a text, in lower case.
 pub(crate) fn letters(text: &str) -> String {
     plain(text).chars().filter(|letter| letter.is_alphanumeric()).collect()
+}
+
+/// A name without its accents. That is enough to confirm an ID, but not to identify a student.
+pub(super) fn without_accents(name: &str) -> String {
+    name.nfd().filter(|letter| !is_combining_mark(*letter)).collect()
 }
 
 /// A name with the given name first: `Müller, Jörg` becomes `jörg müller`. File names lack apostrophes, so they

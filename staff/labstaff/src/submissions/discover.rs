@@ -1,6 +1,6 @@
 //! Finds a class's submissions, and the folders that must be hidden from submitted code.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
@@ -12,11 +12,10 @@ use lablauncher::code::SOLUTION;
 use super::files::is_junk;
 use super::plan::PLAN;
 use super::results::SUMMARY;
-use super::submission::Location;
 use super::unpack;
-use crate::folder::entries;
+use crate::folder::{entries, file_name, stem};
 use crate::roster::systems::{self, is_metadata};
-use crate::stderr::say;
+use crate::stderr::{folded, say};
 
 /// The staff's folders. They are excluded from the tree in which submissions are built, so that a submission cannot
 /// include the answers. The reference for each lab is also excluded, unless submissions run on it.
@@ -67,55 +66,26 @@ fn resolved(path: &Path) -> Result<PathBuf, Error> {
     Ok(real.join(path.strip_prefix(folder).expect("it is an ancestor")))
 }
 
-/// Lists the submissions in a folder by name, and reports any other entries.
-pub(crate) fn submissions_in(folder: &Path) -> Result<Vec<(String, Location)>, Error> {
-    let mut submissions: BTreeMap<String, Location> = BTreeMap::new();
-    let mut loose: BTreeMap<String, Vec<PathBuf>> = BTreeMap::new();
-    let (mut unopened, mut others) = (Vec::new(), Vec::new());
-    let mut add = |name: String, place: Location| match submissions.insert(name.clone(), place) {
-        None => Ok(()),
-        Some(_) => {
-            Err(Error::Usage(format!("there are two submissions called '{name}'; rename one of them")))
-        }
-    };
-    for place in entries(folder)? {
-        let name = place.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        // A symlink might point outside the folder, so it does not count as a submission.
-        let Ok(kind) = place.symlink_metadata().map(|metadata| metadata.file_type()) else { continue };
-        if is_junk(&name) || is_metadata(&name) {
-            continue;
-        }
-        if kind.is_dir() && !name.starts_with('.') {
-            add(checked(name, &place)?, Location::Folder(place))?;
-        } else if !kind.is_file() || name.starts_with('.') {
-            others.push(name);
-        } else if let Some(download) = systems::parse_file(&name) {
-            loose.entry(download.shared).or_default().push(place);
-        } else if let Some(stem) = unpack::name_of(&name) {
-            add(checked(stem.into(), &place)?, Location::Archive(place))?;
-        } else if let Some(stem) = unpack::name_of_unopened(&name) {
-            unopened.push((checked(stem.into(), &place)?, place));
-        } else if let Some(stem) = name.strip_suffix(".rs") {
-            add(checked(stem.into(), &place)?, Location::Files(vec![place]))?;
-        } else {
-            others.push(name);
-        }
-    }
-    for files in loose.into_values() {
-        let first = files[0].file_name().unwrap_or_default().to_string_lossy().into_owned();
-        let archive = unpack::name_of(&first).filter(|_| files.len() == 1);
-        let name =
-            archive.unwrap_or_else(|| systems::parse(&first).map_or(&first, |download| download.prefix));
-        let place = if archive.is_some() {
-            Location::Archive(files[0].clone())
-        } else {
-            Location::Files(files.clone())
+/// The folders and files of each submission, by its name.
+pub(crate) type Submissions = BTreeMap<String, Vec<PathBuf>>;
+
+/// Lists the submissions in a folder, and reports any other entries.
+pub(crate) fn submissions_in(folder: &Path) -> Result<Submissions, Error> {
+    let (mut submissions, mut others) = (Submissions::new(), Vec::new());
+    for places in grouped(folder)? {
+        let (first, name) = (&places[0], file_name(&places[0]));
+        let is_archive = unpack::has_archive_extension(&name);
+        let own = match systems::parse_file(&name) {
+            // A symlink might point outside the folder.
+            _ if name.starts_with('.') || first.is_symlink() => None,
+            _ if !first.is_file() => first.is_dir().then_some(&*name),
+            Some(download) if places.len() > 1 || !is_archive => Some(download.prefix),
+            _ => (is_archive || unpack::has_work(&unpack::contents(&places)?)).then(|| stem(&name)),
         };
-        add(checked(name.into(), &files[0])?, place)?;
-    }
-    for (name, place) in unopened {
-        // It may already have been unpacked next to the archive.
-        submissions.entry(name).or_insert(Location::Files(vec![place]));
+        match own {
+            Some(own) => submissions.entry(checked(own.into(), first)?).or_default().extend(places),
+            None => others.push(name),
+        }
     }
     if submissions.is_empty() {
         return Err(Error::Usage(format!(
@@ -124,9 +94,41 @@ pub(crate) fn submissions_in(folder: &Path) -> Result<Vec<(String, Location)>, E
         )));
     }
     if !others.is_empty() {
-        say(&format!("ignored, because they are not submissions: {}", others.join(", ")));
+        say(&folded(&format!("ignored, because they are not submissions: {}", others.join(", "))));
     }
-    Ok(submissions.into_iter().collect())
+    Ok(submissions)
+}
+
+/// The folder or file at `path`, with the same author's other files if it is part of a download.
+pub(super) fn submission_at(path: &Path) -> Result<Vec<PathBuf>, Error> {
+    let path = resolved(path)?;
+    let groups = grouped(path.parent().unwrap_or(&path))?;
+    Ok(groups.into_iter().find(|group| group.contains(&path)).unwrap_or_else(|| vec![path]))
+}
+
+/// The entries of a folder, with the files that a course system has named after one author in one group.
+fn grouped(folder: &Path) -> Result<Vec<Vec<PathBuf>>, Error> {
+    let mut places: Vec<_> = entries(folder)?.into_iter().map(|place| (file_name(&place), place)).collect();
+    places.retain(|(name, _)| !is_junk(name) && !is_metadata(name));
+    // Nobody uploads two files with one name, so `lab_2_1001_raft.rs` and `lab_2_1002_raft.rs` are two submissions.
+    let mut seen = BTreeSet::new();
+    let downloads = places.iter().filter_map(|(name, _)| systems::parse_file(name));
+    let repeated = downloads.filter(|download| !seen.insert((download.shared.clone(), download.file)));
+    let clashes: BTreeSet<String> = repeated.map(|download| download.shared).collect();
+    let mut groups: BTreeMap<_, Vec<PathBuf>> = BTreeMap::new();
+    for (name, place) in &places {
+        let download = systems::parse_file(name).filter(|_| place.is_file() && !place.is_symlink());
+        let author = download
+            .map(|file| if clashes.contains(&file.shared) { file.prefix.into() } else { file.shared });
+        groups.entry(author.ok_or(name)).or_default().push(place.clone());
+    }
+    Ok(groups.into_values().collect())
+}
+
+/// True if a submission's files have different prefixes, so that its name is that of only one of them.
+pub(crate) fn is_merged(places: &[PathBuf]) -> bool {
+    let prefix = |place: &PathBuf| systems::parse_file(&file_name(place)).map(|file| file.prefix.to_owned());
+    places.iter().any(|place| prefix(place) != prefix(&places[0]))
 }
 
 /// Checks that a submission's name can be used for its result files.

@@ -20,7 +20,7 @@ use labgrading::{Catalog, Class, Credit, SeedRange, Test};
 use super::hidden_seeds::Secret;
 use super::outcome::{NotBuilt, Refused, Status, SubmissionOutcome};
 use super::plan::Plan;
-use super::report::Protection;
+use super::report::{Protection, Report};
 use super::submission::Submission;
 use super::summary;
 use crate::stderr::say;
@@ -60,7 +60,7 @@ enum Ran {
 pub(crate) struct Grader<'a> {
     catalog: &'a Catalog,
     tree: WorkTree,
-    pub(crate) tests: Vec<&'a Test>,
+    tests: Vec<&'a Test>,
     /// The code to grade: the whole submission, or only its higher labs on top of the reference.
     code: Code,
     plan: &'a Plan,
@@ -79,21 +79,28 @@ fn overlay(submission: &Submission) -> Overlay {
     Overlay { files: files.collect(), without: submission.replaces() }
 }
 
-impl<'a> Grader<'a> {
-    pub(crate) fn new(
-        catalog: &'a Catalog,
-        tree: WorkTree,
-        tests: Vec<&'a Test>,
-        code: Code,
-        plan: &'a Plan,
-        secret: Secret,
-        without: &'a [Layer],
-    ) -> Grader<'a> {
-        Grader { catalog, kit_hash: tree.hash(), tree, tests, code, plan, secret, without, place: None }
-    }
-
+/// What grading a class needs from a [`Grader`]. Tests substitute one that compiles nothing.
+pub(crate) trait Grading {
     /// A hash of everything that determines a submission's result. It cannot be computed without the secret.
-    pub(crate) fn hash(&self, submission: &Submission) -> String {
+    fn hash(&self, submission: &Submission) -> String;
+
+    /// Builds the unmodified kit once. After that, any compile error is the submission's fault.
+    ///
+    /// # Errors
+    ///
+    /// If the kit does not compile, or if the user interrupts the build.
+    fn prepare(&mut self) -> Result<(), Error>;
+
+    /// Grades a submission.
+    ///
+    /// # Errors
+    ///
+    /// If the user interrupts grading. All other failures are reported as outcomes.
+    fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Report, SubmissionOutcome), Error>;
+}
+
+impl Grading for Grader<'_> {
+    fn hash(&self, submission: &Submission) -> String {
         let tests: Vec<&str> = self.tests.iter().map(|test| &*test.id).collect();
         let (seeds, hidden) = (self.plan.seeds, self.plan.hidden_seeds);
         self.secret.hash(&format!(
@@ -104,35 +111,7 @@ impl<'a> Grader<'a> {
         ))
     }
 
-    /// Grades a submission.
-    ///
-    /// # Errors
-    ///
-    /// If the user interrupts grading. All other failures are reported as outcomes.
-    pub(crate) fn grade(&self, submission: &Submission) -> Result<SubmissionOutcome, Error> {
-        if interrupt::requested() {
-            return Err(Error::Interrupted(String::new()));
-        }
-        if submission.files.is_empty() {
-            return Ok(SubmissionOutcome::NothingToGrade);
-        }
-        match self.build_and_run(submission) {
-            Err(interrupted @ Error::Interrupted(_)) => Err(interrupted),
-            Err(error) => {
-                // The next submission must not be affected.
-                self.tree.discard_what_was_built()?;
-                Ok(SubmissionOutcome::KitTrouble(error.to_string()))
-            }
-            outcome => outcome,
-        }
-    }
-
-    /// Builds the unmodified kit once. After that, any compile error is the submission's fault.
-    ///
-    /// # Errors
-    ///
-    /// If the kit does not compile, or if the user interrupts the build.
-    pub(crate) fn prepare(&mut self) -> Result<(), Error> {
+    fn prepare(&mut self) -> Result<(), Error> {
         if self.place.is_some() {
             return Ok(());
         }
@@ -157,6 +136,45 @@ impl<'a> Grader<'a> {
         };
         self.place = Some(place);
         disk::write(&note, what)
+    }
+
+    fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Report, SubmissionOutcome), Error> {
+        let outcome = self.outcome(submission)?;
+        let mut report = Report::of(self.catalog, &self.tests, name, submission, &outcome);
+        report.protection = self.protection();
+        Ok((report, outcome))
+    }
+}
+
+impl<'a> Grader<'a> {
+    pub(crate) fn new(
+        catalog: &'a Catalog,
+        tree: WorkTree,
+        tests: Vec<&'a Test>,
+        code: Code,
+        plan: &'a Plan,
+        secret: Secret,
+        without: &'a [Layer],
+    ) -> Grader<'a> {
+        Grader { catalog, kit_hash: tree.hash(), tree, tests, code, plan, secret, without, place: None }
+    }
+
+    fn outcome(&self, submission: &Submission) -> Result<SubmissionOutcome, Error> {
+        if interrupt::requested() {
+            return Err(Error::Interrupted(String::new()));
+        }
+        if submission.files.is_empty() {
+            return Ok(SubmissionOutcome::NothingToGrade);
+        }
+        match self.build_and_run(submission) {
+            Err(interrupted @ Error::Interrupted(_)) => Err(interrupted),
+            Err(error) => {
+                // The next submission must not be affected.
+                self.tree.discard_what_was_built()?;
+                Ok(SubmissionOutcome::KitTrouble(error.to_string()))
+            }
+            outcome => outcome,
+        }
     }
 
     /// Everything that determines whether the kit must be rebuilt.
@@ -209,7 +227,7 @@ impl<'a> Grader<'a> {
     }
 
     /// The protection that submissions run under.
-    pub(crate) fn protection(&self) -> Protection {
+    fn protection(&self) -> Protection {
         let sandbox = self.place.as_ref().and_then(Kit::sandbox);
         Protection {
             sandboxed: sandbox.is_some(),

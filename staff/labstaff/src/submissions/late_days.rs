@@ -15,8 +15,10 @@ use crate::stderr::{folded, say, shortened};
 /// The numeric columns. The first is required.
 const COLUMNS: [&str; 2] = ["days_late", "attempts"];
 
+const NO_MATCH: &str = "match no submission";
+
 /// How to make a row unambiguous.
-const ADVICE: &str = "In the table of late days, write the submission's full name in place of the student's.";
+const ADVICE: &str = "In the table of late days, write the submission's full name in the column name.";
 
 /// The rows of the table. They are stored with the results, because more submissions may arrive later.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
@@ -50,7 +52,7 @@ impl LateDays {
         self.0.is_empty()
     }
 
-    /// Looks up the submissions of these authors in the table. Also returns the people who have no submission.
+    /// Looks up the submissions of these authors in the table. Also returns a line on each unused row and column.
     ///
     /// # Errors
     ///
@@ -59,7 +61,7 @@ impl LateDays {
         if self.is_empty() {
             return Ok(Default::default());
         }
-        let (people, handed_in) = people_in(&self.0).map_err(|why| {
+        let (people, handed_in, columns) = people_in(&self.0).map_err(|why| {
             Error::Usage(folded(&format!(
                 "the earlier table of late days: {why}; pass --metadata to replace it"
             )))
@@ -93,7 +95,9 @@ impl LateDays {
                 doubts.join("\n")
             ))));
         }
-        Ok((found, unused.into_iter().map(|row| people.show(row)).collect()))
+        let rows = unused.into_iter().map(|row| format!("the late days of {} {NO_MATCH}", people.show(row)));
+        let columns = columns.iter().map(|title| format!("the column '{title}' in the table of late days"));
+        Ok((found, rows.chain(columns).collect()))
     }
 }
 
@@ -122,11 +126,9 @@ pub(crate) fn late_days(
     };
     note.iter().for_each(|note| say(note));
     let (handed_in, others) = late.of(authors)?;
-    if !others.is_empty() {
-        say(&folded(&format!(
-            "these rows of late days match no submission, and are not applied: {}. {ADVICE}",
-            others.join("; ")
-        )));
+    others.iter().for_each(|unused| say(&folded(&format!("unused: {unused}"))));
+    if others.iter().any(|unused| unused.ends_with(NO_MATCH)) {
+        say(&folded(ADVICE));
     }
     // The earlier run would already have rejected an ambiguous name.
     let (before, _) = earlier.of(authors).unwrap_or_default();
@@ -140,8 +142,10 @@ pub(crate) fn late_days(
     Ok((late, handed_in))
 }
 
-/// The people in a table, and the data in each row.
-fn people_in(rows: &[Vec<String>]) -> Result<(Roster, BTreeMap<usize, HandedIn>), String> {
+/// The people in a table, the data in each row, and the titles of the unused columns.
+type Parsed = (Roster, BTreeMap<usize, HandedIn>, Vec<String>);
+
+fn people_in(rows: &[Vec<String>]) -> Result<Parsed, String> {
     let place = |row: &[String], column: &str| {
         row.iter().position(|title| plain(title).replace([' ', '-'], "_") == column)
     };
@@ -173,7 +177,9 @@ fn people_in(rows: &[Vec<String>]) -> Result<(Roster, BTreeMap<usize, HandedIn>)
             return Err(format!("line {} does not identify a student", row + 1));
         }
     }
-    Ok((people, handed_in))
+    let unused = others.into_iter().filter(|&at| !people.uses_column(at) && !titles[at].trim().is_empty());
+    let unused = unused.map(|at| titles[at].clone()).collect();
+    Ok((people, handed_in, unused))
 }
 
 /// Parses a whole number in any spreadsheet format: `2`, `2.0` or `2E+00`.
@@ -207,8 +213,12 @@ mod tests {
     #[test]
     fn a_table_is_read_by_its_headings() {
         let table = "Lab 2\nattempts,Name,remark,Days late\n3,ann,,2.0\n,bob,late,0\n,,,\n,,,\n";
-        assert_eq!(read(table, &["Ann", "cal"]).unwrap(), (vec![2, 0], vec!["bob in line 4".into()]));
-        let (_, rows) = people_in(&Table::parse(table.as_bytes()).unwrap().rows).unwrap();
+        let unused = [
+            "the late days of bob in line 4 match no submission",
+            "the column 'remark' in the table of late days",
+        ];
+        assert_eq!(read(table, &["Ann", "cal"]).unwrap(), (vec![2, 0], unused.map(String::from).into()));
+        let (_, rows, _) = people_in(&Table::parse(table.as_bytes()).unwrap().rows).unwrap();
         assert_eq!(rows[&2], HandedIn { days_late: 2, attempts: 3 });
         assert_eq!(days("who,days_late\nann,1\n", &["ann"]), [1]);
         let refused = |text: &str| read(text, &["ann"]).unwrap_err();
@@ -237,6 +247,7 @@ mod tests {
         let refusal = read("name,days_late\nEva Nagy,2\n", &namesakes).unwrap_err();
         assert!(namesakes.iter().all(|name| refusal.contains(name)) && refusal.contains(ADVICE), "{refusal}");
         assert_eq!(days("name,ID,days_late\nEva Nagy,32,2\n", &["nagyeva_31_900"]), [0]);
+        assert!(read("ID,days_late\n31,2\n", &["moss_31_2"]).unwrap_err().contains("but not the name"));
     }
 
     #[test]

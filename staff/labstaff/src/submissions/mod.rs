@@ -1,13 +1,13 @@
 //! Finds, grades and reports on a class's submissions.
 //!
-//! `discover.rs` finds the submissions, `extract.rs` picks the files to grade, and `grader.rs` builds and runs
-//! them. `report.rs` summarizes one result, `results.rs` writes it, and `summary.rs` prints the class table.
+//! `discover.rs` finds the submissions, `unpack.rs` reads one, `extract.rs` picks the files to grade, and `grader.rs`
+//! builds and runs them. `report.rs` summarizes one result, `results.rs` writes it, and `summary.rs` prints the table.
 //! `plan.rs`, `hidden_seeds.rs` and `late_days.rs` hold the data shared by all shards of a class.
 
 pub(crate) mod discover;
 mod extract;
 mod feedback;
-mod files;
+pub(crate) mod files;
 pub(crate) mod grader;
 mod gradescope;
 pub(crate) mod hidden_seeds;
@@ -17,9 +17,12 @@ pub(crate) mod plan;
 mod rebuild;
 pub(crate) mod report;
 pub(crate) mod results;
+#[cfg(test)]
+pub(crate) mod samples;
 pub(crate) mod submission;
 pub(crate) mod summary;
 mod unpack;
+pub(crate) mod unstarted;
 
 pub(crate) use self::plan::Shard;
 pub(crate) use self::rebuild::build;

@@ -19,7 +19,7 @@ pub(crate) enum SubmissionOutcome {
     },
     /// It was not built.
     Refused(Refused),
-    /// It contains no file that can be graded.
+    /// It contains no file that can be graded, or it is unclear which.
     NothingToGrade,
     /// The kit or the machine failed, not the submission.
     KitTrouble(String),
@@ -49,6 +49,8 @@ pub(crate) enum Status {
     DoesNotCompile,
     NotAllowed,
     NothingToGrade,
+    /// It is unclear which files to grade.
+    Skipped,
     KitTrouble,
 }
 
@@ -59,6 +61,7 @@ impl Status {
             Status::DoesNotCompile => "does not compile",
             Status::NotAllowed => "not allowed",
             Status::NothingToGrade => "nothing to grade",
+            Status::Skipped => "skipped",
             Status::KitTrouble => "kit error",
         }
     }

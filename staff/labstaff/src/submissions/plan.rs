@@ -1,7 +1,8 @@
-//! A class's submissions and their division into shards, stored as `class.json` in the results folder.
+//! A class's tests, its submissions and their division into shards, stored as `class.json` in the results folder.
 //!
-//! Every run of `cargo lab grade` writes it. `cargo lab collect` uses it to find missing results.
+//! Every run of `cargo lab grade` writes it. `cargo lab collect` uses it to find missing and outdated results.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
@@ -9,14 +10,20 @@ use std::str::FromStr;
 
 use lab::Error;
 use lab::os::disk;
+use labgrading::bytes_hash;
 use serde::{Deserialize, Serialize};
 
 use super::hidden_seeds::{Derivation, KEPT};
 use super::late_days::LateDays;
+use super::submission::Submission;
+use crate::roster::authors::{Author, authors};
 use crate::roster::identity::Submitters;
 
 /// The name of the file, without its extension.
 pub(crate) const PLAN: &str = "class";
+
+/// The first word of [`Plan::asked`] if no stage was named.
+pub(crate) const EVERYTHING: &str = "everything";
 
 /// The settings shared by all shards of a class.
 #[derive(Debug, Default, PartialEq, Deserialize, Serialize)]
@@ -41,9 +48,67 @@ pub(crate) struct Plan {
     /// The authors that the course system's metadata files name. An export needs them.
     #[serde(default, skip_serializing_if = "Submitters::is_empty")]
     pub(crate) submitters: Submitters,
+    /// `None` in a folder from a release that did not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) assignment: Option<Assignment>,
+}
+
+/// What the results in a folder must be for.
+#[derive(Debug, Default, PartialEq, Deserialize, Serialize)]
+pub(crate) struct Assignment {
+    /// The folder of submissions, as the instructor named it.
+    pub(crate) folder: String,
+    /// The IDs of the tests.
+    pub(crate) tests: Vec<String>,
+    /// A hash of their source, their points and the options. It is the same on every machine.
+    pub(crate) tests_hash: String,
+    /// The [`Assignment::hash`] of each submission.
+    pub(crate) inputs: BTreeMap<String, String>,
+    /// See [`Author::is_merged`].
+    pub(crate) merged: BTreeSet<String>,
+}
+
+impl Assignment {
+    /// A hash of a submission and the tests.
+    pub(crate) fn hash(&self, submission: Option<&Submission>) -> String {
+        let files = submission.map(Submission::hash).unwrap_or_default();
+        bytes_hash(format!("{} {files}", self.tests_hash).as_bytes())
+    }
 }
 
 impl Plan {
+    /// False for a result of other files or other tests.
+    pub(crate) fn accepts(&self, name: &str, input: &str) -> bool {
+        self.assignment
+            .as_ref()
+            .is_none_or(|assignment| assignment.inputs.get(name).is_some_and(|own| own == input))
+    }
+
+    /// The notice for a folder whose results cannot be checked.
+    pub(crate) fn notice(&self) -> Option<&'static str> {
+        self.assignment.is_none().then_some(
+            "this folder is from an older release, so its results cannot be checked against the latest submissions \
+             and tests; to be sure, run `cargo lab grade` again",
+        )
+    }
+
+    /// True if both plans run the same tests, on whichever seeds.
+    pub(crate) fn has_tests_of(&self, other: &Plan) -> bool {
+        match self.assignment.as_ref().zip(other.assignment.as_ref()) {
+            Some((own, other)) => own.tests == other.tests,
+            None => self.asked.split(" --").next() == other.asked.split(" --").next(),
+        }
+    }
+
+    pub(crate) fn authors(&self) -> Vec<Author> {
+        let mut authors = authors(&self.submissions, &self.submitters);
+        for author in &mut authors {
+            author.is_merged =
+                self.assignment.as_ref().is_none_or(|all| all.merged.contains(&author.submission));
+        }
+        authors
+    }
+
     /// Reads the plan from the results folder `out`; `None` if there is none.
     pub(crate) fn read(out: &Path) -> Result<Option<Plan>, Error> {
         let file = out.join(format!("{PLAN}.json"));

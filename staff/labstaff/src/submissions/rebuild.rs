@@ -12,7 +12,8 @@ use super::discover;
 use super::grader::Grader;
 use super::hidden_seeds::Secret;
 use super::plan::Plan;
-use super::submission::{Location, Submission};
+use super::submission::Submission;
+use crate::stderr::quoted;
 use crate::work_tree::WorkTree;
 
 /// Builds `tests` with the submission at `path`, for a replay.
@@ -26,9 +27,9 @@ pub(crate) fn build(
     if !path.exists() {
         return Err(Error::Usage(format!("there is no submission '{}'", path.display())));
     }
-    let submission = Submission::read(kit, &Location::at(path))?;
+    let submission = Submission::read(kit, &discover::submission_at(path)?)?;
     if submission.files.is_empty() {
-        let why = submission.what_to_do().unwrap_or_else(|| "it has nothing to grade".into());
+        let why = submission.doubt.unwrap_or_else(|| "it has nothing to grade".into());
         return Err(Error::Usage(format!("'{}': {why}", path.display())));
     }
     let needs_raft = labs().first().is_some_and(|raft| code.given_for(raft).is_none());
@@ -43,11 +44,4 @@ pub(crate) fn build(
     let grader = Grader::new(catalog, tree, tests, code, &plan, Secret::default(), &[]);
     let suffix = format!("{} --submission {}", code.suffix, quoted(path));
     grader.binaries(&submission, &suffix)
-}
-
-/// Quotes a path for the shell.
-fn quoted(path: &Path) -> String {
-    let path = path.display().to_string();
-    let is_plain = |letter: char| letter.is_alphanumeric() || "/._-~".contains(letter);
-    if path.chars().all(is_plain) { path } else { format!("'{}'", path.replace('\'', "'\\''")) }
 }

@@ -18,8 +18,8 @@ use crate::stderr::shortened;
 pub(crate) struct Report {
     pub(crate) name: String,
     pub(crate) status: Status,
-    note: String,
-    /// `None` if the kit failed, which is different from zero points.
+    pub(super) note: String,
+    /// The grade, from which every screen and export derives. `None` if it was skipped, or if the kit failed.
     pub(crate) points: Option<u32>,
     /// The percentage of points deducted, and the reason.
     #[serde(default)]
@@ -36,6 +36,9 @@ pub(crate) struct Report {
     pub(crate) protection: Protection,
     /// A hash of everything that determines the result. Regrading is unnecessary as long as it is unchanged.
     pub(crate) graded_as: String,
+    /// A hash of the submission and the tests; see `Assignment::hash`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) input: String,
     pub(crate) files: Vec<File>,
     pub(crate) ignored: Vec<Left>,
     pub(crate) look_at: Vec<Line>,
@@ -77,12 +80,12 @@ pub(crate) struct Score {
     pub(crate) points: Option<u32>,
     pub(crate) max_points: u32,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    class: Option<Class>,
+    pub(crate) class: Option<Class>,
 }
 
 impl Left {
     /// The file name, plus the reason if it is not obvious.
-    fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         if self.why == NOT_GRADED { self.path.clone() } else { format!("{} ({})", self.path, self.why) }
     }
 }
@@ -95,12 +98,12 @@ impl Report {
         name: &str,
         submission: &Submission,
         outcome: &SubmissionOutcome,
-        graded_as: String,
     ) -> Report {
         let status = match outcome {
             SubmissionOutcome::Graded { grades, .. } if fault_in(grades).is_none() => Status::Graded,
             SubmissionOutcome::Graded { .. } | SubmissionOutcome::KitTrouble(_) => Status::KitTrouble,
             SubmissionOutcome::Refused(refused) => refused.status,
+            SubmissionOutcome::NothingToGrade if submission.doubt.is_some() => Status::Skipped,
             SubmissionOutcome::NothingToGrade => Status::NothingToGrade,
         };
         let (grades, source) = match outcome {
@@ -111,7 +114,7 @@ impl Report {
             let grade = grades.and_then(|grades| grades.0.iter().find(|grade| grade.test.id == test.id));
             let class = grade.and_then(Grade::class);
             let points = match status {
-                Status::KitTrouble => None,
+                Status::Skipped | Status::KitTrouble => None,
                 _ => Some(grade.map_or(0, Grade::points)),
             };
             Score {
@@ -134,7 +137,8 @@ impl Report {
             not_judged: grades.map(Grades::not_judged).unwrap_or_default(),
             source,
             protection: Protection::default(),
-            graded_as,
+            graded_as: String::new(),
+            input: String::new(),
             files: submission.files.iter().map(|file| File::of(&file.path, &file.content)).collect(),
             ignored: submission
                 .ignored
@@ -177,11 +181,16 @@ impl Report {
     /// Describes the submission in one line.
     pub(crate) fn line(&self) -> String {
         let points = out_of(self.points, self.max_points);
-        format!("{}: {points} points, {}{}", self.name, self.status.describe(), self.remarks())
+        format!("{}: {points} points, {}{}", self.name, self.status.describe(), self.short_remarks())
+    }
+
+    /// The remarks for a row of the table. The reasons for skipping are too long, and follow below it.
+    pub(super) fn short_remarks(&self) -> String {
+        if self.status == Status::Skipped { String::new() } else { self.remarks() }
     }
 
     /// The note and the ignored files, for display after the status.
-    pub(crate) fn remarks(&self) -> String {
+    fn remarks(&self) -> String {
         let notes: Vec<&str> =
             [&*self.note, &*self.taken_off].into_iter().filter(|note| !note.is_empty()).collect();
         let mut remarks = if notes.is_empty() { String::new() } else { format!(": {}", notes.join("; ")) };
@@ -262,7 +271,9 @@ fn note(submission: &Submission, outcome: &SubmissionOutcome) -> String {
             note
         }
         SubmissionOutcome::Refused(refused) => first_error(&refused.errors),
-        SubmissionOutcome::NothingToGrade => submission.what_to_do().unwrap_or_default(),
+        SubmissionOutcome::NothingToGrade => {
+            submission.doubt.as_ref().map(|doubt| format!("{doubt}, and grade again")).unwrap_or_default()
+        }
         SubmissionOutcome::KitTrouble(text) => text.lines().next().unwrap_or_default().into(),
     }
 }

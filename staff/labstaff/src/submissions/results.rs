@@ -3,7 +3,7 @@
 //! Each file is written under another name and then renamed, so that it is never incomplete. The summary is written
 //! last: once it exists, every file that it refers to is complete.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::fs;
 use std::io::ErrorKind;
@@ -24,7 +24,8 @@ use super::late_days::HandedIn;
 use super::outcome::{NotBuilt, Status, SubmissionOutcome};
 use super::plan::Plan;
 use super::report::{Report, out_of};
-use super::{hidden_seeds, summary};
+use super::{hidden_seeds, summary, unstarted};
+use crate::stderr::{folded, say, shortened};
 
 /// The name of the summary, without its extension.
 pub(crate) const SUMMARY: &str = "grades";
@@ -80,25 +81,79 @@ fn read_as<T: DeserializeOwned>(out: &Path, name: &str) -> Option<T> {
     serde_json::from_slice(&fs::read(out.join(format!("{name}.json"))).ok()?).ok()
 }
 
-/// Writes the summary and prints the table of class results.
+/// The reports on all submissions of a plan.
+///
+/// # Errors
+///
+/// If one is missing, or is for other files or other tests.
+pub(crate) fn read_all(out: &Path, plan: &Plan) -> Result<Vec<Report>, Error> {
+    let (mut reports, mut missing, mut shards) = (Vec::new(), Vec::new(), BTreeSet::new());
+    for (place, name) in plan.submissions.iter().enumerate() {
+        match read(out, name).filter(|report| plan.accepts(name, &report.input)) {
+            Some(report) => reports.push(report),
+            None => {
+                missing.push(name);
+                shards.insert(plan.shard_of(place).number);
+            }
+        }
+    }
+    let Some(first) = shards.first() else { return Ok(reports) };
+    let advice = match plan.shards {
+        1 => "Run `cargo lab grade` for the whole class.".into(),
+        of => format!(
+            "Incomplete shards (of {of}): {}.\nRepeat `cargo lab grade` with `--shard {first}/{of}` and so on.",
+            Vec::from_iter(shards.iter().map(usize::to_string)).join(",")
+        ),
+    };
+    Err(Error::Kit(folded(&format!(
+        "{} of {} submissions have no result yet: {}.\nResults for other files or other tests do not count.\n{advice}",
+        missing.len(),
+        plan.submissions.len(),
+        shortened(&missing)
+    ))))
+}
+
+/// Applies the plan's late days to the reports on all its submissions.
+pub(crate) fn deduct_all(
+    out: &Path,
+    plan: &Plan,
+    policy: &Policy,
+    reports: &mut [Report],
+) -> Result<(), Error> {
+    let (handed_in, _) = plan.late.of(&plan.authors())?;
+    let mut all = plan.submissions.iter().zip(reports);
+    all.try_for_each(|(name, report)| {
+        deduct(out, report, policy, handed_in.get(name).copied().unwrap_or_default())
+    })
+}
+
+/// Writes the summary, which marks the folder as complete.
+pub(crate) fn write_summary(out: &Path, plan: &Plan, reports: &[Report]) -> Result<(), Error> {
+    disk::write(&out.join(format!("{SUMMARY}.json")), pretty(&summary(reports, plan)))
+}
+
+/// Prints the table of class results.
 ///
 /// # Errors
 ///
 /// If submissions failed through no fault of their own.
-pub(crate) fn finish(
+pub(crate) fn print(
     catalog: &Catalog,
     out: &Path,
     reports: &[Report],
     plan: &Plan,
     as_json: bool,
 ) -> Result<(), Error> {
-    let summary = summary(reports, plan);
-    disk::write(&out.join(format!("{SUMMARY}.json")), pretty(&summary))?;
     if as_json {
-        put(format_args!("{summary}\n"));
+        put(format_args!("{}\n", summary(reports, plan)));
     } else {
         summary::show(catalog, reports, out);
     }
+    plan.notice()
+        .map(folded)
+        .into_iter()
+        .chain(unstarted::warning(plan, out, reports))
+        .for_each(|text| say(&text));
     match reports.iter().filter(|report| report.status == Status::KitTrouble).count() {
         0 => Ok(()),
         failed => Err(Error::Kit(format!(
@@ -205,6 +260,7 @@ fn summary(reports: &[Report], plan: &Plan) -> Value {
         "does_not_compile": count(Status::DoesNotCompile),
         "not_allowed": count(Status::NotAllowed),
         "nothing_to_grade": count(Status::NothingToGrade),
+        "skipped": count(Status::Skipped),
         "kit_trouble": count(Status::KitTrouble),
         "submissions": reports,
     })

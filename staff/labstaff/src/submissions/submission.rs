@@ -1,146 +1,40 @@
 //! A submission: the files that are graded, wherever a course system has put them, and those that are ignored.
 
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use lab::Error;
 use lab::kit::Kit;
 use lab::students::{is_of_module, labs, modules};
 use labgrading::bytes_hash;
 
-use super::extract::{self, is_renamed, short};
-use super::files::{GradedFile, Ignored, NOT_GRADED};
-use super::unpack;
-use crate::folder::entries;
-use crate::roster::systems;
-
-/// Where a submission is stored.
-#[derive(Clone, Debug)]
-pub(crate) enum Location {
-    Folder(PathBuf),
-    Archive(PathBuf),
-    /// Loose files, in the same folder as other students' files.
-    Files(Vec<PathBuf>),
-}
-
-/// The maximum nesting depth of archives.
-const ARCHIVES_MAX: usize = 3;
+use super::files::{GradedFile, Ignored};
+use super::{extract, unpack};
 
 /// The content of a submission.
 #[derive(Debug, Default)]
 pub(crate) struct Submission {
     /// The files to grade, sorted by path.
     pub(crate) files: Vec<GradedFile>,
-    /// Everything else, sorted by path.
+    /// Everything else, except copies of these files and of the kit's.
     pub(crate) ignored: Vec<Ignored>,
-}
-
-impl Location {
-    /// The location of the submission at `path`.
-    pub(crate) fn at(path: &Path) -> Location {
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        match unpack::name_of(&name) {
-            _ if path.is_dir() => Location::Folder(path.to_owned()),
-            Some(_) => Location::Archive(path.to_owned()),
-            None => Location::Files(Location::beside(path, &name)),
-        }
-    }
-
-    /// Finds the files by the same author in a download that has all students' files in one folder.
-    fn beside(path: &Path, name: &str) -> Vec<PathBuf> {
-        let author = |name: &str| systems::parse_file(name).map(|download| download.shared);
-        let Some(own) = author(name) else { return vec![path.to_owned()] };
-        let others = path.parent().and_then(|folder| entries(folder).ok()).unwrap_or_default();
-        let is_own = |other: &PathBuf| {
-            other.is_file()
-                && other.file_name().and_then(|name| author(&name.to_string_lossy())).as_ref() == Some(&own)
-        };
-        others.into_iter().filter(is_own).collect()
-    }
+    /// Why it is unclear which files to grade, and what to do about it. There are then none.
+    pub(crate) doubt: Option<String>,
 }
 
 impl Submission {
-    /// Reads the submission at `place`.
-    pub(crate) fn read(kit: &Kit, place: &Location) -> Result<Submission, Error> {
-        match place {
-            Location::Folder(folder) => Submission::in_folder(kit, folder, ARCHIVES_MAX),
-            Location::Archive(archive) => Submission::in_archive(kit, archive, ARCHIVES_MAX),
-            Location::Files(files) => {
-                let folder = tempfile::tempdir().map_err(|error| Error::file("read", &files[0], &error))?;
-                for file in files {
-                    let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
-                    let copied = fs::copy(
-                        file,
-                        folder
-                            .path()
-                            .join(systems::parse_file(&name).map_or(&*name, |download| download.file)),
-                    );
-                    copied.map_err(|error| Error::file("read", file, &error))?;
-                }
-                Submission::in_folder(kit, folder.path(), ARCHIVES_MAX)
-            }
-        }
-    }
-
-    /// Reads the submission in an archive, which may contain up to `layers` levels of nested archives.
-    fn in_archive(kit: &Kit, archive: &Path, layers: usize) -> Result<Submission, Error> {
-        let (folder, refused) = unpack::unpack(archive)?;
-        let mut submission = Submission::in_folder(kit, folder.path(), layers)?;
-        submission.ignored.extend(refused);
-        submission.ignored.sort();
-        Ok(submission)
-    }
-
-    fn in_folder(kit: &Kit, folder: &Path, layers: usize) -> Result<Submission, Error> {
-        let (files, ignored) = extract::read(kit, folder)?;
-        let submission = Submission { files, ignored };
-        // Course systems put each student's upload into its own folder.
-        let is_archive =
-            |ignored: &&Ignored| ignored.why == NOT_GRADED && unpack::name_of(&ignored.path).is_some();
-        let mut archives = submission.ignored.iter().filter(is_archive);
-        match (archives.next(), archives.next()) {
-            (Some(archive), None) if submission.files.is_empty() && layers > 0 => {
-                Submission::in_archive(kit, &folder.join(&archive.path), layers - 1)
-            }
-            _ => Ok(submission),
-        }
+    /// Reads the submission that consists of these folders and files.
+    pub(crate) fn read(kit: &Kit, places: &[PathBuf]) -> Result<Submission, Error> {
+        Ok(match extract::choose(kit, unpack::contents(places)?) {
+            (Ok(files), ignored) => Submission { files, ignored, doubt: None },
+            (Err(doubt), ignored) => Submission { files: Vec::new(), ignored, doubt: Some(doubt) },
+        })
     }
 
     /// A hash of the graded files and of the list of ignored ones.
     pub(crate) fn hash(&self) -> String {
         let files = self.files.iter().map(|file| format!("{}  {}\n", bytes_hash(&file.content), file.path));
         let ignored = self.ignored.iter().map(|ignored| format!("{}: {}\n", ignored.path, ignored.why));
-        bytes_hash(files.chain(ignored).collect::<String>().as_bytes())
-    }
-
-    /// Suggests how to fix a submission that contains nothing to grade.
-    pub(crate) fn what_to_do(&self) -> Option<String> {
-        let paths = || self.ignored.iter().map(|ignored| ignored.path.as_str());
-        let is_archive =
-            |path: &&str| unpack::name_of(path).or_else(|| unpack::name_of_unopened(path)).is_some();
-        let archives: Vec<&str> = paths().filter(is_archive).collect();
-        match &archives[..] {
-            [] => {}
-            [archive] => {
-                return Some(format!(
-                    "{archive} cannot be opened here; unpack it into a folder, and grade again"
-                ));
-            }
-            several => {
-                return Some(format!(
-                    "there are {} archives; keep one of them, and grade again",
-                    several.len()
-                ));
-            }
-        }
-        for module in modules() {
-            let candidates: Vec<&str> = paths().filter(|path| is_renamed(path, module)).collect();
-            if candidates.len() > 1 {
-                let (name, names) = (short(module), candidates.join(" and "));
-                return Some(format!("{names} could be {name}.rs; keep one of them, and grade again"));
-            }
-        }
-        None
+        bytes_hash(files.chain(ignored).chain(self.doubt.clone()).collect::<String>().as_bytes())
     }
 
     /// True if it contains a service but no Raft.
@@ -166,9 +60,14 @@ impl Submission {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+    use std::path::Path;
+
     use labrelease::student_kit;
 
-    use super::super::extract::SIZE_MAX;
+    use super::super::files::NOT_GRADED;
+    use super::super::samples::{Files, RAFT, from_windows, kit, kit_file, manifest, submitted, write, zip};
+    use super::super::unpack::FILE_MAX;
     use super::*;
 
     /// Reads a submission of these files. Returns the graded files' paths in the kit, and the ignored files.
@@ -183,9 +82,7 @@ mod tests {
     }
 
     fn shape(folder: &Path) -> (Vec<String>, Vec<(String, &'static str)>) {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap();
-        let kit = Kit::at(root.to_owned(), root.join("target"));
-        let submission = Submission::read(&kit, &Location::Folder(folder.into())).unwrap();
+        let submission = Submission::read(&kit(), &[folder.into()]).unwrap();
         let ignored = submission.ignored.into_iter().map(|ignored| (ignored.path, ignored.why));
         (submission.files.into_iter().map(|file| file.path).collect(), ignored.collect())
     }
@@ -218,9 +115,7 @@ mod tests {
         for bytes in saved {
             let folder = tempfile::tempdir().unwrap();
             fs::write(folder.path().join("raft.rs"), bytes).unwrap();
-            let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap();
-            let kit = Kit::at(root.to_owned(), root.join("target"));
-            let submission = Submission::read(&kit, &Location::Folder(folder.path().into())).unwrap();
+            let submission = Submission::read(&kit(), &[folder.path().into()]).unwrap();
             assert_eq!(submission.files[0].content, source.as_bytes());
         }
     }
@@ -229,9 +124,9 @@ mod tests {
     fn what_is_not_taken_is_said() {
         let why = NOT_GRADED;
         let (files, ignored) =
-            read(&["labraft/src/raft/mod.rs", "labraft/src/raft/notes.md", "labraft/src/lib.rs", "raft.rs"]);
+            read(&["labraft/src/raft/mod.rs", "labraft/src/raft/notes.md", "labraft/src/lib.rs", "log.rs"]);
         assert_eq!(files, ["labraft/src/raft/mod.rs"]);
-        let names = ["labraft/src/lib.rs", "labraft/src/raft/notes.md", "raft.rs"];
+        let names = ["labraft/src/lib.rs", "log.rs", "labraft/src/raft/notes.md"];
         assert_eq!(ignored, names.map(|name| (name.to_owned(), why)));
     }
 
@@ -262,7 +157,7 @@ mod tests {
     fn large_files_and_links_are_left_alone() {
         let folder = tempfile::tempdir().unwrap();
         fs::create_dir(folder.path().join("raft")).unwrap();
-        fs::write(folder.path().join("raft.rs"), vec![b' '; SIZE_MAX as usize + 1]).unwrap();
+        fs::write(folder.path().join("raft.rs"), vec![b' '; FILE_MAX + 1]).unwrap();
         #[cfg(unix)]
         std::os::unix::fs::symlink("/etc/hostname", folder.path().join("raft/log.rs")).unwrap();
         let (files, ignored) = shape(folder.path());
@@ -298,24 +193,79 @@ mod tests {
         assert_eq!(read(&["rafting.rs", "essay.md"]).0, Vec::<String>::new());
     }
 
+    /// The text of all graded files, or the doubt.
+    fn chosen(files: Files) -> String {
+        let folder = tempfile::tempdir().unwrap();
+        write(folder.path(), files);
+        let Submission { files, doubt, .. } = Submission::read(&kit(), &[folder.path().into()]).unwrap();
+        doubt.unwrap_or_else(|| files.iter().map(|file| String::from_utf8_lossy(&file.content)).collect())
+    }
+
     #[test]
     fn what_cannot_be_graded_says_what_to_do() {
-        let advice = |paths: &[&str]| {
-            let ignored = paths.iter().map(|path| Ignored { path: (*path).into(), why: NOT_GRADED });
-            Submission { files: Vec::new(), ignored: ignored.collect() }.what_to_do()
-        };
-        let unpack = "hw/Raft.7Z cannot be opened here; unpack it into a folder, and grade again";
-        assert_eq!(advice(&["hw/Raft.7Z"]).unwrap(), unpack);
-        assert!(advice(&["a.zip", "b.zip"]).unwrap().starts_with("there are 2 archives"));
-        let keep = "raft (1).rs and raft (2).rs could be raft.rs; keep one of them, and grade again";
-        assert_eq!(advice(&["raft (1).rs", "raft (2).rs"]).unwrap(), keep);
-        assert_eq!(advice(&["essay.md"]), None);
+        let unpack =
+            "hw/Raft.7Z cannot be opened here (damaged or unsupported); replace it with the files in it";
+        assert_eq!(chosen(&[("hw/Raft.7Z", b"x"), ("raft.rs", b"draft")]), unpack);
+        assert_eq!(chosen(&[("code.7z", b"x"), ("code/raft.rs", b"work")]), "work");
+        let keep = "raft (1).rs and raft.rs are different versions of raft.rs; keep only one";
+        assert_eq!(chosen(&[("raft (1).rs", b"a"), ("raft.rs", b"b")]), keep);
+        assert!(
+            chosen(&[(RAFT, &kit_file(RAFT)), ("raft.rs.txt", b"work")]).contains("it is in raft.rs.txt")
+        );
+        assert_eq!(chosen(&[("essay.md", b"x")]), "");
+    }
+
+    #[test]
+    fn a_skeleton_of_any_release_yields_to_the_work() {
+        let old = unpack::contents(&[kit().root().join("staff/released/skeletons.tar.gz")]).unwrap();
+        assert_eq!(old.len(), 18);
+        let all = old.into_iter().map(|(path, content)| (path, content.unwrap()));
+        for (path, skeleton) in all.chain([(RAFT.into(), kit_file(RAFT))]) {
+            let name = path.rsplit('/').next().unwrap();
+            assert_eq!(chosen(&[(&path, &from_windows(&skeleton)), (name, b"work")]), "work", "{path}");
+        }
+        assert_eq!(chosen(&[(RAFT, &kit_file(RAFT)), ("labraft/src/raft/mod.rs", b"work")]), "work");
+    }
+
+    #[test]
+    fn a_module_is_compared_with_all_its_files() {
+        let archive = zip(&[("raft.rs", b"a\n"), ("raft/log.rs", b"b")]);
+        assert_eq!(chosen(&[("x.zip", &archive), ("raft.rs", b"a\r\n")]), "a\nb");
+        assert!(
+            chosen(&[("x.zip", &archive), ("raft.rs", b"a\n"), ("raft/log.rs", b"c")]).contains("different")
+        );
+        assert!(chosen(&[("raft/x.zip", &archive), ("raft.rs", b"draft")]).contains("different"));
+        assert_eq!(chosen(&[("raft.rs", b"mod raft;"), ("raft/raft.rs", b"b")]), "mod raft;b");
+    }
+
+    #[test]
+    fn a_file_with_any_name_is_recognized_by_its_structs() {
+        assert_eq!(chosen(&[("lab2.rs", b"pub struct Raft;"), ("raft_tests.rs", b"x")]), "pub struct Raft;");
+        assert!(chosen(&[("raft_v2.rs", b"pub struct Raft;"), ("raft.rs", b"x")]).contains("different"));
+    }
+
+    #[test]
+    fn a_manifest_decides_unless_it_may_be_out_of_date() {
+        let work: Files = &[(RAFT, b"work")];
+        let (archive, list) = (submitted(work), manifest(work));
+        let beside = |files: Files| chosen(&[files, &[("a.tgz", &archive)]].concat());
+        assert_eq!(beside(&[("raft.rs", b"draft"), ("copy.tgz", &archive), ("report.7z", b"x")]), "work");
+        let more = submitted(&[work[0], ("labkv/src/server.rs", b"more")]);
+        assert!(beside(&[("b.tgz", &more)]).contains("different versions of the submission"));
+        assert!(beside(&[(RAFT, b"newer")]).contains("different"));
+        let edited: Files = &[("b/submission.json", &list), ("b/labraft/src/raft.rs", b"edited")];
+        assert_eq!(chosen(edited), "edited");
+        assert!(beside(edited).contains("different"));
+        assert_eq!(
+            chosen(&[("a.tgz", &submitted(&[(RAFT, &kit_file(RAFT))])), ("raft.rs", b"work")]),
+            "work"
+        );
     }
 
     #[test]
     fn a_module_is_the_submissions_or_the_kits() {
         let file = |path: &str| GradedFile { path: path.into(), content: Vec::new() };
-        let submission = Submission { files: vec![file("labraft/src/raft/mod.rs")], ignored: Vec::new() };
+        let submission = Submission { files: vec![file("labraft/src/raft/mod.rs")], ..Submission::default() };
         let replaced = ["labraft/src/raft.rs", "labraft/src/raft"].map(PathBuf::from);
         assert_eq!(submission.replaces(), replaced);
     }

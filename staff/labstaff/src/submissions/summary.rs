@@ -9,7 +9,7 @@ use labgrading::Catalog;
 
 use super::outcome::Status;
 use super::report::{Report, out_of};
-use crate::stderr::shortened;
+use crate::stderr::{folded, shortened};
 
 /// The warning that submissions ran without a sandbox.
 pub(crate) const NOT_SANDBOXED: &str =
@@ -49,13 +49,17 @@ pub(crate) fn show(catalog: &Catalog, reports: &[Report], out: &Path) {
             Status::Graded => painted(DULL, "graded"),
             other => painted(BAD, other.describe()),
         };
-        put(format_args!("{line}  {total:>7}  {word}{}\n", report.remarks()));
+        put(format_args!("{line}  {total:>7}  {word}{}\n", report.short_remarks()));
+    }
+    for Report { name, note, .. } in reports.iter().filter(|report| report.status == Status::Skipped) {
+        put(format_args!("\n{}\n", folded(&format!("skipped {name}: {note}"))));
     }
     let counts: Vec<String> = [
         Status::Graded,
         Status::DoesNotCompile,
         Status::NotAllowed,
         Status::NothingToGrade,
+        Status::Skipped,
         Status::KitTrouble,
     ]
     .into_iter()
@@ -77,7 +81,8 @@ pub(crate) fn show(catalog: &Catalog, reports: &[Report], out: &Path) {
         }
     }
     for names in equal(reports) {
-        put(format_args!("\nThese submissions have identical files: {}\n", shortened(&names)));
+        let text = format!("These submissions have identical files: {}", shortened(&names));
+        put(format_args!("\n{}\n", folded(&text)));
     }
     put(format_args!("\n{}. The results are in {}\n", counts.join("; "), near(out).display()));
 }

@@ -1,93 +1,180 @@
-//! Unpacks a submission created by `cargo lab submit` or an archiver.
+//! Reads a submission into memory, treating every archive as a folder.
 //!
-//! Only files whose paths stay inside the archive are unpacked, into an empty folder. Links, and paths that escape
-//! the folder, are rejected and reported.
+//! Nothing is written to disk and links are never followed, so no path in a submission leads outside it.
 
-use std::fs;
-use std::io::{self, Cursor, ErrorKind};
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, Cursor, ErrorKind, Read};
+use std::path::{Path, PathBuf};
 
 use lab::Error;
-use lab::os::archive::{Entry, SIZE_MAX, gunzip, read_file, read_within, stays_inside, untar};
-use tempfile::TempDir;
+use lab::kit::pristine::ORIGINAL;
+use lab::os::archive::{Entry, SIZE_MAX, gunzip, read_within, stays_inside, untar};
 use zip::ZipArchive;
 
-use super::files::{Ignored, is_junk};
+use super::files::{NOT_GRADED, TOO_LARGE, UNOPENED, is_junk, may_be_work};
+use crate::folder::{below, file_name, name_of, readable};
+use crate::roster::systems;
 
-/// The extensions of the supported archive formats.
-const ENDINGS: [&str; 3] = [".tar.gz", ".tgz", ZIP];
+/// The maximum size of a graded file, in bytes: no Raft implementation needs a megabyte.
+pub(super) const FILE_MAX: usize = 1 << 20;
 
-const ZIP: &str = ".zip";
-
-/// The maximum number of entries in an archive. Empty files take no space in it, but each takes time to create.
+/// The maximum number of entries in an archive, and the maximum length of their paths.
 const ENTRIES_MAX: usize = 50_000;
+const PATH_MAX: usize = 500;
 
-/// The extensions of unsupported archive formats.
-const UNOPENED: [&str; 9] = [".tar", ".gz", ".bz2", ".xz", ".txz", ".zst", ".7z", ".rar", ".cpio"];
+/// The maximum depth of archives. Together, a submission's archives may hold this many times the limits of one.
+const ARCHIVES_MAX: usize = 4;
 
-/// The submission name for a file: its name without the extension. `None` if it is not an archive.
-pub(crate) fn name_of(file: &str) -> Option<&str> {
-    without(file, &ENDINGS)
-}
+const ZIP: &[u8] = b"PK\x03\x04";
+const GZIP: &[u8] = b"\x1f\x8b";
 
-/// Like [`name_of`], for an unsupported archive format.
-pub(crate) fn name_of_unopened(file: &str) -> Option<&str> {
-    without(file, &UNOPENED)
-}
+/// The magic numbers of zip and gzip, and of the unsupported 7z, RAR, xz, bzip2 and Zstandard.
+const MAGIC: [&[u8]; 7] = [ZIP, GZIP, b"7z\xbc\xaf", b"Rar!\x1a", b"\xfd7zXZ", b"BZh", b"\x28\xb5\x2f\xfd"];
 
-fn without<'a>(file: &'a str, endings: &[&str]) -> Option<&'a str> {
-    let stem = |ending: &&str| {
-        let (name, end) = file.split_at_checked(file.len().checked_sub(ending.len())?)?;
-        (end.eq_ignore_ascii_case(ending) && !name.is_empty()).then_some(name)
-    };
-    endings.iter().find_map(stem)
-}
+/// A damaged archive may be recognizable only by its extension.
+const EXTENSIONS: [&str; 11] = ["zip", "tar", "gz", "tgz", "bz2", "xz", "txz", "zst", "7z", "rar", "cpio"];
 
-/// Unpacks an archive into a temporary folder. Returns the folder and the rejected entries.
-pub(crate) fn unpack(archive: &Path) -> Result<(TempDir, Vec<Ignored>), Error> {
-    let folder = tempfile::tempdir().map_err(|error| Error::file("create a folder for", archive, &error))?;
-    let name = archive.file_name().unwrap_or_default().to_string_lossy().into_owned();
-    let entries = match read_file(archive, SIZE_MAX) {
-        Ok(packed) if name.to_lowercase().ends_with(ZIP) => unzip(&packed),
-        Ok(packed) => unpack_tar(&packed),
-        Err(error) if error.kind() == ErrorKind::FileTooLarge => Err(error),
-        Err(error) => return Err(Error::file("read", archive, &error)),
-    };
-    let entries = match entries {
-        Ok(entries) => entries,
-        Err(error) => return Ok((folder, vec![Ignored { path: name, why: reason(&error) }])),
-    };
-    let mut refused = Vec::new();
-    for entry in entries.into_iter().filter(|entry| !entry.path.split('/').any(is_junk)) {
-        let why = match &entry.content {
-            None => "a link",
-            Some(_) if !stays_inside(&entry.path) => "points outside the archive",
-            Some(content) => {
-                let file = folder.path().join(&entry.path);
-                let parent = file.parent().expect("it is in the folder");
-                match fs::create_dir_all(parent).and_then(|()| fs::write(&file, content)) {
-                    Ok(()) => continue,
-                    Err(_) => "cannot be unpacked",
-                }
+/// Each file's content or the reason why it was not read, keyed by a path such as `code.zip/src/raft.rs`.
+pub(super) type Contents = BTreeMap<String, Result<Vec<u8>, &'static str>>;
+
+/// Reads the folders and files that make up one submission.
+pub(super) fn contents(places: &[PathBuf]) -> Result<Contents, Error> {
+    let mut budget = Budget { bytes: SIZE_MAX * ARCHIVES_MAX as u64, entries: ENTRIES_MAX * ARCHIVES_MAX };
+    let mut contents = Contents::new();
+    for place in places {
+        let name = file_name(place);
+        if !place.is_dir() {
+            let name = systems::parse_file(&name).map_or(&*name, |download| download.file);
+            contents.extend(budget.unpack(normalized(name), read(place)?, 0));
+            continue;
+        }
+        let root = place.parent().filter(|_| places.len() > 1).unwrap_or(place);
+        for entry in below(place).into_iter().filter_entry(|entry| !is_skipped(&file_name(entry.path()))) {
+            let entry = readable(entry)?;
+            let path = normalized(&entry.path().strip_prefix(root).expect("it is inside").to_string_lossy());
+            if entry.file_type().is_file() {
+                contents.extend(budget.unpack(path, read(entry.path())?, 0));
+            } else if !entry.file_type().is_dir() {
+                contents
+                    .insert(path, Err(if entry.path_is_symlink() { "a link" } else { "not a regular file" }));
             }
-        };
-        refused.push(Ignored { path: entry.path, why });
+        }
     }
-    Ok((folder, refused))
+    Ok(contents)
 }
 
-/// The entries of a `.tar.gz`.
-fn unpack_tar(packed: &[u8]) -> io::Result<Vec<Entry>> {
-    let entries = untar(&gunzip(packed, SIZE_MAX)?)?;
-    check_count(entries.len())?;
-    Ok(entries)
+/// True if any of the files may hold a student's work.
+pub(super) fn has_work(contents: &Contents) -> bool {
+    contents.iter().any(|(path, content)| may_be_work(path, content.as_ref().err().unwrap_or(&"")))
 }
 
-/// The entries of a `.zip`.
-fn unzip(packed: &[u8]) -> io::Result<Vec<Entry>> {
+pub(super) fn has_archive_extension(name: &str) -> bool {
+    name.rsplit_once('.').is_some_and(|(_, extension)| EXTENSIONS.contains(&&*extension.to_lowercase()))
+}
+
+/// Reads a file, up to one byte past the limit.
+fn read(file: &Path) -> Result<Vec<u8>, Error> {
+    let mut content = Vec::new();
+    let read = File::open(file).and_then(|file| file.take(SIZE_MAX + 1).read_to_end(&mut content));
+    read.map(|_| content).map_err(|error| Error::file("read", file, &error))
+}
+
+/// True for build output, Git data, a student kit's pristine copy, and junk.
+fn is_skipped(name: &str) -> bool {
+    ["target", ".git", ORIGINAL].contains(&name) || is_junk(name)
+}
+
+/// A printable path, with single forward slashes.
+fn normalized(path: &str) -> String {
+    let parts: Vec<&str> = path.split(['/', '\\']).filter(|part| !["", "."].contains(part)).collect();
+    parts
+        .join("/")
+        .chars()
+        .take(PATH_MAX)
+        .map(|letter| if letter.is_control() { '?' } else { letter })
+        .collect()
+}
+
+fn is_archive(path: &str, content: &[u8]) -> bool {
+    let is_tar = matches!(content.get(257..265), Some(b"ustar\x0000" | b"ustar  \0"));
+    // A trace file is gzipped, and may exceed the limit for archives.
+    let has_magic = MAGIC.iter().any(|magic| content.starts_with(magic)) && !path.ends_with(".lab");
+    is_tar || has_magic || has_archive_extension(path)
+}
+
+/// What a submission's archives may still unpack to.
+struct Budget {
+    bytes: u64,
+    entries: usize,
+}
+
+impl Budget {
+    /// The files in an archive, or else the file itself. It is inside `depth` archives.
+    fn unpack(&mut self, path: String, content: Vec<u8>, depth: usize) -> Contents {
+        let [too_large, too_many, too_deep, damaged] = UNOPENED;
+        let only = |content| Contents::from([(path.clone(), content)]);
+        if !is_archive(&path, &content) {
+            return only(if content.len() > FILE_MAX { Err(TOO_LARGE) } else { Ok(content) });
+        } else if depth == ARCHIVES_MAX {
+            return only(Err(too_deep));
+        }
+        let entries = match self.open(&path, content).map_err(|error| error.kind()) {
+            Ok(entries) => entries,
+            Err(ErrorKind::FileTooLarge) => return only(Err(too_large)),
+            Err(ErrorKind::QuotaExceeded) => return only(Err(too_many)),
+            Err(_) => return only(Err(damaged)),
+        };
+        let mut files = Contents::new();
+        for entry in entries.into_iter().filter(|entry| !entry.path.split('/').any(is_skipped)) {
+            let path = format!("{path}/{}", normalized(&entry.path));
+            files.extend(match entry.content {
+                None => [(path, Err("a link"))].into(),
+                Some(_) if !stays_inside(&entry.path) => [(path, Err("points outside the archive"))].into(),
+                Some(content) => self.unpack(path, content, depth + 1),
+            });
+        }
+        // Office documents are archives too, and their parts are not worth listing.
+        if has_work(&files) { files } else { only(Err(NOT_GRADED)) }
+    }
+
+    /// The entries of an archive. A gzipped file that is not a tar archive is a single entry.
+    fn open(&mut self, path: &str, packed: Vec<u8>) -> io::Result<Vec<Entry>> {
+        let mut room = self.bytes.min(SIZE_MAX);
+        if packed.len() as u64 > room {
+            return Err(ErrorKind::FileTooLarge.into());
+        }
+        // Unused room is refunded only on success, because a failure may come after as much work.
+        self.bytes -= room;
+        let entries = if packed.starts_with(ZIP) {
+            unzip(&packed, &mut room)?
+        } else if packed.starts_with(GZIP) {
+            let content = gunzip(&packed, room)?;
+            room -= content.len() as u64;
+            untar(&content)
+                .unwrap_or_else(|_| vec![Entry { path: name_of(Path::new(path)), content: Some(content) }])
+        } else {
+            room -= packed.len() as u64;
+            untar(&packed)?
+        };
+        if entries.is_empty() {
+            return Err(ErrorKind::InvalidData.into());
+        } else if entries.len() > self.entries.min(ENTRIES_MAX) {
+            return Err(ErrorKind::QuotaExceeded.into());
+        }
+        self.bytes += room;
+        self.entries -= entries.len();
+        Ok(entries)
+    }
+}
+
+/// The entries of a zip archive. Their sizes are subtracted from `room`.
+fn unzip(packed: &[u8], room: &mut u64) -> io::Result<Vec<Entry>> {
     let mut archive = ZipArchive::new(Cursor::new(packed))?;
-    check_count(archive.len())?;
-    let (mut entries, mut room) = (Vec::new(), SIZE_MAX);
+    if archive.len() > ENTRIES_MAX {
+        return Err(ErrorKind::QuotaExceeded.into());
+    }
+    let mut entries = Vec::new();
     for place in 0..archive.len() {
         let entry = archive.by_index(place)?;
         if entry.is_dir() {
@@ -96,134 +183,106 @@ fn unzip(packed: &[u8]) -> io::Result<Vec<Entry>> {
         // Some Windows programs use backslashes as path separators.
         let path = String::from_utf8_lossy(entry.name_raw()).replace('\\', "/");
         let is_link = entry.is_symlink();
-        let content = read_within(entry, room)?;
-        room -= content.len() as u64;
+        let content = read_within(entry, *room)?;
+        *room -= content.len() as u64;
         entries.push(Entry { path, content: (!is_link).then_some(content) });
     }
     Ok(entries)
 }
 
-fn check_count(entries: usize) -> io::Result<()> {
-    if entries > ENTRIES_MAX { Err(ErrorKind::QuotaExceeded.into()) } else { Ok(()) }
-}
-
-/// The reason that is reported for an archive that cannot be unpacked.
-fn reason(error: &io::Error) -> &'static str {
-    match error.kind() {
-        ErrorKind::FileTooLarge => "larger than 64 MiB",
-        ErrorKind::QuotaExceeded => "more than 50,000 files",
-        _ => "a damaged archive",
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use std::fs::File;
+    use std::fs;
     use std::io::Write;
 
-    use flate2::Compression;
-    use flate2::write::GzEncoder;
+    use lab::os::archive::gzip;
 
     use super::*;
+    use crate::submissions::samples::{tar, tar_gz, zip};
 
-    /// Packs a file containing `x` at each path, without validating the paths.
-    fn pack(archive: &Path, paths: &[&str]) {
-        let packed = GzEncoder::new(File::create(archive).unwrap(), Compression::default());
-        let mut archive = tar::Builder::new(packed);
-        for path in paths {
+    fn describe(contents: Contents) -> Vec<String> {
+        contents
+            .into_iter()
+            .map(|(path, content)| format!("{path}: {}", content.err().unwrap_or("read")))
+            .collect()
+    }
+
+    fn unpacked(name: &str, content: &[u8]) -> Vec<String> {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join(name), content).unwrap();
+        describe(contents(&[folder.path().into()]).unwrap())
+    }
+
+    #[test]
+    fn links_and_paths_that_leave_a_tar_archive_are_refused() {
+        let tricks = ["../../eve.txt", "/tmp/eve.txt", "a/../../b", "c:\\eve.txt", "a/..\\b"];
+        let mut archive = tar::Builder::new(Vec::new());
+        for path in tricks.into_iter().chain(["./x/raft.rs", "z.rs"]) {
             let mut header = tar::Header::new_old();
             header.as_old_mut().name[..path.len()].copy_from_slice(path.as_bytes());
-            header.set_size(1);
+            header.set_entry_type(if path == "z.rs" {
+                tar::EntryType::Symlink
+            } else {
+                tar::EntryType::Regular
+            });
+            header.set_size(0);
             header.set_cksum();
-            archive.append(&header, &b"x"[..]).unwrap();
+            archive.append(&header, io::empty()).unwrap();
         }
-        archive.into_inner().and_then(GzEncoder::finish).unwrap();
-    }
-
-    #[test]
-    fn tricks_with_paths_are_refused_and_the_rest_is_unpacked() {
-        let place = tempfile::tempdir().unwrap();
-        let archive = place.path().join("eve.tar.gz");
-        let tricks = ["../../eve.txt", "/tmp/eve.txt", "a/../../b", "c:\\eve.txt", "a/..\\b"];
-        pack(&archive, &[&tricks[..], &["labraft/src/raft.rs"]].concat());
-        let (folder, refused) = unpack(&archive).unwrap();
-        assert_eq!(refused.len(), tricks.len(), "{refused:?}");
-        assert!(refused.iter().all(|refused| refused.why == "points outside the archive"));
-        let files = labgrading::files_under(folder.path()).unwrap();
-        assert_eq!(files, [folder.path().join("labraft/src/raft.rs")]);
-        assert_eq!(fs::read_dir(place.path()).unwrap().count(), 1);
-    }
-
-    #[cfg(unix)]
-    #[test]
-    fn links_are_refused() {
-        let place = tempfile::tempdir().unwrap();
-        std::os::unix::fs::symlink("/etc/hostname", place.path().join("raft.rs")).unwrap();
-        let mut tar = std::process::Command::new("tar");
-        let made = tar.current_dir(&place).args(["-czf", "eve.tgz", "raft.rs"]).status().unwrap();
-        assert!(made.success());
-        let (folder, refused) = unpack(&place.path().join("eve.tgz")).unwrap();
-        assert_eq!(refused, [Ignored { path: "raft.rs".into(), why: "a link" }]);
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+        let files = unpacked("eve", &gzip(&archive.into_inner().unwrap()));
+        assert!(files[..5].iter().all(|file| file.ends_with("points outside the archive")), "{files:?}");
+        assert_eq!(files[5..], ["eve/x/raft.rs: read", "eve/z.rs: a link"]);
     }
 
     #[test]
     fn a_zip_is_unpacked_like_any_other_archive() {
-        let place = tempfile::tempdir().unwrap();
-        let archive = place.path().join("eve.zip");
-        let mut zip = zip::ZipWriter::new(File::create(&archive).unwrap());
+        let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
         let options = zip::write::SimpleFileOptions::default();
-        for path in ["a/", "a\\raft.rs", "../eve.txt", "..\\eve.txt", "__MACOSX/a/._raft.rs"] {
+        for path in ["a/", "a\\raft.rs", "../1", "..\\2", "__MACOSX/a/._raft.rs"] {
             zip.start_file(path, options).unwrap();
-            zip.write_all(b"x").unwrap();
         }
         zip.add_symlink("server.rs", "/etc/hostname", options).unwrap();
-        zip.finish().unwrap();
-        let (folder, refused) = unpack(&archive).unwrap();
-        let refused: Vec<(&str, &str)> =
-            refused.iter().map(|refused| (&*refused.path, refused.why)).collect();
-        let outside = ("../eve.txt", "points outside the archive");
-        assert_eq!(refused, [outside, outside, ("server.rs", "a link")]);
-        assert_eq!(labgrading::files_under(folder.path()).unwrap(), [folder.path().join("a/raft.rs")]);
+        let files = unpacked("eve", zip.finish().unwrap().get_ref());
+        assert_eq!(files[..2], [1, 2].map(|name| format!("eve/../{name}: points outside the archive")));
+        assert_eq!(files[2..], ["eve/a/raft.rs: read", "eve/server.rs: a link"]);
     }
 
     #[test]
     fn an_archive_that_grows_too_large_is_refused_whatever_it_says() {
-        let place = tempfile::tempdir().unwrap();
-        let archive = place.path().join("eve.zip");
         // Each file is within the limit, but together they are not.
-        let mut zip = zip::ZipWriter::new(File::create_new(&archive).unwrap());
+        let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
         zip.start_file("0", zip::write::SimpleFileOptions::default()).unwrap();
         zip.write_all(&vec![b' '; 1 << 20]).unwrap();
         (1..=64).for_each(|number| zip.deep_copy_file("0", &number.to_string()).unwrap());
-        zip.finish().unwrap();
-        let (folder, refused) = unpack(&archive).unwrap();
-        assert_eq!(refused, [Ignored { path: "eve.zip".into(), why: "larger than 64 MiB" }]);
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+        assert_eq!(unpacked("eve", zip.finish().unwrap().get_ref()), ["eve: too large to unpack"]);
     }
 
     #[test]
     fn an_archive_with_too_many_files_is_refused() {
-        let place = tempfile::tempdir().unwrap();
-        let archive = place.path().join("eve.tgz");
-        let one = lab::os::archive::tar(&[("a".to_owned(), Vec::new())].into());
-        fs::write(&archive, lab::os::archive::gzip(&one[..512].repeat(ENTRIES_MAX + 1))).unwrap();
-        assert_eq!(unpack(&archive).unwrap().1[0].why, "more than 50,000 files");
+        let archive = tar(&[("a", b"")])[..512].repeat(ENTRIES_MAX + 1);
+        assert_eq!(unpacked("eve", &archive), ["eve: too many files to unpack"]);
     }
 
     #[test]
-    fn what_is_no_archive_is_said() {
-        let place = tempfile::tempdir().unwrap();
-        let archive = place.path().join("eve.tar.gz");
-        fs::write(&archive, "nothing").unwrap();
-        assert_eq!(unpack(&archive).unwrap().1[0].why, "a damaged archive");
-        fs::write(place.path().join("eve.zip"), "nothing").unwrap();
-        assert_eq!(unpack(&place.path().join("eve.zip")).unwrap().1[0].why, "a damaged archive");
-        assert_eq!(
-            (name_of("ann.tar.gz"), name_of(".tgz"), name_of("ann.zip")),
-            (Some("ann"), None, Some("ann"))
-        );
-        assert_eq!((name_of("ann.rar"), name_of("Ann.ZIP")), (None, Some("Ann")));
-        assert_eq!((name_of_unopened("ann.7z"), name_of_unopened("ann.pdf")), (Some("ann"), None));
+    fn nested_archives_share_their_limits() {
+        let inner = zip(&[("raft.rs", &[b' '; 6000])]);
+        let outer = zip(&[("a", &inner), ("b", &inner)]);
+        let within =
+            |bytes, entries| describe(Budget { bytes, entries }.unpack("x".into(), outer.clone(), 0));
+        assert_eq!(within(10_000, 9), ["x/a/raft.rs: read", "x/b: too large to unpack"]);
+        assert_eq!(within(20_000, 3), ["x/a/raft.rs: read", "x/b: too many files to unpack"]);
+        let nested = |depth| (0..depth).fold(inner.clone(), |inner, _| tar_gz(&[("x", &inner)]));
+        assert_eq!(unpacked("x", &nested(3)), ["x/x/x/x/raft.rs: read"]);
+        assert_eq!(unpacked("x", &nested(4)), ["x/x/x/x/x: nested too deeply"]);
+    }
+
+    #[test]
+    fn a_damaged_or_unsupported_archive_is_reported() {
+        let cut = &tar_gz(&[("raft.rs", b"x")])[..30];
+        for (name, content) in
+            [("a.tar.gz", &b"text"[..]), ("a.ZIP", b""), ("a", cut), ("a", b"Rar!\x1a\x07")]
+        {
+            assert_eq!(unpacked(name, content), [format!("{name}: damaged or unsupported")]);
+        }
     }
 }

@@ -77,6 +77,11 @@ fn every_submission_gets_its_own_result() {
         assert_eq!(code(&lab(&[&arguments[..], &["--shard", shard]].concat())), 0);
     }
     assert_eq!(lab(&["collect", path(&out)]).stdout, output.stdout);
+
+    // A shard notices that another shard's submission has changed.
+    hand_in(&class, "eve", &[("raft.rs", &right)]);
+    assert_eq!(code(&lab(&[&arguments[..], &["--shard", "2/2"]].concat())), 0);
+    assert!(refusal(&lab(&["collect", path(&out)])).contains("Incomplete shards (of 2): 1."));
 }
 
 /// The results of the submission called `ann`.

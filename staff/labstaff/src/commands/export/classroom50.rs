@@ -5,6 +5,7 @@ use lab::Error;
 use serde_json::{Map, Value, json};
 
 use super::input::{Graded, TestResult};
+use crate::stderr::folded;
 
 /// The fields that come from environment variables.
 const FROM_VARIABLES: [(&str, &str); 6] = [
@@ -20,6 +21,13 @@ const FROM_VARIABLES: [(&str, &str); 6] = [
 const DATE: (&str, &str) = ("datetime", "COMMIT_TIME");
 
 pub(super) fn result(graded: &Graded, variable: impl Fn(&str) -> Option<String>) -> Result<Value, Error> {
+    let score = graded.score().ok_or_else(|| {
+        Error::Kit(folded(&format!(
+            "this format needs a score, but {} has none: {}",
+            graded.name,
+            graded.outcome()
+        )))
+    })?;
     let mut result = Map::from_iter([("schema".into(), "classroom50/result/v1".into())]);
     for (field, name) in FROM_VARIABLES {
         let value = variable(name).ok_or_else(|| {
@@ -29,7 +37,7 @@ pub(super) fn result(graded: &Graded, variable: impl Fn(&str) -> Option<String>)
     }
     result.extend(variable(DATE.1).map(|date| (DATE.0.into(), date.into())));
     // The schema allows only whole numbers.
-    result.insert("score".into(), (graded.score().round() as u32).into());
+    result.insert("score".into(), (score.round() as u32).into());
     result.insert("max-score".into(), graded.full_points().into());
     result.insert("tests".into(), graded.judged().map(test).collect());
     Ok(result.into())

@@ -11,6 +11,9 @@
 use crate::roster::csv::heading;
 use crate::roster::names::{is_number, plain};
 
+/// The titles of the grade and of its maximum in Moodle's grading worksheet, in English and German.
+const WORKSHEET: [(&str, &str); 2] = [("grade", "maximum grade"), ("bewertung", "bestwertung")];
+
 /// The column to fill in.
 #[derive(Debug)]
 pub(super) struct Column {
@@ -74,8 +77,8 @@ fn stated_maximum(rows: &[Vec<String>], place: usize) -> Option<String> {
     } else if let Some(row) = rows.iter().find(|row| is_points_possible(row)) {
         cell(row, place)
     } else {
-        let maximum =
-            rows[0].iter().position(|title| plain(title) == "maximum grade").filter(|_| title == "grade")?;
+        let (_, wanted) = WORKSHEET.iter().find(|(grade, _)| *grade == title)?;
+        let maximum = rows[0].iter().position(|title| plain(title) == *wanted)?;
         let mut cells: Vec<String> = rows[1..].iter().filter_map(|row| cell(row, maximum)).collect();
         cells.retain(|cell| !cell.is_empty());
         cells.dedup_by_key(|cell| number(cell).ok_or_else(|| cell.clone()));

@@ -12,14 +12,16 @@ pub(super) fn csv(class: &[Graded]) -> String {
         ["name", "status", "points", "max_points"].into_iter().chain(stages.iter().copied()).chain(["note"]);
     let mut text = line(heading.map(Into::into));
     for graded in class {
-        let points = |points: Option<u32>| points.map(|points| points.to_string()).unwrap_or_default();
+        let points = |points: Option<u32>| {
+            graded.score().and(points).map(|points| points.to_string()).unwrap_or_default()
+        };
         let of_stage = |stage: &&str| {
             points(graded.stages.iter().find(|one| one.id == *stage).and_then(|one| one.points))
         };
         let first = [
             escape_formula(&graded.name),
             graded.status.clone(),
-            graded.score().to_string(),
+            graded.score().map(|score| score.to_string()).unwrap_or_default(),
             graded.full_points().to_string(),
         ];
         text += &line(
@@ -29,9 +31,13 @@ pub(super) fn csv(class: &[Graded]) -> String {
     text
 }
 
-/// Escapes a cell so that spreadsheets never interpret it as a formula.
+/// Escapes a cell so that spreadsheets never interpret it as a formula, whichever separator they assume.
 fn escape_formula(cell: &str) -> String {
-    if cell.starts_with(['=', '+', '-', '@', '\t', '\r']) { format!("'{cell}") } else { cell.into() }
+    let escape = |part: &str| match part.trim_start_matches([' ', '"']).starts_with(['=', '+', '-', '@']) {
+        true => format!("'{part}"),
+        false => part.into(),
+    };
+    cell.split_inclusive([',', ';', '\t', '\r', '\n']).map(escape).collect()
 }
 
 #[cfg(test)]

@@ -1,7 +1,6 @@
 //! Fills in one column of a gradebook from Canvas, Moodle, Blackboard or Brightspace, ready to be imported again.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
@@ -9,7 +8,8 @@ use lab::Error;
 
 use super::column::{Column, has_decimal_comma, is_numeric, is_points_possible, number};
 use super::input::Graded;
-use crate::roster::authors::{Author, assign, authors};
+use super::summary::{Summary, Topic};
+use crate::roster::authors::{Author, assign};
 use crate::roster::csv::Table;
 use crate::roster::matcher::Roster;
 use crate::roster::names::plain;
@@ -19,23 +19,19 @@ use crate::submissions::plan::Plan;
 /// What course systems write into a cell that has no grade: Moodle a dash, and Blackboard a status.
 const EMPTY: [&str; 3] = ["", "-", "needs grading"];
 
-const ADVICE: &str = "To enter these, pass --names FILE, a CSV file with the columns submission and student (an ID, \
-    a login or an email address), or GitHub Classroom's roster. An empty student leaves a submission out. If the \
-    submissions are named after one column, pass --match TITLE.";
-
 /// The gradebook, and the options for filling it in.
 #[derive(Args, Debug, Default)]
 pub(crate) struct GradebookArguments {
     /// For a gradebook: the exported file.
     #[arg(long, value_name = "FILE", required_if_eq("format", "canvas"))]
-    pub(super) gradebook: Option<PathBuf>,
+    gradebook: Option<PathBuf>,
     /// For a gradebook: the assignment's title.
     #[arg(long, value_name = "TITLE", required_if_eq("format", "canvas"))]
-    pub(super) column: Option<String>,
+    column: Option<String>,
     /// For a gradebook: the points that the column is worth, if the file does not say.
     #[arg(long, value_name = "POINTS", value_parser = parse_maximum)]
     out_of: Option<f64>,
-    /// For a gradebook: do not round a late penalty to whole points, even if the column is worth as much as the tests.
+    /// Has no effect: points are always scaled to the column.
     #[arg(long)]
     scale: bool,
     /// For a gradebook: the column that the submissions are named after.
@@ -52,109 +48,86 @@ fn parse_maximum(text: &str) -> Result<f64, String> {
         .ok_or_else(|| "expected a positive number, such as 100".into())
 }
 
-/// A filled-in gradebook.
-pub(super) struct Filled {
-    pub(super) bytes: Vec<u8>,
-    pub(super) summary: Summary,
-}
-
-/// What was entered and what was not. Each list has a line for the user about each case.
-#[derive(Debug, Default)]
-pub(super) struct Summary {
-    notes: Vec<String>,
-    /// The number of cells that now hold a submission's points, including the replaced ones.
-    filled: usize,
-    replaced: Vec<String>,
-    skipped: Vec<String>,
-    unmatched: Vec<String>,
-}
-
-impl fmt::Display for Summary {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Summary { notes, filled, replaced, skipped, unmatched } = self;
-        notes.iter().try_for_each(|note| writeln!(f, "{note}"))?;
-        for (word, lines) in [("replaced", replaced), ("skipped", skipped), ("unmatched", unmatched)] {
-            lines.iter().try_for_each(|line| writeln!(f, "{word}: {line}"))?;
-        }
-        if !unmatched.is_empty() {
-            writeln!(f, "{ADVICE}")?;
-        }
-        let [skipped, replaced, unmatched] = [skipped, replaced, unmatched].map(Vec::len);
-        write!(f, "{filled} filled, {skipped} skipped, {replaced} replaced, {unmatched} unmatched")
-    }
-}
-
-/// Fills in the gradebook with the points of `class`, whose results are in the folder `out`.
+/// Fills in the gradebook with the points of `class`, and adds to the summary.
 ///
 /// # Errors
 ///
 /// If a file cannot be read, if the column is missing or ambiguous, or if its maximum is unknown.
-pub(super) fn filled(arguments: &GradebookArguments, out: &Path, class: &[Graded]) -> Result<Filled, Error> {
+pub(super) fn filled(
+    arguments: &GradebookArguments,
+    mut plan: Plan,
+    class: &[Graded],
+    summary: &mut Summary,
+) -> Result<Vec<u8>, Error> {
     let usage = |file: &Path, why: String| Error::Usage(folded(&format!("{}: {why}", file.display())));
-    let mut notes = Vec::new();
     // Even if only one submission is exported, its name must be unique in the whole class.
-    let Plan { submissions, submitters, .. } = Plan::read(out)?.unwrap_or_default();
-    let names: BTreeSet<String> = class.iter().map(|graded| graded.name.clone()).chain(submissions).collect();
-    let mut authors = authors(&Vec::from_iter(names), &submitters);
+    let names: BTreeSet<String> =
+        class.iter().map(|graded| graded.name.clone()).chain(plan.submissions).collect();
+    plan.submissions = names.into_iter().collect();
+    let mut authors = plan.authors();
     if let Some(file) = &arguments.names {
         let unknown = assign(&mut authors, &Table::read(file)?.rows).map_err(|why| usage(file, why))?;
-        notes.extend(
+        summary.extend(
+            Topic::Unused,
             unknown.iter().map(|name| format!("{}: there is no submission '{name}'", file.display())),
         );
     }
     let file = arguments.gradebook.as_deref().unwrap_or(Path::new(""));
     let table = Table::read(file)?;
-    notes.extend(table.guess().map(|guess| format!("{}: {guess}", file.display())));
-    let mut filled = fill(table, arguments, &authors, class).map_err(|why| usage(file, why))?;
-    filled.summary.notes.extend(notes);
-    Ok(filled)
+    summary.extend(Topic::Note, table.guess().map(|guess| format!("{}: {guess}", file.display())));
+    fill(table, arguments, &authors, class, summary).map_err(|why| usage(file, why))
 }
 
-pub(super) fn fill(
+fn fill(
     mut table: Table,
     arguments: &GradebookArguments,
     authors: &[Author],
     class: &[Graded],
-) -> Result<Filled, String> {
+    summary: &mut Summary,
+) -> Result<Vec<u8>, String> {
     let column = Column::find(&table.rows, arguments.column.as_deref().unwrap_or_default())?;
     let title = column.title(&table.rows);
     let maximum = arguments.out_of.map_or_else(|| column.maximum(), Ok).map_err(|why| {
         format!("cannot fill in '{title}': {why}. Say what the column is worth with --out-of POINTS")
     })?;
-    let mut summary = Summary::default();
     if let Some(full) = class.iter().map(Graded::full_points).find(|full| f64::from(*full) != maximum) {
-        summary
-            .notes
-            .push(format!("'{title}' is worth {maximum} points and the tests {full}, so scores are scaled"));
+        summary.add(
+            Topic::Note,
+            format!("'{title}' is worth {maximum} points and the tests {full}, so scores are scaled"),
+        );
     }
     let people = people_in(&table.rows, column.heading, arguments.only.as_deref())?;
     let mark = if has_decimal_comma(&table.rows) { "," } else { "." };
-    for (row, graded) in rows_of(&people, authors, class, &mut summary) {
+    let mut filled = 0;
+    for (row, graded) in rows_of(&people, authors, class, summary) {
+        let Some(points) = graded.scaled(maximum) else { continue };
         let cells = &mut table.rows[row];
         cells.resize(cells.len().max(column.place + 1), String::new());
         let (old, student) = (cells[column.place].trim(), people.show(row));
         if !is_numeric(old) && !EMPTY.contains(&plain(old).as_str()) {
-            summary.skipped.push(format!("{student} keeps '{old}'; clear the cell to enter the points"));
+            summary
+                .add(Topic::Skipped, format!("{student} keeps '{old}'; clear the cell to enter the points"));
             continue;
         }
-        // The student's report shows whole points, so a column on the same scale does too.
-        let is_as_reported = !arguments.scale && f64::from(graded.full_points()) == maximum;
-        let exact = graded.scaled(graded.exact_points().unwrap_or_default(), maximum);
-        let points = if is_as_reported { graded.score() } else { exact };
         let new = points.to_string().replace('.', mark);
         if is_numeric(old) && number(old) != Some(points) {
-            summary.replaced.push(format!("{student} had {old}, and now has {new}"));
+            summary.add(Topic::Replaced, format!("{student} had {old}, and now has {new}"));
         }
         if graded.is_scaled() {
             let max_points = graded.max_points;
-            summary
-                .notes
-                .push(format!("{student} uses their own messages: scaled from a score out of {max_points}"));
+            summary.add(
+                Topic::Note,
+                format!("{student} uses their own messages: scaled from a score out of {max_points}"),
+            );
         }
         cells[column.place] = new;
-        summary.filled += 1;
+        filled += 1;
     }
-    Ok(Filled { bytes: table.to_bytes(), summary })
+    let [skipped, replaced, unmatched] =
+        [Topic::Skipped, Topic::Replaced, Topic::Unmatched].map(|topic| summary.count(topic));
+    summary.totals =
+        format!("{filled} filled, {skipped} skipped, {replaced} replaced, {unmatched} unmatched");
+    Ok(table.to_bytes())
 }
 
 /// The students below the row of titles.
@@ -165,8 +138,10 @@ fn people_in(rows: &[Vec<String>], heading: usize, only: Option<&str>) -> Result
         place.ok_or_else(|| format!("there is no column called '{only}'"))
     };
     let students = rows.iter().enumerate().skip(heading + 1).filter(|(_, row)| !is_points_possible(row));
-    Roster::read(titles, students, only.map(place).transpose()?)
-        .ok_or_else(|| "no column is known to identify students; name one with --match TITLE".into())
+    let mut people = Roster::read(titles, students, only.map(place).transpose()?)
+        .ok_or("no column is known to identify students; name one with --match TITLE")?;
+    people.trusts_numbers = only.is_some();
+    Ok(people)
 }
 
 /// The submission whose points belong in each row. All other submissions are listed in the summary.
@@ -177,23 +152,23 @@ fn rows_of<'a>(
     summary: &mut Summary,
 ) -> BTreeMap<usize, &'a Graded> {
     let mut scored = BTreeMap::new();
-    for graded in class {
-        let why = if graded.status == "nothing-to-grade" {
-            "has nothing to grade"
-        } else if graded.max_points == 0 {
-            "has no score, because no test applies to it"
-        } else if authors.iter().all(|author| author.submission != graded.name) {
-            "is left out by --names"
-        } else {
+    // A skipped submission still counts as an attempt, because it may be the one to grade.
+    for graded in class.iter().filter(|graded| graded.status != "nothing-to-grade") {
+        if authors.iter().any(|author| author.submission == graded.name) {
             scored.insert(&graded.name, graded);
-            continue;
-        };
-        summary.skipped.push(format!("{} {why}", graded.name));
+        } else if graded.score().is_some() {
+            summary.add(Topic::Skipped, format!("{} is left out by --names", graded.name));
+        }
     }
+    let found = people.find(authors);
+    let missing = people.rows().filter(|row| !found.contains(&Ok(*row)));
+    summary.extend(
+        Topic::Missing,
+        missing.map(|row| format!("no submission was matched to {}", people.show(row))),
+    );
     let mut rows: BTreeMap<usize, BTreeSet<&String>> = BTreeMap::new();
-    let found = authors.iter().zip(people.find(authors));
     for (Author { submission, assigned, .. }, row) in
-        found.filter(|(author, _)| scored.contains_key(&author.submission))
+        authors.iter().zip(found).filter(|(author, _)| scored.contains_key(&author.submission))
     {
         match row {
             Ok(row) => rows.entry(row).or_default().extend([submission]),
@@ -201,14 +176,14 @@ fn rows_of<'a>(
                 let shown = assigned
                     .as_ref()
                     .map_or(submission.clone(), |student| format!("{submission} ({student})"));
-                summary.unmatched.push(people.explain(&shown, &mismatch));
+                summary.add(Topic::Unmatched, people.explain(&shown, &mismatch));
             }
         }
     }
     for (row, attempts) in rows.iter().filter(|(_, attempts)| attempts.len() > 1) {
         let describe =
             |name| format!("{name} is one of {} submissions by {}", attempts.len(), people.show(*row));
-        summary.unmatched.extend(attempts.iter().map(describe));
+        summary.extend(Topic::Unmatched, attempts.iter().map(describe));
     }
     rows.retain(|_, attempts| attempts.len() == 1);
     rows.into_iter().filter_map(|(row, attempts)| Some((row, scored[attempts.first()?]))).collect()
@@ -218,6 +193,8 @@ fn rows_of<'a>(
 mod tests {
     use super::super::input::graded;
     use super::*;
+    use crate::roster::authors::authors;
+    use crate::submissions::plan::Assignment;
 
     const CANVAS: &str = "\
 Student,ID,SIS User ID,SIS Login ID,Section,Essay (1),Raft (9),Notes
@@ -250,12 +227,15 @@ Participant 9,Kim Lee,,5
         if !names.is_empty() {
             assign(&mut authors, &Table::parse(names.as_bytes()).unwrap().rows).unwrap();
         }
-        let filled = fill(Table::parse(text.as_bytes()).unwrap(), arguments, &authors, class).unwrap();
-        let rows = Table::parse(&filled.bytes).unwrap().rows;
+        let plan = Plan { assignment: Some(Assignment::default()), ..Plan::default() };
+        let mut summary = Summary::of(&plan, Path::new(""), class);
+        let filled =
+            fill(Table::parse(text.as_bytes()).unwrap(), arguments, &authors, class, &mut summary).unwrap();
+        let rows = Table::parse(&filled).unwrap().rows;
         let place = Column::find(&rows, arguments.column.as_deref().unwrap()).unwrap().place;
         let cells: Vec<&str> =
             rows[1..].iter().filter(|row| !is_points_possible(row)).map(|row| &*row[place]).collect();
-        (cells.join("|"), filled.summary.to_string())
+        (cells.join("|"), summary.to_string().replace("\n  ", " "))
     }
 
     /// Submissions that score 1, 2, 3 and so on, out of 5.
@@ -270,16 +250,36 @@ Participant 9,Kim Lee,,5
     #[test]
     fn one_column_is_filled_and_all_else_stays() {
         let authors = authors(&["enagy".into()], &BTreeMap::new());
-        let filled =
-            fill(Table::parse(CANVAS.as_bytes()).unwrap(), &column("Raft"), &authors, &class(&["enagy"]));
-        let Filled { bytes, summary } = filled.unwrap();
-        assert_eq!(String::from_utf8(bytes).unwrap(), CANVAS.replace(",9,,", ",9,1,"));
-        assert_eq!(summary.to_string(), "1 filled, 0 skipped, 0 replaced, 0 unmatched");
+        let mut summary = Summary::default();
+        let filled = fill(
+            Table::parse(CANVAS.as_bytes()).unwrap(),
+            &column("Raft"),
+            &authors,
+            &class(&["enagy"]),
+            &mut summary,
+        );
+        assert_eq!(String::from_utf8(filled.unwrap()).unwrap(), CANVAS.replace(",9,,", ",9,1,"));
+        assert_eq!(summary.totals, "1 filled, 0 skipped, 0 replaced, 0 unmatched");
     }
 
     #[test]
-    fn an_id_decides_whatever_the_name_is() {
-        assert_eq!(in_canvas(&["kimlee_4_900", "pair_33_901"]).0, "|1|2");
+    fn a_number_in_a_longer_name_needs_the_name_or_a_named_column() {
+        let names = ["nágyeva_031_899", "kimlee_4_900", "pair_33_901"];
+        assert_eq!(in_canvas(&names).0, "1|2|");
+        let by = |title: &str, names: &[&str]| {
+            entered(
+                CANVAS,
+                &GradebookArguments { only: Some(title.into()), ..column("Raft") },
+                &class(names),
+                "",
+            )
+            .0
+        };
+        assert_eq!(by("ID", &["x_4_900", "pair_33_901"]), "|1|2");
+        assert_eq!(by("SIS User ID", &["nagyeva_31_900", "lab2-0044"]), "1||2");
+        for name in ["nagyeva_4_900", "pair_4_33_900"] {
+            assert_eq!(by("ID", &[name]), "||", "{name}");
+        }
         let (cells, summary) = in_canvas(&["nagyeva_30_900"]);
         assert_eq!(cells, "||");
         assert!(
@@ -335,7 +335,13 @@ Participant 9,Kim Lee,,5
         let german = "Student;Raft (9)\nPoints Possible;12,5\nenagy;\n";
         assert_eq!(entered(german, &column("Raft"), &class, "").0, "7,5");
         let unstated = "Email address,Assignment: Raft (Real)\nenagy@uni.example,-\n";
-        let refused = fill(Table::parse(unstated.as_bytes()).unwrap(), &column("Raft"), &[], &class);
+        let refused = fill(
+            Table::parse(unstated.as_bytes()).unwrap(),
+            &column("Raft"),
+            &[],
+            &class,
+            &mut Summary::default(),
+        );
         assert!(refused.err().unwrap().contains("--out-of"));
         let out_of = GradebookArguments { out_of: Some(100.0), ..column("Raft") };
         assert_eq!(entered(unstated, &out_of, &class, "").0, "60");
@@ -350,10 +356,10 @@ Participant 9,Kim Lee,,5
         assert_eq!(cells, "1|2|3|EX|4");
         let expected = [
             "replaced: a in line 2 had 3.50, and now has 1",
-            "skipped: e has nothing to grade",
+            "skipped: e: nothing to grade",
             "skipped: d in line 5 keeps 'EX'; clear the cell to enter the points",
             "unmatched: f matches no student",
-            ADVICE,
+            super::super::summary::ADVICE,
             "3 filled, 2 skipped, 1 replaced, 1 unmatched",
         ];
         assert_eq!(summary, expected.join("\n"));

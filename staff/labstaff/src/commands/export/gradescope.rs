@@ -14,8 +14,8 @@ pub(super) fn results(graded: &Graded) -> Value {
         "tests": graded.judged().map(test).collect::<Vec<_>>(),
     });
     // Without an explicit total, Gradescope would sum the tests and ignore late penalties and scaling.
-    if graded.is_scaled() {
-        results["score"] = graded.score().into();
+    if let Some(score) = graded.score().filter(|_| graded.is_scaled()) {
+        results["score"] = score.into();
     } else if graded.points != graded.tests.iter().map(|test| test.points).sum() {
         results["score"] = graded.points.into();
     }

@@ -8,6 +8,11 @@ use lab::run::grade::NotJudged;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
+use crate::stderr::folded;
+use crate::submissions::plan::Plan;
+use crate::submissions::report::Left;
+use crate::submissions::results;
+
 /// The results of a submission, as written by `cargo lab grade`.
 #[derive(Debug, Deserialize)]
 pub(super) struct Graded {
@@ -19,8 +24,10 @@ pub(super) struct Graded {
     #[serde(default)]
     taken_off: String,
     #[serde(default)]
-    percent_off: u32,
-    /// `None` if the kit or the machine failed.
+    input: String,
+    #[serde(default)]
+    pub(super) ignored: Vec<Left>,
+    /// The grade, after any deduction. `None` if it was skipped, or if the kit or the machine failed.
     pub(super) points: Option<u32>,
     /// The points of the tests that apply to the submission.
     pub(super) max_points: u32,
@@ -66,10 +73,16 @@ struct Named {
 }
 
 /// Reads the results of the submission called `name`, or of all submissions.
-pub(super) fn read_all(out: &Path, name: Option<&str>) -> Result<Vec<Graded>, Error> {
+pub(super) fn read_all(out: &Path, plan: &Plan, name: Option<&str>) -> Result<Vec<Graded>, Error> {
     if let Some(name) = name {
-        return Ok(vec![read(out, name)?]);
+        let graded: Graded = read(out, name)?;
+        if !plan.accepts(name, &graded.input) {
+            let why = format!("the result of {name} is for other files or other tests; grade it again");
+            return Err(Error::Usage(folded(&why)));
+        }
+        return Ok(vec![graded]);
     }
+    results::read_all(out, plan).map_err(|missing| Error::Usage(missing.to_string()))?;
     let summary: Summary = read(out, "grades")?;
     summary.submissions.iter().map(|submission| read(out, &submission.name)).collect()
 }
@@ -77,25 +90,26 @@ pub(super) fn read_all(out: &Path, name: Option<&str>) -> Result<Vec<Graded>, Er
 fn read<T: DeserializeOwned>(out: &Path, name: &str) -> Result<T, Error> {
     let file = out.join(format!("{name}.json"));
     let text = fs::read(&file).map_err(|error| {
-        Error::Usage(format!(
-            "there are no complete results in {}: {error}. `cargo lab grade` writes them",
+        Error::Usage(folded(&format!(
+            "there are no complete results in {}: {error}. `cargo lab grade` writes them, or \
+             `cargo lab collect` for shards",
             file.display()
-        ))
+        )))
     })?;
     serde_json::from_slice(&text)
         .map_err(|error| Error::Usage(format!("{} is not from `cargo lab grade`: {error}", file.display())))
 }
 
 impl Graded {
-    /// The tests that apply to the submission.
+    /// The tests that apply to the submission; none if it has no score.
     pub(super) fn judged(&self) -> impl Iterator<Item = &TestResult> {
-        self.tests.iter().filter(|test| test.max_points > 0)
+        self.tests.iter().filter(|test| test.max_points > 0 && self.score().is_some())
     }
 
-    /// The points before rounding; `None` if the kit or the machine failed.
-    pub(super) fn exact_points(&self) -> Option<f64> {
-        let points: Option<u32> = self.tests.iter().map(|test| test.points).sum();
-        points.map(|points| f64::from(points * (100 - self.percent_off.min(100))) / 100.0)
+    /// The grade as a fraction of the maximum. `None` if nothing was graded, which is different from zero.
+    pub(super) fn share(&self) -> Option<f64> {
+        let points = self.points.filter(|_| self.status != "nothing-to-grade" && self.max_points > 0)?;
+        Some(f64::from(points) / f64::from(self.max_points))
     }
 
     /// The points of all tests, including those that do not apply to the submission.
@@ -108,24 +122,33 @@ impl Graded {
         self.not_judged.points > 0
     }
 
-    /// Converts some of the submission's points to a scale that ends at `maximum`, rounded to two decimals.
-    pub(super) fn scaled(&self, points: f64, maximum: f64) -> f64 {
-        (points * maximum / f64::from(self.max_points.max(1)) * 100.0).round() / 100.0
+    /// The grade on a scale that ends at `maximum`, rounded to two decimals.
+    pub(super) fn scaled(&self, maximum: f64) -> Option<f64> {
+        self.share().map(|share| (share * maximum * 100.0).round() / 100.0)
     }
 
-    /// The points out of [`Graded::full_points`].
-    pub(super) fn score(&self) -> f64 {
-        self.scaled(self.points.unwrap_or(0).into(), self.full_points().into())
+    /// The grade out of [`Graded::full_points`].
+    pub(super) fn score(&self) -> Option<f64> {
+        self.scaled(self.full_points().into())
     }
 
     /// The note, and the reasons for any deduction or scaling.
     pub(super) fn remark(&self) -> String {
         let scaling = self.not_judged.describe().filter(|_| self.is_scaled()).map(|why| {
-            let (points, score) = (self.points.unwrap_or(0), self.score());
+            let Some((points, score)) = self.points.zip(self.score()) else { return why };
             format!("{points}/{} is scaled to {score}/{}: {why}", self.max_points, self.full_points())
         });
         let notes = [&*self.note, &*self.taken_off, scaling.as_deref().unwrap_or_default()];
         notes.into_iter().filter(|note| !note.is_empty()).collect::<Vec<_>>().join("; ")
+    }
+
+    /// The reason for the score or for its absence, in one line.
+    pub(super) fn outcome(&self) -> String {
+        match (self.status.replace('-', " "), self.remark()) {
+            (status, remark) if remark.is_empty() => status,
+            (status, remark) if ["graded", "skipped"].contains(&&*status) => remark,
+            (status, remark) => format!("{status}: {remark}"),
+        }
     }
 
     /// The note on the submission as a whole, including any compiler errors.

@@ -30,8 +30,8 @@ fn suite(xml: &mut String, graded: &Graded) {
         "  <testsuite name=\"{name}\" tests=\"{tests}\" failures=\"{failures}\" errors=\"0\" skipped=\"0\">\n    <properties>\n"
     ));
     let points = |test: &TestResult| (test.id.clone(), f64::from(test.points.unwrap_or(0)), test.max_points);
-    let total = ("points".to_owned(), graded.score(), graded.full_points());
-    for (of, points, max_points) in std::iter::once(total).chain(graded.judged().map(points)) {
+    let total = graded.score().map(|score| ("points".to_owned(), score, graded.full_points()));
+    for (of, points, max_points) in total.into_iter().chain(graded.judged().map(points)) {
         put(format_args!("      <property name=\"{of}\" value=\"{points}/{max_points}\"/>\n"));
     }
     put(format_args!("    </properties>\n"));
@@ -47,6 +47,9 @@ fn suite(xml: &mut String, graded: &Graded) {
             ">\n      <failure message=\"{title}\">{}</failure>\n    </testcase>\n",
             escaped(&report)
         ));
+    }
+    if graded.score().is_none() {
+        put(format_args!("    <system-err>{}</system-err>\n", escaped(&graded.output())));
     }
     put(format_args!("  </testsuite>\n"));
 }

@@ -1,6 +1,7 @@
 //! `cargo lab export`: converts the results of `cargo lab grade` to the formats that schools use.
 //!
 //! `input.rs` reads the results. Each format has its own file, which cites the format's documentation.
+//! `summary.rs` lists what to check.
 
 mod classroom50;
 mod column;
@@ -10,18 +11,19 @@ mod gradescope;
 mod input;
 mod junit;
 mod prairielearn;
-#[cfg(test)]
-mod random_classes;
+mod summary;
 
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 use lab::Error;
-use lab::terminal::{put, put_bytes};
+use lab::terminal::put_bytes;
 use serde_json::Value;
 
 use self::gradebook::GradebookArguments;
-use crate::stderr::{folded, say};
+use self::summary::{Summary, Topic};
+use crate::stderr::say;
+use crate::submissions::plan::Plan;
 
 /// The text of `cargo lab export --help`.
 pub(crate) const HELP: &str = "\
@@ -39,11 +41,14 @@ For the whole class, or only for NAME:
 A submission with its own messages is scored out of fewer points; every format scales it to the full points.
 
 For a gradebook, specify the file and the column. The points are scaled to the column's maximum. A submission is \
-matched by the ID in its file name, or else by a name that is exact and unique. If there is any doubt, its cell is left \
-unchanged. A summary lists every grade that was replaced, and every submission that was skipped or not matched:
+matched by the ID and the name in its file name, or else by a name that is exact and unique. If there is any \
+doubt, its cell is left unchanged:
   cargo lab export canvas OUT --gradebook in.csv --column 'Lab 2' >out.csv
 
-Exit codes: 0 printed; 2 usage error; 3 the submission has no points, because the kit or the machine failed.";
+Read the summary on standard error before you upload. It lists zeros, replaced grades, ignored source files, missing or \
+unused late days, and submissions that were skipped or not matched. A skipped submission has no score in any format.
+
+Exit codes: 0 printed; 2 usage error; 3 the kit or the machine failed, or classroom50 lacks a score.";
 
 #[derive(Args, Debug)]
 pub(crate) struct ExportArguments {
@@ -72,7 +77,16 @@ enum Format {
 
 /// Prints the requested output.
 pub(crate) fn run(arguments: &ExportArguments) -> Result<(), Error> {
-    let graded = input::read_all(&arguments.out, arguments.name.as_deref())?;
+    let (output, summary) = export(arguments)?;
+    put_bytes(&output);
+    say(&summary);
+    Ok(())
+}
+
+/// The requested output, and its summary.
+pub(super) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), Error> {
+    let plan = Plan::read(&arguments.out)?.unwrap_or_default();
+    let graded = input::read_all(&arguments.out, &plan, arguments.name.as_deref())?;
     let is_for_one =
         matches!(arguments.format, Format::Gradescope | Format::Prairielearn | Format::Classroom50);
     if is_for_one && graded.len() > 1 {
@@ -83,12 +97,13 @@ pub(crate) fn run(arguments: &ExportArguments) -> Result<(), Error> {
             graded[0].name
         )));
     }
-    if let Some(failed) = graded.iter().find(|graded| graded.points.is_none()) {
+    if let Some(failed) = graded.iter().find(|graded| graded.status == "kit-trouble") {
         return Err(Error::Kit(format!(
             "{} has no points, because the kit or the machine failed; grade it again: {}",
             failed.name, failed.note
         )));
     }
+    let mut summary = Summary::of(&plan, &arguments.out, &graded);
     let text = match arguments.format {
         Format::Gradescope => pretty(&gradescope::results(&graded[0])),
         Format::Prairielearn => pretty(&prairielearn::results(&graded[0])),
@@ -96,16 +111,14 @@ pub(crate) fn run(arguments: &ExportArguments) -> Result<(), Error> {
         Format::Junit => junit::report(&graded),
         Format::Csv => csv::csv(&graded),
         Format::Canvas => {
-            let filled = gradebook::filled(&arguments.gradebook, &arguments.out, &graded)?;
-            put_bytes(&filled.bytes);
-            say(&folded(&filled.summary.to_string()));
-            return Ok(());
+            let filled = gradebook::filled(&arguments.gradebook, plan, &graded, &mut summary)?;
+            return Ok((filled, summary.to_string()));
         }
     };
-    put(format_args!("{text}"));
-    let scaled = graded.iter().filter(|graded| graded.is_scaled()).count();
-    say(&format!("{} exported, {scaled} scaled", graded.len()));
-    Ok(())
+    let (scaled, skipped) =
+        (graded.iter().filter(|graded| graded.is_scaled()).count(), summary.count(Topic::Skipped));
+    summary.totals = format!("{} exported, {scaled} scaled, {skipped} skipped", graded.len() - skipped);
+    Ok((text.into(), summary.to_string()))
 }
 
 fn pretty(value: &Value) -> String {

@@ -10,13 +10,16 @@ const REPORTS_MAX: usize = 800_000;
 pub(super) fn results(graded: &Graded) -> Value {
     let failed = graded.judged().filter(|test| !test.report().is_empty()).count();
     let room = REPORTS_MAX / (failed + 1);
-    json!({
+    let mut results = json!({
         // A submission that does not compile does not cost an attempt.
-        "gradable": graded.status == "graded",
-        "score": f64::from(graded.points.unwrap_or(0)) / f64::from(graded.max_points.max(1)),
+        "gradable": graded.status == "graded" && graded.share().is_some(),
         "output": clipped(&graded.output(), room),
         "tests": graded.judged().map(|each| test(each, room)).collect::<Vec<_>>(),
-    })
+    });
+    if let Some(share) = graded.share() {
+        results["score"] = share.into();
+    }
+    results
 }
 
 fn test(test: &TestResult, room: usize) -> Value {

@@ -8,24 +8,23 @@ use lab::kit::Code;
 use lablauncher::code::{Whose, code};
 
 use crate::submissions::grader::Layer;
-use crate::submissions::plan::Shard;
+use crate::submissions::plan::{EVERYTHING, Shard};
 
 /// The text of `cargo lab grade --help`.
 pub(crate) const HELP: &str = "\
 Grade every submission in a folder.
 
 Each folder in DIR is a submission, named after the folder. So is each archive, NAME.tar.gz (as created by \
-`cargo lab submit`) or NAME.zip, and each set of files that a course system exports for one student. If a folder contains only \
-an archive, the archive is unpacked. The grader takes
+`cargo lab submit`) or NAME.zip, and each set of files that a course system exports for one student. Every zip, tar or \
+gzip file is opened, whatever its name. The grader takes
   labraft/src/raft.rs and labraft/src/raft/**/*.rs
   labkv/src/server.rs and labkv/src/server/**/*.rs
   labkv/src/client.rs and labkv/src/client/**/*.rs
   labkv/src/lock.rs and labkv/src/lock/**/*.rs
   the same for shards, replica, remote, controller and shard_client in labshard/src
-if they are laid out as in the kit, or else raft.rs, raft/, server.rs, server/ and so on in a single \
-folder. If a submission has none of these files but contains exactly one folder, the same rules apply inside that \
-folder. A file such as `raft (1).rs` or `code/raft.rs` is accepted if it is the only candidate. \
-A submission with any file of a module (raft, server and so on) replaces the whole module; missing modules \
+from anywhere in the submission, even if renamed, as in `raft (1).rs`. Untouched skeletons yield to other files. If \
+different versions of a module remain, and no archive from `cargo lab submit` decides between them, the submission is \
+skipped and they are listed. Missing modules \
 come from this kit. Everything else is ignored: other files, links, and files larger than 1 \
 MiB. The results list the ignored files, except unmodified parts of the kit.
 
@@ -50,7 +49,8 @@ about the remaining risk.
 Once three tests of a stage have hung or exited, its remaining tests are skipped and score no points.
 
 Rerunning the same command resumes an earlier run, however it ended. Only changed submissions are regraded. Late days \
-are kept until you supply another --metadata file, and changing the late penalty does not trigger regrading.
+are kept until you supply another --metadata file, and changing the late penalty does not trigger regrading. Use one \
+results folder for each assignment: late days never carry over to other tests.
 
 With --raft reference, lab 2 is not graded, and a submission's own Raft is ignored: lab 3, and lab 4 if it is required, \
 run on the reference Raft. With --kv reference, only lab 4 is graded, on the reference for labs 2 and 3.
@@ -84,10 +84,10 @@ pub(crate) struct GradeArguments {
     /// Grade only one of N shards of the class, such as 3/16. `cargo lab collect` combines the results.
     #[arg(long, value_name = "K/N")]
     pub(crate) shard: Option<Shard>,
-    /// Grade only this submission, and keep the results and the late days of the others.
-    #[arg(long, value_name = "NAME", conflicts_with_all = ["shard", "fresh", "metadata"])]
+    /// Regrade only this submission, and keep the results and the late days of the others.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["shard", "metadata"])]
     pub(crate) only: Option<String>,
-    /// Regrade everything. Without --secret, this also draws new hidden seeds.
+    /// Regrade everything. Without --secret or --only, this also draws new hidden seeds.
     #[arg(long)]
     pub(crate) fresh: bool,
     /// Grade labs 3 and 4 on the reference Raft instead of each submission's own.
@@ -113,7 +113,7 @@ pub(crate) struct GradeArguments {
 impl GradeArguments {
     /// The arguments that affect the grades, in command-line syntax.
     pub(crate) fn describe(&self) -> String {
-        let mut words = vec![if self.names.is_empty() { "everything".into() } else { self.names.join(" ") }];
+        let mut words = vec![if self.names.is_empty() { EVERYTHING.into() } else { self.names.join(" ") }];
         words.extend(self.seeds.map(|seeds| format!("--seeds {seeds}")));
         words.push(format!("--hidden-seeds {}", self.hidden_seeds));
         words.extend(self.raft.or(self.kv).map(|_| self.code().suffix.trim().to_owned()));

@@ -5,25 +5,27 @@
 mod args;
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use lab::Error;
 use lab::kit::Kit;
-use labgrading::Catalog;
+use labgrading::{Catalog, Test, bytes_hash, files_under};
 use lablauncher::code;
 
-use crate::roster::authors::{Author, authors};
+use crate::roster::authors::Author;
 use crate::roster::matcher::Roster;
 use crate::roster::systems;
-use crate::stderr::{say, shortened};
-use crate::submissions::grader::Grader;
+use crate::stderr::{folded, say, shortened};
+use crate::submissions::discover::Submissions;
+use crate::submissions::grader::{Grader, Grading};
 use crate::submissions::hidden_seeds::Secret;
 use crate::submissions::late_days::{self, HandedIn};
 use crate::submissions::outcome::SubmissionOutcome;
-use crate::submissions::plan::{Plan, Shard};
+use crate::submissions::plan::{Assignment, Plan, Shard};
 use crate::submissions::report::Report;
-use crate::submissions::submission::{Location, Submission};
+use crate::submissions::submission::Submission;
 use crate::submissions::{discover, results, summary};
 use crate::work_tree::WorkTree;
 
@@ -31,76 +33,33 @@ pub(crate) use self::args::{GradeArguments, HELP};
 
 /// Grades a class, or one shard of it.
 pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> Result<(), Error> {
-    let code = arguments.code();
-    let tests = code::select(catalog, code, &arguments.names)?;
-    let (folder, out) = discover::places(kit, &arguments.submissions, arguments.out.as_deref())?;
-    let submissions = discover::submissions_in(&folder)?;
-    let names: Vec<String> = submissions.iter().map(|(name, _)| name.clone()).collect();
-    let submitters = systems::submitters(&folder, &names);
-    let authors = authors(&names, &submitters);
-    let only = arguments.only.as_deref().map(|only| find_submission(only, &authors)).transpose()?;
-    let earlier = Plan::read(&out)?;
-    let (late, handed_in) = late_days::late_days(
-        arguments.metadata.as_deref(),
-        earlier.as_ref().map(|plan| &plan.late),
-        &authors,
-    )?;
-    let asked = arguments.describe();
-    if let Some(before) =
-        earlier.map(|plan| plan.asked).filter(|before| !before.is_empty() && *before != asked)
-    {
-        if only.is_some() {
-            return Err(Error::Usage(format!(
-                "--only must use the same tests and seeds as the other submissions: `{before}`"
-            )));
-        }
-        if !arguments.fresh {
-            say(&format!("the results in this folder were for `{before}`; this run is for `{asked}`"));
-        }
-    }
-    let secret_file = arguments.secret.as_deref();
-    let seed_derivation = Plan::derivation_for(&out, secret_file, arguments.fresh)?;
-    results::prepare(&out, arguments.fresh && secret_file.is_none())?;
-    let shard = arguments.shard.unwrap_or(Shard::WHOLE);
-    let (seeds, hidden_seeds) = (arguments.seeds, arguments.hidden_seeds);
-    let shards = shard.of;
-    let plan =
-        Plan { seeds, hidden_seeds, seed_derivation, shards, submissions: names, asked, late, submitters };
-    plan.write(&out)?;
-    let secret = Secret::of(&out, secret_file, seed_derivation)?;
-    let mut left_out = discover::left_out(kit, code, &folder, &out);
+    let class = Class::open(catalog, kit, arguments, &hash_of_tests(catalog, kit)?)?;
+    let (code, Class { plan, out, .. }) = (arguments.code(), &class);
+    let secret = Secret::of(out, arguments.secret.as_deref(), plan.seed_derivation)?;
+    let mut left_out = discover::left_out(kit, code, &class.folder, out);
     left_out.extend(private_files(kit, arguments));
     let tree = WorkTree::of(kit, &left_out)?;
-    let mut grader = Grader::new(catalog, tree, tests, code, &plan, secret, &arguments.without);
-    let is_mine = |place: usize, name: &String| match &only {
-        Some(only) => name == only,
-        None => plan.shard_of(place) == shard,
-    };
-    let mine: Vec<_> =
-        submissions.into_iter().enumerate().filter(|(place, (name, _))| is_mine(*place, name)).collect();
-    let pace = Eta::new(mine.len());
-    let mut class =
-        Class { catalog, kit, out: &out, handed_in, pages: arguments.pages, fresh: arguments.fresh, pace };
-    let reports = mine.into_iter().map(|(_, (name, place))| class.report_on(&mut grader, &name, &place));
-    let mut reports = reports.collect::<Result<Vec<Report>, Error>>()?;
-    class.pace.end();
-    if only.is_some() {
-        // The table needs the results of all submissions.
-        match class.earlier_reports(&plan)? {
-            Some(all) => reports = all,
-            None => return Ok(()),
+    let mut grader = Grader::new(catalog, tree, class.tests.clone(), code, plan, secret, &arguments.without);
+    match class.grade(&mut grader)? {
+        Some(reports) => results::print(catalog, out, &reports, plan, arguments.json),
+        None => Ok(()),
+    }
+}
+
+/// A hash of the source of the tests and the harness. Unlike the kit's hash, it ignores logs and exports.
+fn hash_of_tests(catalog: &Catalog, kit: &Kit) -> Result<String, Error> {
+    let packages = catalog.labs.iter().map(|lab| &*lab.package).chain([""]);
+    let mut hashes = Vec::new();
+    for folder in
+        packages.map(|package| kit.root().join(package).join("tests")).filter(|folder| folder.is_dir())
+    {
+        let files = files_under(&folder).map_err(|error| Error::file("read", &folder, &error))?;
+        for file in files.iter().filter(|file| file.extension().is_some_and(|extension| extension == "rs")) {
+            hashes.push(bytes_hash(&fs::read(file).map_err(|error| Error::file("read", file, &error))?));
         }
     }
-    if shard == Shard::WHOLE {
-        return results::finish(catalog, &out, &reports, &plan, arguments.json);
-    }
-    say(&format!(
-        "shard {}/{} is graded. Once all shards are done, run `cargo lab collect {}` for the table.",
-        shard.number,
-        shard.of,
-        summary::near(&out).display()
-    ));
-    Ok(())
+    hashes.sort();
+    Ok(bytes_hash(hashes.concat().as_bytes()))
 }
 
 /// The paths in the kit of the secret and the late days, if they are stored there. Submissions must not read them.
@@ -111,72 +70,188 @@ fn private_files(kit: &Kit, arguments: &GradeArguments) -> Vec<PathBuf> {
     arguments.secret.iter().chain(&arguments.metadata).filter_map(in_kit).collect()
 }
 
-/// State shared across all submissions in a class.
-struct Class<'a> {
+/// One run of the command on a class.
+pub(super) struct Class<'a> {
     catalog: &'a Catalog,
     kit: &'a Kit,
-    /// The folder for results.
-    out: &'a Path,
+    arguments: &'a GradeArguments,
+    pub(super) tests: Vec<&'a Test>,
+    /// The folders of the submissions and of the results.
+    folder: PathBuf,
+    out: PathBuf,
+    submissions: Submissions,
+    plan: Plan,
+    /// The submission that `--only` selects.
+    only: Option<String>,
     handed_in: BTreeMap<String, HandedIn>,
-    /// The maximum number of diagrams per submission.
-    pages: usize,
-    /// True if earlier results must not be reused.
-    fresh: bool,
-    pace: Eta,
 }
 
-impl Class<'_> {
-    /// Grades a submission, unless an earlier run graded the same files.
-    fn report_on(&mut self, grader: &mut Grader, name: &str, place: &Location) -> Result<Report, Error> {
-        let read = Submission::read(self.kit, place);
-        let hash = read.as_ref().map(|submission| grader.hash(submission)).unwrap_or_default();
-        let before = results::read(self.out, name);
-        let is_graded = |report: &Report| !self.fresh && report.graded_as == hash && report.is_final();
-        let before = match before {
-            Some(mut report) if is_graded(&report) => {
-                self.pace.find();
-                self.deduct(&mut report)?;
-                return Ok(report);
-            }
-            before => before,
+impl<'a> Class<'a> {
+    /// Finds the submissions, and writes the plan. `source` is a hash of the source of the tests.
+    pub(super) fn open(
+        catalog: &'a Catalog,
+        kit: &'a Kit,
+        arguments: &'a GradeArguments,
+        source: &str,
+    ) -> Result<Class<'a>, Error> {
+        let tests = code::select(catalog, arguments.code(), &arguments.names)?;
+        let (folder, out) = discover::places(kit, &arguments.submissions, arguments.out.as_deref())?;
+        let submissions = discover::submissions_in(&folder)?;
+        let names: Vec<String> = submissions.keys().cloned().collect();
+        // A single submission must run on the same seeds as the others.
+        let (secret, fresh) = (arguments.secret.as_deref(), arguments.fresh && arguments.only.is_none());
+        let mut plan = Plan {
+            seeds: arguments.seeds,
+            hidden_seeds: arguments.hidden_seeds,
+            seed_derivation: Plan::derivation_for(&out, secret, fresh)?,
+            shards: arguments.shard.unwrap_or(Shard::WHOLE).of,
+            submitters: systems::submitters(&folder, &names),
+            submissions: names,
+            asked: arguments.describe(),
+            assignment: Some(assignment(catalog, kit, arguments, &tests, source, &submissions)),
+            ..Plan::default()
         };
-        let (submission, outcome) = match read {
+        let authors = plan.authors();
+        let only = arguments.only.as_deref().map(|only| find_submission(only, &authors)).transpose()?;
+        let earlier = Plan::read(&out)?;
+        if let Some(earlier) = &earlier {
+            check_reuse(earlier, &plan, arguments)?;
+            // `--only` keeps the other results, which have no hashes in an older folder.
+            plan.assignment.take_if(|_| only.is_some() && earlier.assignment.is_none());
+        }
+        let earlier = earlier.map(|plan| plan.late);
+        let (late, handed_in) =
+            late_days::late_days(arguments.metadata.as_deref(), earlier.as_ref(), &authors)?;
+        plan.late = late;
+        results::prepare(&out, fresh && secret.is_none())?;
+        plan.write(&out)?;
+        Ok(Class { catalog, kit, arguments, tests, folder, out, submissions, plan, only, handed_in })
+    }
+
+    /// Grades this run's share of the class. If that completes it, writes the summary and returns all reports.
+    pub(super) fn grade(&self, grader: &mut impl Grading) -> Result<Option<Vec<Report>>, Error> {
+        let Class { out, plan, .. } = self;
+        let shard = self.arguments.shard.unwrap_or(Shard::WHOLE);
+        let is_mine = |(place, name): &(usize, &String)| match &self.only {
+            Some(only) => *name == only,
+            None => plan.shard_of(*place) == shard,
+        };
+        let mine: Vec<_> = plan.submissions.iter().enumerate().filter(is_mine).collect();
+        let mut pace = Eta::new(mine.len());
+        mine.into_iter().try_for_each(|(_, name)| self.grade_one(grader, name, &mut pace))?;
+        pace.end();
+        if shard != Shard::WHOLE {
+            let (Shard { number, of }, out) = (shard, summary::near(out).display());
+            say(&format!(
+                "shard {number}/{of} is graded. Once all shards are done, run\n  cargo lab collect {out}"
+            ));
+            return Ok(None);
+        }
+        let mut reports = match results::read_all(out, plan) {
+            Err(missing) if self.only.is_some() => {
+                say(&missing.to_string());
+                return Ok(None);
+            }
+            reports => reports?,
+        };
+        results::deduct_all(out, plan, &self.catalog.policy, &mut reports)?;
+        results::write_summary(out, plan, &reports)?;
+        Ok(Some(reports))
+    }
+
+    /// Grades a submission, unless an earlier run graded the same files.
+    fn grade_one(&self, grader: &mut impl Grading, name: &str, pace: &mut Eta) -> Result<(), Error> {
+        let Class { catalog, out, .. } = self;
+        let read = Submission::read(self.kit, &self.submissions[name]);
+        let hash = read.as_ref().map(|submission| grader.hash(submission)).unwrap_or_default();
+        let input =
+            self.plan.assignment.as_ref().map(|tests| tests.hash(read.as_ref().ok())).unwrap_or_default();
+        let handed_in = self.handed_in.get(name).copied().unwrap_or_default();
+        let mut before = results::read(out, name);
+        if let Some(report) = before.as_mut().filter(|_| !self.arguments.fresh && self.only.is_none())
+            && (&report.graded_as, &report.input) == (&hash, &input)
+            && report.is_final()
+        {
+            pace.find();
+            return results::deduct(out, report, &catalog.policy, handed_in);
+        }
+        let (mut report, outcome) = match read {
             Ok(submission) => {
                 if !submission.files.is_empty() {
                     grader.prepare()?;
                 }
-                self.pace.begin();
-                let outcome = grader.grade(&submission).map_err(|error| self.pace.ended(error, self.out))?;
-                (submission, outcome)
+                pace.begin();
+                grader.grade(name, &submission).map_err(|error| pace.ended(error, out))?
             }
-            Err(error) => (Submission::default(), SubmissionOutcome::KitTrouble(error.to_string())),
+            Err(error) => {
+                let outcome = SubmissionOutcome::KitTrouble(error.to_string());
+                (Report::of(catalog, &self.tests, name, &Submission::default(), &outcome), outcome)
+            }
         };
-        let mut report = Report::of(self.catalog, &grader.tests, name, &submission, &outcome, hash);
-        report.protection = grader.protection();
-        report.deduct(&self.catalog.policy, self.handed_in(name));
-        results::write(self.out, name, &report, &outcome, self.pages, before.as_ref())?;
-        self.pace.step(&report);
-        Ok(report)
+        (report.graded_as, report.input) = (hash, input);
+        report.deduct(&catalog.policy, handed_in);
+        results::write(out, name, &report, &outcome, self.arguments.pages, before.as_ref())?;
+        pace.step(&report);
+        Ok(())
     }
+}
 
-    /// The reports for all submissions; `None` if any is missing.
-    fn earlier_reports(&self, plan: &Plan) -> Result<Option<Vec<Report>>, Error> {
-        let reports: Option<Vec<Report>> =
-            plan.submissions.iter().map(|name| results::read(self.out, name)).collect();
-        let Some(mut reports) = reports else { return Ok(None) };
-        reports.iter_mut().try_for_each(|report| self.deduct(report))?;
-        Ok(Some(reports))
+/// Hashes the tests and all submissions, including those of other shards, which may never run.
+fn assignment(
+    catalog: &Catalog,
+    kit: &Kit,
+    arguments: &GradeArguments,
+    tests: &[&Test],
+    source: &str,
+    submissions: &Submissions,
+) -> Assignment {
+    let runs: Vec<_> =
+        tests.iter().map(|test| (&test.id, test.points, arguments.seeds.unwrap_or(test.seeds))).collect();
+    let settings = serde_json::json!([
+        source,
+        runs,
+        arguments.hidden_seeds,
+        arguments.code().name,
+        catalog.policy.credit
+    ]);
+    let mut assignment = Assignment {
+        folder: arguments.submissions.display().to_string(),
+        tests: tests.iter().map(|test| test.id.clone()).collect(),
+        tests_hash: bytes_hash(settings.to_string().as_bytes()),
+        ..Assignment::default()
+    };
+    let mut since = Instant::now();
+    for (name, places) in submissions {
+        assignment.inputs.insert(name.clone(), assignment.hash(Submission::read(kit, places).ok().as_ref()));
+        assignment.merged.extend(discover::is_merged(places).then(|| name.clone()));
+        if since.elapsed() > Duration::from_secs(2) {
+            say(&format!("read {} of {} submissions", assignment.inputs.len(), submissions.len()));
+            since = Instant::now();
+        }
     }
+    assignment
+}
 
-    /// Applies deductions to a submission that was graded earlier.
-    fn deduct(&self, report: &mut Report) -> Result<(), Error> {
-        let handed_in = self.handed_in(&report.name);
-        results::deduct(self.out, report, &self.catalog.policy, handed_in)
+/// Checks that `plan` may replace the `earlier` one in a results folder.
+fn check_reuse(earlier: &Plan, plan: &Plan, arguments: &GradeArguments) -> Result<(), Error> {
+    let (before, asked) = (&earlier.asked, &plan.asked);
+    let refuse = |why: String| Err(Error::Usage(folded(&why)));
+    let has_changed = !before.is_empty() && before != asked;
+    if has_changed && arguments.only.is_some() {
+        return refuse(format!(
+            "--only must use the same tests and seeds as the other submissions: `{before}`"
+        ));
     }
-
-    fn handed_in(&self, name: &str) -> HandedIn {
-        self.handed_in.get(name).copied().unwrap_or_default()
+    if !earlier.has_tests_of(plan) && !earlier.late.is_empty() && arguments.metadata.is_none() {
+        return refuse(format!(
+            "the results folder has late days for other tests:\n  {before}\nFor another assignment, name a new folder \
+             with --out.\nTo replace these results, pass --metadata again."
+        ));
     }
+    if has_changed && !arguments.fresh {
+        say(&folded(&format!("the results in this folder were for `{before}`; this run is for `{asked}`")));
+    }
+    Ok(())
 }
 
 /// The name of the submission that `only` refers to. `only` may be the author's name.
@@ -242,7 +317,7 @@ impl Eta {
     fn end(&self) {
         if self.found > 0 {
             say(&format!(
-                "{} of {} results were reused from an earlier run on the same files; --fresh regrades them",
+                "{} of {} results were reused from an earlier run; --fresh regrades them",
                 self.found, self.count
             ));
         }

@@ -22,9 +22,8 @@ pub(super) fn parse(text: &str) -> Option<Download<'_>> {
             let name = parts[..user - usize::from(is_late)].join("_");
             // In `team_7_127_4566_raft.rs`, either the name ends in a number or the file starts with one. The user is
             // 7 only if that user is called `team`.
-            let needs_name = !is_late && has_number(user + 2);
-            let author = Identity { needs_name, ..Identity::new(&name, &[(Kind::Canvas, parts[user])]) };
-            (author, user + 1 + usize::from(needs_name))
+            let attachment = user + 1 + usize::from(!is_late && has_number(user + 2));
+            (Identity::new(&name, &[(Kind::Canvas, parts[user])]), attachment)
         }
     };
     has_number(attachment).then(|| {
@@ -32,4 +31,10 @@ pub(super) fn parse(text: &str) -> Option<Download<'_>> {
         let file = rest.strip_prefix('_').unwrap_or(rest);
         Download { author, shared: parts[..attachment].join("_"), prefix, file }
     })
+}
+
+/// True if Canvas has marked a submission as late.
+pub(crate) fn is_marked_late(name: &str) -> bool {
+    parse(name)
+        .is_some_and(|download| download.prefix.split('_').any(|part| part.eq_ignore_ascii_case("late")))
 }

@@ -9,6 +9,7 @@ mod moodle;
 
 use std::path::Path;
 
+pub(crate) use self::canvas::is_marked_late;
 use super::identity::{Download, Submitters};
 use crate::stderr::say;
 

@@ -12,7 +12,7 @@ pub(super) fn parse(text: &str) -> Option<Download<'_>> {
     let parts: Vec<&str> = text.splitn(5, '_').collect();
     let [name, number, "assignsubmission", _, ..] = parts[..] else { return None };
     is_number(number).then(|| Download {
-        author: Identity { needs_name: true, ..Identity::new(name, &[(Kind::Participant, number)]) },
+        author: Identity::new(name, &[(Kind::Participant, number)]),
         shared: parts[..3].join("_"),
         prefix: &text[..parts[..4].join("_").len()],
         file: parts.get(4).copied().unwrap_or_default(),

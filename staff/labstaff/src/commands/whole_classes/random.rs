@@ -1,29 +1,29 @@
 //! A property test of the path from a course system's download to its gradebook, on seeded random classes.
 //!
-//! No student ever gets another's points or late days, and everyone who can be identified gets their own. Nothing is
-//! compiled: each submitted file contains the points that it earns, and no two students earn the same.
+//! Each student gets exactly their own points and late days, or an empty cell and a line in the summary. Everyone who
+//! follows the manual and can be identified gets their points. No two students earn the same.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use lab::kit::Kit;
-use lab::os::archive::{gzip, tar};
+use lab::Error;
 use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
 
-use super::gradebook::{GradebookArguments, fill};
-use super::input::{Graded, graded};
-use crate::roster::authors::{Author, assign, authors};
-use crate::roster::csv::{Table, line};
-use crate::roster::systems::submitters;
-use crate::submissions::discover::submissions_in;
+use super::course::Course;
+use crate::roster::authors::Author;
+use crate::roster::csv::line;
 use crate::submissions::late_days::LateDays;
-use crate::submissions::submission::Submission;
+use crate::submissions::plan::Plan;
+use crate::submissions::samples::{Files, RAFT, from_windows, kit_file, submitted, tar, tar_gz, zip};
 
 const SEEDS: u64 = 25;
 const STUDENTS: usize = 12;
+
+/// The points of a draft, which are no student's own.
+const DRAFT: &[u8] = b"30";
 
 /// Given and family names come from the same short list, so that namesakes and swapped names are common.
 const NAMES: [&str; 4] = ["Kim", "Lee", "Zoë", "O'Neill"];
@@ -36,6 +36,52 @@ enum System {
     Brightspace,
     Gradescope,
     Classroom,
+    /// Students name their own files, and the gradebook is from Canvas.
+    ByHand,
+}
+
+/// How a student hands in the work.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Habit {
+    Submit,
+    Loose,
+    Nested,
+    BesideSkeleton,
+    BesideService,
+    SubmitBesideDraft,
+    BesideDraft,
+    SubmitTwice,
+    DamagedBesideDraft,
+}
+
+impl Habit {
+    const CLEAR: [Habit; 6] = [
+        Habit::Submit,
+        Habit::Loose,
+        Habit::Nested,
+        Habit::BesideSkeleton,
+        Habit::BesideService,
+        Habit::SubmitBesideDraft,
+    ];
+    const UNCLEAR: [Habit; 3] = [Habit::BesideDraft, Habit::SubmitTwice, Habit::DamagedBesideDraft];
+
+    fn files(self, raft: &[u8]) -> Vec<(&'static str, Vec<u8>)> {
+        let work: Files = &[(RAFT, raft)];
+        let (archive, draft) = (|| ("submission.tar.gz", submitted(work)), ("raft.rs", DRAFT.to_vec()));
+        match self {
+            Habit::Submit => vec![archive()],
+            Habit::Loose => vec![("raft-2.rs", raft.into())],
+            Habit::Nested => vec![("all.tar-1.gz", tar_gz(&[("lab/code.bin", &zip(work))]))],
+            Habit::BesideSkeleton => {
+                vec![("code.tar", tar(work)), ("raft.rs", from_windows(&kit_file(RAFT)))]
+            }
+            Habit::BesideService => vec![("code.zip", zip(work)), ("server.rs", DRAFT.into())],
+            Habit::SubmitBesideDraft => vec![archive(), draft],
+            Habit::BesideDraft => vec![("code.zip", zip(work)), draft],
+            Habit::SubmitTwice => vec![archive(), ("old.tgz", submitted(&[(RAFT, DRAFT)]))],
+            Habit::DamagedBesideDraft => vec![("code.zip", zip(work)[..40].into()), draft],
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -49,6 +95,7 @@ struct Student {
     login: String,
     /// The student's points, and also their late days.
     points: u32,
+    habit: Habit,
     has_dropped: bool,
     has_submitted: bool,
     /// The group in whose name the student submits, in the systems that put it into the file name.
@@ -61,12 +108,14 @@ impl Student {
     }
 }
 
-fn random_class(rng: &mut Xoshiro256PlusPlus) -> Vec<Student> {
+fn random_class(follows_manual: bool, rng: &mut Xoshiro256PlusPlus) -> Vec<Student> {
     let [ids, numbers, groups] = [(); 3].map(|()| {
         let mut numbers: Vec<usize> = (1..=STUDENTS).collect();
         numbers.shuffle(rng);
         numbers
     });
+    let habits =
+        if follows_manual { vec![Habit::Submit] } else { [&Habit::CLEAR[..], &Habit::UNCLEAR].concat() };
     let student = |place: usize| {
         let has_dropped = place > 2 && rng.random_bool(0.2);
         Student {
@@ -76,9 +125,10 @@ fn random_class(rng: &mut Xoshiro256PlusPlus) -> Vec<Student> {
             number: numbers[place],
             login: format!("{}u{}", ["", "x_", "x-"][place % 3], place / 3),
             points: place as u32 + 1,
+            habit: habits[rng.random_range(0..habits.len())],
             has_dropped,
             has_submitted: place < 3 || rng.random_bool(0.85),
-            group: rng.random_bool(0.2).then_some(groups[place]),
+            group: (!follows_manual && rng.random_bool(0.2)).then_some(groups[place]),
         }
     };
     let mut class: Vec<Student> = (0..STUDENTS).map(student).collect();
@@ -89,9 +139,9 @@ fn random_class(rng: &mut Xoshiro256PlusPlus) -> Vec<Student> {
     class
 }
 
-/// Writes the class's submissions as `system` downloads them.
-fn download(system: System, class: &[Student], folder: &Path, rng: &mut Xoshiro256PlusPlus) {
-    let write = |name: &str, content: &[u8]| lab::os::disk::write(&folder.join(name), content).unwrap();
+/// Writes the class's submissions as `system` downloads them. In an early download, some are still drafts.
+fn download(system: System, class: &[Student], course: &Course, is_early: bool, mut rng: Xoshiro256PlusPlus) {
+    let write = |name: &str, content: &[u8]| course.hand_in(&[(name, content)]);
     let has_folders = rng.random_bool(0.5);
     let mut metadata = String::new();
     for student in class.iter().filter(|student| student.has_submitted) {
@@ -114,13 +164,17 @@ fn download(system: System, class: &[Student], folder: &Path, rng: &mut Xoshiro2
             }
             System::Gradescope => format!("submission_{id}/"),
             System::Classroom => format!("raft-lab-{login}/"),
+            System::ByHand if student.habit == Habit::Submit => format!("{login}/"),
+            System::ByHand if has_folders => format!("{family}_{number:03}_2/"),
+            System::ByHand => format!("lab_2_{number}_"),
         };
-        let code = student.points.to_string().into_bytes();
-        match rng.random_bool(0.5) {
-            true => write(&(prefix(100 + id) + "raft.rs"), &code),
-            false => {
-                write(&(prefix(100 + id) + "code.tar.gz"), &gzip(&tar(&[("raft.rs".into(), code)].into())))
-            }
+        let code = if rng.random_bool(0.3) && is_early {
+            DRAFT.into()
+        } else {
+            student.points.to_string().into_bytes()
+        };
+        for (place, (file, content)) in student.habit.files(&code).into_iter().enumerate() {
+            write(&(prefix(100 + 20 * place + id) + file), &content);
         }
         if rng.random_bool(0.5) {
             write(&(prefix(200 + id) + "report.pdf"), b"report");
@@ -141,7 +195,7 @@ fn download(system: System, class: &[Student], folder: &Path, rng: &mut Xoshiro2
 /// A table of the enrolled students as `system` exports it, with one more column.
 fn table(system: System, students: &[&Student], title: &str, cell: impl Fn(&Student) -> String) -> String {
     let titles = match system {
-        System::Canvas | System::Gradescope => "Student,ID,SIS User ID,SIS Login ID,Section",
+        System::Canvas | System::Gradescope | System::ByHand => "Student,ID,SIS User ID,SIS Login ID,Section",
         System::Moodle => "Identifier,Full name,Email address,Maximum Grade",
         System::Blackboard => "Last Name,First Name,Username,Student ID",
         System::Brightspace => "OrgDefinedId,Username,Last Name,First Name",
@@ -150,8 +204,10 @@ fn table(system: System, students: &[&Student], title: &str, cell: impl Fn(&Stud
     let row = |student: &&Student| {
         let Student { given, family, id, number, login, .. } = student;
         let cells = match system {
-            System::Canvas | System::Gradescope => format!("{family}, {given}|{id}|{number}|{login}|A"),
-            System::Moodle => format!("Participant {id}|{given} {family}|{login}@uni.example|100.00"),
+            System::Canvas | System::Gradescope | System::ByHand => {
+                format!("{family}, {given}|{id}|{number}|{login}|A")
+            }
+            System::Moodle => format!("Participant {id}|{given} {family}|{login}@uni.example|88.00"),
             System::Blackboard => format!("{family}|{given}|{login}|{number}"),
             System::Brightspace => format!("#{number}|#{login}|{family}|{given}"),
             System::Classroom => format!("{login}|{login}|{id}|{given} {family}"),
@@ -167,45 +223,37 @@ fn is_identifiable(system: System, student: &Student, class: &[Student]) -> bool
         System::Canvas | System::Moodle => student.group.is_none(),
         System::Brightspace => class.iter().filter(|other| other.name() == student.name()).count() == 1,
         System::Blackboard | System::Gradescope | System::Classroom => true,
+        System::ByHand => student.habit == Habit::Submit,
     }
 }
 
-/// Reads a download as `cargo lab grade` does.
-fn grade(folder: &Path) -> (Vec<Author>, Vec<Graded>) {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap();
-    let kit = Kit::at(root.to_owned(), root.join("target"));
-    let (mut names, mut class) = (Vec::new(), Vec::new());
-    for (name, place) in submissions_in(folder).unwrap() {
-        let files = Submission::read(&kit, &place).unwrap().files;
-        assert_eq!(files.len(), 1, "{name}");
-        class.push(graded(&name, String::from_utf8_lossy(&files[0].content).parse().unwrap(), 50, 0));
-        names.push(name);
-    }
-    (authors(&names, &submitters(folder, &names)), class)
-}
-
-/// The points that each enrolled student gets in a column that is worth twice as much as the tests.
-fn export(system: System, enrolled: &[&Student], authors: &[Author], graded: &[Graded]) -> Vec<Option<u32>> {
-    let mut authors = authors.to_vec();
+/// Writes a gradebook whose column is worth twice as much as the tests. Returns the options for the export.
+fn write_gradebook(system: System, enrolled: &[&Student], course: &Course) -> &'static str {
     let empty = |system, title| table(system, enrolled, title, |_| String::new());
-    let canvas = || empty(System::Canvas, "Grade (9)") + "Points Possible,,,,,100.00\n";
+    let canvas = || empty(System::Canvas, "Grade (9)") + "Points Possible,,,,,88.00\n";
     let text = match system {
-        System::Canvas | System::Gradescope => canvas(),
+        System::Canvas | System::Gradescope | System::ByHand => canvas(),
         System::Moodle => empty(system, "Grade"),
-        System::Blackboard => empty(system, "Grade [Total Pts: 100 Score] |9"),
-        System::Brightspace => empty(system, "Grade Points Grade <Numeric MaxPoints:100>"),
+        System::Blackboard => empty(system, "Grade [Total Pts: 88 Score] |9"),
+        System::Brightspace => empty(system, "Grade Points Grade <Numeric MaxPoints:88>"),
         System::Classroom => {
-            assign(&mut authors, &Table::parse(empty(system, "").as_bytes()).unwrap().rows).unwrap();
+            course.write("names.csv", &empty(system, ""));
             canvas()
         }
     };
-    let mut arguments = GradebookArguments::default();
-    arguments.column = Some("Grade".into());
-    let filled = fill(Table::parse(text.as_bytes()).unwrap(), &arguments, &authors, graded).unwrap();
-    let rows = Table::parse(&filled.bytes).unwrap().rows;
-    let points =
-        |row: &Vec<String>| row.last().filter(|cell| !cell.is_empty()).map(|cell| cell.parse().unwrap());
-    rows[1..=enrolled.len()].iter().map(points).collect()
+    course.write("gradebook.csv", &text);
+    if system == System::Classroom { "--names @names.csv" } else { "" }
+}
+
+/// Regrades a part of the class, and the rest only if `collect` asks for it.
+fn regrade(course: &Course, rng: &mut Xoshiro256PlusPlus) {
+    let options = ["2a", "2a --fresh", "2a --shard 1/2", "2a --shard 2/3"][rng.random_range(0..4)];
+    let run = course.grade_until(rng.random_range(0..STUDENTS), options);
+    assert!(matches!(run, Ok(_) | Err(Error::Interrupted(_))), "{run:?}");
+    if course.collect(None).is_err() {
+        assert!(course.export("csv", "").is_err());
+        course.grade("2a").unwrap();
+    }
 }
 
 /// The late days of each submission if these students are late; `None` if the table is refused.
@@ -223,36 +271,50 @@ fn late_days(
 fn check(system: System) {
     for seed in 0..SEEDS {
         let rng = &mut Xoshiro256PlusPlus::seed_from_u64(seed);
-        let class = random_class(rng);
-        let folder = tempfile::tempdir().unwrap();
-        download(system, &class, folder.path(), rng);
-        let (authors, graded) = grade(folder.path());
-        assert_eq!(graded.len(), class.iter().filter(|student| student.has_submitted).count(), "seed {seed}");
+        let (class, course) = (random_class(seed % 5 == 0, rng), Course::new());
+        download(system, &class, &course, true, rng.clone());
+        course.grade(if seed % 3 == 0 { "2a::vote_table" } else { "2a" }).unwrap();
+        download(system, &class, &course, false, rng.clone());
+        regrade(&course, rng);
         let is_due = |student: &Student| student.has_submitted && is_identifiable(system, student, &class);
 
         let enrolled: Vec<&Student> = class.iter().filter(|student| !student.has_dropped).collect();
-        for (student, points) in enrolled.iter().zip(export(system, &enrolled, &authors, &graded)) {
-            let is_own = student.has_submitted && points == Some(2 * student.points);
-            assert!(
-                is_own || (points.is_none() && !is_due(student)),
-                "seed {seed}: {points:?} for {student:?}"
-            );
+        let (cells, summary) = course.fill(write_gradebook(system, &enrolled, &course)).unwrap();
+        assert_eq!(cells.len(), enrolled.len());
+        let mut skipped = 0;
+        for ((student, cell), line) in enrolled.iter().zip(cells).zip(2..) {
+            let context = format!("seed {seed}: '{cell}' for {student:?}\n{summary}");
+            if !cell.is_empty() {
+                assert!(student.has_submitted && cell == (2 * student.points).to_string(), "{context}");
+            } else if summary
+                .lines()
+                .any(|text| text.starts_with("missing") && text.ends_with(&format!(" {line}")))
+            {
+                assert!(!is_due(student), "{context}");
+            } else {
+                skipped += 1;
+                assert!(Habit::UNCLEAR.contains(&student.habit), "{context}");
+                assert!(summary.matches("skipped: ").count() >= skipped, "{context}");
+            }
         }
 
+        let authors = Plan::read(&course.path("out")).unwrap().unwrap().authors();
         // The first three are always listed, so that the prefix of GitHub Classroom's repositories is clear.
         let is_late =
             |student: &&Student| student.has_submitted && (student.points <= 3 || rng.random_bool(0.3));
         let late: Vec<&Student> = enrolled.iter().copied().filter(is_late).collect();
-        let Some(days) = late_days(system, &late, &authors, &folder.path().join("late.csv")) else {
+        let Some(days) = late_days(system, &late, &authors, &course.path("late.csv")) else {
             // A Moodle or Canvas group's number may equal a late student's ID.
             let has_groups = matches!(system, System::Canvas | System::Moodle);
             let is_in_doubt = |student: &&Student| {
                 !is_due(student) || (has_groups && class.iter().any(|other| other.group == Some(student.id)))
             };
-            assert!(late.iter().any(is_in_doubt), "seed {seed}: a clear table is refused");
+            let has_free_names =
+                system == System::ByHand && class.iter().any(|other| other.habit != Habit::Submit);
+            assert!(has_free_names || late.iter().any(is_in_doubt), "seed {seed}: a clear table is refused");
             continue;
         };
-        for submission in &graded {
+        for submission in course.collect(None).unwrap().iter().filter(|report| report.points.is_some()) {
             let author = late.iter().find(|student| Some(student.points) == submission.points);
             match days.get(&submission.name) {
                 Some(days) => assert_eq!(Some(*days), submission.points, "seed {seed}: {}", submission.name),
@@ -290,4 +352,9 @@ fn from_gradescope() {
 #[test]
 fn from_github_classroom() {
     check(System::Classroom);
+}
+
+#[test]
+fn from_files_named_by_hand() {
+    check(System::ByHand);
 }

@@ -1,0 +1,102 @@
+//! The summary that ends every export: everything that an instructor should check before uploading.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::Path;
+
+use super::input::Graded;
+use crate::roster::systems::is_marked_late;
+use crate::stderr::{folded, shortened};
+use crate::submissions::files::{KIT_FILE, may_be_work};
+use crate::submissions::plan::Plan;
+use crate::submissions::{results, unstarted};
+
+pub(super) const ADVICE: &str = "To enter these, pass --names FILE, a CSV file with the columns submission and \
+    student (an ID, a login or an email address), or GitHub Classroom's roster. An empty student leaves a \
+    submission out. If the submissions are named after one column, pass --match TITLE.";
+
+/// The kinds of lines, in the order in which they are printed. Each line starts with its kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Topic {
+    Note,
+    Missing,
+    Ignored,
+    Late,
+    Unused,
+    Zero,
+    Replaced,
+    Skipped,
+    Unmatched,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Summary {
+    lines: BTreeMap<Topic, Vec<String>>,
+    /// The warning about stages that are probably not due.
+    unstarted: Option<String>,
+    /// The last line.
+    pub(super) totals: String,
+}
+
+impl Summary {
+    /// The lines that apply to every format.
+    pub(super) fn of(plan: &Plan, out: &Path, class: &[Graded]) -> Summary {
+        let reports: Vec<_> = plan.submissions.iter().filter_map(|name| results::read(out, name)).collect();
+        let mut summary =
+            Summary { unstarted: unstarted::warning(plan, out, &reports), ..Summary::default() };
+        summary.extend(Topic::Note, plan.notice().map(String::from));
+        // An earlier release may have applied a table that is now considered unclear.
+        let (handed_in, unused) = plan.late.of(&plan.authors()).unwrap_or_else(|doubt| {
+            summary.add(Topic::Late, doubt.to_string());
+            Default::default()
+        });
+        summary.extend(Topic::Unused, unused);
+        for graded in class {
+            let name = &graded.name;
+            match graded.score() {
+                None => summary.add(Topic::Skipped, format!("{name}: {}", graded.outcome())),
+                Some(0.0) => summary.add(Topic::Zero, format!("{name}: {}", graded.outcome())),
+                Some(_) => {}
+            }
+            if is_marked_late(name) && handed_in.get(name).is_none_or(|late| late.days_late == 0) {
+                let advice = "pass them to `cargo lab collect --metadata FILE`";
+                summary.add(Topic::Late, format!("{name} is marked late, but has no late days; {advice}"));
+            }
+            let sources = graded.ignored.iter().filter(|file| may_be_work(&file.path, &file.why));
+            let (of_kit, own): (Vec<_>, Vec<_>) = sources.partition(|file| file.why == KIT_FILE);
+            summary.extend(Topic::Ignored, own.iter().map(|file| format!("{name}: {}", file.describe())));
+            // In a copy of an older kit, hundreds of files differ.
+            let of_kit: Vec<&String> = of_kit.iter().map(|file| &file.path).collect();
+            if !of_kit.is_empty() {
+                summary.add(Topic::Ignored, format!("{name}: {} ({KIT_FILE})", shortened(&of_kit)));
+            }
+        }
+        summary
+    }
+
+    pub(super) fn add(&mut self, topic: Topic, line: String) {
+        self.extend(topic, [line]);
+    }
+
+    pub(super) fn extend(&mut self, topic: Topic, lines: impl IntoIterator<Item = String>) {
+        self.lines.entry(topic).or_default().extend(lines);
+    }
+
+    pub(super) fn count(&self, topic: Topic) -> usize {
+        self.lines.get(&topic).map_or(0, Vec::len)
+    }
+}
+
+impl fmt::Display for Summary {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (topic, lines) in &self.lines {
+            let topic = format!("{topic:?}").to_lowercase();
+            lines.iter().try_for_each(|line| writeln!(f, "{}", folded(&format!("{topic}: {line}"))))?;
+        }
+        if self.count(Topic::Unmatched) > 0 {
+            writeln!(f, "{}", folded(ADVICE))?;
+        }
+        self.unstarted.iter().try_for_each(|warning| writeln!(f, "{warning}"))?;
+        f.write_str(&self.totals)
+    }
+}

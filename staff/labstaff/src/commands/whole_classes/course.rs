@@ -1,0 +1,117 @@
+//! Runs the commands in a temporary folder, with a grader that compiles nothing.
+
+use std::path::PathBuf;
+
+use clap::{Args, Command};
+use lab::Error;
+use lab::students::catalog;
+use labgrading::{Class, Test};
+use tempfile::TempDir;
+
+use crate::commands::{collect, export, grade};
+use crate::roster::csv::Table;
+use crate::submissions::grader::Grading;
+use crate::submissions::outcome::{Status, SubmissionOutcome};
+use crate::submissions::plan::Plan;
+use crate::submissions::report::Report;
+use crate::submissions::samples::{self, Files, RAFT};
+use crate::submissions::submission::Submission;
+
+/// A folder with the submissions in `class`, the results in `out`, and `gradebook.csv`.
+pub(super) struct Course(TempDir);
+
+impl Course {
+    pub(super) fn new() -> Course {
+        Course(tempfile::tempdir().unwrap())
+    }
+
+    pub(super) fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    pub(super) fn write(&self, name: &str, text: &str) {
+        samples::write(self.0.path(), &[(name, text.as_bytes())]);
+    }
+
+    pub(super) fn hand_in(&self, files: Files) {
+        samples::write(&self.path("class"), files);
+    }
+
+    /// Parses a command line, in which `@` marks a path in the folder, and `+` is a space within an argument.
+    fn parse<T: Args>(&self, line: &str) -> T {
+        let word =
+            |word: &str| word.strip_prefix('@').map_or(word.replace('+', " ").into(), |name| self.path(name));
+        let command = T::augment_args(Command::new("lab")).no_binary_name(true);
+        T::from_arg_matches(&command.try_get_matches_from(line.split_whitespace().map(word)).unwrap())
+            .unwrap()
+    }
+
+    /// Returns the number of submissions whose results were not reused.
+    pub(super) fn grade(&self, options: &str) -> Result<usize, Error> {
+        self.grade_until(usize::MAX, options)
+    }
+
+    /// Like [`Course::grade`], but is interrupted after `limit` submissions.
+    pub(super) fn grade_until(&self, limit: usize, options: &str) -> Result<usize, Error> {
+        let (kit, arguments) = (samples::kit(), self.parse(&format!("@class --out @out {options}")));
+        let class = grade::Class::open(catalog()?, &kit, &arguments, "")?;
+        let mut grader = FakeGrader { tests: &class.tests, left: limit };
+        class.grade(&mut grader)?;
+        Ok(limit - grader.left)
+    }
+
+    pub(super) fn collect(&self, late_days: Option<&str>) -> Result<Vec<Report>, Error> {
+        let table = late_days.inspect(|text| self.write("late.csv", text)).map(|_| self.path("late.csv"));
+        let out = self.path("out");
+        collect::combine(catalog()?, &out, &mut Plan::read(&out)?.unwrap(), table.as_deref())
+    }
+
+    /// Returns the output, and the summary with its lines unwrapped.
+    pub(super) fn export(&self, format: &str, options: &str) -> Result<(String, String), Error> {
+        let (output, summary) = export::export(&self.parse(&format!("{format} @out {options}")))?;
+        Ok((String::from_utf8(output).unwrap(), summary.replace("\n  ", " ")))
+    }
+
+    /// Fills in the gradebook's last column, `Grade`. Returns the students' cells, and the summary.
+    pub(super) fn fill(&self, options: &str) -> Result<(Vec<String>, String), Error> {
+        let (text, summary) =
+            self.export("canvas", &format!("--gradebook @gradebook.csv --column Grade {options}"))?;
+        let rows = Table::parse(text.as_bytes()).unwrap().rows;
+        let students = rows[1..].iter().filter(|row| row[0] != "Points Possible");
+        Ok((students.map(|row| row.last().unwrap().clone()).collect(), summary))
+    }
+}
+
+struct FakeGrader<'a> {
+    tests: &'a [&'a Test],
+    /// The number of submissions until it is interrupted.
+    left: usize,
+}
+
+impl Grading for FakeGrader<'_> {
+    fn hash(&self, submission: &Submission) -> String {
+        submission.hash()
+    }
+
+    fn prepare(&mut self) -> Result<(), Error> {
+        Ok(())
+    }
+
+    fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Report, SubmissionOutcome), Error> {
+        self.left = self.left.checked_sub(1).ok_or(Error::Interrupted(String::new()))?;
+        let outcome = SubmissionOutcome::NothingToGrade;
+        let mut report = Report::of(catalog()?, self.tests, name, submission, &outcome);
+        if !submission.files.is_empty() {
+            report.status = Status::Graded;
+            let raft = submission.files.iter().find(|file| file.path == RAFT);
+            let mut left: u32 =
+                raft.and_then(|file| String::from_utf8_lossy(&file.content).parse().ok()).unwrap_or(0);
+            for test in &mut report.tests {
+                let points = if test.id.starts_with('2') { left.min(test.max_points) } else { 0 };
+                left -= points;
+                (test.points, test.class) = (Some(points), (points == 0).then_some(Class::NotStarted));
+            }
+        }
+        Ok((report, outcome))
+    }
+}

@@ -1,0 +1,7 @@
+//! Tests of `grade`, `collect` and `export` together, from a download to the gradebook.
+//!
+//! Only the grader is replaced, so nothing is compiled: a `raft.rs` that contains a number earns that many points.
+
+mod cases;
+mod course;
+mod random;
