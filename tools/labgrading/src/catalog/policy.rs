@@ -10,11 +10,11 @@ pub struct Policy {
     pub credit: Credit,
     /// The number of late days allowed without a penalty.
     pub free_late_days: u32,
-    /// The penalty for each additional day, as a percentage of the total points.
+    /// The penalty for each additional day, as a percentage of the points earned.
     pub percent_per_late_day: u32,
     /// The number of submissions allowed without a penalty.
     pub free_attempts: u32,
-    /// The penalty for each additional submission, as a percentage of the total points.
+    /// The penalty for each additional submission, as a percentage of the points earned.
     pub percent_per_attempt: u32,
 }
 
