@@ -198,8 +198,11 @@ impl Report {
             remarks.push_str(&format!("; {said}"));
         }
         if !self.look_at.is_empty() {
-            let lines: Vec<String> =
-                self.look_at.iter().map(|look| format!("{}:{}", look.path, look.line)).collect();
+            let lines: Vec<String> = self
+                .look_at
+                .iter()
+                .map(|look| format!("{}:{} ({})", look.path, look.line, look.what))
+                .collect();
             remarks.push_str(&format!("; look at {}", shortened(&lines)));
         }
         if !self.ignored.is_empty() {
