@@ -4,13 +4,11 @@ use clap::{Parser, Subcommand};
 
 use crate::cluster::{self, ClusterArguments};
 use crate::error::Error;
+use crate::membership::probe;
 use crate::node::NodeArguments;
-use crate::probe;
 use crate::serve::serve;
 use crate::torture::lock_client::{self, HolderArguments};
 use crate::torture::{self, TortureArguments};
-
-pub(crate) use crate::files::folder;
 
 /// Run your Raft and your key-value service as a real cluster.
 // Usage lines show the command as users type it.

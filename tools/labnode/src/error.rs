@@ -1,8 +1,9 @@
 //! The error type, and the exit codes, which match those of `cargo lab`.
 
 use std::fmt::{self, Display};
-use std::io;
+use std::io::{self, Write};
 use std::path::Path;
+use std::process;
 
 /// Success.
 pub(crate) const PASSED: u8 = 0;
@@ -54,4 +55,13 @@ impl Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.text)
     }
+}
+
+/// Prints the error and exits immediately, before the server can send another message.
+pub(crate) fn stop(error: &Error) -> ! {
+    let mut stderr = io::stderr().lock();
+    // The parent process may have exited.
+    _ = writeln!(stderr, "{error}");
+    // Holding the lock prevents other threads from printing.
+    process::exit(error.code.into())
 }

@@ -12,12 +12,12 @@ use signal_hook::consts::TERM_SIGNALS;
 use signal_hook::iterator::Signals;
 
 use crate::cluster::witness_file;
+use crate::console::print::put;
+use crate::console::suggest::{set_folder, set_server};
 use crate::disk::{self, Durable, Evidence, Owner};
 use crate::error::{Error, PASSED};
-use crate::node::{NodeArguments, start};
-use crate::print::put;
-use crate::suggest::{set_folder, set_server};
-use crate::{fatal, redis, rpc, supervision};
+use crate::node::{NodeArguments, panics, start, supervision};
+use crate::{redis, rpc};
 
 /// How often a server checks whether its threads are being scheduled.
 const TICK: Duration = Duration::from_millis(10);
@@ -43,7 +43,7 @@ pub(crate) fn serve(arguments: &NodeArguments) -> Result<u8, Error> {
         None => Owner::fixed(&arguments.cluster, arguments.id, arguments.peers.len()),
     };
     let (disk, durable, snapshots) = disk::open(&arguments.data, &owner, &evidence, !arguments.no_batch)?;
-    fatal::on_panic();
+    panics::exit_on_panic();
     thread::spawn(stop_clock_without_processor);
     let (node, handlers) = start(arguments, Persister::new(disk), durable, snapshots)?;
     let node = Arc::new(node);

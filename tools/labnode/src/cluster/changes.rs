@@ -9,11 +9,11 @@ use super::description::{Change, Membership};
 use super::driver::Driver;
 use super::wording::{describe_change, list};
 use super::{Action, Cluster, SERVERS_MAX, Server, State, leader};
+use crate::console::suggest::command;
 use crate::error::Error;
 use crate::membership::{IDS, Stage, Step, StepRequest, Voters};
 use crate::node::NodeStatus;
-use crate::suggest::command;
-use crate::supervision::SupervisorCommand;
+use crate::node::supervision::SupervisorCommand;
 
 impl Cluster {
     /// True while a membership change is in progress.

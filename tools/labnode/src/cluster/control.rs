@@ -16,10 +16,10 @@ use labrpc::rng;
 use serde::{Deserialize, Serialize};
 
 use super::Action;
-use crate::accept::accept_all;
+use crate::console::print::warn;
+use crate::console::suggest::command;
 use crate::error::Error;
-use crate::print::warn;
-use crate::suggest::command;
+use crate::os::accept::accept_all;
 
 /// The file that stores the port and the password.
 const FILE: &str = "control.json";

@@ -8,11 +8,11 @@ use std::path::{Path, PathBuf};
 use labrpc::rng;
 
 use super::description::{Description, Membership, Unreadable};
+use crate::console::suggest::command;
 use crate::disk::{self, Owner};
 use crate::error::Error;
-use crate::files::{create_folder, write_whole};
 use crate::membership::IDS;
-use crate::suggest::command;
+use crate::os::files::{create_folder, write_whole};
 
 /// The maximum number of servers in a cluster. A larger cluster would only be slower.
 pub(crate) const SERVERS_MAX: usize = 9;

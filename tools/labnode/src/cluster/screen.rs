@@ -5,8 +5,8 @@ use std::io::IsTerminal;
 
 use super::wording::list;
 use super::{Cluster, State};
+use crate::console::print::put;
 use crate::node::NodeStatus;
-use crate::print::put;
 
 /// Displays the servers' states. On a terminal, this is a table that is updated in place; otherwise, each change is
 /// printed on its own line.

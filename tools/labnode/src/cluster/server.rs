@@ -14,7 +14,7 @@ use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process, waitid};
 
 use crate::error::Error;
 use crate::node::NodeStatus;
-use crate::supervision::SupervisorCommand;
+use crate::node::supervision::SupervisorCommand;
 
 /// The startup timeout. A starting server reads and verifies all of its data.
 const START_TIME: Duration = Duration::from_secs(300);

@@ -12,10 +12,10 @@ use signal_hook::iterator::Signals;
 use super::control::{self, Control, ControlRequest, Reply};
 use super::screen::{Screen, table};
 use super::{Action, Cluster, LogLine, SERVERS_MAX, Server, State, remove};
+use crate::console::print::{put, warn};
+use crate::console::suggest::{command, set_folder};
 use crate::error::{Error, PASSED};
-use crate::print::{put, warn};
-use crate::probe;
-use crate::suggest::{command, set_folder};
+use crate::membership::probe;
 
 /// How often the servers are polled for their status.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
@@ -64,7 +64,7 @@ impl From<ControlRequest> for Event {
 
 /// Starts a cluster and supervises it, or sends a command to a running one.
 pub(crate) fn run(arguments: &ClusterArguments) -> Result<u8, Error> {
-    let folder = arguments.data.clone().unwrap_or_else(|| crate::args::folder("cluster"));
+    let folder = arguments.data.clone().unwrap_or_else(|| crate::os::files::folder("cluster"));
     set_folder(&folder);
     if let Some(action) = &arguments.action {
         let ClusterArguments { nodes, port, fresh, no_batch, batch, .. } = arguments;

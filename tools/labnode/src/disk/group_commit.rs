@@ -21,8 +21,7 @@ use super::incremental::IncrementalStore;
 use super::snapshot_policy::log_bytes;
 use super::store::StoreError;
 use super::witness::Witness;
-use crate::error::Error;
-use crate::fatal::stop;
+use crate::error::{Error, stop};
 
 /// The minimum size of a snapshot that is written incrementally.
 pub(super) const LARGE_BYTES: usize = 4 << 20;

@@ -33,8 +33,8 @@ use labrpc::{Content, Disk};
 use redb::backends::FileBackend;
 
 use crate::error::Error;
-use crate::files::create_folder;
 use crate::membership::IDS;
+use crate::os::files::create_folder;
 
 use self::commit_marker::MarkedFile;
 use self::group_commit::{Batch, LARGE_BYTES, OnDisk, ToBatch};

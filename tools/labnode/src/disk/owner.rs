@@ -7,8 +7,8 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
-use crate::files::write_whole;
 use crate::membership::IDS;
+use crate::os::files::write_whole;
 
 /// The file that names the owner of a folder. It is written last, so a folder that contains it is complete.
 pub(crate) const OWNER: &str = "server.json";

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use super::owner::Owner;
 use super::store::StoreError;
+use crate::console::suggest::{fresh, replace};
 use crate::error::Error;
-use crate::suggest::{fresh, replace};
 
 /// The server has saved state that `path` no longer holds. `how` completes a sentence about `path`.
 pub(crate) fn lost_state(server: usize, path: &Path, how: &str) -> Error {

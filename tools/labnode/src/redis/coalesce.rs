@@ -12,8 +12,8 @@ use parking_lot::Mutex;
 
 use super::read_modify_write::Rule;
 use super::reply::Reply;
-use crate::clients::Clients;
-use crate::optional_ops::Unimplemented;
+use crate::service::clients::Clients;
+use crate::service::optional_ops::Unimplemented;
 
 /// The pending changes, by key. A key is present while a change to its value is in progress.
 #[derive(Default)]

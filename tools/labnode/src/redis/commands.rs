@@ -22,10 +22,10 @@ use super::read_modify_write::Change;
 use super::reply::{Reply, Version};
 use super::request::{KEY_BYTES_MAX, VALUE_BYTES_MAX};
 use super::unsupported::{self, NO_TRANSACTIONS};
-use crate::accept::Permit;
-use crate::clients::Refusal;
 use crate::node::Node;
-use crate::optional_ops::Unimplemented;
+use crate::os::accept::Permit;
+use crate::service::clients::Refusal;
+use crate::service::optional_ops::Unimplemented;
 
 /// The supported commands.
 const COMMANDS: &str = "GET, SET, DEL, APPEND, STRLEN, EXISTS, SETNX, GETSET, GETDEL, INCR, INCRBY, DECR, DECRBY, \

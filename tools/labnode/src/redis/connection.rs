@@ -23,7 +23,7 @@ use super::parking::Parking;
 use super::reply::Reply;
 use super::request::{Request, read_request};
 use super::socket::{QUEUE_BYTES_MAX, Sent, Socket};
-use crate::accept::Permit;
+use crate::os::accept::Permit;
 
 /// The maximum number of pending operations per connection, including those whose outcome was reported as unknown.
 /// Each occupies a thread.

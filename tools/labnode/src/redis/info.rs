@@ -1,8 +1,8 @@
 //! What a server reports about itself: `INFO` and `CONFIG GET`.
 
 use super::reply::Reply;
-use crate::accept::Permit;
 use crate::node::{Node, NodeStatus};
+use crate::os::accept::Permit;
 
 /// The Redis release whose replies the supported commands match. Clients choose a command's syntax by this number,
 /// and `SET` with both `NX` and `GET` needs 7.0. The server's own name and version are reported next to it.

@@ -28,9 +28,9 @@ use self::coalesce::Coalescer;
 use self::connection::Connection;
 use self::parking::Parking;
 use self::thread_pool::ThreadPool;
-use crate::accept::accept_each;
 use crate::node::Node;
-use crate::open_files::CONNECTIONS_MAX;
+use crate::os::accept::accept_each;
+use crate::os::open_files::CONNECTIONS_MAX;
 
 /// The state shared by all connections.
 struct Service {

@@ -13,7 +13,7 @@ use std::thread;
 use super::connection::{Connection, GREETING_BYTES_MAX, refused};
 use super::{Network, Remote};
 use crate::disk::Progress;
-use crate::fatal::stop;
+use crate::error::stop;
 
 /// The kind of a request that has no purpose but to exchange progress.
 pub(super) const INTRODUCTION: &str = "labnode.Introduction";

@@ -12,7 +12,7 @@ use super::connection::{ANNOUNCEMENT, Connection, FRAME_BYTES_MAX, Greeting, ref
 use super::deadline::is_timeout;
 use super::evidence::{INTRODUCTION, split_progress};
 use super::pause::transfer_time;
-use crate::accept::accept_all;
+use crate::os::accept::accept_all;
 
 /// The maximum number of connections from peers. A server with many clients needs one for each operation in flight.
 const CONNECTIONS_MAX: usize = 4096;

@@ -26,8 +26,8 @@ use parking_lot::{Mutex, const_mutex};
 use self::connection::Greeting;
 use crate::disk::Durable;
 use crate::error::Error;
-use crate::optional_ops::TRY_SWAP;
-use crate::size_limit::RESERVE;
+use crate::service::optional_ops::TRY_SWAP;
+use crate::service::size_limit::RESERVE;
 
 pub(crate) use self::deadline::is_timeout;
 pub(crate) use self::evidence::{ask_peers, introduce};

@@ -14,11 +14,11 @@ use labrpc::{ClockStop, Transport, rng, thread};
 use serde::{Deserialize, Serialize};
 
 use super::resource::Numbers;
+use crate::console::print::put;
 use crate::error::{Error, PASSED};
-use crate::optional_ops::{self, Swaps, Unimplemented};
-use crate::print::put;
+use crate::node::supervision::end_with_supervisor;
 use crate::rpc::{Network, Remote};
-use crate::supervision::end_with_supervisor;
+use crate::service::optional_ops::{self, Swaps, Unimplemented};
 
 /// How long a holder may go without renewing its lease before another client takes over the lock. An election takes
 /// about as long.

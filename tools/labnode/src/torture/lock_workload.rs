@@ -15,9 +15,9 @@ use super::lock_client::ClientMessage;
 use super::resource::{Found, Numbers, Obstacle, Resources};
 use super::workload::RECOVERY_TIME;
 use crate::cluster::Cluster;
+use crate::console::print::put;
 use crate::error::Error;
-use crate::optional_ops::{self, Unimplemented};
-use crate::print::put;
+use crate::service::optional_ops::{self, Unimplemented};
 
 /// The number of lock clients.
 const HOLDERS: usize = 4;

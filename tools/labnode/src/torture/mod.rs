@@ -46,10 +46,10 @@ use self::scenarios::{CHANGES, Faults, GROW_AND_REPLACE, Scenario};
 use self::verdict::{Findings, UnansweredRead};
 use self::workload::{Client, Entry, Workload};
 use crate::cluster::{self, Cluster, LogLine, SERVERS_MAX};
+use crate::console::print::put;
 use crate::error::{Error, PASSED, UNDECIDED};
 use crate::membership::IDS;
-use crate::print::put;
-use crate::probe;
+use crate::membership::probe;
 
 /// The number of clients that perform the final reads.
 const READERS: usize = 8;
@@ -113,7 +113,8 @@ pub(crate) struct TortureArguments {
 pub(crate) fn run(arguments: &TortureArguments) -> Result<u8, Error> {
     let TortureArguments { kills, pauses, cuts, nodes, .. } = *arguments;
     let seed = arguments.seed.unwrap_or_else(|| rng::range(0..1_000_000));
-    let out = arguments.out.clone().unwrap_or_else(|| crate::args::folder("torture").join(seed.to_string()));
+    let out =
+        arguments.out.clone().unwrap_or_else(|| crate::os::files::folder("torture").join(seed.to_string()));
     let mut plan = draw_plan(arguments, seed)?;
     let lack = leave_out_unsupported(&mut plan, arguments)?;
     put(format_args!(

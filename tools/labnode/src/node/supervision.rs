@@ -6,10 +6,10 @@ use std::process;
 
 use serde::{Deserialize, Serialize};
 
+use super::{Addresses, Node};
+use crate::console::print::put;
 use crate::error::{Error, PASSED};
 use crate::membership::StepRequest;
-use crate::node::{Addresses, Node};
-use crate::print::put;
 
 /// A command to a server.
 #[derive(Debug, Serialize, Deserialize)]

@@ -10,10 +10,10 @@ use labkv::{Persister, Raft, RaftServer, Term};
 use labraft::ChangeError;
 use parking_lot::Mutex;
 
-use crate::directory::Directory;
 use crate::membership::{Stage, StepRequest, Voters};
-use crate::no_op::NoOps;
 use crate::rpc::Network;
+use crate::service::directory::Directory;
+use crate::service::no_op::NoOps;
 
 /// How often Raft is asked again.
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);

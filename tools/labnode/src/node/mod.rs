@@ -3,6 +3,10 @@
 //! They are connected through the same traits as in a simulation. Only the layers below differ: `disk/` is a real disk,
 //! `rpc/` a real network, and `labrpc`'s threads, locks and clocks are backed by the operating system.
 
+pub(crate) mod panics;
+mod reconfigure;
+pub(crate) mod supervision;
+
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -18,16 +22,16 @@ use labrpc::{Handlers, Transport};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use crate::clients::Clients;
-use crate::directory::Directory;
+use self::reconfigure::{Reconfigurer, Worker};
 use crate::disk::{Durable, Snapshots};
 use crate::error::Error;
 use crate::membership::{IDS, Stage, Voters};
-use crate::no_op::NoOps;
-use crate::optional_ops;
-use crate::reconfigure::{Reconfigurer, Worker};
 use crate::rpc::{Loopback, Network, Remote, Secret};
-use crate::size_limit::{Gauge, SizeLimit};
+use crate::service::clients::Clients;
+use crate::service::directory::Directory;
+use crate::service::no_op::NoOps;
+use crate::service::optional_ops;
+use crate::service::size_limit::{Gauge, SizeLimit};
 
 /// The maximum number of commands in each of the two channels between Raft and the service.
 const COMMANDS_MAX: usize = 128;

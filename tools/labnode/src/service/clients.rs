@@ -11,9 +11,9 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use labkv::{Client, KvClient};
 use parking_lot::Mutex;
 
-use crate::directory::Directory;
-use crate::open_files::Budget;
-use crate::optional_ops::{Swaps, Unimplemented};
+use super::directory::Directory;
+use super::optional_ops::{Swaps, Unimplemented};
+use crate::os::open_files::Budget;
 
 /// A server's client pool.
 pub(crate) struct Clients {

@@ -14,8 +14,8 @@ use labkv::KvServer;
 use labraft::HAS_MEMBERSHIP;
 
 use self::stand_in::StandIn;
+use crate::console::print::put;
 use crate::error::{Error, PASSED};
-use crate::print::put;
 
 /// The line that the child prints once Raft has passed, and the prefix of the line that describes a failure. The
 /// student's code may print other lines.

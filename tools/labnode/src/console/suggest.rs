@@ -5,7 +5,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use crate::files::folder;
+use crate::os::files::folder;
 
 /// The folder of the cluster that this process belongs to.
 static FOLDER: OnceLock<PathBuf> = OnceLock::new();

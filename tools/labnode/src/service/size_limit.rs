@@ -19,9 +19,9 @@ use labrpc::{Handlers, Request, Sizes};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use crate::directory::Directory;
+use super::directory::Directory;
+use super::no_op::NoOps;
 use crate::disk::Snapshots;
-use crate::no_op::NoOps;
 
 /// The name of the RPC that reserves space for a write.
 pub(crate) const RESERVE: &str = "Reserve";

@@ -11,7 +11,7 @@ use labkv::Peer;
 use labrpc::Transport;
 use parking_lot::RwLock;
 
-use crate::optional_ops;
+use super::optional_ops;
 
 /// The delay before a call that cannot be sent fails. It keeps code that retries immediately from spinning.
 const UNSENT_TIME: Duration = Duration::from_millis(50);

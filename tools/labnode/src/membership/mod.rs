@@ -1,5 +1,7 @@
 //! What a supervisor and a leader tell each other about a membership change.
 
+pub(crate) mod probe;
+
 use labraft::{Configuration, Term};
 use serde::{Deserialize, Serialize};
 

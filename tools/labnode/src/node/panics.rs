@@ -1,27 +1,16 @@
-//! Fatal errors: a server that cannot continue exits immediately, before it sends another message.
+//! What a server does when one of its threads panics.
 //!
 //! In a simulation, a panic in any thread of a server ends the run. Here it terminates the process: with one thread
 //! missing, the others would no longer behave as the student intended.
 
-use std::io::Write;
 use std::panic::{self, PanicHookInfo};
-use std::process;
 
-use crate::error::{Error, FAILED};
-use crate::optional_ops;
-use crate::suggest::fresh;
-
-/// Prints the error and exits.
-pub(crate) fn stop(error: &Error) -> ! {
-    let mut stderr = std::io::stderr().lock();
-    // The parent process may have exited.
-    _ = writeln!(stderr, "{error}");
-    // Holding the lock prevents other threads from printing.
-    process::exit(error.code.into())
-}
+use crate::console::suggest::fresh;
+use crate::error::{Error, FAILED, stop};
+use crate::service::optional_ops;
 
 /// Installs a hook that exits on a panic in any thread, unless the panic comes from an unimplemented optional stage.
-pub(crate) fn on_panic() {
+pub(crate) fn exit_on_panic() {
     panic::set_hook(Box::new(|panic| {
         if !optional_ops::is_expected(panic.payload()) {
             stop(&Error { code: FAILED, text: describe(panic) });

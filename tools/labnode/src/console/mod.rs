@@ -1,0 +1,4 @@
+//! Messages to the user.
+
+pub(crate) mod print;
+pub(crate) mod suggest;

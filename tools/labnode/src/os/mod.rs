@@ -1,0 +1,5 @@
+//! Operating system resources: connections, files, and the limit on open files.
+
+pub(crate) mod accept;
+pub(crate) mod files;
+pub(crate) mod open_files;
