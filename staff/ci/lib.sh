@@ -169,9 +169,10 @@ expect_no_changes() {
 # $port. The command fails if one of them is taken; in that case, set PORT.
 start_cluster() {
     port=${PORT:-17100} data=$work/cluster
+    : >"$work/cluster.log"
     "$@" --port "$port" --data "$data" >"$work/cluster.log" &
     supervisor=$!
-    wait_until "$supervisor" test -s "$data/control.json"
+    wait_until "$supervisor" grep -q "Ctrl-C stops" "$work/cluster.log"
 }
 
 # stop_cluster COMMAND...

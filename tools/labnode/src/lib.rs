@@ -9,7 +9,7 @@
 //! its data, `rpc/` connects it to the other servers, and `redis/` serves its clients. `cluster/` starts the servers,
 //! and `torture/` injects faults into them under load.
 //!
-//! A membership change is driven by `cluster/changes.rs` and carried out by the leader's `node/reconfigure.rs`, provided
+//! A membership change is driven by `cluster/reconcile/` and carried out by the leader's `node/reconfigure.rs`, provided
 //! that the student's code has passed `membership/probe/`.
 
 // On other platforms, the program only reports that it needs Unix.

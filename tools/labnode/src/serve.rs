@@ -32,7 +32,6 @@ pub(crate) fn serve(arguments: &NodeArguments) -> Result<u8, Error> {
     }
     let subscriber = tracing_subscriber::fmt().with_max_level(arguments.log).with_writer(std::io::stderr);
     subscriber.with_ansi(false).init();
-    let mut signals = Signals::new(TERM_SIGNALS).map_err(Error::cannot("handle signals"))?;
     // Before binding: servers that start together would otherwise wait for each other's answers.
     let evidence = gather_evidence(arguments)?;
     let address = arguments.addresses()[&arguments.id];
@@ -44,18 +43,21 @@ pub(crate) fn serve(arguments: &NodeArguments) -> Result<u8, Error> {
     };
     let (disk, durable, snapshots) = disk::open(&arguments.data, &owner, &evidence, !arguments.no_batch)?;
     panics::exit_on_panic();
+    disk::StoreFile::in_folder(&arguments.data).watch();
     thread::spawn(stop_clock_without_processor);
     let (node, handlers) = start(arguments, Persister::new(disk), durable, snapshots)?;
     let node = Arc::new(node);
     rpc::listen(for_peers, node.network.clone(), handlers);
     rpc::introduce(&node.network, &arguments.addresses());
     redis::listen(for_clients, node.clone());
-    put(format_args!(
-        "server {} is ready: clients at {}, peers at {address}\n",
-        arguments.id, arguments.clients
-    ));
+    // Until here, a signal ends the process, even if the student's `make` never returns.
+    let mut signals = Signals::new(TERM_SIGNALS).map_err(Error::cannot("handle signals"))?;
     if arguments.supervised {
-        thread::spawn(move || supervision::serve_supervisor(&node));
+        let peers = arguments.addresses();
+        thread::spawn(move || supervision::serve_supervisor(&node, peers));
+    } else {
+        let NodeArguments { id, clients, .. } = arguments;
+        put(format_args!("server {id} is ready: clients at {clients}, peers at {address}\n"));
     }
     let signal = signals.forever().next();
     tracing::info!(?signal, "shutting down");

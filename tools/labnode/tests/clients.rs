@@ -279,5 +279,7 @@ fn info_has_the_fields_that_tools_read() {
     {
         assert!(info.contains(&format!(r"\n{line}\r")), "{line}: {info}");
     }
-    assert_eq!(info.contains("used_memory:"), cfg!(target_os = "linux"));
+    assert!(info.contains("used_memory:"), "{info}");
+    assert_eq!(info.contains("used_memory:0"), !cfg!(target_os = "linux"));
+    assert_eq!(first.ask("CONFIG GET databases"), r#"["\"databases\"", "\"1\""]"#);
 }

@@ -101,11 +101,10 @@ fn orders_that_make_no_sense_say_why() {
     let second = cluster.order(&["--nodes", "3"]);
     assert!(said(&second).contains("is running; `cargo lab cluster --data "), "{second:?}");
     cluster.obeyed(&["stop"]);
-    wait_until("the cluster stops", || {
-        said(&cluster.order(&["status"])).starts_with("no cluster is running in")
-    });
+    assert!(said(&cluster.order(&["status"])).starts_with("no cluster is running in"));
     let larger = cluster.order(&["--nodes", "5"]);
     assert!(said(&larger).contains("has 3 servers; while it runs"), "{larger:?}");
+    assert!(!said(&larger).contains("--fresh"), "{larger:?}");
 }
 
 #[test]

@@ -297,3 +297,18 @@ fn a_low_hard_limit_on_open_files_leaves_files_for_peers() {
         (0..16).for_each(|_| assert_eq!(client.reply(), "\"one\""));
     }
 }
+
+#[test]
+fn the_connection_limit_follows_the_membership() {
+    let cluster = Cluster::start_with_ulimit("-n 256");
+    let mut first = cluster.connect(0);
+    let mut others = Vec::new();
+    for (change, most) in [(&["add"][..], 24), (&["remove", "3"], 34)] {
+        cluster.obeyed(change);
+        wait_until("the limit changes", || first.ask("INFO").contains(&format!(r"maxclients:{most}\r")));
+        let (accepted, refusal) = fill(&cluster, 0);
+        others.extend(accepted);
+        assert_eq!(1 + others.len(), most);
+        assert!(refusal.starts_with(&format!("{FULL} {most};")), "{refusal}");
+    }
+}

@@ -5,7 +5,8 @@ mod common;
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{BufRead, BufReader, Read};
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
@@ -39,7 +40,7 @@ fn refused(cluster: &Cluster, words: &str) -> String {
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(!output.status.success() && said.contains(words), "{output:?}");
     assert!(state() == before, "a refused start changed a file: {said}");
-    assert!(!said.contains("--fresh") || said.contains("deletes the data of every server"), "{said}");
+    assert!(!said.contains("--fresh"), "{said}");
     said
 }
 
@@ -226,4 +227,32 @@ fn a_running_server_locks_its_store() {
         let store = fs::File::open(servers.data(0).join("saved.redb")).unwrap();
         assert!(store.try_lock_shared().is_err(), "the store is not locked");
     }
+}
+
+#[test]
+fn no_write_is_acknowledged_once_the_store_is_deleted_or_replaced() {
+    for (is_replaced, batching) in [(false, "--batch"), (true, "--batch"), (false, "--no-batch")] {
+        let cluster = Cluster::start(&["--nodes", "1", batching]);
+        assert_eq!(cluster.connect(0).ask("SET k old"), "+OK");
+        let mut stream = TcpStream::connect(("127.0.0.1", cluster.port)).unwrap();
+        let folder = cluster.folder.path().join("0");
+        restore(&folder, &files(&folder).filter(|_| is_replaced));
+        // The server's exit may reset the connection.
+        let received = stream.write_all(b"SET k new\r\n").and_then(|()| stream.read(&mut [0]));
+        assert_eq!(received.unwrap_or(0), 0, "the server replied: {is_replaced}, {batching}");
+    }
+}
+
+#[test]
+fn an_idle_server_whose_store_is_moved_stops_and_its_advice_keeps_the_data() {
+    let servers = Standalone::new(21_930);
+    let [_zero, mut one] = [0, 1].map(|id| servers.start(id).unwrap());
+    assert_eq!(servers.ask(0, "SET k v"), "+OK");
+    let elsewhere = servers.folder.path().join("elsewhere");
+    fs::rename(servers.data(1), &elsewhere).unwrap();
+    let said = one.last_words();
+    assert!(said.contains("1/saved.redb") && said.contains("put it back"), "{said}");
+    fs::rename(elsewhere, servers.data(1)).unwrap();
+    let _one = servers.start(1).unwrap();
+    assert_eq!(servers.ask(1, "GET k"), "\"v\"");
 }

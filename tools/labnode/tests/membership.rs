@@ -142,6 +142,23 @@ fn a_change_that_needs_a_missing_majority_is_refused() {
 }
 
 #[test]
+fn a_removal_waits_until_the_leader_reaches_a_majority_of_the_new_voters() {
+    let cluster = with_greeting(&[]);
+    let leader = leader(&cluster);
+    let [first, removed, isolated] = [0, 1, 2].map(|offset| ((leader + offset) % 3).to_string());
+    cluster.obeyed(&["cut", &first, &isolated]);
+    cluster.obeyed(&["cut", &removed, &isolated]);
+    for (command, is_removed) in [("cancel", false), ("heal", true)] {
+        let mut caller = cluster.command(&["remove", &removed]);
+        let mut caller = caller.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        wait_for_status(&cluster, &format!("waiting for the leader to reach server {isolated}"));
+        assert_serves(&cluster, leader);
+        cluster.obeyed(&[command]);
+        assert_eq!(caller.wait().unwrap().success(), is_removed);
+    }
+}
+
+#[test]
 fn a_change_outlives_its_command_and_can_be_awaited_again() {
     let cluster = with_greeting(&[]);
     let (mut caller, _) = begin_stalled(&cluster, &["add"]);
@@ -216,6 +233,7 @@ fn a_changed_cluster_survives_the_loss_of_its_description_and_never_runs_as_a_fi
     let by_hand = by_hand.arg(folder.path().join("0")).output().expect("the program runs");
     assert!(String::from_utf8_lossy(&by_hand.stderr).contains("membership has changed"), "{by_hand:?}");
     fs::remove_file(folder.path().join("cluster.json")).unwrap();
+    fs::remove_dir_all(folder.path().join("3.removed")).unwrap();
     let cluster = Cluster::start_in(folder, &[]);
     assert_serves(&cluster, 2);
     assert!(cluster.obeyed(&["add"]).ends_with("voters: servers 0, 2 and 4\n"));

@@ -27,6 +27,7 @@ Test options:
                    (default: only report the longest gap)
   --clients N      number of clients (default: chosen by the seed)
   --nodes N        number of servers (default: 3)
+  --port PORT      client port of the first server (default: a free one)
   --scenario NAME  run only this scenario, such as figure-8 (alias: --scene)
   --locks          add clients that contend for your lock (3E), and pause some
                    of them while they hold it

@@ -5,21 +5,22 @@
 //! supervisor left behind is not mistaken for a running cluster.
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
+use std::io::{self, BufReader, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::{self, RecvTimeoutError, Sender};
+use std::sync::mpsc::{self, Receiver};
 use std::time::Duration;
 
 use labrpc::rng;
 use serde::{Deserialize, Serialize};
 
-use super::Action;
+use super::action::Action;
 use crate::console::print::warn;
 use crate::console::suggest::command;
 use crate::error::Error;
 use crate::os::accept::accept_all;
+use crate::os::json_lines;
 
 /// The file that stores the port and the password.
 const FILE: &str = "control.json";
@@ -30,8 +31,7 @@ const ORDER_BYTES_MAX: u64 = 1000;
 /// The timeout for receiving a command on a new connection.
 const ORDER_TIME: Duration = Duration::from_secs(5);
 
-/// The keepalive interval while a command runs, and the timeout after which the supervisor is deemed unresponsive.
-const SIGN_INTERVAL: Duration = Duration::from_millis(500);
+/// The timeout after which the supervisor is deemed unresponsive. It reports progress more often than that.
 const SILENCE_TIME: Duration = Duration::from_secs(5);
 
 /// What a user can do if the cluster was started without its control file.
@@ -48,35 +48,53 @@ struct Endpoint {
 /// A message from the supervisor to the caller of a command.
 #[derive(Serialize, Deserialize)]
 #[serde(untagged)]
-pub(super) enum Reply {
+enum Reply {
     /// Lines about a command that is still running.
     Progress(String),
     /// The last message: the output to print, or an error.
     Done(Result<String, String>),
 }
 
-/// A command, and the channel for its replies.
-pub(super) struct ControlRequest {
+/// A command, and the connection for its replies, which never blocks.
+pub(super) struct Caller {
     pub(super) action: Action,
-    pub(super) answer: Sender<Reply>,
+    stream: TcpStream,
+}
+
+impl Caller {
+    /// Reads a command; `None` if it is invalid or lacks the password.
+    fn accept(stream: TcpStream, password: &str) -> Option<Caller> {
+        stream.set_read_timeout(Some(ORDER_TIME)).ok()?;
+        let (given, action): (String, Action) =
+            json_lines::receive((&stream).take(ORDER_BYTES_MAX)).next()?;
+        stream.set_nonblocking(true).ok()?;
+        (given == password).then_some(Caller { action, stream })
+    }
+
+    /// Returns false if the caller has disconnected.
+    pub(super) fn progress(&self, text: String) -> bool {
+        json_lines::send(&self.stream, &Reply::Progress(text)).is_ok()
+    }
+
+    pub(super) fn finish(&self, result: Result<String, String>) {
+        _ = json_lines::send(&self.stream, &Reply::Done(result));
+    }
 }
 
 /// Accepts commands for the cluster in a given folder. Stops when dropped.
 pub(super) struct Control {
     path: PathBuf,
     _lock: Option<File>,
+    pub(super) callers: Receiver<Caller>,
     /// False if the control file could not be written.
     pub(super) is_reachable: bool,
 }
 
 impl Control {
-    /// Starts accepting commands on `listener`, and forwards them to `requests`. If the control file cannot be
-    /// written, only warns: the data on a full disk must remain readable.
-    pub(super) fn open<T: From<ControlRequest> + Send + 'static>(
-        listener: TcpListener,
-        folder: &Path,
-        requests: Sender<T>,
-    ) -> Result<Control, Error> {
+    /// Starts accepting commands on `listener`. If the control file cannot be written, only warns: the data on a full
+    /// disk must remain readable.
+    pub(super) fn open(listener: &TcpListener, folder: &Path) -> Result<Control, Error> {
+        let listener = listener.try_clone().map_err(Error::cannot("listen for control commands"))?;
         let address = listener.local_addr();
         let port = address.map_err(Error::cannot("listen for control commands"))?.port();
         let endpoint =
@@ -96,11 +114,11 @@ impl Control {
             let error = Error::file("write", &path, error);
             warn(format_args!("{error}\nThe cluster starts without this file.\n{WITHOUT_CONTROL}"));
         }
+        let (accepted, callers) = mpsc::channel();
         accept_all("control", listener, 10, &[], move |stream| {
-            // An error means that the caller has disconnected.
-            _ = serve(&stream, &endpoint.password, &requests);
+            _ = Caller::accept(stream, &endpoint.password).map(|caller| accepted.send(caller));
         });
-        Ok(Control { path, _lock: lock, is_reachable: written.is_ok() })
+        Ok(Control { path, _lock: lock, callers, is_reachable: written.is_ok() })
     }
 }
 
@@ -108,38 +126,6 @@ impl Drop for Control {
     fn drop(&mut self) {
         // A leftover file is harmless: later commands find that it is not locked.
         _ = fs::remove_file(&self.path);
-    }
-}
-
-fn serve<T: From<ControlRequest>>(
-    mut stream: &TcpStream,
-    password: &str,
-    requests: &Sender<T>,
-) -> io::Result<()> {
-    stream.set_read_timeout(Some(ORDER_TIME))?;
-    let mut line = String::new();
-    BufReader::new(stream.take(ORDER_BYTES_MAX)).read_line(&mut line)?;
-    let Ok((given, action)) = serde_json::from_str::<(String, Action)>(&line) else { return Ok(()) };
-    if given != password {
-        return Ok(());
-    }
-    let (answer, answered) = mpsc::channel();
-    if requests.send(ControlRequest { action, answer }.into()).is_err() {
-        return Ok(());
-    }
-    loop {
-        // Some commands are slow. Whitespace before the reply serves as a keepalive.
-        stream.write_all(b" ")?;
-        match answered.recv_timeout(SIGN_INTERVAL) {
-            Ok(reply) => {
-                stream.write_all(&serde_json::to_vec(&reply)?)?;
-                if matches!(reply, Reply::Done(_)) {
-                    return Ok(());
-                }
-            }
-            Err(RecvTimeoutError::Timeout) => {}
-            Err(RecvTimeoutError::Disconnected) => return Ok(()),
-        }
     }
 }
 
@@ -189,11 +175,9 @@ fn find(folder: &Path) -> Result<Endpoint, Error> {
 
 /// Sends one command, and waits for its reply. Progress goes to standard error.
 fn exchange(endpoint: &Endpoint, action: &Action) -> io::Result<Result<String, String>> {
-    let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, endpoint.port))?;
+    let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, endpoint.port))?;
     stream.set_read_timeout(Some(SILENCE_TIME))?;
-    let mut request = serde_json::to_vec(&(&endpoint.password, action))?;
-    request.push(b'\n');
-    stream.write_all(&request)?;
+    json_lines::send(&stream, &(&endpoint.password, action))?;
     let mut shown = String::new();
     for reply in serde_json::Deserializer::from_reader(BufReader::new(stream)).into_iter() {
         match reply? {

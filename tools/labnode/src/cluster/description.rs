@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use labraft::Configuration;
 use serde::{Deserialize, Serialize};
 
 use crate::membership::{IDS, Step};
@@ -119,6 +120,24 @@ impl Description {
 }
 
 impl Membership {
+    /// Begins a change.
+    pub(super) fn begin(mut self, add: Option<usize>, remove: Option<usize>) -> Membership {
+        self.members.extend(add);
+        let next = add.map_or(self.next, |server| server + 1);
+        Membership { next, change: Some(Change { add, remove, cancelled: false }), ..self }
+    }
+
+    /// Cancels the change. A step that has already reached the log may still take effect.
+    pub(super) fn cancel(self) -> Membership {
+        Membership { change: self.change.map(|change| Change { cancelled: true, ..change }), ..self }
+    }
+
+    /// Ends the change with the configuration that is committed.
+    pub(super) fn finish(self, voters: Configuration) -> Membership {
+        let next = voters.voters().map(|server| server + 1).fold(self.next, usize::max);
+        Membership { members: voters.voters().collect(), next, change: None }
+    }
+
     fn is_valid(&self) -> bool {
         let mut changing = self.change.iter().flat_map(|change| [change.add, change.remove]).flatten();
         self.members.last().is_some_and(|&last| last < self.next && self.next <= IDS)

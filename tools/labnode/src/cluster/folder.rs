@@ -12,7 +12,7 @@ use crate::console::suggest::command;
 use crate::disk::{self, Owner};
 use crate::error::Error;
 use crate::membership::IDS;
-use crate::os::files::{create_folder, write_whole};
+use crate::os::files::{create_folder, is_at, write_whole};
 
 /// The maximum number of servers in a cluster. A larger cluster would only be slower.
 pub(crate) const SERVERS_MAX: usize = 9;
@@ -20,11 +20,14 @@ pub(crate) const SERVERS_MAX: usize = 9;
 /// The file that describes the cluster.
 const DESCRIPTION: &str = "cluster.json";
 
+/// The file that a running supervisor keeps locked.
+const LOCK: &str = "lock";
+
 /// A cluster's folder. No other supervisor can use it until this value is dropped.
 pub(super) struct Folder {
     path: PathBuf,
     description: Description,
-    _lock: File,
+    lock: File,
 }
 
 impl Folder {
@@ -37,7 +40,7 @@ impl Folder {
             Some(found) => {
                 return Err(Error::usage(format!(
                     "the cluster in {} has {} servers; while it runs,\n\
-                     `add` and `remove` change that. --fresh deletes its data and starts a new one",
+                     `add` and `remove` change that. Omit --nodes, or choose another --data.",
                     path.display(),
                     found.current().members.len()
                 )));
@@ -52,12 +55,20 @@ impl Folder {
                 }
             }
         };
-        let folder = Folder { path: path.into(), description, _lock: lock };
+        let folder = Folder { path: path.into(), description, lock };
         // Avoid an unnecessary write, so that a cluster can start on a full disk.
         if !fs::metadata(path.join(DESCRIPTION)).is_ok_and(|file| file.len() > 0) {
             write(path, &folder.description)?;
         }
         Ok(folder)
+    }
+
+    /// Fails if the folder is no longer at its path, where commands and the next start would look for it.
+    pub(super) fn check_in_place(&self) -> Result<(), Error> {
+        is_at(&self.lock, &self.path.join(LOCK)).then_some(()).ok_or_else(|| {
+            let why = "its folder or its lock was deleted or moved";
+            Error::failed(format!("the cluster has stopped, because {why}:\n  {}", self.path.display()))
+        })
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -186,8 +197,8 @@ fn removed(path: &Path, result: io::Result<()>) -> Result<(), Error> {
     }
 }
 
-fn lock(folder: &Path) -> Result<File, Error> {
-    let path = folder.join("lock");
+pub(super) fn lock(folder: &Path) -> Result<File, Error> {
+    let path = folder.join(LOCK);
     let file = File::create(&path).map_err(|error| Error::file("create", &path, &error))?;
     match file.try_lock() {
         Err(TryLockError::WouldBlock) => Err(Error::usage(format!(
@@ -202,6 +213,7 @@ fn lock(folder: &Path) -> Result<File, Error> {
 
 /// Reads the description of the cluster in `folder`; `None` if there is no cluster.
 fn read(folder: &Path) -> Result<Option<Description>, Error> {
+    const REBUILT: &str = "If you delete this file, it is rebuilt from the servers' data.";
     let path = folder.join(DESCRIPTION);
     let text = match fs::read(&path) {
         Err(error) if error.kind() != ErrorKind::NotFound => {
@@ -215,19 +227,32 @@ fn read(folder: &Path) -> Result<Option<Description>, Error> {
     }
     let mut found = Description::decode(&text).map_err(|unreadable| {
         Error::failed(match unreadable {
-            Unreadable::Damaged(error) => format!(
-                "{} is damaged: {error}\nIf you delete this file, it is rebuilt from the servers' data.",
-                path.display()
-            ),
+            Unreadable::Damaged(error) => format!("{} is damaged: {error}\n{REBUILT}", path.display()),
             Unreadable::Version(version) => {
                 format!("{} has version {version}, which needs a later release of the kit", path.display())
             }
         })
     })?;
+    if is_outdated(&found, folder) {
+        return Err(Error::failed(format!(
+            "{} is older than the last membership change.\n{REBUILT}",
+            path.display()
+        )));
+    }
     if found.started.is_none() {
         found.started = from_servers(folder).and_then(|from_servers| from_servers.started);
     }
     Ok(Some(found))
+}
+
+/// True if the servers' files show a membership change that `description` does not know of.
+fn is_outdated(description: &Description, folder: &Path) -> bool {
+    let Some(actual) = from_servers(folder).and_then(|found| found.membership) else { return false };
+    let is_retired = |server: &usize| !actual.members.contains(server) && retired(folder, *server).exists();
+    description
+        .membership
+        .as_ref()
+        .is_none_or(|recorded| recorded.next < actual.next || recorded.members.iter().any(is_retired))
 }
 
 /// Reconstructs the description from the servers' folders; `None` if there are none.
@@ -247,6 +272,9 @@ fn membership_from_files(folder: &Path) -> Membership {
         disk::is_data(&folder.join(server.to_string())) || witness_file(folder, server).exists()
     };
     let last = (0..IDS).rfind(|server| is_member(server) || retired(folder, *server).exists());
+    // The other servers remember a removed one even after its folder has been deleted.
+    let last =
+        (0..IDS).map(|server| disk::highest_id_seen(&witness_file(folder, server))).fold(last, Ord::max);
     Membership {
         members: (0..IDS).filter(is_member).collect(),
         next: last.map_or(0, |last| last + 1),

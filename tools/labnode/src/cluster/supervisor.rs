@@ -1,27 +1,31 @@
 //! The command that starts a cluster, shows the status of its servers, and executes commands from other terminals.
 
 use std::path::PathBuf;
-use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
-use std::thread;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use signal_hook::consts::TERM_SIGNALS;
-use signal_hook::iterator::Signals;
 
-use super::control::{self, Control, ControlRequest, Reply};
-use super::screen::{Screen, table};
-use super::{Action, Cluster, LogLine, SERVERS_MAX, Server, State, remove};
-use crate::console::print::{put, warn};
+use super::default_folder;
+use super::action::Action;
+use super::control::{self, Caller, Control};
+use super::folder::{SERVERS_MAX, remove};
+use super::reconcile::State;
+use super::screen::{Output, Screen, table};
+use super::servers::Cluster;
+use crate::console::print::put;
 use crate::console::suggest::{command, set_folder};
 use crate::error::{Error, PASSED};
 use crate::membership::probe;
+use crate::os::program::termination_flag;
 
-/// How often the servers are polled for their status.
+/// How often the screen and the progress of a command are updated.
 const LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How often a membership change is taken further.
-const CHANGE_INTERVAL: Duration = Duration::from_millis(20);
+/// The time between two turns of the loop: while something is in progress, and otherwise.
+const BUSY_INTERVAL: Duration = Duration::from_millis(10);
+const IDLE_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The options of `cargo lab cluster`.
 #[derive(Args, Debug)]
@@ -48,23 +52,9 @@ pub(crate) struct ClusterArguments {
     action: Option<Action>,
 }
 
-/// An event that the supervisor waits for.
-enum Event {
-    LogLine(LogLine),
-    ControlRequest(ControlRequest),
-    /// Ctrl-C, or another request to stop.
-    End,
-}
-
-impl From<ControlRequest> for Event {
-    fn from(asked: ControlRequest) -> Event {
-        Event::ControlRequest(asked)
-    }
-}
-
 /// Starts a cluster and supervises it, or sends a command to a running one.
 pub(crate) fn run(arguments: &ClusterArguments) -> Result<u8, Error> {
-    let folder = arguments.data.clone().unwrap_or_else(|| crate::os::files::folder("cluster"));
+    let folder = match &arguments.data { Some(folder) => folder.clone(), None if arguments.action.is_some() => default_folder::find(), None => default_folder::prepare()? };
     set_folder(&folder);
     if let Some(action) = &arguments.action {
         let ClusterArguments { nodes, port, fresh, no_batch, batch, .. } = arguments;
@@ -77,65 +67,184 @@ pub(crate) fn run(arguments: &ClusterArguments) -> Result<u8, Error> {
     if arguments.fresh {
         remove(&folder)?;
     }
-    let (events, happened) = mpsc::channel();
-    watch_for_signals(events.clone())?;
-    let said = forward(events.clone());
-    let options: &[&str] = if arguments.no_batch { &["--no-batch"] } else { &[] };
-    let nodes = arguments.nodes.map(usize::from);
-    let mut cluster = Cluster::prepare(&folder, nodes, arguments.port, options, said)?;
+    let mut cluster = Cluster::open(&folder, arguments.nodes.map(usize::from), arguments.port)?;
     let support = probe::check();
-    match &support {
-        Ok(()) => cluster.make_reconfigurable(),
-        Err(lack) if cluster.folder.has_changed() => {
-            return Err(Error::usage(format!(
-                "the membership of the cluster in {} has changed,\nbut {lack}",
-                folder.display()
+    // Unfinished work on 2F must not affect a cluster that does not need it.
+    if let (Err(lack), true) = (&support, cluster.folder.has_changed()) {
+        let folder = folder.display();
+        return Err(Error::usage(format!(
+            "the membership of the cluster in {folder} has changed,\nbut {lack}"
+        )));
+    }
+    let screen = Screen::new();
+    let log = screen.clone();
+    cluster.log = Arc::new(move |line| log.print(Output::Log(line)));
+    cluster.options.extend(arguments.no_batch.then_some("--no-batch"));
+    cluster.is_reconfigurable = support.is_ok();
+    let control = Control::open(&cluster.claim, &folder)?;
+    Supervisor { control, cluster, support, screen, is_starting: true, pending: Vec::new() }.run()
+}
+
+/// A cluster, and those who watch it.
+struct Supervisor {
+    control: Control,
+    cluster: Cluster,
+    /// Whether the code can handle membership changes, and if not, what it lacks.
+    support: Result<(), String>,
+    screen: Screen,
+    /// True until each server has reported or exited.
+    is_starting: bool,
+    pending: Vec<Pending>,
+}
+
+/// A command that has begun.
+struct Pending {
+    caller: Caller,
+    /// What the reports have yet to show.
+    awaited: Action,
+    /// When the caller last got a reply.
+    told: Instant,
+}
+
+impl Supervisor {
+    /// Starts the servers, and runs the loop until the cluster is stopped and all of them have exited.
+    fn run(mut self) -> Result<u8, Error> {
+        // Until here, a signal simply ends the process.
+        let is_interrupted = termination_flag()?;
+        for server in self.cluster.members() {
+            if let Err(error) = self.cluster.begin(&Action::Start { server }) {
+                self.screen.print(Output::Warning(error.text));
+            }
+        }
+        let (mut result, mut next_look) = (Ok(()), Instant::now() + LOOK_INTERVAL);
+        while !(self.cluster.view.is_stopping && self.cluster.view.shows(&Action::Stop)?) {
+            let is_busy = self.is_starting || self.cluster.view.is_stopping || self.cluster.is_changing();
+            let interval = if is_busy || !self.pending.is_empty() { BUSY_INTERVAL } else { IDLE_INTERVAL };
+            if let Ok(caller) = self.control.callers.recv_timeout(interval) {
+                self.begin(caller);
+            }
+            self.cluster.turn();
+            self.answer();
+            // Ctrl-C also ends the servers, which must not be blamed for that.
+            self.cluster.view.is_stopping |= is_interrupted.load(Ordering::Relaxed);
+            if !self.cluster.view.is_stopping {
+                result = self.cluster.folder.check_in_place().and_then(|()| self.end_startup());
+                self.cluster.view.is_stopping = result.is_err();
+                if next_look <= Instant::now() {
+                    next_look = Instant::now() + LOOK_INTERVAL;
+                    self.screen.show(&self.cluster);
+                }
+            }
+        }
+        self.screen.flush();
+        // Once `stop` returns, the folder must be free for the next supervisor.
+        drop((self.control, self.cluster));
+        for pending in self.pending.iter().filter(|pending| pending.awaited == Action::Stop) {
+            pending.caller.finish(Ok("the cluster has stopped\n".into()));
+        }
+        result.map(|()| PASSED)
+    }
+
+    /// Greets the user once no server is starting any more. Fails if no majority has started.
+    fn end_startup(&mut self) -> Result<(), Error> {
+        let cluster = &self.cluster;
+        if !self.is_starting || cluster.view.states.contains(&State::Starting) {
+            return Ok(());
+        }
+        for server in cluster.view.members_that(|state| state == State::Down) {
+            self.screen.print(Output::Warning(format!("server {server} did not start")));
+        }
+        let up = cluster.view.members_that(|state| state != State::Down);
+        // During a change, only the servers' logs can tell which of them are a majority.
+        if up.is_empty() || 2 * up.len() <= cluster.len() && !cluster.is_changing() {
+            let count = format!("{} of {}", up.len(), cluster.len());
+            return Err(Error::failed(format!(
+                "only {count} servers started, but a cluster needs a majority"
             )));
         }
-        // Unfinished work on 2F must not affect a cluster that does not need it.
-        Err(_) => {}
-    }
-    let troubles = cluster.start_most();
-    if !troubles.as_ref().is_ok_and(Vec::is_empty) {
-        print_server_logs(&happened);
-    }
-    troubles?.iter().for_each(warn);
-    // These have just been printed.
-    take_refusals(&mut cluster);
-    let control = Control::open(cluster.listener()?, &folder, events)?;
-    put(greeting(&mut cluster, control.is_reachable));
-    if let Some((change, _)) = cluster.progress() {
-        put(format_args!("Resuming an interrupted membership change: {change}.\n\n"));
-    }
-    Supervisor { cluster, support, screen: Screen::new(), waiting: Vec::new() }.run(&happened);
-    Ok(PASSED)
-}
-
-fn watch_for_signals(events: Sender<Event>) -> Result<(), Error> {
-    let mut signals = Signals::new(TERM_SIGNALS).map_err(Error::cannot("handle signals"))?;
-    thread::spawn(move || signals.forever().try_for_each(|_| events.send(Event::End)));
-    Ok(())
-}
-
-/// Returns a channel that forwards the servers' output to `events`.
-fn forward(events: Sender<Event>) -> Sender<LogLine> {
-    let (said, heard) = mpsc::channel();
-    thread::spawn(move || heard.into_iter().try_for_each(|line| events.send(Event::LogLine(line))));
-    said
-}
-
-fn print_server_logs(happened: &Receiver<Event>) {
-    while let Ok(event) = happened.recv_timeout(Duration::from_millis(100)) {
-        if let Event::LogLine((server, line)) = event {
-            warn(format_args!("S{server}: {line}"));
+        self.is_starting = false;
+        self.screen.print(Output::Text(greeting(cluster, &up, self.control.is_reachable)));
+        if let Some((change, _)) = cluster.progress() {
+            self.screen
+                .print(Output::Text(format!("Resuming an interrupted membership change: {change}.\n\n")));
         }
+        self.screen.show(cluster);
+        Ok(())
+    }
+
+    fn begin(&mut self, caller: Caller) {
+        let is_change = caller.action.changes_membership();
+        let begun = match &self.support {
+            Err(lack) if is_change => {
+                Err(format!("{lack}\nThen restart the cluster. Nothing has been changed."))
+            }
+            _ => self.cluster.begin(&caller.action).map_err(|error| error.text),
+        };
+        let awaited = match begun {
+            Ok(awaited) => awaited,
+            Err(refusal) => return caller.finish(Err(refusal)),
+        };
+        if caller.action == Action::Cancel {
+            self.end_change(&Err("the change was cancelled".into()));
+        }
+        if let Some((change, _)) = self.cluster.progress().filter(|_| is_change) {
+            caller.progress(format!("{change}; this continues if you press Ctrl-C\n"));
+        }
+        self.pending.push(Pending { caller, awaited, told: Instant::now() });
+    }
+
+    /// Replies to the pending commands.
+    fn answer(&mut self) {
+        if let Some(result) = self.cluster.finished.take() {
+            self.screen.print(Output::Text(result.clone()));
+            self.end_change(&Ok(result));
+        }
+        self.pending.retain_mut(|pending| pending.advance(&self.cluster));
+    }
+
+    fn end_change(&mut self, result: &Result<String, String>) {
+        let waiting = self.pending.extract_if(.., |pending| pending.caller.action.changes_membership());
+        waiting.for_each(|pending| pending.caller.finish(result.clone()));
     }
 }
 
-fn greeting(cluster: &mut Cluster, accepts_commands: bool) -> String {
-    let states = cluster.states();
-    let up: Vec<usize> =
-        cluster.members().into_iter().filter(|&server| states[server] != State::Down).collect();
+impl Pending {
+    /// Tells the caller its command's result or progress. Returns true if it is still waiting.
+    fn advance(&mut self, cluster: &Cluster) -> bool {
+        let action = &self.caller.action;
+        let result = match cluster.view.shows(&self.awaited) {
+            Ok(false) => None,
+            Ok(true) => {
+                self.awaited = action.clone();
+                describe(cluster, action).map(Ok)
+            }
+            Err(mut error) => {
+                if action.changes_membership() {
+                    error.text += "\nThe change is waiting for that server. To give up:\n  ";
+                    error.text += &command("cancel");
+                }
+                Some(Err(cluster.explain(&self.awaited, error).text))
+            }
+        };
+        if let Some(result) = result {
+            self.caller.finish(result);
+            return false;
+        }
+        if self.told.elapsed() < LOOK_INTERVAL {
+            return true;
+        }
+        self.told = Instant::now();
+        self.caller.progress(match (&self.awaited, cluster.progress()) {
+            (Action::Start { server }, _) => {
+                format!("  waiting for server {server} to read its data and run `make`\n")
+            }
+            (_, Some((_, waiting_for))) if action.changes_membership() => format!("  {waiting_for}\n"),
+            _ => "waiting for the servers\n".into(),
+        })
+    }
+}
+
+fn greeting(cluster: &Cluster, up: &[usize], accepts_commands: bool) -> String {
     let (first, second) = (up[0], up[1 % up.len()]);
     let servers = match (up.len(), cluster.len()) {
         (1, 1) => "1 server is up. It stores its data in".to_owned(),
@@ -156,112 +265,16 @@ fn greeting(cluster: &mut Cluster, accepts_commands: bool) -> String {
          redis-cli -p {} get greeting\n\
          {commands}\n\
          Ctrl-C stops the cluster.\n\n",
-        cluster.folder().display(),
+        cluster.folder.path().display(),
         cluster.address(first).port(),
         cluster.address(second).port(),
     )
 }
 
-/// A running cluster, and those who watch it.
-struct Supervisor {
-    cluster: Cluster,
-    /// Whether the code can handle membership changes, and if not, what it lacks.
-    support: Result<(), String>,
-    screen: Screen,
-    /// The commands that are waiting for the membership change in progress.
-    waiting: Vec<Sender<Reply>>,
-}
-
-impl Supervisor {
-    /// Shows the status of the servers and executes commands until the cluster is stopped.
-    fn run(&mut self, happened: &Receiver<Event>) {
-        let mut next_look = Instant::now();
-        loop {
-            self.advance_change();
-            if next_look <= Instant::now() {
-                next_look = Instant::now() + LOOK_INTERVAL;
-                self.look();
-            }
-            let longest = if self.cluster.is_changing() { CHANGE_INTERVAL } else { LOOK_INTERVAL };
-            match happened.recv_timeout(next_look.saturating_duration_since(Instant::now()).min(longest)) {
-                Err(RecvTimeoutError::Timeout) => {}
-                Ok(Event::LogLine((server, line))) => self.screen.say(&format!("S{server}: {line}")),
-                Ok(Event::ControlRequest(ControlRequest { action, answer })) => {
-                    self.execute(&action, answer);
-                    if action == Action::Stop {
-                        return;
-                    }
-                    if !action.changes_membership() {
-                        next_look = Instant::now();
-                    }
-                }
-                Ok(Event::End) | Err(RecvTimeoutError::Disconnected) => return,
-            }
-        }
-    }
-
-    fn look(&mut self) {
-        let states = self.cluster.states();
-        self.screen.show(&self.cluster, &states);
-        if let Some((_, waiting_for)) = self.cluster.progress() {
-            self.waiting.retain(|caller| caller.send(Reply::Progress(format!("  {waiting_for}\n"))).is_ok());
-        }
-    }
-
-    fn execute(&mut self, action: &Action, answer: Sender<Reply>) {
-        let done = match &self.support {
-            Err(lack) if action.changes_membership() => {
-                Err(format!("{lack}\nThen restart the cluster. Nothing has been changed."))
-            }
-            // The user is looking at another terminal than the one that shows the servers' output.
-            _ => self.cluster.act(action).map_err(|error| take_refusals(&mut self.cluster) + &error.text),
-        };
-        // In each case, the caller may have disconnected.
-        match done.map(|()| describe(&mut self.cluster, action)) {
-            Ok(begun) if action.changes_membership() => {
-                if *action == Action::Cancel {
-                    self.answer_waiting(&Err("the change was cancelled".into()));
-                }
-                _ = answer.send(Reply::Progress(begun));
-                self.waiting.push(answer);
-            }
-            done => _ = answer.send(Reply::Done(done)),
-        }
-    }
-
-    fn advance_change(&mut self) {
-        match self.cluster.advance_change() {
-            Ok(None) => {}
-            Ok(Some(result)) => {
-                result.lines().for_each(|line| self.screen.say(line));
-                self.answer_waiting(&Ok(result));
-            }
-            // The change stays in progress, and completes once there is room on the disk.
-            Err(error) => self.cluster.driver.waiting_for = error.text,
-        }
-    }
-
-    fn answer_waiting(&mut self, result: &Result<String, String>) {
-        self.waiting.drain(..).for_each(|caller| _ = caller.send(Reply::Done(result.clone())));
-    }
-}
-
-/// Returns what the servers that failed to start have said since the last call.
-fn take_refusals(cluster: &mut Cluster) -> String {
-    cluster.servers.values_mut().map(Server::take_refusal).collect()
-}
-
-/// Returns the output of a control command.
-fn describe(cluster: &mut Cluster, action: &Action) -> String {
-    match action {
-        Action::Add | Action::Remove { .. } | Action::Replace { .. } | Action::Cancel => cluster
-            .progress()
-            .map(|(change, _)| format!("{change}; this continues if you press Ctrl-C\n"))
-            .unwrap_or_default(),
-        Action::Status => {
-            let states = cluster.states();
-            table(cluster, &states)
-        }
+/// Returns the output of a command that has taken effect; `None` if the supervisor has more to do for it.
+fn describe(cluster: &Cluster, action: &Action) -> Option<String> {
+    Some(match action {
+        Action::Status => table(cluster),
         Action::Kill { server } => {
             format!("server {server} is down; `{}` starts it\n", command(&format!("start {server}")))
         }
@@ -277,6 +290,8 @@ fn describe(cluster: &mut Cluster, action: &Action) -> String {
             )
         }
         Action::Heal => "all servers are connected\n".into(),
-        Action::Stop => "the cluster is stopping\n".into(),
-    }
+        Action::Add | Action::Remove { .. } | Action::Replace { .. } | Action::Cancel | Action::Stop => {
+            return None;
+        }
+    })
 }

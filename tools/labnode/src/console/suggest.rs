@@ -5,7 +5,11 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use crate::os::files::folder;
+use crate::os::files::default_cluster;
+
+/// How to start over. Unlike `--fresh`, this keeps data that may still be recovered.
+pub(crate) const NEW_CLUSTER: &str =
+    "To start an empty cluster and keep this data, name a new folder with --data.";
 
 /// The folder of the cluster that this process belongs to.
 static FOLDER: OnceLock<PathBuf> = OnceLock::new();
@@ -32,7 +36,7 @@ pub(crate) fn replace(server: Option<usize>) -> Option<String> {
 
 /// Returns the command line with these arguments: a control command such as `kill 0`, or startup options.
 pub(crate) fn command(arguments: &str) -> String {
-    let default = absolute(&folder("cluster"));
+    let default = absolute(&default_cluster());
     let mut line = "cargo lab cluster".to_owned();
     if let Some(folder) = FOLDER.get().filter(|folder| **folder != default) {
         _ = write!(line, " --data {}", quoted(folder));
@@ -41,15 +45,6 @@ pub(crate) fn command(arguments: &str) -> String {
         _ = write!(line, " {arguments}");
     }
     line
-}
-
-/// Describes how to start over with a new, empty cluster, and what that costs.
-pub(crate) fn fresh() -> String {
-    match FOLDER.get() {
-        Some(_) => format!("`{}`,\nwhich deletes the data of every server", command("--fresh")),
-        // This server was started without a supervisor.
-        None => "an empty --data for every server, which discards all of their data".into(),
-    }
 }
 
 fn absolute(path: &Path) -> PathBuf {

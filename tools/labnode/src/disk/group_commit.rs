@@ -6,7 +6,6 @@
 //! before that write. This is known as output commit, or external synchrony (Nightingale et al., OSDI 2006).
 //! The one exception is a leader's new entries, which Raft allows it to send while it writes them: see `rpc/mod.rs`.
 
-use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::Duration;
@@ -19,7 +18,8 @@ use redb::backends::FileBackend;
 
 use super::incremental::IncrementalStore;
 use super::snapshot_policy::log_bytes;
-use super::store::StoreError;
+use super::store_error::StoreError;
+use super::store_file::StoreFile;
 use super::witness::Witness;
 use crate::error::{Error, stop};
 
@@ -175,12 +175,14 @@ impl Storage for ToBatch {
 pub(super) struct OnDisk {
     pub(super) store: IncrementalStore<FileBackend>,
     pub(super) witness: Arc<Witness>,
-    pub(super) path: PathBuf,
+    pub(super) file: StoreFile,
 }
 
 impl OnDisk {
     fn write(&mut self, writes: &[DiskWrite]) {
         self.store.write(writes).unwrap_or_else(|error| self.stop(&error));
+        // After the sync, and before any message can depend on it.
+        self.file.check();
         self.witness.advance(self.store.store().writes());
     }
 
@@ -192,7 +194,7 @@ impl OnDisk {
         stop(&Error::failed(format!(
             "this server is stopping because it cannot save to {}: {error}\nNo acknowledged write is lost. Fix the \
              disk or free some space, then restart the server.",
-            self.path.display()
+            self.file.path.display()
         )))
     }
 }

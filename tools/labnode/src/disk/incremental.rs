@@ -10,7 +10,8 @@ use labrpc::DiskWrite;
 use labrpc::codec::{decode, encode};
 use redb::StorageBackend;
 
-use super::store::{Store, StoreError};
+use super::store::Store;
+use super::store_error::StoreError;
 
 /// A store, and the snapshot that it is writing in the background.
 pub struct IncrementalStore<B> {

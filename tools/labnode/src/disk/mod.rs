@@ -6,7 +6,7 @@
 //! writes durable with one sync.
 //!
 //! `witness.rs` detects a store that was deleted or rolled back. A refused start changes nothing on disk
-//! (`staged_file.rs`), and `refusal.rs` explains it.
+//! (`staged_file.rs`), and `refusal.rs` explains it. `store_file.rs` detects a deletion while the server runs.
 
 mod commit_marker;
 mod group_commit;
@@ -16,8 +16,11 @@ mod progress;
 mod records;
 mod refusal;
 mod snapshot_policy;
+mod snapshots;
 mod staged_file;
 mod store;
+mod store_error;
+mod store_file;
 mod witness;
 
 use std::fs::File;
@@ -45,16 +48,15 @@ use self::witness::{Witness, is_behind};
 pub(crate) use self::owner::{OWNER, Owner, owner, write_owner};
 pub(crate) use self::progress::Progress;
 pub(crate) use self::refusal::lost_state;
-pub(crate) use self::witness::Evidence;
+pub(crate) use self::witness::{Evidence, highest_id_seen};
 
 pub use self::incremental::IncrementalStore;
 #[doc(hidden)]
 pub use self::incremental::IncrementalStore as Gradual;
-pub(crate) use self::snapshot_policy::Snapshots;
-pub use self::store::{Store, StoreError};
-
-/// The file that stores the server's persistent state.
-pub(crate) const STORE: &str = "saved.redb";
+pub(crate) use self::snapshots::Snapshots;
+pub use self::store::Store;
+pub use self::store_error::StoreError;
+pub(crate) use self::store_file::{STORE, StoreFile};
 
 /// How long a killed process may take to release its files, and how often to check.
 const RELEASE_TIME: Duration = Duration::from_secs(3);
@@ -108,16 +110,18 @@ pub(crate) fn open(
     returns_early: bool,
 ) -> Result<(Disk, Durable, Snapshots), Error> {
     let path = folder.join(STORE);
-    let (store, content) = match is_blank(folder) {
-        true => (create(folder, owner, evidence)?, Content::default()),
-        false => inspect(folder, owner, evidence)?,
+    let (file, (store, content)) = if is_blank(folder) {
+        let store = create(folder, owner, evidence)?;
+        (StoreFile::in_folder(folder), (store, Content::default()))
+    } else {
+        (StoreFile::in_folder(folder), inspect(folder, owner, evidence)?)
     };
     let history = store.begin_incarnation().and_then(|()| store.history());
     let history = history.map_err(|error| unusable(&path, &error))?;
     let servers = owner.servers.max(IDS);
     let witness = Arc::new(Witness::open(&evidence.file, &path, owner.server, servers, history)?);
     let store = IncrementalStore::new(store, content.header.clone(), LARGE_BYTES);
-    let batch = Batch::start(OnDisk { store, witness: witness.clone(), path }, content.records.len());
+    let batch = Batch::start(OnDisk { store, witness: witness.clone(), file }, content.records.len());
     let durable = Durable { batch: returns_early.then(|| batch.clone()), witness: Some(witness) };
     let disk = Disk::real(content, ToBatch { batch: batch.clone(), returns_early });
     Ok((disk.clone(), durable, Snapshots { disk, batch }))
@@ -256,7 +260,7 @@ mod tests {
     #[test]
     fn a_service_that_catches_up_makes_few_large_snapshots() {
         let folder = tempfile::tempdir().expect("the disk has space");
-        let (persister, _durable) = batched(folder.path());
+        let (persister, durable) = batched(folder.path());
         let entry = |_| Entry { term: 1, command: Command(vec![7; 64 << 10].into()) };
         let mut state = PersistentState { log: (0..200).map(entry).collect(), ..PersistentState::default() };
         persister.save(&state);
@@ -270,6 +274,8 @@ mod tests {
                 snapshots += 1;
             }
         }
+        // A write after the folder is deleted would end the process.
+        durable.wait();
         assert!((1..50).contains(&snapshots), "{snapshots} snapshots for 200 commands");
     }
 }

@@ -9,7 +9,10 @@ use std::ops::Range;
 use labrpc::{Bytes, DiskWrite};
 use redb::{ReadableTable, Table};
 
-use super::store::{HEAD, StoreError, damaged};
+use super::store_error::{StoreError, damaged};
+
+/// The key of the head: the sequence number of the last write (eight bytes, counted from 1), followed by the header.
+pub(super) const HEAD: u64 = u64::MAX;
 
 /// A group's key is this constant plus the number of its first record. Earlier releases stored each record
 /// individually, keyed by its number. A file can contain both, and key order still matches record order.

@@ -1,10 +1,10 @@
-//! The messages for a folder that a server cannot start from. Advice that deletes data says so.
+//! The messages for a folder that a server cannot start from. Their advice never deletes data.
 
 use std::path::Path;
 
 use super::owner::Owner;
-use super::store::StoreError;
-use crate::console::suggest::{fresh, replace};
+use super::store_error::StoreError;
+use crate::console::suggest::{NEW_CLUSTER, replace};
 use crate::error::Error;
 
 /// The server has saved state that `path` no longer holds. `how` completes a sentence about `path`.
@@ -39,13 +39,10 @@ pub(super) fn unusable(path: &Path, error: &StoreError) -> Error {
 }
 
 fn keep_down(keep: &str, replace: Option<String>) -> String {
-    let replace = replace.map_or(" ".into(), |command| {
-        format!(" With stage 2F, a new server can take its place:\n  {command}\n")
+    let replace = replace.map_or_else(String::new, |command| {
+        format!(" With stage 2F, a new server can take its place:\n  {command}")
     });
-    format!(
-        "{keep} this server down: a majority\nworks without it.{replace}The last resort is a new, empty cluster. Use\n{}.",
-        fresh()
-    )
+    format!("{keep} this server down: a majority\nworks without it.{replace}\n{NEW_CLUSTER}")
 }
 
 /// The folder has a store, but its owner file at `path` is missing or damaged. The store does not name its server, so

@@ -1,14 +1,9 @@
-//! Decides when the service takes a snapshot: when one is worth its cost, or on request.
+//! Lets the service take a snapshot only when one is worth its cost.
 //!
 //! The service is the student's code, and takes a snapshot whenever the log size reaches its threshold. The only way to
 //! influence that is through the log size that the disk reports.
 
-use std::sync::Arc;
-use std::time::Duration;
-
-use labrpc::{Disk, Sizes};
-
-use super::group_commit::Batch;
+use labrpc::Sizes;
 
 /// The size limit that log growth must not push a snapshot past, since a snapshot has to fit in one message.
 const SNAPSHOT_BYTES_MAX: usize = 960 << 20;
@@ -18,41 +13,6 @@ const LOG_BYTES_MORE: usize = 4 << 20;
 
 /// The number of records at which a log is considered long.
 const RECORDS_MAX: usize = 1 << 15;
-
-/// How long a service may take to save a requested snapshot.
-const SNAPSHOT_TIME: Duration = Duration::from_secs(10);
-
-/// A handle for requesting snapshots. In its methods, `threshold` is the log size at which the service takes one.
-#[derive(Clone)]
-pub(crate) struct Snapshots {
-    pub(super) disk: Disk,
-    pub(super) batch: Arc<Batch>,
-}
-
-impl Snapshots {
-    /// Returns the actual sizes of the last snapshot and the log.
-    pub(crate) fn sizes(&self) -> Sizes {
-        self.disk.sizes()
-    }
-
-    /// Requests a snapshot, which the service takes after one of its next commands.
-    pub(crate) fn request(&self, threshold: usize) {
-        self.batch.request_snapshot(threshold);
-    }
-
-    /// Makes the service take a snapshot now, and returns its size. `command` must make the service apply a
-    /// command; if it returns `None`, so does this.
-    pub(crate) fn force(&self, threshold: usize, command: impl FnOnce() -> Option<()>) -> Option<usize> {
-        self.batch.wait_until_settled();
-        self.request(threshold);
-        command()?;
-        Some(self.batch.wait_for_snapshot(SNAPSHOT_TIME).unwrap_or_else(|| {
-            // A service that takes no snapshots keeps its whole log.
-            let Sizes { without_blob, blob, .. } = self.sizes();
-            blob + without_blob
-        }))
-    }
-}
 
 /// Returns the log size that the service compares with its snapshot threshold.
 ///

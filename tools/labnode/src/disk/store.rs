@@ -3,8 +3,6 @@
 //! Writes are transactional and are durable by the time they return. When a store is opened, the whole file is
 //! verified and read into memory, where [`labrpc::Disk`] keeps a copy.
 
-use std::fmt::Display;
-use std::io::ErrorKind;
 use std::ops::Range;
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::Arc;
@@ -12,21 +10,19 @@ use std::sync::Arc;
 use labrpc::{Bytes, Content, DiskWrite, rng};
 use parking_lot::Mutex;
 use redb::{
-    Database, DatabaseError, Durability, ReadTransaction, ReadableDatabase, ReadableTable, StorageBackend,
-    StorageError, TableDefinition, TableError, WriteTransaction,
+    Database, Durability, ReadTransaction, ReadableDatabase, ReadableTable, StorageBackend, TableDefinition,
+    TableError, WriteTransaction,
 };
 
 use super::commit_marker::MarkedFile;
 use super::progress::{History, Progress};
-use super::records::{self, LogChange};
+use super::records::{self, HEAD, LogChange};
 use super::staged_file::StagedFile;
+use super::store_error::{StoreError, damaged};
 
 /// The records, as laid out by `records.rs`. The [`HEAD`] follows the last record, so that most small writes modify
 /// only one page.
 const RECORDS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("records");
-
-/// The key of the head: the sequence number of the last write (eight bytes, counted from 1), followed by the header.
-pub(super) const HEAD: u64 = u64::MAX;
 
 /// The pieces of blobs, keyed by blob number and piece number. A single large value would occupy twice its size, and
 /// could not be written incrementally.
@@ -72,19 +68,6 @@ struct Position {
     prepared: Option<(Bytes, u64)>,
     /// Pieces of earlier blobs that are still in the file.
     unused: Vec<(u64, u64)>,
-}
-
-/// The reason that a store cannot be used or written to.
-#[derive(Debug)]
-pub enum StoreError {
-    /// Another process is using the store.
-    InUse,
-    /// The file system cannot lock the file, so other processes could not be kept out.
-    NoLock(std::io::Error),
-    /// The store is corrupt. The string describes the damage.
-    Damaged(String),
-    /// An I/O operation failed.
-    Io(std::io::Error),
 }
 
 impl<B: StorageBackend> Store<B> {
@@ -383,58 +366,4 @@ fn read(database: &Database) -> Result<(Position, Content), StoreError> {
     content.records = all.into();
     let number = u64::from_le_bytes(*number);
     Ok((Position { number, records, blob, prepared: None, unused }, content))
-}
-
-impl StoreError {
-    /// Converts a failure to lock the file into a `StoreError`.
-    pub(super) fn of_lock(error: DatabaseError) -> StoreError {
-        match error {
-            DatabaseError::Storage(StorageError::Io(error)) => StoreError::NoLock(error),
-            error => damaged(error),
-        }
-    }
-}
-
-/// Distinguishes corruption from I/O errors.
-pub(super) fn damaged(error: impl Into<redb::Error>) -> StoreError {
-    match error.into() {
-        // This is how the database reports a wrong magic number.
-        redb::Error::Io(error) if error.kind() == ErrorKind::InvalidData => {
-            StoreError::Damaged("its header is invalid".into())
-        }
-        redb::Error::Io(error) if error.kind() != ErrorKind::UnexpectedEof => StoreError::Io(error),
-        redb::Error::DatabaseAlreadyOpen => StoreError::InUse,
-        error => StoreError::Damaged(error.to_string()),
-    }
-}
-
-impl From<std::io::Error> for StoreError {
-    fn from(error: std::io::Error) -> StoreError {
-        StoreError::Io(error)
-    }
-}
-
-impl Display for StoreError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            StoreError::InUse => f.write_str("another process is using it"),
-            StoreError::NoLock(error) => write!(f, "its file system does not support locks: {error}"),
-            StoreError::Damaged(why) => write!(f, "it is damaged: {why}"),
-            StoreError::Io(error) => write!(f, "{error}"),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_file_system_without_locks_is_not_another_process() {
-        // The error from a network file system whose server does not support locks.
-        let error = std::io::Error::from_raw_os_error(37);
-        let error = StoreError::of_lock(DatabaseError::Storage(StorageError::Io(error)));
-        assert!(matches!(error, StoreError::NoLock(_)), "{error}");
-        assert!(matches!(StoreError::of_lock(DatabaseError::DatabaseAlreadyOpen), StoreError::InUse));
-    }
 }

@@ -19,6 +19,7 @@ use parking_lot::Mutex;
 use super::progress::{History, Progress};
 use super::refusal::lost_state;
 use crate::error::Error;
+use crate::membership::IDS;
 
 /// The size of a server's slot in the file: its progress, and then the complement as a check. It divides a sector.
 const SLOT_BYTES: usize = 2 * Progress::BYTES;
@@ -130,6 +131,11 @@ impl Witness {
 /// Describes a store that lacks what `witness` has seen.
 pub(super) fn is_behind(witness: &str) -> String {
     format!("lacks state that the server had saved, according to {witness}")
+}
+
+/// The highest ID of a server whose progress is in this witness file.
+pub(crate) fn highest_id_seen(path: &Path) -> Option<usize> {
+    read(path, IDS).ok()?.iter().rposition(Option::is_some)
 }
 
 /// Reads the first `servers` slots of a witness file. A missing or corrupt slot is no evidence.

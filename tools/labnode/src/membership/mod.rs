@@ -21,8 +21,8 @@ pub(crate) enum Step {
 /// Asks the leader of `term` to carry out a step. It replaces any earlier request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct StepRequest {
-    /// Distinguishes the steps of a supervisor.
-    pub(crate) number: u64,
+    /// Distinguishes the changes of a supervisor.
+    pub(crate) generation: u64,
     pub(crate) term: Term,
     pub(crate) step: Step,
 }
@@ -32,6 +32,8 @@ pub(crate) struct StepRequest {
 pub(crate) enum Stage {
     /// Raft is not ready, usually because the new server has not caught up.
     NotReady,
+    /// The leader cannot reach these servers, without which a removal would leave no majority.
+    Unreachable(Voters),
     /// Raft has rejected a valid change.
     Rejected,
     /// The leader cannot remove itself, and is letting another server win an election.
@@ -56,6 +58,13 @@ impl Step {
             Step::Settle => configuration,
         }
     }
+}
+
+/// Holds back a removal that would leave the voters `new`, unless the leader has just `reached` a majority of them. A
+/// configuration takes effect once it is in the log, so without that majority, it could not even be undone.
+pub(crate) fn hold_back(new: Configuration, reached: impl IntoIterator<Item = usize>) -> Option<Stage> {
+    let missing = reached.into_iter().fold(new, Configuration::without);
+    (2 * missing.len() >= new.len()).then_some(Stage::Unreachable(Voters(missing)))
 }
 
 impl From<Vec<usize>> for Voters {

@@ -25,8 +25,8 @@ use serde::{Deserialize, Serialize};
 use self::reconfigure::{Reconfigurer, Worker};
 use crate::disk::{Durable, Snapshots};
 use crate::error::Error;
-use crate::membership::{IDS, Stage, Voters};
-use crate::rpc::{Loopback, Network, Remote, Secret};
+use crate::membership::{IDS, Stage, StepRequest, Voters};
+use crate::rpc::{Loopback, Network, Remote, Secret, limit_idle_connections};
 use crate::service::clients::Clients;
 use crate::service::directory::Directory;
 use crate::service::no_op::NoOps;
@@ -91,7 +91,7 @@ pub(crate) struct NodeArguments {
         requires = "initial"
     )]
     ids: Vec<usize>,
-    /// Read commands from standard input, and exit when it closes.
+    /// Answer a supervisor on standard input, and exit when it closes.
     #[arg(long, hide = true)]
     pub(crate) supervised: bool,
 }
@@ -140,8 +140,8 @@ pub(crate) struct NodeStatus {
     pub(crate) operations: u64,
     /// Its latest configuration; `None` if the membership is fixed.
     pub(crate) voters: Option<Voters>,
-    /// The number of the latest step of a membership change that it has worked on, and how far it has got.
-    pub(crate) step: Option<(u64, Stage)>,
+    /// The latest step of a membership change that it has worked on, and how far it has got.
+    pub(crate) step: Option<(StepRequest, Stage)>,
 }
 
 /// Assembles a server, as the test harness does in a simulation.
@@ -220,6 +220,7 @@ impl Node {
                 transports.entry(server).or_insert_with(|| remote(&self.network, server, address));
             }
         });
+        limit_idle_connections(self.clients.budget().operations);
     }
 
     /// Returns the status of the server.

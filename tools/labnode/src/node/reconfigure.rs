@@ -7,11 +7,11 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use labkv::{Persister, Raft, RaftServer, Term};
-use labraft::ChangeError;
+use labraft::{ChangeError, Configuration};
 use parking_lot::Mutex;
 
-use crate::membership::{Stage, StepRequest, Voters};
-use crate::rpc::Network;
+use crate::membership::{Stage, Step, StepRequest, Voters, hold_back};
+use crate::rpc::{INTRODUCTION, Network};
 use crate::service::directory::Directory;
 use crate::service::no_op::NoOps;
 
@@ -35,8 +35,8 @@ pub(crate) struct Worker {
     pub(crate) directory: Arc<Directory>,
 }
 
-/// The number of the latest request, and how far it has got.
-type Report = Mutex<Option<(u64, Stage)>>;
+/// The latest request, and how far it has got.
+type Report = Mutex<Option<(StepRequest, Stage)>>;
 
 /// A handle to a running [`Worker`].
 pub(crate) struct Reconfigurer {
@@ -59,8 +59,8 @@ impl Reconfigurer {
         self.requests.send(request).expect("the worker runs as long as its handle exists");
     }
 
-    /// Returns the number of the latest request, and how far it has got.
-    pub(crate) fn report(&self) -> Option<(u64, Stage)> {
+    /// Returns the latest request, and how far it has got.
+    pub(crate) fn report(&self) -> Option<(StepRequest, Stage)> {
         *self.report.lock()
     }
 }
@@ -68,19 +68,19 @@ impl Reconfigurer {
 impl Worker {
     /// Works on the latest request until it is committed, or until its term is over.
     fn pursue(&mut self, mut request: StepRequest, later: &Receiver<StepRequest>, report: &Report) {
-        let mut written_in = None;
+        let mut prepared = None;
         loop {
             request = later.try_iter().last().unwrap_or(request);
             if !self.leads(request.term) {
                 return;
             }
             // A leader may change the configuration only after it has committed an entry in its term, and an idle
-            // cluster has none.
-            if written_in != Some(request.term) {
-                written_in = self.no_ops.commit().map(|()| request.term);
+            // cluster has none. That entry also commits the previous step.
+            if prepared != Some(request) {
+                prepared = self.no_ops.commit().map(|()| request);
             }
-            let stage = self.attempt(request);
-            *report.lock() = Some((request.number, stage));
+            let stage = if prepared.is_some() { self.attempt(request) } else { Stage::NotReady };
+            *report.lock() = Some((request, stage));
             match stage {
                 Stage::Committed(_) => return,
                 Stage::SteppingDown => self.step_down(request.term),
@@ -98,12 +98,27 @@ impl Worker {
             let is_committed = self.no_ops.commit().is_some() && self.leads(term);
             return if is_committed { Stage::Committed(Voters(current)) } else { Stage::Appended };
         }
+        if matches!(step, Step::Remove(_))
+            && let Some(stage) = hold_back(new, self.ping(new))
+        {
+            return stage;
+        }
         match self.raft.change_configuration(new) {
             Ok(_) => Stage::Appended,
             Err(ChangeError::NotReady | ChangeError::NotLeader) => Stage::NotReady,
             Err(ChangeError::RemovesLeader) => Stage::SteppingDown,
             Err(ChangeError::Invalid) => Stage::Rejected,
         }
+    }
+
+    /// Returns those of `servers` that this one can reach now.
+    fn ping(&self, servers: Configuration) -> Vec<usize> {
+        let call = |server| self.directory.transport(server)?.call(INTRODUCTION, &[]);
+        let ping = |server| (server == self.network.me || call(server).is_some()).then_some(server);
+        thread::scope(|scope| {
+            let pings: Vec<_> = servers.voters().map(|server| scope.spawn(move || ping(server))).collect();
+            pings.into_iter().filter_map(|ping| ping.join().ok()?).collect()
+        })
     }
 
     /// Lets another server win an election. This one cannot simply stop, because its vote may be needed: in a cluster

@@ -1,28 +1,29 @@
-//! The protocol between a cluster's supervisor and a server: commands and replies, as lines of JSON.
+//! The protocol between a cluster's supervisor and a server.
+//!
+//! The server's standard input is a socket. The supervisor sends requests over it, and the server answers each with its
+//! status. Standard output is left to the student's code.
 
 use std::collections::BTreeSet;
-use std::io::BufRead;
+use std::os::fd::AsFd;
+use std::os::unix::net::UnixStream;
 use std::process;
 
 use serde::{Deserialize, Serialize};
 
 use super::{Addresses, Node};
-use crate::console::print::put;
 use crate::error::{Error, PASSED};
 use crate::membership::StepRequest;
+use crate::os::json_lines::{receive, send};
 
-/// A command to a server.
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum SupervisorCommand {
-    /// Report your status. The reply is one line.
-    Report,
-    /// From now on, exchange no messages with these servers. The reply repeats the command.
-    Cut(BTreeSet<usize>),
-    /// From now on, the cluster consists of these servers.
-    Peers(Addresses),
-    /// Carry out this step of a membership change. Your reports show how far you have got.
-    Step(StepRequest),
+/// A server's desired state.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Request {
+    /// The servers of the cluster.
+    pub(crate) peers: Addresses,
+    /// Those with which it must exchange no messages.
+    pub(crate) cut: BTreeSet<usize>,
+    /// For a leader, the step of a membership change to carry out.
+    pub(crate) step: Option<StepRequest>,
 }
 
 /// Asks the operating system to kill this process when its parent thread exits. A paused process cannot detect on its
@@ -39,25 +40,25 @@ pub(crate) fn end_with_supervisor() -> Result<(), Error> {
     Ok(())
 }
 
-/// Executes commands until the supervisor exits, for whatever reason, and then exits as well.
-pub(crate) fn serve_supervisor(node: &Node) {
-    for line in std::io::stdin().lock().lines().map_while(Result::ok) {
-        match serde_json::from_str(&line) {
-            Ok(SupervisorCommand::Report) => {
-                let status = serde_json::to_string(&node.status()).expect("numbers can be written");
-                // Even the supervisor must not see state that a crash could undo.
-                node.network.durable.wait();
-                put(format_args!("{status}\n"));
-            }
-            Ok(SupervisorCommand::Cut(servers)) => {
-                *node.network.cut.lock() = servers;
-                put(format_args!("{line}\n"));
-            }
-            Ok(SupervisorCommand::Peers(peers)) => node.set_peers(&peers),
-            Ok(SupervisorCommand::Step(request)) => {
-                node.reconfigurer.iter().for_each(|reconfigurer| reconfigurer.request(request));
-            }
-            Err(error) => tracing::warn!(line, %error, "invalid command from the supervisor"),
+/// Answers requests until the supervisor exits, for whatever reason, and then exits as well.
+pub(crate) fn serve_supervisor(node: &Node, mut peers: Addresses) {
+    let socket = UnixStream::from(std::io::stdin().as_fd().try_clone_to_owned().expect("a file is free"));
+    let mut requested = None;
+    for request in receive::<Request>(&socket) {
+        *node.network.cut.lock() = request.cut;
+        if request.peers != peers {
+            peers = request.peers;
+            node.set_peers(&peers);
+        }
+        if let Some(step) = request.step.filter(|&step| requested != Some(step)) {
+            requested = Some(step);
+            node.reconfigurer.iter().for_each(|reconfigurer| reconfigurer.request(step));
+        }
+        let status = node.status();
+        // Even the supervisor must not see state that a crash could undo.
+        node.network.durable.wait();
+        if send(&socket, &status).is_err() {
+            break;
         }
     }
     process::exit(PASSED.into())

@@ -38,26 +38,29 @@ pub(crate) fn accept_all(
     full: &[u8],
     serve: impl Fn(TcpStream) + Send + Sync + 'static,
 ) {
-    accept_each(name, listener, most, full, move |stream, _place| serve(stream));
+    let full = full.to_vec();
+    accept_each(name, listener, move || most, move |_| full.clone(), move |stream, _place| serve(stream));
 }
 
 /// Like [`accept_all`], for connections that can outlive their first thread. Each holds a [`Permit`] until it closes.
+/// The limit may change; lowering it closes no connection.
 pub(crate) fn accept_each(
     name: &'static str,
     listener: TcpListener,
-    most: usize,
-    full: &[u8],
+    most: impl Fn() -> usize + Send + 'static,
+    full: impl Fn(usize) -> Vec<u8> + Send + 'static,
     serve: impl Fn(TcpStream, Permit) + Send + Sync + 'static,
 ) {
-    let (serve, places, full) = (Arc::new(serve), Arc::new(AtomicU64::new(0)), full.to_vec());
+    let (serve, places) = (Arc::new(serve), Arc::new(AtomicU64::new(0)));
     let accept = move || {
         let mut is_refusing = false;
         loop {
-            let stream = match listener.accept() {
+            let (accepted, most) = (listener.accept(), most());
+            let stream = match accepted {
                 Ok((stream, _)) if Arc::strong_count(&places) <= most => stream,
                 Ok((mut stream, from)) => {
                     // The client may not be reading.
-                    _ = stream.write_all(&full);
+                    _ = stream.write_all(&full(most));
                     if !std::mem::replace(&mut is_refusing, true) {
                         tracing::warn!(name, %from, most, "refusing connections: the connection limit is reached");
                     }

@@ -1,5 +1,7 @@
 //! The limit on open files, and how a server divides it between its clients and its peers.
 
+use std::sync::LazyLock;
+
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// The maximum number of client connections, if there are enough files.
@@ -36,8 +38,8 @@ pub(crate) struct Budget {
 impl Budget {
     /// The budget of this process, as one of `servers` servers that all have the same limit.
     pub(crate) fn of_process(servers: usize) -> Budget {
-        let files = getrlimit(Resource::Nofile).current.and_then(|files| files.try_into().ok());
-        Budget::new(files.unwrap_or(usize::MAX), servers)
+        static FILES: LazyLock<Option<u64>> = LazyLock::new(|| getrlimit(Resource::Nofile).current);
+        Budget::new(FILES.and_then(|files| files.try_into().ok()).unwrap_or(usize::MAX), servers)
     }
 
     fn new(files: usize, servers: usize) -> Budget {

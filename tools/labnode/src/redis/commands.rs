@@ -19,7 +19,7 @@ use labkv::KvClient;
 use super::coalesce::Coalescer;
 use super::info;
 use super::read_modify_write::Change;
-use super::reply::{Reply, Version};
+use super::reply::{Reply, Version, limited, text_or_nothing};
 use super::request::{KEY_BYTES_MAX, VALUE_BYTES_MAX};
 use super::unsupported::{self, NO_TRANSACTIONS};
 use crate::node::Node;
@@ -305,18 +305,4 @@ fn arguments_of(command: &[Vec<u8>]) -> Result<Vec<&str>, Reply> {
 
 fn wrong_arity(name: &str) -> Reply {
     Reply::error(format!("wrong number of arguments for '{}' command", name.to_lowercase()))
-}
-
-/// The reply for a value: nil if it is empty.
-pub(super) fn text_or_nothing(value: String) -> Reply {
-    if value.is_empty() { Reply::Nothing } else { Reply::Text(value) }
-}
-
-pub(super) fn limited(what: &str, text: &str, most: usize) -> Result<String, Reply> {
-    match text.len() {
-        length if length > most => {
-            Err(Reply::error(format!("a {what} can have at most {most} bytes, not {length}")))
-        }
-        _ => Ok(text.into()),
-    }
 }

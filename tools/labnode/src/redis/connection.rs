@@ -15,14 +15,18 @@
 
 use std::io::{self, BufRead};
 use std::net::{SocketAddr, TcpStream};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
-use super::Service;
+use parking_lot::Mutex;
+
+use super::coalesce::Coalescer;
 use super::commands::{Operation, Session, Step, TOO_MANY};
 use super::parking::Parking;
 use super::reply::Reply;
 use super::request::{Request, read_request};
 use super::socket::{QUEUE_BYTES_MAX, Sent, Socket};
+use super::thread_pool::ThreadPool;
+use crate::node::Node;
 use crate::os::accept::Permit;
 
 /// The maximum number of pending operations per connection, including those whose outcome was reported as unknown.
@@ -35,13 +39,24 @@ const BUSY: usize = 64;
 /// How many rejections of an oversized pipeline are held in memory at a time.
 const REJECTIONS_PER_WRITE: usize = 512;
 
+/// The state shared by all connections.
+pub(super) struct Service {
+    pub(super) node: Arc<Node>,
+    pub(super) threads: ThreadPool,
+    pub(super) coalescer: Coalescer,
+    /// The slots in which connections are parked while their operations run.
+    pub(super) places: Mutex<Vec<Weak<Parking<Connection>>>>,
+    /// Each read that runs alongside another operation of its connection holds a clone.
+    pub(super) extra_reads: Arc<()>,
+}
+
 /// A connection. It belongs to one thread at a time.
 pub(super) struct Connection {
     service: Arc<Service>,
     from: SocketAddr,
     socket: Socket,
     session: Session,
-    parking: Arc<Parking>,
+    parking: Arc<Parking<Connection>>,
     /// The number of operation groups started so far.
     groups: u64,
     /// Reference counts for pending operations and pending writes. Each operation holds a clone until it returns.
@@ -56,7 +71,7 @@ pub(super) struct Connection {
 /// An operation that a thread executes for a connection.
 struct Job {
     service: Arc<Service>,
-    parking: Arc<Parking>,
+    parking: Arc<Parking<Connection>>,
     group: u64,
     number: usize,
     operation: Operation,
@@ -66,7 +81,7 @@ struct Job {
 
 impl Connection {
     pub(super) fn new(service: &Arc<Service>, stream: TcpStream, permit: Permit) -> io::Result<Connection> {
-        let parking = Arc::default();
+        let parking = Arc::new(Parking::new());
         service.places.lock().push(Arc::downgrade(&parking));
         Ok(Connection {
             service: service.clone(),
@@ -200,8 +215,9 @@ impl Connection {
         let is_alone = operation.is_write();
         let mut operations = vec![operation];
         let clients = &self.service.node.clients;
+        let budget = clients.budget();
         // Every other connection must still be able to start one operation.
-        let spare = clients.budget.operations - clients.budget.connections;
+        let spare = budget.operations - budget.connections;
         let most = self.room().min(BUSY.saturating_sub(clients.working()));
         while !is_alone && operations.len() < most {
             // Take the permit before counting, so that two connections cannot both get the last one.

@@ -8,8 +8,8 @@ use crate::os::accept::Permit;
 /// and `SET` with both `NX` and `GET` needs 7.0. The server's own name and version are reported next to it.
 const REDIS_VERSION: &str = "7.0.0";
 
-/// The settings that benchmarks query.
-const SETTINGS: [(&str, &str); 2] = [("save", ""), ("appendonly", "yes")];
+/// The settings that `redis-benchmark` and `redis-cli --stat` query.
+const SETTINGS: [(&str, &str); 3] = [("save", ""), ("appendonly", "yes"), ("databases", "1")];
 
 /// Returns the named sections of `INFO`, or all of them if none is named.
 pub(super) fn info(node: &Node, permit: &Permit, names: &[&str]) -> Reply {
@@ -30,7 +30,7 @@ fn sections(node: &Node, permit: &Permit) -> [(&'static str, String); 6] {
     let NodeStatus { term, leads, last, commit, applied, operations, .. } = node.status();
     let (id, role) = (node.network.me, if leads { "leader" } else { "follower" });
     let (version, process) = (env!("CARGO_PKG_VERSION"), std::process::id());
-    let most = node.clients.budget.connections;
+    let most = node.clients.budget().connections;
     let (connected, accepted) = (permit.open_connections(), permit.accepted_connections());
     [
         (
@@ -41,7 +41,8 @@ fn sections(node: &Node, permit: &Permit) -> [(&'static str, String); 6] {
         ),
         // In Redis, a blocked client is one that waits in a command such as `BLPOP`. This store has none.
         ("Clients", format!("connected_clients:{connected}\nmaxclients:{most}\nblocked_clients:0\n")),
-        ("Memory", resident_bytes().map(|bytes| format!("used_memory:{bytes}\n")).unwrap_or_default()),
+        // `redis-cli --stat` needs this field on every platform.
+        ("Memory", format!("used_memory:{}\n", resident_bytes().unwrap_or(0))),
         ("Replication", "role:master\n".into()),
         (
             "Raft",

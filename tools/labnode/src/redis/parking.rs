@@ -11,7 +11,6 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use super::connection::Connection;
 use super::reply::Reply;
 
 /// How long a connection waits for an operation. An election takes about a second after a server crashes.
@@ -20,12 +19,11 @@ use super::reply::Reply;
 const OPERATION_TIME: Duration = Duration::from_secs(4);
 
 /// A slot for one connection.
-#[derive(Default)]
-pub(super) struct Parking(Mutex<Option<Parked>>);
+pub(super) struct Parking<C>(Mutex<Option<Parked<C>>>);
 
 /// A connection that is waiting for a group of operations.
-struct Parked {
-    connection: Connection,
+struct Parked<C> {
+    connection: C,
     group: u64,
     since: Instant,
     /// The replies, in request order. Each defaults to "outcome unknown" until its operation completes.
@@ -33,9 +31,13 @@ struct Parked {
     running: usize,
 }
 
-impl Parking {
+impl<C> Parking<C> {
+    pub(super) fn new() -> Parking<C> {
+        Parking(Mutex::new(None))
+    }
+
     /// Parks the connection until `operations` operations have completed or the timeout expires.
-    pub(super) fn park(&self, connection: Connection, group: u64, operations: usize) {
+    pub(super) fn park(&self, connection: C, group: u64, operations: usize) {
         let unknown = Reply::error("timed out waiting for a majority; the outcome is unknown");
         let (replies, since) = (vec![unknown; operations], Instant::now());
         *self.0.lock() = Some(Parked { connection, group, since, replies, running: operations });
@@ -43,7 +45,7 @@ impl Parking {
 
     /// Records the reply to an operation. If it is the last of its group, returns the connection and all replies; the
     /// caller must then resume the connection.
-    pub(super) fn end(&self, group: u64, operation: usize, reply: Reply) -> Option<(Connection, Vec<Reply>)> {
+    pub(super) fn end(&self, group: u64, operation: usize, reply: Reply) -> Option<(C, Vec<Reply>)> {
         let mut place = self.0.lock();
         // The connection may have timed out and resumed without this operation.
         let parked = place.as_mut().filter(|parked| parked.group == group)?;
@@ -57,7 +59,7 @@ impl Parking {
 }
 
 /// Calls `go_on` for each connection that times out, passing the replies collected so far. Never returns.
-pub(super) fn watch(places: &Mutex<Vec<Weak<Parking>>>, go_on: impl Fn(Connection, Vec<Reply>)) {
+pub(super) fn watch<C>(places: &Mutex<Vec<Weak<Parking<C>>>>, go_on: impl Fn(C, Vec<Reply>)) {
     loop {
         let now = Instant::now();
         // No operation that starts after this point can time out sooner.

@@ -4,8 +4,7 @@
 
 use std::sync::Arc;
 
-use super::commands::{limited, text_or_nothing};
-use super::reply::Reply;
+use super::reply::{Reply, limited, text_or_nothing};
 use super::request::VALUE_BYTES_MAX;
 use super::unsupported::NO_EXPIRY;
 

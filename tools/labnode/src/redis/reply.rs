@@ -70,3 +70,18 @@ fn write_bulk(to: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
     to.write_all(bytes)?;
     to.write_all(b"\r\n")
 }
+
+/// The reply for a value: nil if it is empty.
+pub(super) fn text_or_nothing(value: String) -> Reply {
+    if value.is_empty() { Reply::Nothing } else { Reply::Text(value) }
+}
+
+/// Returns `text`, or an error reply if it has more than `most` bytes.
+pub(super) fn limited(what: &str, text: &str, most: usize) -> Result<String, Reply> {
+    match text.len() {
+        length if length > most => {
+            Err(Reply::error(format!("a {what} can have at most {most} bytes, not {length}")))
+        }
+        _ => Ok(text.into()),
+    }
+}

@@ -12,9 +12,9 @@ use labrpc::codec::{decode_foreign, encode};
 use serde::{Deserialize, Serialize};
 use snow::TransportState;
 
-use super::Secret;
 use super::deadline::DeadlineStream;
 use super::pause::{Pause, transfer_time};
+use super::secret::Secret;
 
 /// The maximum frame size. It must accommodate a service snapshot.
 pub(super) const FRAME_BYTES_MAX: usize = 1 << 30;

@@ -4,47 +4,15 @@
 //! side first tells the other what it has recorded about it. A server that lacks that progress stops, so it never
 //! exchanges a request or a reply with a peer that knows better.
 
-use std::collections::BTreeMap;
 use std::io;
-use std::net::SocketAddr;
-use std::sync::Arc;
-use std::thread;
 
+use super::Network;
 use super::connection::{Connection, GREETING_BYTES_MAX, refused};
-use super::{Network, Remote};
 use crate::disk::Progress;
 use crate::error::stop;
 
 /// The kind of a request that has no purpose but to exchange progress.
-pub(super) const INTRODUCTION: &str = "labnode.Introduction";
-
-/// Asks the peers that are up what they have seen from this server.
-pub(crate) fn ask_peers(
-    network: &Arc<Network>,
-    peers: &BTreeMap<usize, SocketAddr>,
-) -> Vec<(usize, Progress)> {
-    with_each_peer(network, peers, |remote| remote.has_seen().ok().flatten())
-}
-
-/// Exchanges progress with the peers that are up. Two followers might otherwise never hear from each other.
-pub(crate) fn introduce(network: &Arc<Network>, peers: &BTreeMap<usize, SocketAddr>) {
-    with_each_peer(network, peers, |remote| remote.introduce().ok());
-}
-
-/// Runs `ask` for all peers in parallel, and returns their answers.
-fn with_each_peer<T: Send>(
-    network: &Arc<Network>,
-    peers: &BTreeMap<usize, SocketAddr>,
-    ask: fn(Remote) -> Option<T>,
-) -> Vec<(usize, T)> {
-    let reachable = peers.keys().copied().filter(|&peer| peer != network.me && !network.is_cut(peer));
-    thread::scope(|scope| {
-        let start =
-            |peer| scope.spawn(move || Some((peer, ask(Remote::new(network.clone(), peer, peers[&peer]))?)));
-        let asking: Vec<_> = reachable.map(start).collect();
-        asking.into_iter().filter_map(|thread| thread.join().ok().flatten()).collect()
-    })
-}
+pub(crate) const INTRODUCTION: &str = "labnode.Introduction";
 
 impl Network {
     /// Tells `peer` what this server has seen from it.

@@ -11,10 +11,9 @@ mod evidence;
 mod listener;
 mod pause;
 mod peer;
+mod secret;
 
 use std::collections::BTreeSet;
-use std::fs;
-use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use labkv::{GetArgs, PutAppendArgs};
@@ -25,14 +24,14 @@ use parking_lot::{Mutex, const_mutex};
 
 use self::connection::Greeting;
 use crate::disk::Durable;
-use crate::error::Error;
 use crate::service::optional_ops::TRY_SWAP;
 use crate::service::size_limit::RESERVE;
 
 pub(crate) use self::deadline::is_timeout;
-pub(crate) use self::evidence::{ask_peers, introduce};
+pub(crate) use self::evidence::INTRODUCTION;
 pub(crate) use self::listener::listen;
-pub(crate) use self::peer::{Loopback, Remote};
+pub(crate) use self::peer::{Loopback, Remote, ask_peers, introduce, limit_idle_connections};
+pub(crate) use self::secret::Secret;
 
 /// The protocol version. Servers with different versions do not communicate.
 const VERSION: u32 = 2;
@@ -62,9 +61,6 @@ pub(crate) struct Network {
     /// True while clients' requests go unanswered, so that they try another server.
     pub(crate) is_closed_to_clients: AtomicBool,
 }
-
-/// A secret that only the servers of a cluster know.
-pub(crate) struct Secret([u8; 32]);
 
 impl Network {
     /// The network of a process that has no secret, no partitions and no saves to wait for.
@@ -160,22 +156,4 @@ fn heartbeat(kind: &str, request: &[u8]) -> Option<AppendEntriesArgs> {
 /// Decodes an AppendEntries of at most `limit` bytes. Larger ones are skipped because decoding them is too expensive.
 fn append_entries(kind: &str, request: &[u8], limit: usize) -> Option<AppendEntriesArgs> {
     (kind == AppendEntriesArgs::KIND && request.len() <= limit).then(|| decode_foreign(request).ok())?
-}
-
-impl Secret {
-    /// Reads a secret of 64 hexadecimal digits.
-    pub(crate) fn read(file: &Path) -> Result<Secret, Error> {
-        let text = fs::read_to_string(file).map_err(|error| Error::file("read", file, &error))?;
-        let digits: Option<Vec<u8>> = text.trim().chars().map(|c| Some(c.to_digit(16)? as u8)).collect();
-        let bytes: Option<Vec<u8>> = digits.map(|digits| {
-            digits.chunks(2).map(|pair| pair.iter().fold(0, |byte, digit| byte << 4 | digit)).collect()
-        });
-        let secret = bytes.filter(|_| text.trim().len() == 64).and_then(|bytes| bytes.try_into().ok());
-        secret.map(Secret).ok_or_else(|| {
-            Error::usage(format!(
-                "{} must contain 64 hexadecimal digits; generate them with `openssl rand -hex 32`",
-                file.display()
-            ))
-        })
-    }
 }

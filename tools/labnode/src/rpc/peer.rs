@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -26,8 +27,14 @@ const ANNOUNCEMENT_INTERVAL: Duration = Duration::from_millis(100);
 /// The delay before a call to a stopped server fails. It keeps code that retries immediately from spinning.
 const DOWN_TIME: Duration = Duration::from_millis(50);
 
-/// The maximum number of idle connections to keep.
-const IDLE_MAX: usize = 256;
+/// The maximum number of idle connections to keep for each peer. It is global, like the limit on open files.
+static IDLE_MAX: AtomicUsize = AtomicUsize::new(IDLE_DEFAULT);
+const IDLE_DEFAULT: usize = 256;
+
+/// Limits the idle connections, so that those opened in a smaller cluster do not use up the files of new peers.
+pub(crate) fn limit_idle_connections(most: usize) {
+    IDLE_MAX.store(most.min(IDLE_DEFAULT), Ordering::Relaxed);
+}
 
 /// Another server in the cluster.
 pub(crate) struct Remote {
@@ -109,12 +116,12 @@ impl Remote {
     }
 
     /// Asks for the progress that the other server has seen from this one.
-    pub(super) fn has_seen(&self) -> io::Result<Option<Progress>> {
+    fn has_seen(&self) -> io::Result<Option<Progress>> {
         Ok(self.connect(Instant::now() + CALL_TIME)?.1)
     }
 
     /// Exchanges progress with the other server.
-    pub(super) fn introduce(&self) -> io::Result<()> {
+    fn introduce(&self) -> io::Result<()> {
         self.ask(None, INTRODUCTION, &[], CALL_TIME).map(drop)
     }
 
@@ -156,11 +163,38 @@ impl Remote {
         self.network.record(self.server, split_progress(&reply)?.0);
         reply.drain(..Progress::BYTES);
         let mut idle = self.idle.lock();
-        if idle.len() < IDLE_MAX {
-            idle.push(connection);
-        }
+        idle.push(connection);
+        idle.truncate(IDLE_MAX.load(Ordering::Relaxed));
         Ok(reply)
     }
+}
+
+/// Asks the peers that are up what they have seen from this server.
+pub(crate) fn ask_peers(
+    network: &Arc<Network>,
+    peers: &BTreeMap<usize, SocketAddr>,
+) -> Vec<(usize, Progress)> {
+    with_each_peer(network, peers, |remote| remote.has_seen().ok().flatten())
+}
+
+/// Exchanges progress with the peers that are up. Two followers might otherwise never hear from each other.
+pub(crate) fn introduce(network: &Arc<Network>, peers: &BTreeMap<usize, SocketAddr>) {
+    with_each_peer(network, peers, |remote| remote.introduce().ok());
+}
+
+/// Runs `ask` for all peers in parallel, and returns their answers.
+fn with_each_peer<T: Send>(
+    network: &Arc<Network>,
+    peers: &BTreeMap<usize, SocketAddr>,
+    ask: fn(Remote) -> Option<T>,
+) -> Vec<(usize, T)> {
+    let reachable = peers.keys().copied().filter(|&peer| peer != network.me && !network.is_cut(peer));
+    thread::scope(|scope| {
+        let start =
+            |peer| scope.spawn(move || Some((peer, ask(Remote::new(network.clone(), peer, peers[&peer]))?)));
+        let asking: Vec<_> = reachable.map(start).collect();
+        asking.into_iter().filter_map(|thread| thread.join().ok().flatten()).collect()
+    })
 }
 
 fn send_announcement(connection: &mut Connection) -> io::Result<()> {

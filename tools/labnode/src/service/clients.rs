@@ -17,7 +17,6 @@ use crate::os::open_files::Budget;
 
 /// A server's client pool.
 pub(crate) struct Clients {
-    pub(crate) budget: Budget,
     directory: Arc<Directory>,
     swaps: Swaps,
     /// The idle clients, each with the version of the directory that it was created for.
@@ -40,14 +39,12 @@ impl Clients {
     pub(crate) fn new(directory: Arc<Directory>) -> Arc<Clients> {
         let (idle, working, finished) = Default::default();
         let swaps = Swaps::new(directory.client_peers());
-        Arc::new(Clients {
-            budget: Budget::of_process(directory.len()),
-            directory,
-            swaps,
-            idle,
-            working,
-            finished,
-        })
+        Arc::new(Clients { directory, swaps, idle, working, finished })
+    }
+
+    /// The limits for the current number of servers.
+    pub(crate) fn budget(&self) -> Budget {
+        Budget::of_process(self.directory.len())
     }
 
     /// The number of pending operations.
@@ -65,7 +62,7 @@ impl Clients {
         &self,
         operation: impl FnOnce(&Client) -> Result<T, Unimplemented>,
     ) -> Result<T, Refusal> {
-        if self.working.fetch_add(1, Ordering::Relaxed) >= self.budget.operations {
+        if self.working.fetch_add(1, Ordering::Relaxed) >= self.budget().operations {
             self.working.fetch_sub(1, Ordering::Relaxed);
             return Err(Refusal::TooMany);
         }

@@ -56,6 +56,11 @@ impl Directory {
         self.current.read().transports.len()
     }
 
+    /// The transport to the server with this ID.
+    pub(crate) fn transport(&self, server: usize) -> Option<Arc<dyn Transport>> {
+        self.current.read().transports.get(&server).cloned()
+    }
+
     /// Drops Raft's requests, or lets them through again. It still replies to those of other servers.
     pub(crate) fn mute_raft(&self, is_muted: bool) {
         self.is_raft_muted.store(is_muted, Ordering::Relaxed);
@@ -83,16 +88,14 @@ struct ToRaft {
     server: usize,
 }
 
-impl ToRaft {
-    fn transport(&self) -> Option<Arc<dyn Transport>> {
-        self.directory.current.read().transports.get(&self.server).cloned()
-    }
-}
-
 impl Transport for ToRaft {
     // Every call is announced first, and one that has been announced must be made. So requests are dropped here.
     fn announce(&self, kind: &str, bytes: usize) -> bool {
-        match self.transport().filter(|_| !self.directory.is_raft_muted.load(Ordering::Relaxed)) {
+        match self
+            .directory
+            .transport(self.server)
+            .filter(|_| !self.directory.is_raft_muted.load(Ordering::Relaxed))
+        {
             Some(transport) => transport.announce(kind, bytes),
             None => {
                 thread::sleep(UNSENT_TIME);
@@ -102,7 +105,7 @@ impl Transport for ToRaft {
     }
 
     fn call(&self, kind: &str, request: &[u8]) -> Option<Vec<u8>> {
-        self.transport()?.call(kind, request)
+        self.directory.transport(self.server)?.call(kind, request)
     }
 }
 

@@ -10,7 +10,7 @@ use labraft::Configuration;
 use parking_lot::Mutex;
 
 use super::history::History;
-use crate::cluster::{Cluster, State};
+use crate::cluster::Cluster;
 use crate::node::NodeStatus;
 
 /// The polling interval, which is also the resolution of the result.
@@ -31,11 +31,8 @@ pub(super) fn watch(cluster: &Mutex<Cluster>, record: &History, running: Receive
     while running.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
         let (statuses, cuts, voters) = {
             let mut cluster = cluster.lock();
-            (
-                cluster.states().into_iter().map(State::status).collect::<Vec<_>>(),
-                cluster.cuts(),
-                cluster.voters(),
-            )
+            cluster.turn();
+            (cluster.view.statuses(), cluster.cuts(), cluster.view.voters())
         };
         let now = record.elapsed();
         since = lacks_leader(&statuses, &cuts, voters).then(|| since.unwrap_or(now));

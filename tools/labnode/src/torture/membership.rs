@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use super::nemesis::{Exit, Nemesis};
 use super::workload::RECOVERY_TIME;
-use crate::cluster::{Action, SERVERS_MAX};
-use crate::error::Error;
+use crate::cluster::{Action, SERVERS_MAX, State};
+use crate::error::{Error, WRONG_USAGE};
 
 /// The delay before each fault. An undisturbed change takes about a tenth of a second.
 const DELAY: Range<Duration> = Duration::ZERO..Duration::from_millis(80);
@@ -95,7 +95,7 @@ pub(super) fn grow_and_replace(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
 /// Like [`Nemesis::lead`], but also works with leader stickiness: the leader is then isolated, and the others can reach
 /// only `server`.
 pub(super) fn lead(nemesis: &mut Nemesis<'_>, server: usize) -> Result<(), Exit> {
-    if !nemesis.cluster().is_reconfigurable() {
+    if !nemesis.cluster().is_reconfigurable {
         return nemesis.lead(server);
     }
     for _ in 0..ELECTIONS_MAX {
@@ -117,8 +117,8 @@ pub(super) fn lead(nemesis: &mut Nemesis<'_>, server: usize) -> Result<(), Exit>
 
 /// Makes the servers reconfigurable, unless they already are, and waits until the cluster works.
 fn prepare(nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
-    if !nemesis.cluster().is_reconfigurable() {
-        nemesis.cluster().make_reconfigurable();
+    if !nemesis.cluster().is_reconfigurable {
+        nemesis.cluster().is_reconfigurable = true;
         nemesis.others(&[]).into_iter().try_for_each(|server| nemesis.restart(server))?;
         nemesis.leader()?;
     }
@@ -164,10 +164,15 @@ fn undisturbed(nemesis: &mut Nemesis<'_>, change: Action) -> Result<(), Exit> {
 }
 
 fn begin(nemesis: &mut Nemesis<'_>, change: &Action) -> Result<(), Exit> {
-    // A server that has exited is restarted first, or the change could be refused.
-    nemesis.look(Duration::ZERO)?;
+    // Servers that have exited are restarted first, and silent ones awaited, or the change could be refused.
+    let cluster = nemesis.cluster;
+    let is_silent =
+        !nemesis.within(RECOVERY_TIME, |_| !cluster.lock().view.states.contains(&State::Silent))?;
     nemesis.note(&change.to_string());
-    nemesis.cluster().act(change).map_err(Exit::Error)
+    nemesis.cluster().act(change).map_err(|error| match error.code {
+        WRONG_USAGE if is_silent => Exit::Stuck(format!("{change}\n      too many servers are silent")),
+        _ => Exit::Error(error),
+    })
 }
 
 /// Waits for the change in progress.

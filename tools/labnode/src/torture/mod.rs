@@ -26,9 +26,8 @@ mod workload;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{self, Receiver};
+use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
 
@@ -36,7 +35,6 @@ use clap::Args;
 use clap::builder::PossibleValuesParser;
 use labrpc::{Purpose, Stream, rng};
 use parking_lot::Mutex;
-use signal_hook::consts::TERM_SIGNALS;
 
 use self::history::History;
 use self::lock_workload::LockWorkload;
@@ -45,11 +43,12 @@ use self::plan::{Part, Plan};
 use self::scenarios::{CHANGES, Faults, GROW_AND_REPLACE, Scenario};
 use self::verdict::{Findings, UnansweredRead};
 use self::workload::{Client, Entry, Workload};
-use crate::cluster::{self, Cluster, LogLine, SERVERS_MAX};
+use crate::cluster::{self, Action, Cluster, SERVERS_MAX};
 use crate::console::print::put;
 use crate::error::{Error, PASSED, UNDECIDED};
 use crate::membership::IDS;
 use crate::membership::probe;
+use crate::os::program::termination_flag;
 
 /// The number of clients that perform the final reads.
 const READERS: usize = 8;
@@ -89,6 +88,9 @@ pub(crate) struct TortureArguments {
     /// The number of servers.
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=SERVERS_MAX as i64))]
     nodes: u8,
+    /// The first client port; the others follow it. By default, the first free ports are used.
+    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1024..65000))]
+    port: Option<u16>,
     /// Run only this scenario, as often as the fault counts allow.
     #[arg(long, visible_alias = "scene", value_name = "NAME", value_parser = PossibleValuesParser::new(Scenario::all().map(|scenario| scenario.name)))]
     scenario: Option<String>,
@@ -130,22 +132,23 @@ pub(crate) fn run(arguments: &TortureArguments) -> Result<u8, Error> {
     write(&out.join("plan.txt"), &plan.to_string())?;
     let data = out.join("servers");
     cluster::remove(&data)?;
-    let (said, heard) = mpsc::channel();
+    let mut cluster = Cluster::open(&data, Some(nodes.into()), arguments.port)?;
     // With such a low threshold, a snapshot is always in progress.
-    let mut options = vec!["--snapshot-at", "10000"];
-    options.extend(arguments.no_batch.then_some("--no-batch"));
-    let cluster = Cluster::start(&data, Some(nodes.into()), None, &options, said);
-    let cluster = cluster.map_err(|error| Error { text: with_server_logs(&error, &heard), ..error })?;
+    cluster.options.push("--snapshot-at=10000");
+    cluster.options.extend(arguments.no_batch.then_some("--no-batch"));
+    for start in cluster.members().into_iter().map(|server| Action::Start { server }) {
+        cluster.act(&start).map_err(|error| cluster.explain(&start, error))?;
+    }
     let addresses = (0..IDS).map(|server| cluster.address(server)).collect();
     let load =
         Workload::new(addresses, cluster.members(), History::new(&out.join("history.edn"))?, plan.rest);
     let locks = arguments.locks.then(|| LockWorkload::start(&cluster)).transpose()?;
     let cluster = Mutex::new(cluster);
     let (findings, gap) = thread::scope(|scope| {
-        let (run, running) = mpsc::channel();
+        let (keep_running, running) = mpsc::channel();
         let watching = scope.spawn(|| leader_gap::watch(&cluster, &load.record, running));
-        let findings = inject_faults(&cluster, &plan, &load, locks, seed, &heard);
-        drop(run);
+        let findings = inject_faults(&cluster, &plan, &load, locks, seed);
+        drop(keep_running);
         (findings, watching.join().expect("polling does not panic"))
     });
     drop(cluster);
@@ -210,15 +213,10 @@ fn inject_faults(
     load: &Workload,
     locks: Option<LockWorkload>,
     seed: u64,
-    heard: &Receiver<LogLine>,
 ) -> Result<Option<Findings>, Error> {
-    let is_interrupted = Arc::new(AtomicBool::new(false));
-    for signal in TERM_SIGNALS {
-        let registered = signal_hook::flag::register(*signal, is_interrupted.clone());
-        registered.map_err(Error::cannot("handle signals"))?;
-    }
+    let is_interrupted = termination_flag()?;
     let random = Stream::new(seed, Purpose::Faults, 1);
-    let mut nemesis = Nemesis::new(cluster, load, heard, &is_interrupted, random);
+    let mut nemesis = Nemesis::new(cluster, load, &is_interrupted, random);
     let (done, append_log, found) = thread::scope(|scope| {
         let work = |number| scope.spawn(move || Client::new(load, seed, number).work());
         let working: Vec<_> = (0..plan.clients).map(work).collect();
@@ -333,11 +331,6 @@ fn read(load: &Workload, keys: &[String]) -> Vec<(String, Option<String>)> {
         let readers: Vec<_> = parts.map(|part| scope.spawn(|| read(part))).collect();
         readers.into_iter().flat_map(|reader| reader.join().expect("a reader does not panic")).collect()
     })
-}
-
-fn with_server_logs(error: &Error, heard: &Receiver<LogLine>) -> String {
-    let said: String = heard.try_iter().map(|(server, line)| format!("\nS{server}: {line}")).collect();
-    format!("{error}{said}")
 }
 
 fn write(path: &Path, text: &str) -> Result<(), Error> {

@@ -8,7 +8,6 @@ use std::io;
 use std::iter;
 use std::mem;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::Receiver;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -21,7 +20,7 @@ use super::client::Connection;
 use super::history::Outcome;
 use super::verdict::{Changes, UnansweredRead};
 use super::workload::{Client, Entry, Workload};
-use crate::cluster::{Action, Cluster, LogLine, State};
+use crate::cluster::{Action, Cluster, State};
 use crate::error::{Error, WRONG_USAGE};
 use crate::node::NodeStatus;
 
@@ -32,9 +31,6 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a scenario waits for the behaviour it expects of a correct cluster. An election takes about half a
 /// second.
 const PATIENCE: Duration = Duration::from_secs(4);
-
-/// How long to wait for more output from a server that has exited.
-const LAST_WORDS_TIME: Duration = Duration::from_millis(100);
 
 /// How many consecutive polls must show the same logs before the cluster counts as quiescent.
 const SAME_LOOKS: usize = 6;
@@ -48,7 +44,6 @@ const LONG_VALUES: usize = 8;
 pub(super) struct Nemesis<'a> {
     pub(super) cluster: &'a Mutex<Cluster>,
     pub(super) load: &'a Workload,
-    heard: &'a Receiver<LogLine>,
     is_interrupted: &'a AtomicBool,
     pub(super) random: Stream,
     /// The killed servers and the paused servers.
@@ -97,7 +92,7 @@ impl Exit {
     }
 }
 
-/// The servers' status reports; `None` for a server that is down, paused or still starting.
+/// The servers' status reports; `None` for a server that is down, paused, silent or still starting.
 pub(super) type NodeStatuses = [Option<NodeStatus>];
 
 /// A leader.
@@ -132,24 +127,11 @@ impl<'a> Nemesis<'a> {
     pub(super) fn new(
         cluster: &'a Mutex<Cluster>,
         load: &'a Workload,
-        heard: &'a Receiver<LogLine>,
         is_interrupted: &'a AtomicBool,
         random: Stream,
     ) -> Nemesis<'a> {
         let (down, paused, lost, changes, ended, append_log) = Default::default();
-        Nemesis {
-            cluster,
-            load,
-            heard,
-            is_interrupted,
-            random,
-            down,
-            paused,
-            lost,
-            changes,
-            ended,
-            append_log,
-        }
+        Nemesis { cluster, load, is_interrupted, random, down, paused, lost, changes, ended, append_log }
     }
 
     /// Locks the cluster, which is shared with the thread that measures gaps without a leader.
@@ -412,33 +394,34 @@ impl<'a> Nemesis<'a> {
     /// Requests a report from each server, and returns those that arrive within `interval`. Servers that have exited
     /// unexpectedly are recorded and restarted, and any membership change is taken further.
     pub(super) fn look(&mut self, interval: Duration) -> Result<Vec<Option<NodeStatus>>, Exit> {
-        if self.is_interrupted.load(Ordering::Relaxed) {
-            return Err(Exit::Interrupted);
-        }
-        self.advance_change()?;
-        self.cluster().states();
+        self.cluster().turn();
         thread::sleep(interval);
-        let states = self.cluster().states();
-        self.start_ended(&states)?;
-        Ok(states.into_iter().map(State::status).collect())
+        self.start_ended()?;
+        self.note_change();
+        Ok(self.cluster().view.statuses())
     }
 
-    fn advance_change(&mut self) -> Result<(), Exit> {
-        let result = self.cluster().advance_change().map_err(Exit::Error)?;
-        let Some(result) = result else { return Ok(()) };
+    /// Takes note of a membership change that has ended.
+    fn note_change(&mut self) {
+        let Some(result) = self.cluster().finished.take() else { return };
         result.lines().for_each(|line| self.note(line));
         let members = self.cluster().members();
         self.down.retain(|server| members.contains(server));
         self.paused.retain(|server| members.contains(server));
         self.load.use_servers(members);
         self.changes.completed += 1;
-        Ok(())
     }
 
     /// Records the servers that have exited unexpectedly, and restarts them.
-    fn start_ended(&mut self, states: &[State]) -> Result<(), Exit> {
-        for (server, state) in states.iter().enumerate() {
-            if *state == State::Down && self.down.insert(server) {
+    fn start_ended(&mut self) -> Result<(), Exit> {
+        self.cluster().turn();
+        let down = self.cluster().view.members_that(|state| state == State::Down);
+        // Ctrl-C also ends the servers.
+        if self.is_interrupted.load(Ordering::Relaxed) {
+            return Err(Exit::Interrupted);
+        }
+        for server in down {
+            if self.down.insert(server) {
                 self.note(&format!("server {server} exited unexpectedly"));
                 self.ended
                     .push(format!("server {server} exited unexpectedly:{}", self.last_log_lines(server)));
@@ -449,18 +432,16 @@ impl<'a> Nemesis<'a> {
     }
 
     /// Returns the last output of an exited server, excluding log lines (which begin with a date).
-    pub(super) fn last_log_lines(&self, server: usize) -> String {
+    fn last_log_lines(&self, server: usize) -> String {
         let is_log = |line: &str| line.starts_with(|first: char| first.is_ascii_digit());
-        // A process's exit is sometimes detected before its last lines have been read.
-        let said = iter::from_fn(|| self.heard.recv_timeout(LAST_WORDS_TIME).ok());
-        let said = said.filter(|(id, line)| *id == server && !is_log(line));
-        said.map(|(_, line)| format!("\n      {line}")).collect()
+        let cluster = self.cluster();
+        let said = cluster.last_lines(server).iter().filter(|line| !is_log(line));
+        said.map(|line| format!("\n      {line}")).collect()
     }
 
     fn act(&mut self, action: Action) -> Result<(), Exit> {
         // A server that has just exited unexpectedly must not be mistaken for one that was killed.
-        let states = self.cluster().states();
-        self.start_ended(&states)?;
+        self.start_ended()?;
         self.note(&action.to_string());
         let done = self.cluster().act(&action);
         match (done, action) {
@@ -472,6 +453,7 @@ impl<'a> Nemesis<'a> {
             (Ok(()), Action::Pause { server }) => _ = self.paused.insert(server),
             (Ok(()), Action::Resume { server }) => _ = self.paused.remove(&server),
             (Ok(()), _) => {}
+            _ if self.is_interrupted.load(Ordering::Relaxed) => return Err(Exit::Interrupted),
             // The server has just exited unexpectedly. The next poll will detect it.
             (Err(error), _) if error.code == WRONG_USAGE => {}
             (Err(error), Action::Start { server }) => {

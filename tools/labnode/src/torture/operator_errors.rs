@@ -125,8 +125,6 @@ impl Setup {
         let started = nemesis.cluster().act(&Action::Start { server: self.victim });
         if started.is_err() {
             nemesis.note(&format!("server {} was refused", self.victim));
-            // Its explanation must not be reported as the last output of a later crash.
-            nemesis.last_log_lines(self.victim);
         }
         started.is_ok()
     }

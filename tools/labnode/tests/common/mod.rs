@@ -4,6 +4,7 @@
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{Ipv4Addr, TcpStream};
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
@@ -23,7 +24,7 @@ pub(crate) fn short_or_long<T>(short: T, long: T) -> T {
 /// A running cluster. It is killed when this is dropped.
 pub(crate) struct Cluster {
     pub(crate) folder: TempDir,
-    supervisor: Child,
+    pub(crate) supervisor: Child,
     /// The first client port. Peer ports start 50 above it.
     pub(crate) port: u16,
 }
@@ -50,8 +51,18 @@ impl Cluster {
         Cluster::start_by(shell, tempfile::tempdir().expect("the disk has space"), &[], Stdio::inherit())
     }
 
-    fn start_by(mut command: Command, folder: TempDir, options: &[&str], errors: Stdio) -> Cluster {
+    pub(crate) fn start_by(
+        mut command: Command,
+        folder: TempDir,
+        options: &[&str],
+        errors: Stdio,
+    ) -> Cluster {
         command.arg("cluster").args(options).arg("--data").arg(folder.path());
+        Cluster::spawn(command, folder, errors)
+    }
+
+    /// Starts a cluster with a complete command line.
+    pub(crate) fn spawn(mut command: Command, folder: TempDir, errors: Stdio) -> Cluster {
         command.stdout(Stdio::piped()).stderr(errors);
         let mut supervisor = command.spawn().expect("the program starts");
         let mut lines =
@@ -59,9 +70,22 @@ impl Cluster {
         let port = |line: String| line.trim().strip_prefix("redis-cli -p ")?.split(' ').next()?.parse().ok();
         // The first server need not have ID 0.
         let port = lines.find_map(port).map(|port: u16| port - port % 100);
-        // Drain the remaining output, or the supervisor would block.
         std::thread::spawn(move || lines.for_each(drop));
         Cluster { folder, supervisor, port: port.expect("the cluster says where it is") }
+    }
+
+    /// Starts a supervisor in its own process group, as a shell does, without waiting for it. Its port stays unknown.
+    pub(crate) fn launch(folder: TempDir, output: Stdio) -> Cluster {
+        let mut command = Command::new(LABNODE);
+        command.args(["cluster", "--data"]).arg(folder.path()).stdout(output).stderr(Stdio::piped());
+        Cluster { folder, supervisor: command.process_group(0).spawn().expect("the program starts"), port: 0 }
+    }
+
+    /// Waits for the supervisor to exit. Returns its exit code and its standard error, which must be piped.
+    pub(crate) fn exit(&mut self) -> (Option<i32>, String) {
+        wait_until("the supervisor exits", || self.supervisor.try_wait().expect("it is ours").is_some());
+        let said = std::io::read_to_string(self.supervisor.stderr.take().expect("it is piped"));
+        (self.supervisor.wait().expect("it is ours").code(), said.expect("it is text"))
     }
 
     /// Sends a signal to the supervisor.
