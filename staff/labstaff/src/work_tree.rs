@@ -21,7 +21,7 @@ use labgrading::bytes_hash;
 use crate::folder::{below, readable};
 
 /// Folders under the kit's root that are not part of the kit.
-const NOT_COPIED: [&str; 2] = ["target", ".git"];
+const NOT_COPIED: [&str; 3] = ["target", ".git", ".raftlab"];
 
 /// How often a waiting process checks whether the work tree is free.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -304,6 +304,8 @@ mod tests {
         let root = folder.path().join("kit");
         fs::create_dir_all(root.join("src")).unwrap();
         fs::write(root.join("src/own.rs"), "the kit's").unwrap();
+        fs::create_dir_all(root.join(".raftlab/cluster")).unwrap();
+        fs::write(root.join(".raftlab/cluster/cluster.json"), "never copied").unwrap();
         let tree = WorkTree::of(&Kit::at(root.clone(), root.join("target")), &[]).unwrap();
         let lay_over = |path: &str, without: &str, expected: &[&str]| {
             let overlay =

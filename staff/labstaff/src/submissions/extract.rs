@@ -30,8 +30,8 @@ const FILES_MAX: usize = 500;
 /// The maximum search depth, and the maximum number of wrapper folders around a submission.
 const DEPTH_MAX: usize = 16;
 
-/// Folders that are never searched: build output, Git data, and archiver metadata.
-const SKIPPED: [&str; 3] = ["target", ".git", "__MACOSX"];
+/// Folders that are never searched: build output, Git data, a cluster's data, and archiver metadata.
+const SKIPPED: [&str; 4] = ["target", ".git", ".raftlab", "__MACOSX"];
 
 /// Files and folders that a student kit does not share with this one.
 const UNREMARKABLE: [&str; 7] =

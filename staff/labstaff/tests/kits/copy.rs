@@ -34,7 +34,9 @@ pub(crate) fn copy_of_the_kit() -> KitCopy {
 fn mirror(from: &Path, to: &Path) {
     let entries =
         |folder| fs::read_dir(folder).expect("it can be read").map(|entry| entry.expect("it can be read"));
-    let is_copied = |path: &Path| path.exists() && !path.ends_with("target") && !path.ends_with(".git");
+    let is_copied = |path: &Path| {
+        path.exists() && !["target", ".git", ".raftlab"].iter().any(|name| path.ends_with(name))
+    };
     fs::create_dir_all(to).expect("a folder can be created");
     for entry in entries(to) {
         let (original, copy) = (from.join(entry.file_name()), entry.path());

@@ -62,7 +62,7 @@ pub(crate) fn copy_folder(from: &Path, to: &Path) {
     for entry in fs::read_dir(from).expect("the kit can be read") {
         let entry = entry.expect("the kit can be read");
         let name = entry.file_name();
-        if name == "target" || name == ".git" {
+        if name == "target" || name == ".git" || name == ".raftlab" {
             continue;
         }
         if entry.path().is_dir() {

@@ -37,10 +37,10 @@ pub(crate) const OPTIONS: &str = "\
 Cluster options:
   --nodes N    number of servers in a new cluster (default: 3)
   --port PORT  client port of the first server; the others use the next ports
-  --fresh      discard the data of an earlier cluster and start a new one
+  --fresh      permanently delete the cluster's data and start a new cluster
   --no-batch   persist each write separately and block until it is durable;
                much slower, with the same guarantees
-  --data DIR   folder for the servers' data
+  --data DIR   folder for the servers' data (default: .raftlab/cluster)
 
 Commands for a running cluster (use a second terminal and the same --data):
   status       show the state of each server, and which servers vote
@@ -112,7 +112,8 @@ pub fn build(kit: &Kit, code: Code) -> Result<PathBuf, Error> {
 /// Replaces this process with `program`, so that signals reach it directly. Returns only on failure.
 pub fn become_program(kit: &Kit, program: &Path, command: &str, arguments: &ClusterArguments) -> Error {
     let mut words = Command::new(program);
-    words.arg(command).args(&arguments.words).env("LAB_FOLDER", kit.target().join("lab"));
+    words.arg(command).args(&arguments.words);
+    words.env("LAB_ROOT", kit.root()).env("LAB_FOLDER", kit.target().join("lab"));
     match os::exec(&mut words) {
         // `build` requires Unix, where `exec` returns only on failure.
         Ok(code) => std::process::exit(code.into()),
