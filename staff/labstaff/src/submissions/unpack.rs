@@ -80,9 +80,9 @@ fn read(file: &Path) -> Result<Vec<u8>, Error> {
     read.map(|_| content).map_err(|error| Error::file("read", file, &error))
 }
 
-/// True for build output, Git data, a student kit's pristine copy, and junk.
+/// True for build output, Git data, a cluster's data, a student kit's pristine copy, and junk.
 fn is_skipped(name: &str) -> bool {
-    ["target", ".git", ORIGINAL].contains(&name) || is_junk(name)
+    ["target", ".git", ".raftlab", ORIGINAL].contains(&name) || is_junk(name)
 }
 
 /// A printable path, with single forward slashes.

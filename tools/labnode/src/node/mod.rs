@@ -3,6 +3,10 @@
 //! They are connected through the same traits as in a simulation. Only the layers below differ: `disk/` is a real disk,
 //! `rpc/` a real network, and `labrpc`'s threads, locks and clocks are backed by the operating system.
 
+pub(crate) mod panics;
+mod reconfigure;
+pub(crate) mod supervision;
+
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -18,16 +22,16 @@ use labrpc::{Handlers, Transport};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use crate::clients::Clients;
-use crate::directory::Directory;
+use self::reconfigure::{Reconfigurer, Worker};
 use crate::disk::{Durable, Snapshots};
 use crate::error::Error;
-use crate::membership::{IDS, Stage, Voters};
-use crate::no_op::NoOps;
-use crate::optional_ops;
-use crate::reconfigure::{Reconfigurer, Worker};
-use crate::rpc::{Loopback, Network, Remote, Secret};
-use crate::size_limit::{Gauge, SizeLimit};
+use crate::membership::{IDS, Stage, StepRequest, Voters};
+use crate::rpc::{Loopback, Network, Remote, Secret, limit_idle_connections};
+use crate::service::clients::Clients;
+use crate::service::directory::Directory;
+use crate::service::no_op::NoOps;
+use crate::service::optional_ops;
+use crate::service::size_limit::{Gauge, SizeLimit};
 
 /// The maximum number of commands in each of the two channels between Raft and the service.
 const COMMANDS_MAX: usize = 128;
@@ -87,7 +91,7 @@ pub(crate) struct NodeArguments {
         requires = "initial"
     )]
     ids: Vec<usize>,
-    /// Read commands from standard input, and exit when it closes.
+    /// Answer a supervisor on standard input, and exit when it closes.
     #[arg(long, hide = true)]
     pub(crate) supervised: bool,
 }
@@ -136,8 +140,8 @@ pub(crate) struct NodeStatus {
     pub(crate) operations: u64,
     /// Its latest configuration; `None` if the membership is fixed.
     pub(crate) voters: Option<Voters>,
-    /// The number of the latest step of a membership change that it has worked on, and how far it has got.
-    pub(crate) step: Option<(u64, Stage)>,
+    /// The latest step of a membership change that it has worked on, and how far it has got.
+    pub(crate) step: Option<(StepRequest, Stage)>,
 }
 
 /// Assembles a server, as the test harness does in a simulation.
@@ -216,6 +220,7 @@ impl Node {
                 transports.entry(server).or_insert_with(|| remote(&self.network, server, address));
             }
         });
+        limit_idle_connections(self.clients.budget().operations);
     }
 
     /// Returns the status of the server.
