@@ -6,15 +6,15 @@
 use std::env;
 use std::process::{Command, ExitCode};
 
-use clap::{ArgMatches, Args, CommandFactory, FromArgMatches};
+use clap::{ArgMatches, Args, FromArgMatches};
 use lab::build::on_demand;
-use lab::commands::{self, Arguments, TestArguments};
+use lab::commands::{self, TestArguments};
 use lab::kit::Kit;
 use lab::{Error, os, students};
 use lablauncher::WhichCode;
 
 fn main() -> ExitCode {
-    let command = Arguments::command().mut_subcommand("test", WhichCode::augment_args);
+    let command = commands::command_line().mut_subcommand("test", WhichCode::augment_args);
     commands::exit_code(match command.try_get_matches() {
         // These two accept any trailing arguments, so a staff option would go unnoticed.
         Ok(matches) if !matches!(matches.subcommand_name(), Some("cluster" | "torture")) => run(&matches),
@@ -28,7 +28,7 @@ fn run(matches: &ArgMatches) -> Result<u8, Error> {
     match matches.subcommand() {
         None => lablauncher::status(catalog),
         Some(("test", test)) => lablauncher::test(catalog, &parsed::<TestArguments>(test), &parsed(test)),
-        Some(_) => commands::run(catalog, &parsed(matches)),
+        Some(_) => commands::dispatch(catalog, matches),
     }
 }
 

@@ -2,15 +2,14 @@
 
 use std::process::ExitCode;
 
-use lab::commands::{self, Arguments};
-use lab::{Error, students};
+use lab::{Error, commands, students};
 
 fn main() -> ExitCode {
     commands::exit_code(run())
 }
 
 fn run() -> Result<u8, Error> {
-    let arguments = Arguments::read()?;
+    let matches = commands::read_command_line()?;
     commands::watch_for_interrupts()?;
-    commands::run(students::catalog()?, &arguments)
+    commands::dispatch(students::catalog()?, &matches)
 }

@@ -30,4 +30,6 @@ pub(crate) use self::batch::run;
 pub(crate) use self::edit::{check, export, import};
 pub(crate) use self::grader::Options;
 pub(crate) use self::selection::Selection;
-pub(crate) use self::single::{Implementation, build, build_cluster, build_variant, changed_reference};
+pub(crate) use self::single::{
+    Implementation, build, build_cluster, build_runner, build_variant, changed_reference,
+};

@@ -1,14 +1,15 @@
 //! Builds a single bug, mutant, variant or step for other commands, such as `replay`, `sweep` and `torture`.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use lab::Error;
 use lab::build::{self, Binaries};
 use lab::commands::cluster;
 use lab::kit::Kit;
+use lab::run::scenario::Runner;
 use labgrading::{Catalog, Test};
-use lablauncher::code::{SOLUTION, uses_file};
+use lablauncher::code::{REFERENCE, SOLUTION, uses_file};
 
 use super::builder::Builder;
 use super::collection::{Collection, replay_suffix};
@@ -82,6 +83,17 @@ pub(crate) fn build_cluster(
     _ = fs::remove_file(&program);
     fs::copy(&built, &program).map_err(|error| Error::file("copy", &built, &error))?;
     Ok(program)
+}
+
+/// Builds the scenario runner with a bug or a variant.
+pub(crate) fn build_runner(catalog: &Catalog, kit: &Kit, code: Implementation<'_>) -> Result<Runner, Error> {
+    let (overlay, options) = code.resolve(catalog, kit)?;
+    if !overlay.files.iter().any(|(file, _)| file.starts_with(Path::new(REFERENCE).join("raft"))) {
+        return Err(Error::Usage(format!("scenarios run only Raft, which{options} does not change")));
+    }
+    let tree = WorkTree::of(kit, &[])?;
+    tree.lay_over(&overlay)?;
+    Runner::install(kit, &build::scenario::build(tree.kit(), SOLUTION, None)?, &options)
 }
 
 /// A variant that has been built for a sweep.

@@ -1,10 +1,10 @@
 //! The command line: the student kit's commands, plus commands and options that need the reference.
 
 use clap::error::ErrorKind;
-use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Subcommand};
+use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
 use lab::commands::{
-    Arguments, ClusterArguments, DrawArguments, RunArguments, TestArguments, TraceArguments, ViewArguments,
-    with_wrapped_help,
+    ClusterArguments, DrawArguments, PlayArguments, RunArguments, TestArguments, TraceArguments,
+    ViewArguments, command_line, with_wrapped_help,
 };
 use lablauncher::WhichCode;
 
@@ -22,7 +22,7 @@ use super::sweep::{self, SweepArguments};
 /// The command to run.
 pub(crate) enum Invocation {
     /// A command that is also available in student kits.
-    Students(Arguments),
+    Students(ArgMatches),
     /// No subcommand: show the student's progress.
     Status,
     Test(TestArguments, WhichCode),
@@ -30,6 +30,7 @@ pub(crate) enum Invocation {
     Trace(TraceArguments, WhichRun),
     View(ViewArguments, WhichRun),
     Draw(DrawArguments, WhichRun),
+    Play(PlayArguments, WhichRun),
     /// `cluster` or `torture`.
     Real(&'static str, ClusterArguments, WhichRun),
     Staff(StaffCommand),
@@ -59,12 +60,15 @@ impl Invocation {
             Some(("draw", run)) => {
                 Invocation::Draw(DrawArguments::from_arg_matches(run)?, WhichRun::from_arg_matches(run)?)
             }
+            Some(("play", run)) => {
+                Invocation::Play(PlayArguments::from_arg_matches(run)?, WhichRun::from_arg_matches(run)?)
+            }
             Some(("cluster", real)) => real_cluster("cluster", real)?,
             Some(("torture", real)) => real_cluster("torture", real)?,
             Some((name, _)) if StaffCommand::has_subcommand(name) => {
                 Invocation::Staff(StaffCommand::from_arg_matches(matches)?)
             }
-            Some(_) => Invocation::Students(Arguments::from_arg_matches(matches)?),
+            Some(_) => Invocation::Students(matches.clone()),
         })
     }
 }
@@ -82,7 +86,7 @@ fn real_cluster(command: &'static str, matches: &ArgMatches) -> Result<Invocatio
 
 /// The student kit's command line, extended with staff-only commands and options.
 pub(super) fn definition() -> clap::Command {
-    StaffCommand::augment_subcommands(Arguments::command()).mut_subcommands(|command| {
+    StaffCommand::augment_subcommands(command_line()).mut_subcommands(|command| {
         match command.get_name() {
             "test" => WhichCode::augment_args(command),
             "replay" | "trace" | "view" | "draw" => WhichRun::augment_args(command),
@@ -90,6 +94,12 @@ pub(super) fn definition() -> clap::Command {
             "cluster" | "torture" => WhichRun::augment_args(command)
                 .mut_arg("kv", |option| option.hide(true))
                 .mut_arg("submission", |option| option.hide(true)),
+            // Scenarios run only Raft, and have no sandbox either.
+            "play" => ["raft", "kv", "submission"]
+                .into_iter()
+                .fold(WhichRun::augment_args(command), |play, name| {
+                    play.mut_arg(name, |option| option.hide(true))
+                }),
             _ => command,
         }
     })

@@ -17,7 +17,8 @@ mod whole_classes;
 use lab::build::{self, Binaries};
 use lab::commands::{self, ClusterArguments, cluster};
 use lab::exit::{FAILED, PASSED};
-use lab::kit::Kit;
+use lab::kit::{Code, Kit};
+use lab::run::scenario::Runner;
 use lab::{Error, students};
 use labgrading::{Catalog, Test};
 use lablauncher::code;
@@ -32,7 +33,7 @@ pub(crate) fn run(asked: &Invocation) -> Result<u8, Error> {
     let catalog = students::catalog()?;
     let build = |which: &WhichRun, kit: &Kit, test: &Test| build_one(catalog, kit, test, which);
     match asked {
-        Invocation::Students(arguments) => commands::run(catalog, arguments),
+        Invocation::Students(matches) => commands::dispatch(catalog, matches),
         Invocation::Status => lablauncher::status(catalog),
         Invocation::Test(arguments, which) => lablauncher::test(catalog, arguments, which),
         Invocation::Replay(arguments, which) => {
@@ -46,6 +47,10 @@ pub(crate) fn run(asked: &Invocation) -> Result<u8, Error> {
         }
         Invocation::Draw(arguments, which) => {
             commands::draw(catalog, &Kit::find()?, arguments, |kit, test| build(which, kit, test))
+        }
+        Invocation::Play(arguments, which) => {
+            let kit = Kit::find()?;
+            commands::play(&kit, arguments, build_runner(catalog, &kit, which)?)
         }
         Invocation::Real(command, arguments, which) => {
             real(catalog, &Kit::find()?, command, arguments, which)
@@ -94,6 +99,19 @@ fn staff(catalog: &Catalog, kit: &Kit, command: &StaffCommand) -> Result<u8, Err
         StaffCommand::Refresh(arguments) => {
             refresh::run(catalog, kit, arguments, &args::definition()).map(|()| PASSED)
         }
+    }
+}
+
+/// Builds the scenario runner with the selected code. Returns `None` for the student's, which `lab` builds itself.
+fn build_runner(catalog: &Catalog, kit: &Kit, which: &WhichRun) -> Result<Option<Runner>, Error> {
+    let code = which.code();
+    if which.submission.is_some() || ![Code::STUDENT, code::SOLUTION].contains(&code) {
+        return Err(Error::Usage("scenarios run only your own Raft, --solution, --bug or --variant".into()));
+    }
+    match which.implementation() {
+        Some(implementation) => crate::bugs::build_runner(catalog, kit, implementation).map(Some),
+        None if code == Code::STUDENT => Ok(None),
+        None => Runner::install(kit, &build::scenario::build(kit, code, None)?, code.suffix).map(Some),
     }
 }
 

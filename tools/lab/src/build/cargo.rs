@@ -92,9 +92,10 @@ struct FirstError {
     is_of_what_was_built: bool,
 }
 
-/// Runs cargo and returns the binaries it built, by name.
+/// Runs cargo and returns the binaries it built, by name. `what` describes them to the user.
 pub(super) fn run(
     mut cargo: Command,
+    what: &'static str,
     mark: &Mark,
     log: Option<&mut String>,
 ) -> Result<BTreeMap<String, PathBuf>, Failed> {
@@ -105,8 +106,9 @@ pub(super) fn run(
         // This build may have started while the others were being terminated.
         process_group::end();
     }
-    let progress = Arc::new(Progress::new("building the tests"));
-    let cargos_own = read_own(group.cargo.stderr.take().expect("its errors are piped"), progress.clone());
+    let progress = Arc::new(Progress::new(format!("building {what}")));
+    let cargos_own =
+        read_own(group.cargo.stderr.take().expect("its errors are piped"), what, progress.clone());
     let output = group.cargo.stdout.take().expect("its output is piped");
     let Built { programs, first_error } = read_messages(output, &progress, log)?;
     let status = group.cargo.wait().map_err(cannot_run)?;
@@ -120,7 +122,7 @@ pub(super) fn run(
     if status.success() {
         return Ok(programs);
     }
-    Err(failure(first_error, &cargos_own.join().unwrap_or_default()))
+    Err(failure(what, first_error, &cargos_own.join().unwrap_or_default()))
 }
 
 fn cannot_run(error: std::io::Error) -> Error {
@@ -173,7 +175,7 @@ fn read_messages(
 }
 
 /// Reads cargo's standard error. Forwards progress messages to `progress` and returns the errors.
-fn read_own(errors: ChildStderr, progress: Arc<Progress>) -> JoinHandle<String> {
+fn read_own(errors: ChildStderr, what: &'static str, progress: Arc<Progress>) -> JoinHandle<String> {
     thread::spawn(move || {
         let (mut crates, mut said) = (0, String::new());
         // Stop at the first read error.
@@ -185,7 +187,7 @@ fn read_own(errors: ChildStderr, progress: Arc<Progress>) -> JoinHandle<String> 
                 Some("Compiling") => {
                     crates += 1;
                     let name = words.next().unwrap_or_default();
-                    progress.say(format!("building the tests: crate {crates}, {name}"));
+                    progress.say(format!("building {what}: crate {crates}, {name}"));
                 }
                 // Any concurrent cargo process takes this lock, but only briefly.
                 Some("Blocking") if line.ends_with("package cache") => progress.say(line.trim()),
@@ -201,7 +203,7 @@ fn read_own(errors: ChildStderr, progress: Arc<Progress>) -> JoinHandle<String> 
 }
 
 /// Explains a failed build using its first compiler error or, if there is none, cargo's own message.
-fn failure(first_error: Option<FirstError>, said: &str) -> Failed {
+fn failure(what: &str, first_error: Option<FirstError>, said: &str) -> Failed {
     if let Some(FirstError { package, is_of_what_was_built }) = first_error {
         let is_students = is_students_crate(&package);
         let is_doubtful = is_of_what_was_built || !is_students;
@@ -212,7 +214,7 @@ fn failure(first_error: Option<FirstError>, said: &str) -> Failed {
         let is_certain = how.contains("CPU time");
         return Error::CompilerEnded { package: package.into(), text, is_certain }.into();
     }
-    Error::Kit(format!("cargo could not build the tests; {}", said.trim_end())).into()
+    Error::Kit(format!("cargo could not build {what}; {}", said.trim_end())).into()
 }
 
 /// Finds the package whose compiler died without reporting an error, and the reason. Cargo prints "could not compile

@@ -4,11 +4,12 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use super::cluster::{self, ClusterArguments};
 use super::draw::DrawArguments;
 use super::help::with_wrapped_help;
+use super::play::{self, PlayArguments};
 use super::select_run::RunArguments;
 use super::test::TestArguments;
 use super::trace::TraceArguments;
@@ -34,16 +35,37 @@ pub struct Arguments {
 }
 
 impl Arguments {
-    /// Parses this process's arguments. If they are invalid or request help, clap prints a message and exits.
+    /// Like [`read_command_line`], but accepts only the commands in [`Command`].
     ///
     /// # Errors
     ///
-    /// If they name a command that is available only in the staff kit.
+    /// As for [`read_command_line`].
     pub fn read() -> Result<Arguments, Error> {
-        let matches = with_wrapped_help(Arguments::command()).try_get_matches();
-        let arguments = matches.and_then(|matches| Arguments::from_arg_matches(&matches));
-        arguments.map_err(|error| staff_only(&error).unwrap_or_else(|| error.exit()))
+        read(Arguments::command()).map(|matches| parsed(&matches))
     }
+}
+
+/// The whole command line of a student kit.
+pub fn command_line() -> clap::Command {
+    AddedCommand::augment_subcommands(Arguments::command())
+}
+
+/// Parses this process's arguments. If they are invalid or request help, clap prints a message and exits.
+///
+/// # Errors
+///
+/// If they name a command that is available only in the staff kit.
+pub fn read_command_line() -> Result<ArgMatches, Error> {
+    read(command_line())
+}
+
+fn read(definition: clap::Command) -> Result<ArgMatches, Error> {
+    let matches = with_wrapped_help(definition).try_get_matches();
+    matches.map_err(|error| staff_only(&error).unwrap_or_else(|| error.exit()))
+}
+
+pub(super) fn parsed<T: FromArgMatches>(matches: &ArgMatches) -> T {
+    T::from_arg_matches(matches).unwrap_or_else(|error| error.exit())
 }
 
 /// Explains that a command is unavailable because this is a student kit.
@@ -56,6 +78,15 @@ fn staff_only(error: &clap::Error) -> Option<Error> {
     let Some(ContextValue::String(name)) = error.get(ContextKind::InvalidSubcommand) else { return None };
     let (name, what) = STAFF_ONLY.iter().find(|(command, _)| command == name)?;
     Some(Error::Usage(format!("`cargo lab {name}` is unavailable: this kit does not include {what}")))
+}
+
+// New commands go here, because `Command` is public and exhaustive. Clap would print a doc comment in place of the
+// program's description.
+#[derive(Debug, Subcommand)]
+pub(super) enum AddedCommand {
+    /// Run your Raft as an interactive cluster in a browser.
+    #[command(long_about = play::HELP, display_order = 5)]
+    Play(PlayArguments),
 }
 
 /// The commands of `cargo lab`.

@@ -1,4 +1,4 @@
-//! The commands of `cargo lab`, one module each. `args.rs` parses the command line, and [`run`] dispatches it.
+//! The commands of `cargo lab`, one module each. `args.rs` parses the command line, and [`dispatch`] runs it.
 
 mod args;
 mod book;
@@ -11,6 +11,7 @@ mod experiment;
 mod help;
 mod hint;
 mod parse;
+mod play;
 mod replay;
 mod select_run;
 mod status;
@@ -24,8 +25,10 @@ mod watch;
 
 use std::process::ExitCode;
 
+use clap::{ArgMatches, Subcommand};
 use labgrading::{Catalog, Test};
 
+use self::args::{AddedCommand, parsed};
 use crate::build;
 use crate::error::Error;
 use crate::exit::{KIT_FAILED, PASSED};
@@ -34,12 +37,13 @@ use crate::os::process_group;
 use crate::run::process;
 use crate::terminal::{self, interrupt};
 
-pub use self::args::{Arguments, Command};
+pub use self::args::{Arguments, Command, command_line, read_command_line};
 pub use self::cargo_test::cargo_test;
 pub use self::cluster::ClusterArguments;
 pub use self::draw::{DrawArguments, draw};
 pub use self::help::with_wrapped_help;
 pub use self::parse::parse_count;
+pub use self::play::{PlayArguments, play};
 pub use self::replay::replay;
 pub use self::select_run::{Part, RecordedRun, RunArguments};
 pub use self::status::status;
@@ -72,7 +76,21 @@ pub fn watch_for_interrupts() -> Result<(), Error> {
     })
 }
 
-/// Runs a command on the student's code, and returns the exit code.
+/// Runs any command of [`command_line`] on the student's code, and returns the exit code.
+///
+/// # Errors
+///
+/// As for [`run`].
+pub fn dispatch(catalog: &Catalog, matches: &ArgMatches) -> Result<u8, Error> {
+    if !matches.subcommand_name().is_some_and(AddedCommand::has_subcommand) {
+        return run(catalog, &parsed(matches));
+    }
+    match parsed(matches) {
+        AddedCommand::Play(arguments) => play(&Kit::find()?, &arguments, None),
+    }
+}
+
+/// Runs a [`Command`] on the student's code, and returns the exit code.
 ///
 /// # Errors
 ///

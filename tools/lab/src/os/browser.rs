@@ -8,10 +8,26 @@ use std::process::{Command, Stdio};
 
 /// Opens a file with its default program. Returns false if there is none.
 pub(crate) fn open(file: &Path) -> bool {
-    opener(file).and_then(|mut opener| opener.stdout(Stdio::null()).stderr(Stdio::null()).spawn()).is_ok()
+    opener(file).is_ok_and(|mut opener| opener.spawn().is_ok())
+}
+
+/// Opens a URL in the default browser. Returns false if there is none.
+pub fn open_url(url: &str) -> bool {
+    let mut opener = system_opener();
+    // Otherwise, the Ctrl-C that stops a server would also close a browser that it has started.
+    #[cfg(unix)]
+    std::os::unix::process::CommandExt::process_group(&mut opener, 0);
+    opener.arg(url).stdin(Stdio::null()).spawn().is_ok()
 }
 
 fn opener(file: &Path) -> io::Result<Command> {
+    let mut opener = system_opener();
+    // On Windows, this also replaces `/`, which Explorer would interpret as the start of an option.
+    opener.arg(path::absolute(file)?);
+    Ok(opener)
+}
+
+fn system_opener() -> Command {
     let mut opener = Command::new(if cfg!(target_os = "macos") {
         "open"
     } else if cfg!(windows) {
@@ -19,9 +35,8 @@ fn opener(file: &Path) -> io::Result<Command> {
     } else {
         "xdg-open"
     });
-    // On Windows, this also replaces `/`, which Explorer would interpret as the start of an option.
-    opener.arg(path::absolute(file)?);
-    Ok(opener)
+    opener.stdout(Stdio::null()).stderr(Stdio::null());
+    opener
 }
 
 #[cfg(test)]

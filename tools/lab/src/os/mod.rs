@@ -11,6 +11,7 @@ pub(crate) mod zip;
 
 use std::hash::{BuildHasher, RandomState};
 
+pub use self::browser::open_url;
 pub use self::exec::exec;
 
 /// Returns a random token that no other program can guess or print by accident.

@@ -2,7 +2,7 @@
 //!
 //! `process.rs` runs one test, and `runner.rs` runs many in parallel. Each test gets a grade (`grade.rs`).
 //! `saved_grades.rs` and `traces.rs` store the results between commands, and `next_step.rs` uses them to work out
-//! what the student should do next.
+//! what the student should do next. `scenario.rs` runs the scenarios of `cargo lab play`.
 
 pub(crate) mod binaries;
 mod early_exit;
@@ -11,4 +11,5 @@ pub(crate) mod next_step;
 pub(crate) mod process;
 pub mod runner;
 pub(crate) mod saved_grades;
+pub mod scenario;
 pub mod traces;

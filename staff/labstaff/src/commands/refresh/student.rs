@@ -7,7 +7,9 @@ use std::path::PathBuf;
 use std::process::{Command, Output};
 
 use lab::Error;
-use lab::kit::Kit;
+use lab::build::scenario;
+use lab::kit::{Code, Kit};
+use lab::run::scenario::Runner;
 use lab::students::{labs, up_to_lab};
 use labgrading::{Catalog, Lab, Stage};
 use lablauncher::code::SOLUTION;
@@ -20,7 +22,7 @@ use crate::work_tree::{Overlay, WorkTree};
 pub(super) const SKELETON: &str = "skeleton";
 
 /// The work of a student who has finished everything.
-const COMPLETE: &str = "complete";
+pub(super) const COMPLETE: &str = "complete";
 
 /// The width of terminal output in the book.
 const COLUMNS: &str = "80";
@@ -77,6 +79,12 @@ impl<'a> Student<'a> {
             ))),
             Err(error) => Err(Error::Kit(format!("cannot run cargo: {error}"))),
         }
+    }
+
+    /// Builds the scenario runner with `work` in the student's files. It is valid until the next build.
+    pub(super) fn runner(&mut self, work: &str) -> Result<Runner, Error> {
+        self.get_to(work)?;
+        Ok(Runner::new(scenario::build(self.tree()?.kit(), Code::STUDENT, None)?, Code::STUDENT.suffix))
     }
 
     /// Deletes all earlier grades, so that no output depends on what ran before.
