@@ -1,0 +1,75 @@
+// Turns a chapter's `<div class="animation">` into a player. `data-src` names the recording, the list inside has the
+// captions, and `data-times` has the moment that each describes, in seconds. Without scripts, the list remains.
+"use strict";
+
+/** During playback, the milliseconds that a caption stays per character. Chinese characters say more. */
+const READING_TIME = WORDS === CHINESE ? 90 : 35;
+
+class Figure {
+  step = 0;
+  /** True while the figure advances by itself. */
+  isPlaying = false;
+  timer = 0;
+  ring = new Ring();
+  logs = new Logs();
+  transport = html("div", { class: "transport" });
+
+  /**
+   * @param {HTMLElement} placeholder
+   * @param {Outcome} outcome
+   */
+  constructor(placeholder, outcome) {
+    this.times = (placeholder.dataset.times ?? "").split(" ").map((time) => Math.round(Number(time) * 1e6));
+    this.captions = [...placeholder.querySelectorAll("li")];
+    this.player = new Player(new Replay(outcome), () => this.draw());
+    const hasLogs = this.player.replay.commands.size > 0;
+    placeholder.replaceChildren(html("figure", { class: "raft" },
+      html("div", { class: "scene" }, this.ring.element, hasLogs ? this.logs.element : ""),
+      html("figcaption", {}, this.transport, html("ol", { "aria-live": "polite" }, ...this.captions))));
+    this.go(0);
+  }
+
+  /**
+   * Shows a step. Only the transition to the next one is animated.
+   * @param {number} step
+   */
+  go(step, keepsPlaying = false) {
+    if (step < 0 || step >= this.times.length) return;
+    clearTimeout(this.timer);
+    const isAnimated = step === this.step + 1 && !reducedMotion.matches;
+    this.step = step;
+    this.isPlaying = keepsPlaying && step + 1 < this.times.length;
+    const arrived = () => {
+      if (this.isPlaying) this.timer = window.setTimeout(() => this.go(step + 1, true), this.captions[step].innerText.length * READING_TIME);
+    };
+    this.player.pause(this.times[isAnimated ? step - 1 : step]);
+    // Long transitions are mostly heartbeats, so they play faster.
+    this.player.speed = Math.max(1, (this.times[step] - this.player.time) / 300e3);
+    this.player.play(this.times[step], arrived);
+  }
+
+  draw() {
+    const { player, step, isPlaying, times } = this;
+    const servers = player.replay.serversAt(player.time);
+    this.ring.draw(player, servers);
+    this.logs.draw(player.replay, servers);
+    this.captions.forEach((caption, place) => set(caption, { "aria-current": place === step && "step" }));
+    render(this.transport, [step, isPlaying], () => [
+      iconButton("back", WORDS.back, () => this.go(step - 1)),
+      isPlaying
+        ? iconButton("pause", WORDS.pause, () => this.go(step))
+        : iconButton("play", WORDS.play, () => this.go((step + 1) % times.length, true)),
+      iconButton("forward", WORDS.forward, () => this.go(step + 1)),
+      html("div", { class: "progress" }, ...times.map((_, place) =>
+        button("", () => this.go(place), { "aria-label": `${WORDS.step} ${place + 1}`, "data-reached": place <= step }))),
+      `${step + 1}/${times.length}`,
+    ]);
+  }
+}
+
+// A page on file:// cannot fetch, so a recording is a script. The print page runs this file once per chapter.
+for (const placeholder of /** @type {NodeListOf<HTMLElement>} */ (document.querySelectorAll(".animation:not(:has(script, figure))"))) {
+  const src = placeholder.dataset.src ?? "";
+  const name = src.replace(/^.*\/|\.js$/g, "");
+  placeholder.append(html("script", { src, load: () => new Figure(placeholder, Reflect.get(globalThis, "RECORDINGS")[name]) }));
+}

@@ -1,0 +1,77 @@
+// Builds elements. Strings always become text nodes, so nothing that a student's code prints is parsed as HTML.
+"use strict";
+
+/** @typedef {Record<string, string | number | boolean | ((event: Event) => unknown)>} Attributes */
+
+/** Icons, as paths on a 24 × 24 grid. */
+const ICONS = {
+  play: "M8 5v14l11-7z",
+  pause: "M7 5h3v14H7zM14 5h3v14h-3z",
+  back: "M6 6v12M18 6v12l-9-6z",
+  forward: "M18 6v12M6 6v12l9-6z",
+  remove: "M7 7l10 10M17 7L7 17",
+};
+
+/**
+ * Sets attributes. A function becomes an event listener, `--name` sets a CSS variable, and `false` removes an attribute.
+ * @template {HTMLElement | SVGElement} E
+ * @param {E} element
+ * @param {Attributes} attributes
+ */
+function set(element, attributes) {
+  for (const [name, value] of Object.entries(attributes)) {
+    if (typeof value === "function") element.addEventListener(name, value);
+    else if (typeof value === "boolean") element.toggleAttribute(name, value);
+    else if (name.startsWith("--")) element.style.setProperty(name, String(value));
+    else element.setAttribute(name, String(value));
+  }
+  return element;
+}
+
+/**
+ * @template {keyof HTMLElementTagNameMap} Tag
+ * @param {Tag} tag
+ * @param {Attributes} attributes
+ * @param {(Node | string)[]} children
+ */
+function html(tag, attributes = {}, ...children) {
+  const element = document.createElement(tag);
+  element.append(...children);
+  return set(element, attributes);
+}
+
+/** @type {(tag: string, attributes?: Attributes, ...children: (Node | string)[]) => SVGElement} */
+const svg = (tag, attributes = {}, ...children) => {
+  const element = document.createElementNS("http://www.w3.org/2000/svg", tag);
+  element.append(...children);
+  return set(element, attributes);
+};
+
+/** @type {(label: Node | string, click: () => unknown, attributes?: Attributes) => HTMLButtonElement} */
+const button = (label, click, attributes = {}) => html("button", { type: "button", click, ...attributes }, label);
+
+/** @type {(icon: keyof typeof ICONS, label: string, click: () => unknown) => HTMLButtonElement} */
+const iconButton = (icon, label, click) => {
+  const picture = svg("svg", { viewBox: "0 0 24 24" }, svg("path", { d: ICONS[icon] }));
+  return button(picture, click, { class: `round ${icon}-button`, "aria-label": label, title: label });
+};
+
+/** @type {WeakMap<Element, string>} */
+const renderedFrom = new WeakMap();
+
+/**
+ * Rebuilds an element's children, but only if `inputs` changed: replacing a button in mid-click would lose the click.
+ * The keyboard focus stays at the same position.
+ * @param {Element} parent
+ * @param {unknown} inputs
+ * @param {() => (Node | string)[]} build
+ */
+function render(parent, inputs, build) {
+  const key = JSON.stringify(inputs);
+  if (renderedFrom.get(parent) === key) return;
+  renderedFrom.set(parent, key);
+  const buttons = () => [...parent.querySelectorAll("button")];
+  const focused = buttons().findIndex((one) => one === document.activeElement);
+  parent.replaceChildren(...build());
+  if (focused >= 0) (buttons()[focused] ?? buttons().at(-1))?.focus({ preventScroll: true });
+}

@@ -1,0 +1,46 @@
+// Edits a scenario's text line by line, which preserves its comments. Only `labscenario` parses it.
+"use strict";
+
+/** A run grows by this much when it is about to end, up to the format's limit. In microseconds. */
+const EXTENSION = 5e6;
+const DURATION_MAX = 300e6;
+
+/** @type {(text: string, actions: Action[]) => string} */
+const withoutActions = (text, actions) =>
+  text.split("\n").filter((_, place) => !actions.some(({ line }) => line === place + 1)).join("\n");
+
+/**
+ * Extends the run if it would end soon after `time`.
+ * @param {string} text
+ * @param {Outcome} outcome
+ * @param {number} time
+ */
+function withRoomAfter(text, { header }, time) {
+  if (header.duration_us - time > EXTENSION / 2) return text;
+  const setting = `duration ${Math.min(header.duration_us + EXTENSION, DURATION_MAX) / 1e6}s`;
+  const old = /^[ \t]*duration\s+[^\s#]+/m;
+  return old.test(text) ? text.replace(old, setting) : `${text.trimEnd()}\n${setting}\n`;
+}
+
+/**
+ * Adds an action at `time`. This starts a new branch, so all later actions are removed.
+ * @param {string} text
+ * @param {Outcome} outcome
+ * @param {number} time
+ * @param {string} action
+ */
+function withAction(text, outcome, time, action) {
+  const past = withoutActions(text, outcome.actions.filter(({ due_us }) => due_us > time));
+  return `${withRoomAfter(past, outcome, time).trimEnd()}\nat ${time / 1e6}s ${action}\n`;
+}
+
+/**
+ * A command that the scenario does not contain yet: `a` to `z`, then `a1`, and so on.
+ * @param {Outcome} outcome
+ */
+function unusedCommand({ actions }) {
+  for (let number = 0; ; number++) {
+    const command = (10 + (number % 26)).toString(36) + (Math.floor(number / 26) || "");
+    if (!actions.some(({ text }) => text.includes(`"${command}"`))) return command;
+  }
+}
