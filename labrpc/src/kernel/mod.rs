@@ -83,6 +83,8 @@ pub(crate) struct Kernel {
     random: RefCell<Stream>,
     /// `None` if threads are picked at random.
     priorities: Option<Priorities>,
+    /// True if threads run in the order in which they became ready. This overrides `priorities`.
+    is_fifo: Cell<bool>,
     node_model: OnceCell<Weak<dyn NodeModel>>,
     /// True while any node is paused or slow, in which case threads that become ready may have to wait.
     may_delay: Cell<bool>,
@@ -149,6 +151,7 @@ impl Kernel {
             stacks: StackPool::new(),
             random: RefCell::new(random),
             priorities: settings.by_priorities.then(|| Priorities::new(settings.seed)),
+            is_fifo: Cell::new(false),
             node_model: OnceCell::new(),
             may_delay: Cell::new(false),
             may_stall: Cell::new(false),
@@ -178,6 +181,11 @@ impl Kernel {
     /// Sets whether threads that become ready may have to wait because a node is paused or slow.
     pub(crate) fn set_may_delay(&self, may_delay: bool) {
         self.may_delay.set(may_delay);
+    }
+
+    /// Switches to FIFO scheduling for the rest of the run.
+    pub(crate) fn schedule_fifo(&self) {
+        self.is_fifo.set(true);
     }
 
     /// Sets whether running threads can stall.
@@ -303,9 +311,13 @@ impl Kernel {
         &self.pulse
     }
 
-    /// Returns a random number below `bound` from the scheduler's stream.
+    /// Returns a random number below `bound` from the scheduler's stream, or 0 under FIFO scheduling.
     pub(crate) fn choose(&self, bound: usize) -> usize {
-        if bound == 1 { 0 } else { self.random.borrow_mut().below(bound as u64) as usize }
+        if bound == 1 || self.is_fifo.get() {
+            0
+        } else {
+            self.random.borrow_mut().below(bound as u64) as usize
+        }
     }
 
     fn node_model(&self) -> Rc<dyn NodeModel> {

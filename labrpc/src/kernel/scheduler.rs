@@ -4,6 +4,7 @@
 //! lock or a send, after a random number of operations. The next thread is picked from those that are ready:
 //! at random or by priority (`priorities.rs`), depending on the seed. When no thread is ready, time jumps to
 //! the next timer. Each operation also takes a little time, so a thread that polls does not stop the clock.
+//! A test can switch to FIFO scheduling, which preempts only threads that spin.
 //!
 //! A thread switch works as follows. An operation calls [`Kernel::step`] or [`Kernel::block`], which suspends the
 //! thread. That returns control to [`Kernel::resume`], and from there to [`Kernel::run`]. [`Kernel::run`]
@@ -28,6 +29,10 @@ use crate::units::Nanos;
 
 const OPERATION_NANOS: Nanos = OPERATION_COST.as_nanos() as Nanos;
 const POLL_NANOS: Nanos = POLL.as_nanos() as Nanos;
+
+/// Under FIFO scheduling, a thread can be preempted after this many operations without waiting. It may be spinning
+/// on a condition that only another thread can make true.
+const FIFO_SPIN_MAX: u64 = 5_000;
 
 impl Kernel {
     /// Runs threads until the thread `main` has ended or the run has failed.
@@ -79,7 +84,8 @@ impl Kernel {
             self.fail(Cause::StepLimit { limit: self.step_limit, place: self.place_of_last_operation() });
             self.wait_for_the_end();
         }
-        if self.is_polling(interval) {
+        let busy = self.count_busy(interval);
+        if busy > BUSY_MAX {
             self.fail(Cause::Polling { place: self.place_of_last_operation() });
             self.wait_for_the_end();
         }
@@ -92,16 +98,18 @@ impl Kernel {
         {
             self.fall_behind();
         }
-        self.give_way();
+        if !self.is_fifo.get() || busy > FIFO_SPIN_MAX {
+            self.give_way();
+        }
         Mode::Normal
     }
 
-    /// Counts the running thread's operations. Returns true if it has performed too many without waiting.
-    fn is_polling(&self, operations: u64) -> bool {
+    /// Counts the running thread's operations. Returns how many it has performed without waiting.
+    fn count_busy(&self, operations: u64) -> u64 {
         let mut threads = self.threads.borrow_mut();
-        threads.get_mut(self.me()).is_some_and(|thread| {
+        threads.get_mut(self.me()).map_or(0, |thread| {
             thread.busy += operations;
-            thread.busy > BUSY_MAX
+            thread.busy
         })
     }
 
@@ -149,10 +157,15 @@ impl Kernel {
         self.suspend(Yielded::Paused);
     }
 
+    /// Returns true if another thread is ready or a timer is due.
+    pub(crate) fn has_other_work(&self) -> bool {
+        self.timers.borrow().next_due().is_some_and(|due| due <= self.now())
+            || !self.ready.borrow().is_empty()
+    }
+
     /// Lets other threads run, if any are ready or a timer is due.
     pub(crate) fn give_way(&self) {
-        let due = self.timers.borrow().next_due().is_some_and(|due| due <= self.now());
-        if due || !self.ready.borrow().is_empty() {
+        if self.has_other_work() {
             let me = self.me();
             self.make_ready(me, self.my_node());
             self.suspend(Yielded::Paused);
@@ -410,6 +423,7 @@ impl Kernel {
         let mut ready = self.ready.borrow_mut();
         let place = match (ready.len(), &self.priorities) {
             (0, _) => return None,
+            _ if self.is_fifo.get() => return Some(ready.remove(0)),
             (_, Some(priorities)) => priorities.pick(&ready, &self.threads.borrow(), self.now()),
             (1, None) => 0,
             (many, None) => self.random.borrow_mut().below(many as u64) as usize,

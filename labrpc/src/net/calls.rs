@@ -78,8 +78,7 @@ impl Network {
             self.deliver_after(packet.clone(), fate.delay + later);
         }
         if fate.held {
-            self.tell(&What::Held(&packet.as_message(None)));
-            self.held.borrow_mut().push(packet);
+            self.hold(packet);
         } else if fate.lost {
             let network = self.clone();
             self.kernel.after(nanos(fate.delay), move || network.lose(&packet, LossReason::Chance));
@@ -90,10 +89,22 @@ impl Network {
 
     pub(super) fn deliver_after(self: &Rc<Self>, packet: Packet, delay: Duration) {
         let network = self.clone();
-        self.kernel.after(nanos(delay), move || match packet.leg {
-            Leg::Request => network.deliver_request(packet),
-            Leg::Reply => network.deliver_reply(packet),
+        let Some(transit) = self.transit.get() else {
+            return self.kernel.after(nanos(delay), move || network.deliver(packet));
+        };
+        let (transit, key) = (transit.clone(), transit.insert(packet));
+        self.kernel.after(nanos(delay), move || {
+            if let Some(packet) = transit.remove(key) {
+                network.deliver(packet);
+            }
         });
+    }
+
+    fn deliver(self: &Rc<Self>, packet: Packet) {
+        match packet.leg {
+            Leg::Request => self.deliver_request(packet),
+            Leg::Reply => self.deliver_reply(packet),
+        }
     }
 
     fn deliver_request(self: &Rc<Self>, mut request: Packet) {

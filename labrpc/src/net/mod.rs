@@ -7,23 +7,26 @@
 mod call_table;
 mod calls;
 mod link_rules;
+mod transit;
 
-use std::cell::{Cell, RefCell, RefMut};
+use std::cell::{Cell, OnceCell, RefCell, RefMut};
 use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
 use self::call_table::{CallTable, Packet};
 use self::link_rules::Fate;
+use self::transit::Transit;
 use crate::ids::NodeId;
 use crate::kernel::Kernel;
-use crate::message::LossReason;
+use crate::message::{Leg, LossReason};
 use crate::nodes::Nodes;
 use crate::record::{Recorder, What};
 use crate::streams::{Purpose, Stream};
 
 pub use self::call_table::HeldMessage;
 pub use self::link_rules::{Effect, Kinds, LinkRule, LinkRuleId, Links, long_reordering, unreliable};
+pub use self::transit::Interception;
 
 /// A node's traffic since the run began, excluding duplicates created by the network.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -50,13 +53,15 @@ pub(crate) struct Network {
     nodes: Rc<Nodes>,
     record: Rc<Recorder>,
     seed: u64,
-    unreachable: Range<Duration>,
+    unreachable: RefCell<Range<Duration>>,
     /// All links, indexed by sender and then by receiver.
     links: RefCell<Vec<Vec<Link>>>,
     rules: RefCell<Vec<(LinkRuleId, LinkRule)>>,
     rules_made: Cell<u64>,
     calls: RefCell<CallTable>,
     held: RefCell<Vec<Packet>>,
+    /// Set once the test has enabled interception.
+    transit: OnceCell<Rc<Transit>>,
     traffic: RefCell<Vec<Traffic>>,
 }
 
@@ -75,12 +80,13 @@ impl Network {
             nodes,
             record,
             seed,
-            unreachable,
+            unreachable: RefCell::new(unreachable),
             links: RefCell::default(),
             rules: RefCell::default(),
             rules_made: Cell::new(0),
             calls: RefCell::default(),
             held: RefCell::default(),
+            transit: OnceCell::new(),
             traffic: RefCell::default(),
         };
         network.make_room(1);
@@ -169,6 +175,37 @@ impl Network {
         picked.len()
     }
 
+    pub(crate) fn set_unreachable(&self, delay: Range<Duration>) {
+        self.unreachable.replace(delay);
+    }
+
+    pub(crate) fn enable_interception(&self) {
+        self.transit.get_or_init(Rc::default);
+    }
+
+    /// Intercepts the request or the reply of a call. Returns false if that has no effect.
+    pub(crate) fn intercept(self: &Rc<Self>, call: u64, leg: Leg, how: Interception) -> bool {
+        let select = |message: &HeldMessage| message.call == call && message.leg == leg;
+        let mut picked = self.transit.get().expect("interception is enabled").take(select);
+        if how != Interception::Hold {
+            picked.extend(self.take_held(select));
+        }
+        let is_found = !picked.is_empty();
+        for packet in picked {
+            match how {
+                Interception::Drop => self.lose(&packet, LossReason::Dropped),
+                Interception::Hold => self.hold(packet),
+                Interception::Deliver => self.deliver_after(packet, Duration::ZERO),
+            }
+        }
+        is_found
+    }
+
+    fn hold(&self, packet: Packet) {
+        self.tell(&What::Held(&packet.as_message(None)));
+        self.held.borrow_mut().push(packet);
+    }
+
     fn take_held(&self, select: impl Fn(&HeldMessage) -> bool) -> Vec<Packet> {
         self.held.borrow_mut().extract_if(.., |packet| select(&packet.as_held())).collect()
     }
@@ -200,6 +237,6 @@ impl Network {
 
     /// Returns a random delay after which a call to an unreachable server returns.
     fn draw_unreachable(&self, from: NodeId, to: NodeId) -> Duration {
-        self.link(from, to).random.duration(&self.unreachable)
+        self.link(from, to).random.duration(&self.unreachable.borrow())
     }
 }

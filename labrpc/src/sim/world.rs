@@ -14,8 +14,8 @@ use crate::handlers::Handlers;
 use crate::ids::NodeId;
 use crate::kernel::{Mode, ThreadName};
 use crate::location::CallSite;
-use crate::message::Body;
-use crate::net::{HeldMessage, LinkRule, LinkRuleId, Traffic};
+use crate::message::{Body, Leg};
+use crate::net::{HeldMessage, Interception, LinkRule, LinkRuleId, Traffic};
 use crate::nodes::{Aim, InFlight, Moment};
 use crate::record::{Observer, What};
 use crate::streams::{Purpose, Stream};
@@ -57,6 +57,21 @@ impl World {
     /// Returns the virtual time on the global clock, which never drifts.
     pub fn now(&self) -> Duration {
         Duration::from_nanos(self.sim().kernel.now())
+    }
+
+    /// From now on, runs threads in the order in which they become ready, and preempts only those that spin. A fault
+    /// then changes only the events that depend on it.
+    pub fn schedule_fifo(&self) {
+        self.sim().kernel.schedule_fifo();
+    }
+
+    /// Yields until every other thread is waiting.
+    pub fn wait_until_idle(&self) {
+        let sim = self.sim();
+        while sim.kernel.has_other_work() {
+            sim.kernel.fall_behind();
+            sim.kernel.give_way();
+        }
     }
 
     /// Passes every subsequent event to `observer`.
@@ -407,6 +422,26 @@ impl World {
     /// Drops the held messages that match `select`. Returns how many were dropped.
     pub fn drop_held(&self, select: impl Fn(&HeldMessage) -> bool) -> usize {
         self.sim().net.drop_held(select)
+    }
+
+    /// Replaces [`Config::unreachable`](crate::Config::unreachable) for the rest of the run.
+    pub fn set_unreachable(&self, delay: Range<Duration>) {
+        self.sim().net.set_unreachable(delay);
+    }
+
+    /// Makes the messages that are sent from now on available to [`World::intercept`].
+    pub fn enable_interception(&self) {
+        self.sim().net.enable_interception();
+    }
+
+    /// Drops, holds or delivers the request or the reply of a call, including its duplicates. Returns false if that
+    /// has no effect, for example because the message has already arrived.
+    ///
+    /// # Panics
+    ///
+    /// Unless [`World::enable_interception`] has been called.
+    pub fn intercept(&self, call: u64, leg: Leg, how: Interception) -> bool {
+        self.sim().net.intercept(call, leg, how)
     }
 
     /// Returns the node's traffic so far.

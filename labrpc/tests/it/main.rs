@@ -6,6 +6,7 @@ mod channels;
 mod crash;
 mod determinism;
 mod diagnostics;
+mod fifo;
 mod golden;
 mod hazards;
 mod network;
