@@ -28,6 +28,7 @@ pub struct Monitor {
     costs: RefCell<Costs>,
     is_readable: Cell<bool>,
     is_on: Cell<bool>,
+    checks_costs: Cell<bool>,
     /// The number of commands that servers have accepted.
     started: Cell<usize>,
     /// Observers that receive each event before the checks.
@@ -110,6 +111,7 @@ impl Monitor {
             inner: RefCell::new(Inner { checkers, requests: Vec::new() }),
             is_readable: Cell::new(true),
             is_on: Cell::new(true),
+            checks_costs: Cell::new(true),
             started: Cell::default(),
             before: Rc::default(),
             after: Observers::default(),
@@ -130,14 +132,21 @@ impl Monitor {
         monitor
     }
 
-    /// Like [`Monitor::install`], for a model-based test.
-    pub(crate) fn install_for_model(context: &Context) -> Rc<Monitor> {
+    /// Like [`Monitor::install`], but without the checks on timing and costs, which assume a fair network.
+    pub fn install_for_safety(context: &Context) -> Rc<Monitor> {
         let monitor = Monitor::install(context);
+        monitor.checks_costs.set(false);
         {
             let checkers = &mut monitor.inner.borrow_mut().checkers;
-            checkers.has_model = true;
             (checkers.hints, checkers.heartbeats, checkers.situations) = (None, None, None);
         }
+        monitor
+    }
+
+    /// Like [`Monitor::install`], for a model-based test.
+    pub(crate) fn install_for_model(context: &Context) -> Rc<Monitor> {
+        let monitor = Monitor::install_for_safety(context);
+        monitor.inner.borrow_mut().checkers.has_model = true;
         monitor
     }
 
@@ -460,7 +469,7 @@ impl Observer for Monitor {
             }
             _ => {}
         }
-        if self.is_on.get() && !self.inner.borrow().checkers.has_model {
+        if self.is_on.get() && self.checks_costs.get() {
             let verdict = self.costs.borrow_mut().on_event(event);
             verdict.unwrap_or_else(|violation| self.context.report(violation));
         }

@@ -8,16 +8,15 @@ use std::io::{self, Write};
 use std::panic;
 
 use labgrading::{Catalog, Outcome, Record, RunRequest, SeedRange, Test, Warning, format_record};
-use labrpc::{Fatal, ThreadInfo, on_fatal};
+use labrpc::{Fatal, on_fatal};
 use labtrace::TraceFile;
 use parking_lot::Mutex;
 
 use super::grader::{Grader, Judged, Traces, keep_option};
 use super::kit_panics;
 use super::report::{RunDetails, report};
-use super::run::{RunSpec, SeedRun, recorded_so_far, run_seed};
+use super::run::{RunSpec, SeedRun, run_seed};
 use super::scenario::Scenario;
-use super::simulator_failure::violation_of;
 
 /// Set by `cargo lab` for the processes it starts.
 const REQUEST_ON_STDIN: &str = "LAB_ORDER_ON_STDIN";
@@ -97,7 +96,7 @@ static RUNNING: Mutex<Option<(Entry, Option<RunRequest>)>> = Mutex::new(None);
 
 /// Reports a failure after which the process cannot continue.
 fn end_with_report(fatal: &Fatal) {
-    let violation = violation_of(&fatal.failure, ThreadInfo::current().map(|thread| thread.node));
+    let (ended, violation) = SeedRun::of_fatal(fatal);
     let seed = fatal.seed;
     let (entry, request) = RUNNING.lock().clone().expect("a test has installed this handler");
     let Some(request) = request else {
@@ -113,16 +112,6 @@ fn end_with_report(fatal: &Fatal) {
     };
     let run = RunSpec { test: &entry.test, scenario: &entry.scenario, keep: None };
     let grader = Grader { run, replay_suffix: &request.replay_suffix, traces: Traces::Failures };
-    let ended = SeedRun {
-        seed,
-        outcome: Err(violation.clone()),
-        warnings: Vec::new(),
-        trace_hash: 0,
-        virtual_time: violation.at,
-        steps: 0,
-        trace: recorded_so_far(),
-        faults: Vec::new(),
-    };
     let Judged { outcome, trace } = grader.fatal(&ended, &violation);
     send_trace(&request, trace);
     send(&request, &seed_record(&ended, outcome.clone()));

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::iter;
 
 use labgrading::{FailureReport, IS_HASH_ORDER_FIXED, Outcome, SeedRange, Warning};
-use labtrace::{CausalHistory, Run, TraceFile, Verdict};
+use labtrace::{CausalHistory, TraceFile, Verdict};
 
 use super::kit_panics;
 use super::medians::exceeded;
 use super::passing_run::{PassingRun, passing_run};
-use super::report::{RunDetails, causal_history, report};
+use super::report::{RunDetails, causal_history, report, verdict};
 use super::run::{RunSpec, SeedRun, record_seed, run_seed};
 use super::shrink::{Attempt, Budget, shrink};
 use crate::rule;
@@ -256,16 +256,9 @@ impl Grader<'_> {
             passing_run: passing_run.as_ref(),
         };
         let text = report(self.run.test, recorded.seed, violation, details, suffix);
-        let history = history.unwrap_or_default();
         let verdict = Verdict {
-            at_us: labtrace::micros(violation.at),
-            class: violation.rule.class.to_string(),
-            rule: violation.rule.to_string(),
-            summary: violation.summary(),
-            report: text.clone(),
-            told: history.told,
-            chain: history.chain,
             elsewhere: passing_run.map(|passing_run| (passing_run.event, passing_run.lines.join("\n"))),
+            ..verdict(violation, text.clone(), history.unwrap_or_default())
         };
         let trace = self.trace_of(recorded, suffix, Some(verdict));
         Judged { outcome: failure(violation, text), trace }
@@ -273,17 +266,10 @@ impl Grader<'_> {
 
     /// The trace of a recorded run, if traces were requested.
     fn trace_of(self, recorded: &SeedRun, suffix: &str, verdict: Option<Verdict>) -> Option<TraceFile> {
-        let trace =
-            recorded.trace.as_ref().filter(|_| matches!(self.traces, Traces::Failures | Traces::All))?;
-        let run = Run {
-            test: self.run.test.id.clone(),
-            seed: recorded.seed,
-            options: suffix.into(),
-            hash: format!("{:016x}", recorded.trace_hash),
-            length_us: recorded.virtual_time.as_micros() as u64,
-            counts_lines: false,
-        };
-        Some(TraceFile::new(run, trace, verdict))
+        match self.traces {
+            Traces::Failures | Traces::All => recorded.trace_file(self.run.test, suffix, verdict),
+            Traces::VerdictOnly | Traces::None => None,
+        }
     }
 }
 

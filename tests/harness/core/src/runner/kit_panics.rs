@@ -11,7 +11,7 @@ use crate::violation::Violation;
 
 /// Code in which a panic is always a kit bug, whatever a server does. labrpc's facade is excluded, because it panics
 /// on invalid arguments such as an empty range.
-const KIT_CODE: [&str; 11] = [
+const KIT_CODE: [&str; 12] = [
     "labrpc/src/disk/",
     "labrpc/src/host/",
     "labrpc/src/kernel/",
@@ -21,6 +21,7 @@ const KIT_CODE: [&str; 11] = [
     "labrpc/src/sim/",
     "tests/harness/",
     "tools/labcheck/",
+    "tools/labscenario/",
     "tools/labtrace/",
     "tools/labtxn/",
 ];

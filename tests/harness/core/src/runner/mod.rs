@@ -11,7 +11,9 @@ mod run;
 mod scenario;
 mod shrink;
 mod simulator_failure;
+mod standalone;
 
 pub use self::entry::{Entry, repeat_report};
 pub use self::example::{record_example, run_benchmark};
 pub use self::scenario::{Scenario, Servers, Style};
+pub use self::standalone::{Finished, Standalone};

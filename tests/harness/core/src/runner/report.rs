@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use labgrading::{Class, Test};
-use labtrace::{CausalHistory, FailurePoint, Group, Trace, seconds};
+use labtrace::{CausalHistory, FailurePoint, Group, Trace, Verdict, seconds};
 
 use super::kit_panics;
 use super::passing_run::PassingRun;
@@ -54,6 +54,31 @@ pub(super) fn report(
     details: RunDetails<'_>,
     replay_suffix: &str,
 ) -> String {
+    let text = findings(test, seed, violation, details);
+    let run = format!("{} --seed {seed}{replay_suffix}", test.id);
+    match violation.rule.class {
+        Class::NotStarted => text,
+        Class::KitFault => format!("{text}  replay    cargo lab replay {run}\n"),
+        _ => format!("{text}  replay    cargo lab replay {run}\n  diagram   cargo lab view {run}\n"),
+    }
+}
+
+/// A violation and its report, as a trace file stores them.
+pub(super) fn verdict(violation: &Violation, report: String, history: CausalHistory) -> Verdict {
+    Verdict {
+        at_us: labtrace::micros(violation.at),
+        class: violation.rule.class.to_string(),
+        rule: violation.rule.to_string(),
+        summary: violation.summary(),
+        report,
+        told: history.told,
+        chain: history.chain,
+        elsewhere: None,
+    }
+}
+
+/// A report without the commands that replay the run.
+pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: RunDetails<'_>) -> String {
     let mut text = String::new();
     let time = seconds(violation.at);
     let mut put = |line: &str| writeln!(text, "{line}").expect("writing to a String cannot fail");
@@ -67,11 +92,7 @@ pub(super) fn report(
     }
     match violation.rule.class {
         Class::NotStarted => return text,
-        Class::KitFault => {
-            text.push_str(kit_panics::NOT_YOUR_BUG);
-            let replay = format!("cargo lab replay {} --seed {seed}{replay_suffix}", test.id);
-            return text + &format!("  replay    {replay}\n");
-        }
+        Class::KitFault => return text + kit_panics::NOT_YOUR_BUG,
         _ => {}
     }
     wrap(&format!("  checked   {}", violation.rule), 12).iter().for_each(|line| put(line));
@@ -92,8 +113,6 @@ pub(super) fn report(
         put(&format!("  {title}"));
         lines.iter().for_each(|line| put(&format!("    {line}")));
     }
-    put(&format!("  replay    cargo lab replay {} --seed {seed}{replay_suffix}", test.id));
-    put(&format!("  diagram   cargo lab view {} --seed {seed}{replay_suffix}", test.id));
     text
 }
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use labgrading::{Scope, Test};
 use labrpc::constants::{UNREACHABLE_LAB2, UNREACHABLE_LAB3};
-use labrpc::{Config, Recording, Report, Turn};
-use labtrace::Trace;
+use labrpc::{Config, Fatal, Recording, Report, ThreadInfo, Turn};
+use labtrace::{Run, Trace, TraceFile, Verdict};
 use parking_lot::Mutex;
 
 use super::kit_panics;
@@ -53,6 +53,43 @@ pub(super) struct SeedRun {
     pub(super) faults: Vec<(usize, String)>,
 }
 
+impl SeedRun {
+    /// The run that a fatal failure has cut short, and its violation.
+    pub(super) fn of_fatal(fatal: &Fatal) -> (SeedRun, Violation) {
+        let violation = violation_of(&fatal.failure, ThreadInfo::current().map(|thread| thread.node));
+        let ended = SeedRun {
+            seed: fatal.seed,
+            outcome: Err(violation.clone()),
+            warnings: Vec::new(),
+            trace_hash: 0,
+            virtual_time: violation.at,
+            steps: 0,
+            trace: recorded_so_far(),
+            faults: Vec::new(),
+        };
+        (ended, violation)
+    }
+
+    /// The trace file, if the run was recorded. `options` are those that replay it.
+    pub(super) fn trace_file(
+        &self,
+        test: &Test,
+        options: &str,
+        verdict: Option<Verdict>,
+    ) -> Option<TraceFile> {
+        let trace = self.trace.as_ref()?;
+        let run = Run {
+            test: test.id.clone(),
+            seed: self.seed,
+            options: options.into(),
+            hash: format!("{:016x}", self.trace_hash),
+            length_us: self.virtual_time.as_micros() as u64,
+            counts_lines: false,
+        };
+        Some(TraceFile::new(run, trace, verdict))
+    }
+}
+
 /// Runs a test with the given seed.
 pub(super) fn run_seed(run: RunSpec<'_>, seed: u64) -> SeedRun {
     run_with(run, Config { record: Recording::Off, ..Config::new(seed) })
@@ -70,7 +107,7 @@ pub(super) fn record_diverging(run: RunSpec<'_>, seed: u64, turn: Turn) -> SeedR
 
 /// Runs a seed to its end. If the only violations were tolerated, but the test owns one of their rules, the result is a
 /// second run that ends at that violation.
-fn run_with(run: RunSpec<'_>, config: Config) -> SeedRun {
+pub(super) fn run_with(run: RunSpec<'_>, config: Config) -> SeedRun {
     let whole = simulate(run, config.clone(), None);
     let owned = whole.warnings.iter().map(|warning| warning.rule).find(|rule| rule.is_owned_by(run.test));
     match owned {
@@ -141,7 +178,7 @@ static RECORDED: Mutex<Option<OpenTrace>> = Mutex::new(None);
 
 /// The partial trace of a run that cannot finish because one of its threads is stuck; `None` if the run is not
 /// recorded.
-pub(super) fn recorded_so_far() -> Option<Trace> {
+fn recorded_so_far() -> Option<Trace> {
     let trace = RECORDED.try_lock()?.take()?;
     let writer = mem::take(&mut *trace.try_lock()?);
     let names = writer.trace().names.clone();

@@ -1,0 +1,87 @@
+//! A single run that is not in the catalogue, but is checked and reported like a test.
+
+use std::sync::Arc;
+
+use labgrading::{Scope, Test};
+use labrpc::{Config, Fatal};
+use labtrace::{TraceFile, Verdict};
+
+use super::kit_panics;
+use super::report::{RunDetails, causal_history, findings, verdict};
+use super::run::{RunSpec, SeedRun, run_with};
+use super::scenario::{Scenario, Servers, Style};
+use crate::context::Context;
+use crate::recorder::Decoder;
+
+/// A run of one cluster. It owns no rules, so a violation of a rule that has an owner does not fail it.
+#[derive(Clone)]
+pub struct Standalone {
+    config: Config,
+    test: Test,
+    scenario: Scenario,
+}
+
+/// The result of a [`Standalone`] run.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Finished {
+    /// The trace hash; 0 after a fatal failure.
+    pub hash: u64,
+    /// The failure, if any. Its report lists events only if the run was recorded.
+    pub failure: Option<Verdict>,
+    /// The trace, if the run was recorded.
+    pub trace: Option<TraceFile>,
+}
+
+impl Standalone {
+    /// Prepares a run of `body`. Reports refer to it by the label in `config`.
+    pub fn new(
+        config: Config,
+        servers: usize,
+        scope: Scope,
+        decoder: &'static Decoder,
+        body: impl Fn(&Context) + Send + Sync + 'static,
+    ) -> Standalone {
+        let test = Test {
+            id: config.label.clone(),
+            title: String::new(),
+            points: 0,
+            seeds: 1,
+            time_limit_s: config.time_limit.as_secs(),
+            step_limit: config.step_limit,
+            is_checkpoint: false,
+            task: None,
+        };
+        let (servers, body) = (Servers::Always(servers), Arc::new(body));
+        let scenario = Scenario { servers, style: Style::Cluster, scope, decoder, missing: None, body };
+        Standalone { config, test, scenario }
+    }
+
+    /// Runs the body.
+    pub fn run(&self) -> Finished {
+        kit_panics::install_hook();
+        let run = RunSpec { test: &self.test, scenario: &self.scenario, keep: None };
+        self.finish(&run_with(run, self.config.clone()))
+    }
+
+    /// The result of a run that cannot return. Call this from the hook of [`labrpc::on_fatal`].
+    pub fn after_fatal(&self, fatal: &Fatal) -> Finished {
+        self.finish(&SeedRun::of_fatal(fatal).0)
+    }
+
+    fn finish(&self, run: &SeedRun) -> Finished {
+        let failure = run.outcome.as_ref().err().map(|violation| {
+            let trace = run.trace.as_ref();
+            let history = trace.map(|trace| causal_history(violation, trace, false));
+            let details = RunDetails {
+                trace,
+                history: history.as_ref(),
+                warnings: &run.warnings,
+                ..RunDetails::default()
+            };
+            let report = findings(&self.test, run.seed, violation, details);
+            verdict(violation, report, history.unwrap_or_default())
+        });
+        Finished { hash: run.trace_hash, trace: run.trace_file(&self.test, "", failure.clone()), failure }
+    }
+}
