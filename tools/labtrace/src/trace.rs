@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::event::{Direction, Event, EventKind, Index, Message, Payload, Saved, Stall, WITHOUT_SNAPSHOT};
-use crate::groups::{Group, renamed};
+use crate::groups::{Group, PLAIN, renamed};
 use crate::outline::Outline;
 use crate::server_state::ServerStates;
 use crate::setup::Setup;
@@ -124,6 +124,10 @@ impl Trace {
 
     /// The group of the server on a node.
     pub(crate) fn group_of(&self, node: usize) -> Option<Group> {
+        // This runs for every event, and most runs have no groups.
+        if self.names.get(node)?.as_bytes().first() == Some(&(PLAIN as u8)) {
+            return None;
+        }
         self.groups().find(|group| group.has(node))
     }
 

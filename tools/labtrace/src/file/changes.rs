@@ -111,7 +111,9 @@ impl Changes {
                 Rule::Stored if after.1 > before.1 => Rule::Snapshot,
                 rule => rule,
             };
-            changes.add_known(distance, event.node, before, after, rule);
+            if before != after {
+                changes.add_known(distance, event.node, before, after, rule);
+            }
             if let Some((first, terms)) = state.log.change() {
                 changes.add_log(distance, event.node, first, terms, rule(Part::Log));
             }
