@@ -1,0 +1,218 @@
+//! Tests of `labscenario` that need a working Raft.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::Write;
+use std::path::Path;
+use std::process::{Command, Output, Stdio};
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use labrpc::{Purpose, Recording, Stream};
+use labscenario::{Action, Execution, MessageId, Runner, Scenario, Site, Step, Support, Target};
+use labtrace::{Kind, Row};
+use serde_json::Value;
+
+const MS: Duration = Duration::from_millis(1);
+
+static SUPPORT: LazyLock<Support> = LazyLock::new(|| Support::detect(|_| eprintln!("a thread is stuck")));
+
+/// Runs a scenario that must pass.
+fn run(scenario: &Scenario, record: Recording) -> Execution {
+    let execution = Runner::new("test", scenario, *SUPPORT, record).run();
+    if let Some(failure) = &execution.failure {
+        panic!("{}\n{scenario}", failure.report);
+    }
+    execution
+}
+
+fn parse(body: &str) -> Scenario {
+    format!("raftlab scenario 1\nduration 3s\n{body}").parse().expect("it is well-formed")
+}
+
+fn record(body: &str) -> Execution {
+    run(&parse(body), Recording::Details)
+}
+
+fn rows(execution: &Execution) -> Vec<Row<'_>> {
+    execution.trace.as_ref().expect("it was recorded").rows()
+}
+
+/// The reason for skipping each step; empty if it fired.
+fn reasons(execution: &Execution) -> Vec<&str> {
+    execution.outcomes.iter().map(|outcome| outcome.fired.as_ref().err().map_or("", String::as_str)).collect()
+}
+
+fn first_message(execution: &Execution, since: Duration) -> Option<(Duration, MessageId)> {
+    execution.sites.iter().find_map(|(at, site)| match site {
+        Site::Sent(message) if *at >= since => Some((*at, message.clone())),
+        _ => None,
+    })
+}
+
+/// A step at or after the last one. It often falls within a burst of events, where it is most likely to do harm.
+fn random_step(random: &mut Stream, scenario: &Scenario, so_far: &Execution) -> Step {
+    let last = scenario.steps.last().map_or(Duration::ZERO, |step| step.at);
+    let gap = if random.chance(0.3) { Duration::ZERO } else { random.duration(&(MS..500 * MS)) };
+    let (at, message) = first_message(so_far, last + gap).filter(|_| random.chance(0.6)).unzip();
+    let held = scenario.steps.iter().rev().find_map(|step| match &step.action {
+        Action::Hold(message) => Some(message.clone()),
+        _ => None,
+    });
+    let other = Target::Server(random.below(scenario.servers as u64) as usize);
+    let one = Target::Server(random.below(scenario.servers as u64) as usize);
+    let one = if one == other || random.chance(0.3) { Target::Leader } else { one };
+    let action = match (random.below(20), message, held) {
+        (0, ..) => Action::Crash(one),
+        (1..=3, ..) => Action::Restart(one),
+        (4, ..) => Action::Pause(one),
+        (5 | 6, ..) => Action::Resume(other),
+        (7, ..) => Action::Isolate(one),
+        (8, ..) => Action::Cut(one, other),
+        (9, ..) => Action::HealLink(one, other),
+        (10, ..) => Action::HealServer(one),
+        (11, ..) => Action::HealAll,
+        (12, Some(message), _) => Action::Drop(message),
+        (13 | 14, Some(message), _) => Action::Hold(message),
+        (15 | 16, _, Some(held)) => Action::Deliver(held),
+        _ => Action::Submit(Target::Leader, "x".repeat(random.below(5) as usize)),
+    };
+    let mut step = Step::new(at.unwrap_or(last + gap), action);
+    step.after_save = random.chance(0.2).then_some(one);
+    step
+}
+
+/// Builds a scenario step by step. Passes each new step to `check`, with the runs without and with it.
+fn grow(
+    seed: u64,
+    record: Recording,
+    check: impl Fn(&Step, &Execution, &Execution),
+) -> (Scenario, Execution) {
+    let mut random = Stream::new(seed, Purpose::Faults, 0);
+    let servers = [3, 5, 3, 5, 1, 2, 4, 7][seed as usize % 8];
+    let mut scenario = parse(&format!("seed {seed}\nservers {servers}\nlatency {}ms", random.range(1..51)));
+    let mut before = run(&scenario, record);
+    for _ in 0..25 {
+        let step = random_step(&mut random, &scenario, &before);
+        scenario.duration = step.at + 1_500 * MS;
+        scenario.steps.push(step.clone());
+        let after = run(&scenario, record);
+        check(&step, &before, &after);
+        before = after;
+    }
+    (scenario, before)
+}
+
+#[test]
+fn random_scenarios_pass_and_replay_from_their_text() {
+    let mut fired = BTreeSet::new();
+    for seed in 1..=200 {
+        let (scenario, execution) = grow(seed, Recording::Off, |_, _, _| {});
+        let replayed = run(&scenario.to_string().parse().unwrap(), Recording::Details);
+        assert_eq!((replayed.hash, &replayed.outcomes), (execution.hash, &execution.outcomes), "{scenario}");
+        let steps = scenario.steps.iter().zip(&execution.outcomes);
+        fired.extend(steps.filter(|(_, outcome)| outcome.fired.is_ok()).map(|(step, _)| step.action.verb()));
+    }
+    assert_eq!(fired.len(), 11, "only these actions fired: {fired:?}");
+}
+
+#[test]
+fn neither_a_further_action_nor_a_longer_duration_changes_earlier_events() {
+    for seed in 1..=24 {
+        grow(seed, Recording::Details, |step, before, after| {
+            let earlier = |execution| rows(execution).into_iter().take_while(|row| row.at < step.at);
+            assert!(earlier(before).eq(earlier(after)), "seed {seed}: {step}");
+        });
+    }
+}
+
+#[test]
+fn a_message_in_flight_can_be_dropped_held_and_delivered() {
+    let (sent, message) = first_message(&record(""), Duration::ZERO).unwrap();
+    // The events of the message, in milliseconds since it was sent.
+    let fate = |steps: &[(u32, &str)]| {
+        let lines = steps.iter().map(|(after, verb)| format!("at {:?} {verb} {message}", sent + *after * MS));
+        let execution = record(&lines.collect::<Vec<_>>().join("\n"));
+        let rows = rows(&execution);
+        let request = rows.iter().position(|row| row.kind == Kind::Request);
+        let own = rows.iter().filter(|row| row.sent == request);
+        own.map(|row| (row.kind, (row.at + MS / 2 - sent).as_millis())).collect::<Vec<_>>()
+    };
+    assert_eq!(fate(&[(11, "drop")]), [(Kind::Received, 10)]);
+    assert_eq!(fate(&[(3, "deliver")]), [(Kind::Received, 3)]);
+    assert_eq!(fate(&[(3, "drop")]), [(Kind::Lost, 3), (Kind::Unanswered, 503)]);
+    assert_eq!(fate(&[(3, "hold"), (4, "hold"), (900, "deliver")]), [(Kind::Held, 3), (Kind::Received, 900)]);
+    assert_eq!(
+        fate(&[(3, "hold"), (50, "drop")]),
+        [(Kind::Held, 3), (Kind::Lost, 50), (Kind::Unanswered, 550)]
+    );
+}
+
+#[test]
+fn a_crash_after_a_save_precedes_the_servers_next_message() {
+    for server in 0..3 {
+        let execution =
+            record(&format!("at 2s after S{server} saves crash S{server}\nat 2s submit leader \"x\""));
+        let own = rows(&execution).into_iter().filter(|row| row.node == server + 1 && row.at >= 2_000 * MS);
+        let kinds: Vec<Kind> = own.map(|row| row.kind).skip_while(|&kind| kind != Kind::Saved).collect();
+        assert_eq!(kinds, [Kind::Saved, Kind::Crashed]);
+        assert_eq!(reasons(&execution), ["", ""]);
+    }
+}
+
+#[test]
+fn an_impossible_action_is_skipped_with_its_reason() {
+    let (lines, expected): (Vec<&str>, Vec<&str>) = [
+        ("at 3s heal", "the run ended first"),
+        ("at 0s crash leader", "there is no leader"),
+        ("at 0s submit S0 \"x\"", "S0 is not the leader"),
+        ("at 0s drop S0->S1 RequestVote 1", "the message has not been sent"),
+        ("at 0s resume S0", "S0 is not paused"),
+        ("at 0s pause S0", ""),
+        ("at 0s submit S0 \"x\"", "S0 is paused"),
+        ("at 0s crash S0", ""),
+        ("at 0s resume S0", "S0 is down"),
+        ("at 0s after S0 saves heal", "S0 did not save"),
+    ]
+    .into_iter()
+    .unzip();
+    assert_eq!(reasons(&record(&lines.join("\n"))), expected);
+}
+
+#[test]
+fn actions_of_unfinished_stages_are_skipped() {
+    let mut support = *SUPPORT;
+    (support.submit, support.restart) = (false, false);
+    let scenario = parse("at 1s submit leader \"x\"\nat 1s restart leader\nat 1s crash leader");
+    let execution = Runner::new("test", &scenario, support, Recording::Off).run();
+    assert_eq!(reasons(&execution), ["commands need stage 2B", "restarts need stage 2C", ""]);
+}
+
+fn program(arguments: &[&str], input: &[u8]) -> Output {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_labscenario"));
+    command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.spawn().expect("cargo has built it");
+    child.stdin.take().expect("it is piped").write_all(input).expect("it reads its input");
+    child.wait_with_output().expect("it was started")
+}
+
+#[test]
+fn the_books_scenarios_pass_without_skips_and_with_one_hash_in_both_modes() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../handouts/scenarios");
+    for file in fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
+        let json: Value =
+            serde_json::from_slice(&program(&["run"], &fs::read(&file).unwrap()).stdout).unwrap();
+        let checked = program(&["check", file.to_str().unwrap()], b"");
+        assert!(checked.status.success() && checked.stderr.is_empty(), "{checked:?}");
+        assert!(String::from_utf8_lossy(&checked.stdout).contains(json["hash"].as_str().unwrap()));
+    }
+}
+
+#[test]
+fn a_malformed_file_is_an_error_and_not_a_failure() {
+    let json: Value = serde_json::from_slice(&program(&["run"], b"raftlab scenario 1\n\xff").stdout).unwrap();
+    assert_eq!(json["error"]["line"], 2);
+    let checked = program(&["check", "Cargo.toml"], b"");
+    assert_eq!(checked.status.code(), Some(2));
+    assert!(checked.stderr.starts_with(b"error: Cargo.toml, line 1: "), "{checked:?}");
+}

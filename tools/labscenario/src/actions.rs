@@ -1,0 +1,103 @@
+//! Performs a single action on a cluster.
+
+use harness_core::{SystemUnderTest, node_of};
+use harness_raft::Cluster;
+use labraft::{Command, ServerId};
+use labrpc::{InFlight, Interception, Leg, NodeId, World};
+
+use crate::events::Events;
+use crate::scenario::{Action, MessageId};
+
+/// Performs an action, or returns the reason for skipping it.
+pub(crate) fn perform(
+    cluster: &mut Cluster,
+    events: &Events,
+    action: &Action<ServerId>,
+) -> Result<(), String> {
+    match *action {
+        Action::Submit(server, _)
+        | Action::Crash(server)
+        | Action::Pause(server)
+        | Action::Resume(server)
+            if !cluster.is_up(server) =>
+        {
+            return Err(format!("S{server} is down"));
+        }
+        Action::Submit(server, _) | Action::Pause(server) if cluster.control().is_paused(server) => {
+            return Err(format!("S{server} is paused"));
+        }
+        Action::Resume(server) if !cluster.control().is_paused(server) => {
+            return Err(format!("S{server} is not paused"));
+        }
+        Action::Cut(one, other) | Action::HealLink(one, other) if one == other => {
+            return Err(format!("S{one} is itself the leader"));
+        }
+        Action::Submit(server, ref command) => {
+            // A server may accept the command, and crash at its save.
+            if cluster.start(server, &Command(command.as_bytes().into())).is_none() && cluster.is_up(server) {
+                return Err(format!("S{server} is not the leader"));
+            }
+        }
+        Action::Crash(server) => cluster.crash_with(server, InFlight::Delivered),
+        Action::Restart(server) => {
+            cluster.crash_with(server, InFlight::Delivered);
+            cluster.start1(server);
+        }
+        Action::Pause(server) => cluster.pause(server),
+        Action::Resume(server) => cluster.resume(server),
+        Action::Isolate(server) => {
+            set_links(cluster, &[server], World::cut, &format!("S{server} is isolated"))
+        }
+        Action::Cut(one, other) => {
+            set_links(cluster, &[one, other], World::cut, &format!("S{one} and S{other} are partitioned"));
+        }
+        Action::HealLink(one, other) => {
+            set_links(cluster, &[one, other], World::mend, &format!("S{one} and S{other} are reconnected"));
+        }
+        Action::HealServer(server) => {
+            set_links(cluster, &[server], World::mend, &format!("S{server} is reconnected"))
+        }
+        Action::HealAll => set_links(cluster, &[], World::mend, "all partitions healed"),
+        Action::Drop(ref message) => intercept(cluster, events, message, Interception::Drop)?,
+        Action::Hold(ref message) => intercept(cluster, events, message, Interception::Hold)?,
+        Action::Deliver(ref message) => intercept(cluster, events, message, Interception::Deliver)?,
+    }
+    Ok(())
+}
+
+/// Calls `get_state` on every running server, which also checks and records the results. Returns the leader with the
+/// highest term.
+pub(crate) fn poll(cluster: &mut Cluster) -> Option<ServerId> {
+    let leaders = (0..cluster.len()).filter_map(|server| {
+        if cluster.control().is_paused(server) {
+            return None;
+        }
+        let (term, is_leader) = cluster.get_state(server)?;
+        is_leader.then_some((term, server))
+    });
+    leaders.max().map(|(_, server)| server)
+}
+
+/// Applies `set` to every link whose ends include all of `ends`.
+fn set_links(cluster: &mut Cluster, ends: &[ServerId], set: fn(&World, NodeId, NodeId), note: &str) {
+    for from in 0..cluster.len() {
+        for to in (0..cluster.len()).filter(|&to| to != from) {
+            if ends.iter().all(|end| [from, to].contains(end)) {
+                set(cluster.world(), node_of(from), node_of(to));
+            }
+        }
+    }
+    cluster.world().note_network(note);
+    cluster.control().note_change();
+}
+
+fn intercept(
+    cluster: &Cluster,
+    events: &Events,
+    message: &MessageId,
+    how: Interception,
+) -> Result<(), &'static str> {
+    let call = events.call_of(message).ok_or("the message has not been sent")?;
+    let leg = if message.is_reply { Leg::Reply } else { Leg::Request };
+    cluster.world().intercept(call, leg, how).then_some(()).ok_or("the message is no longer in flight")
+}

@@ -1,0 +1,22 @@
+//! Scenarios: scripted runs of a Raft cluster, in which nothing goes wrong except what the script says.
+//!
+//! A [`Scenario`] is parsed from text and prints as text; `docs/formats.md` specifies the format. [`Support`] says how
+//! much of Raft the linked code implements, and a [`Runner`] executes a scenario on that code under the safety checks.
+//! Each module uses only those in the groups before it.
+
+// The format.
+mod parse;
+mod scenario;
+
+// The parts of a run.
+mod actions;
+mod events;
+mod support;
+
+mod runner;
+
+pub use self::events::Site;
+pub use self::parse::{BYTES_MAX, ParseError};
+pub use self::runner::{Execution, Outcome, Runner};
+pub use self::scenario::{Action, MessageId, Scenario, Step, Target};
+pub use self::support::Support;

@@ -1,0 +1,185 @@
+//! The program behind `cargo lab play`. Each run gets its own process, which an endless loop or a stack overflow ends.
+
+use std::fs::File;
+use std::io::{self, Read, Write};
+use std::process::{Command, ExitCode};
+
+use clap::{Parser, Subcommand};
+use labrpc::Recording;
+use labscenario::{BYTES_MAX, Execution, Runner, Scenario, Support};
+use labtrace::{TraceFile, Verdict, micros, seconds};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+#[cfg(any(target_os = "linux", target_os = "macos"))]
+#[global_allocator]
+static ALLOCATOR: labrpc::CachingAllocator = labrpc::CachingAllocator;
+
+/// The exit code if the scenario could not be run.
+const NOT_RUN: u8 = 2;
+
+/// Runs a scenario on your Raft. Use it through `cargo lab play`.
+#[derive(Parser)]
+struct Arguments {
+    #[command(subcommand)]
+    mode: Mode,
+    /// Appended to the replay command in a report
+    #[arg(long, global = true, default_value = "", allow_hyphen_values = true)]
+    options: String,
+}
+
+#[derive(Subcommand)]
+enum Mode {
+    /// Run the scenario on standard input, and print the result as one line of JSON
+    Run {
+        /// The scenario's name in a report
+        #[arg(long, default_value = "scenario", allow_hyphen_values = true)]
+        name: String,
+    },
+    /// Run a scenario file as a test
+    Check { file: String },
+    /// Print what the code supports, as JSON
+    Probe,
+    /// Print the hash of the source files that this program was built from
+    Source,
+}
+
+fn main() -> ExitCode {
+    let Arguments { mode, options } = Arguments::parse();
+    let result = match mode {
+        Mode::Run { name } => run(&name),
+        Mode::Check { file } => check(file, options),
+        Mode::Source => {
+            print(labraft::SOURCE_HASH);
+            Ok(ExitCode::SUCCESS)
+        }
+        Mode::Probe => {
+            print_json(Support::detect(print_json));
+            Ok(ExitCode::SUCCESS)
+        }
+    };
+    result.unwrap_or_else(|error| {
+        eprintln!("error: {error}");
+        ExitCode::from(NOT_RUN)
+    })
+}
+
+fn run(name: &str) -> Result<ExitCode, String> {
+    let text = read(io::stdin()).map_err(|error| format!("cannot read the scenario: {error}"))?;
+    match text.parse::<Scenario>() {
+        Err(error) => print_json(json!({ "error": error })),
+        Ok(scenario) => {
+            let support = probe()?;
+            let runner = Runner::new(name, &scenario, support, Recording::Details);
+            execute(runner, move |execution| print_json(Output::new(&scenario, support, execution)));
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn check(file: String, options: String) -> Result<ExitCode, String> {
+    let text = File::open(&file).and_then(read).map_err(|error| format!("cannot read {file}: {error}"))?;
+    let scenario: Scenario = text.parse().map_err(|error| format!("{file}, {error}"))?;
+    let runner = Runner::new(&file, &scenario, probe()?, Recording::Details);
+    let execution = execute(runner, move |Execution { hash, failure, outcomes, .. }| {
+        for (step, outcome) in scenario.steps.iter().zip(outcomes) {
+            if let Err(reason) = &outcome.fired
+                && failure.as_ref().is_none_or(|failure| micros(step.at) < failure.at_us)
+            {
+                eprintln!("warning: skipped `{}` on line {}: {reason}", step.action.verb(), step.line);
+            }
+        }
+        print(&match failure {
+            None => format!(
+                "PASS {file}  seed {}  t={}s  hash {hash:016x}",
+                scenario.seed,
+                seconds(scenario.duration)
+            ),
+            Some(failure) => {
+                format!(
+                    "{}  hash      {hash:016x}\n  replay    cargo lab play {file}{options}",
+                    failure.report
+                )
+            }
+        });
+    });
+    Ok(if execution.failure.is_some() { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+}
+
+/// Runs a scenario and reports its result, even if the run ends the process.
+fn execute(runner: Runner, report: impl Fn(&Execution) + Clone + Send + Sync + 'static) -> Execution {
+    labrpc::on_fatal({
+        let (runner, report) = (runner.clone(), report.clone());
+        move |fatal| report(&runner.after_fatal(fatal))
+    });
+    let execution = runner.run();
+    report(&execution);
+    execution
+}
+
+/// Probes the code in a child process, so that the scenario still runs if the probe hits an endless loop.
+fn probe() -> Result<Support, String> {
+    let output = std::env::current_exe().and_then(|program| Command::new(program).arg("probe").output());
+    let output = output.map_err(|error| format!("cannot start a trial run: {error}"))?;
+    let printed = String::from_utf8_lossy(&output.stdout);
+    serde_json::from_str(printed.lines().last().unwrap_or_default()).map_err(|_| {
+        format!("your code ended the process ({}); run `cargo lab test` for details", output.status)
+    })
+}
+
+/// Reads no more than the parser needs to reject an oversized scenario.
+fn read(input: impl Read) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    input.take(BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+fn print(text: &str) {
+    // An error means that the reader has closed the pipe.
+    let _ = writeln!(io::stdout(), "{text}");
+}
+
+/// Starts a new line first, because the student's code may have printed an incomplete one.
+fn print_json(value: impl Serialize) {
+    print(&format!("\n{}", serde_json::to_string(&value).expect("it is plain data")));
+}
+
+/// The output of `run`.
+#[derive(Serialize)]
+struct Output<'a> {
+    header: Value,
+    hash: String,
+    failure: Option<&'a Verdict>,
+    supports: Support,
+    actions: Vec<Value>,
+    trace: Option<&'a TraceFile>,
+}
+
+impl<'a> Output<'a> {
+    fn new(scenario: &Scenario, supports: Support, execution: &'a Execution) -> Output<'a> {
+        let actions = scenario.steps.iter().zip(&execution.outcomes).map(|(step, outcome)| {
+            json!({
+                "line": step.line,
+                "text": step.to_string(),
+                "verb": step.action.verb(),
+                "due_us": micros(step.at),
+                "at_us": outcome.fired.as_ref().ok().copied().map(micros),
+                "skipped": outcome.fired.as_ref().err(),
+                "servers": outcome.servers,
+            })
+        });
+        Output {
+            header: json!({
+                "seed": scenario.seed,
+                "servers": scenario.servers,
+                "duration_us": micros(scenario.duration),
+                "latency_us": micros(scenario.latency),
+            }),
+            hash: format!("{:016x}", execution.hash),
+            failure: execution.failure.as_ref(),
+            supports,
+            actions: actions.collect(),
+            trace: execution.trace.as_ref(),
+        }
+    }
+}

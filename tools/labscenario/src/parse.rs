@@ -1,0 +1,309 @@
+//! The parser for scenario files, and their limits.
+
+use std::fmt::{self, Debug, Display, Formatter};
+use std::ops::RangeInclusive;
+use std::str::FromStr;
+use std::time::Duration;
+
+use labraft::ServerId;
+use serde::Serialize;
+
+use crate::scenario::{Action, FORMAT, MessageId, Scenario, Step, Target, VERSION};
+
+/// The maximum size of a scenario file.
+pub const BYTES_MAX: usize = 64 * 1024;
+const STEPS_MAX: usize = 1_000;
+const COMMAND_BYTES_MAX: usize = 100;
+const SERVERS: RangeInclusive<usize> = 1..=7;
+const DURATION: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(300);
+const LATENCY: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_millis(50);
+
+const VERBS: &str = "submit, crash, restart, pause, resume, isolate, cut, heal, drop, hold or deliver";
+
+/// Why a text is not a scenario.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct ParseError {
+    /// The offending line, counting from 1.
+    pub line: usize,
+    /// The cause.
+    pub message: String,
+}
+
+impl Display for ParseError {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        write!(f, "line {}: {}", self.line, self.message)
+    }
+}
+
+impl std::error::Error for ParseError {}
+
+impl FromStr for Scenario {
+    type Err = ParseError;
+
+    fn from_str(text: &str) -> Result<Scenario, ParseError> {
+        let on = |line| move |message| ParseError { line, message };
+        if text.len() > BYTES_MAX {
+            let line = text.as_bytes()[..BYTES_MAX].split(|&byte| byte == b'\n').count();
+            return Err(on(line)(format!("a scenario can be at most {} KiB long", BYTES_MAX / 1024)));
+        }
+        let lines = text.trim_start_matches('\u{feff}').lines().map(Words);
+        let mut lines = (1..).zip(lines).filter(|(_, words)| !words.peek().is_empty());
+        let (line, mut first) = lines.next().unwrap_or((1, Words("")));
+        first.version().map_err(on(line))?;
+
+        let (mut scenario, mut settings) = (Scenario::default(), Vec::new());
+        for (line, mut words) in lines {
+            match words.peek() {
+                "at" => {}
+                name if settings.contains(&name) => return Err(on(line)(format!("`{name}` is set twice"))),
+                name => settings.push(name),
+            }
+            words.statement(line, &mut scenario).map_err(on(line))?;
+        }
+        // The number of servers may be set after the steps.
+        for step in &scenario.steps {
+            check_targets(step, scenario.servers).map_err(on(step.line))?;
+        }
+        Ok(scenario)
+    }
+}
+
+fn check_targets(step: &Step, servers: usize) -> Result<(), String> {
+    let targets = step.action.targets();
+    let is_unknown = |target: &&Target| matches!(target, Target::Server(server) if *server >= servers);
+    if let Some(unknown) = targets.iter().chain(&step.after_save).find(is_unknown) {
+        return Err(format!("there is no {unknown}; the last server is S{}", servers - 1));
+    }
+    match step.action {
+        Action::Cut(one, other) | Action::HealLink(one, other) if one == other => {
+            Err("a link connects two different servers".into())
+        }
+        _ => Ok(()),
+    }
+}
+
+/// The unread part of a line.
+struct Words<'a>(&'a str);
+
+impl<'a> Words<'a> {
+    /// The next word; empty at a comment or at the end of the line.
+    fn peek(&self) -> &'a str {
+        self.0.trim_start().split(|next: char| next.is_whitespace() || next == '#').next().unwrap_or_default()
+    }
+
+    fn take(&mut self) -> &'a str {
+        let word = self.peek();
+        self.0 = &self.0.trim_start()[word.len()..];
+        word
+    }
+
+    /// Consumes the next word if it is `word`.
+    fn accept(&mut self, word: &str) -> bool {
+        let is_next = self.peek() == word;
+        if is_next {
+            self.take();
+        }
+        is_next
+    }
+
+    fn expect<T>(&mut self, what: &str, parse: impl FnOnce(&str) -> Option<T>) -> Result<T, String> {
+        let word = self.take();
+        parse(word).ok_or_else(|| expected(what, word))
+    }
+
+    fn end(&mut self) -> Result<(), String> {
+        self.expect("the end of the line", |word| word.is_empty().then_some(()))
+    }
+
+    fn version(&mut self) -> Result<(), String> {
+        if !FORMAT.split(' ').all(|word| self.accept(word)) {
+            return Err(format!("a scenario begins with the line `{FORMAT} {VERSION}`"));
+        }
+        self.expect(&format!("format version {VERSION}"), |word| (word == VERSION).then_some(()))?;
+        self.end()
+    }
+
+    fn statement(&mut self, line: usize, scenario: &mut Scenario) -> Result<(), String> {
+        match self.take() {
+            "seed" => scenario.seed = self.number()?,
+            "servers" => scenario.servers = within("servers", self.number()?, SERVERS)?,
+            "duration" => scenario.duration = within("duration", self.time()?, DURATION)?,
+            "latency" => scenario.latency = within("latency", self.time()?, LATENCY)?,
+            "at" if scenario.steps.len() == STEPS_MAX => {
+                return Err(format!("a scenario can have at most {STEPS_MAX} actions"));
+            }
+            "at" => {
+                let (at, after_save) = (self.time()?, self.trigger()?);
+                scenario.steps.push(Step { line, at, after_save, action: self.action()? });
+            }
+            word => return Err(expected("at, seed, servers, duration or latency", word)),
+        }
+        self.end()
+    }
+
+    fn trigger(&mut self) -> Result<Option<Target>, String> {
+        if !self.accept("after") {
+            return Ok(None);
+        }
+        let server = self.target()?;
+        self.expect("`saves`", |word| (word == "saves").then_some(Some(server)))
+    }
+
+    fn action(&mut self) -> Result<Action, String> {
+        Ok(match self.take() {
+            "submit" => Action::Submit(self.target()?, self.command()?),
+            "crash" => Action::Crash(self.target()?),
+            "restart" => Action::Restart(self.target()?),
+            "pause" => Action::Pause(self.target()?),
+            "resume" => Action::Resume(self.target()?),
+            "isolate" => Action::Isolate(self.target()?),
+            "cut" => Action::Cut(self.target()?, self.target()?),
+            "heal" if self.peek().is_empty() => Action::HealAll,
+            "heal" => match (self.target()?, self.peek()) {
+                (server, "") => Action::HealServer(server),
+                (server, _) => Action::HealLink(server, self.target()?),
+            },
+            "drop" => Action::Drop(self.message()?),
+            "hold" => Action::Hold(self.message()?),
+            "deliver" => Action::Deliver(self.message()?),
+            word => return Err(expected(VERBS, word)),
+        })
+    }
+
+    fn target(&mut self) -> Result<Target, String> {
+        self.expect("a server, such as `S0` or `leader`", |word| match word {
+            "leader" => Some(Target::Leader),
+            _ => server(word).map(Target::Server),
+        })
+    }
+
+    fn message(&mut self) -> Result<MessageId, String> {
+        let (from, to) = self.expect("a link, such as `S0->S1`", |word| {
+            word.split_once("->").and_then(|(from, to)| server(from).zip(server(to)))
+        })?;
+        let kind = match self.peek() {
+            "" => return Err(expected("a kind of message, such as `AppendEntries`", "")),
+            word if word.starts_with('"') => self.string()?,
+            _ => self.take().to_owned(),
+        };
+        let is_reply = self.accept("reply");
+        let ordinal = self.expect("the message's number, counting from 1", |word| {
+            word.parse().ok().filter(|&ordinal| ordinal > 0)
+        })?;
+        Ok(MessageId { from, to, kind: kind.into(), is_reply, ordinal })
+    }
+
+    fn command(&mut self) -> Result<String, String> {
+        let command = self.string()?;
+        if command.len() > COMMAND_BYTES_MAX {
+            return Err(format!("a command can be at most {COMMAND_BYTES_MAX} bytes long"));
+        }
+        Ok(command)
+    }
+
+    fn string(&mut self) -> Result<String, String> {
+        let mut strings = serde_json::Deserializer::from_str(self.0).into_iter();
+        let string = strings.next().and_then(Result::ok);
+        let string = string.ok_or_else(|| expected("a string in double quotes", self.peek()))?;
+        self.0 = &self.0[strings.byte_offset()..];
+        Ok(string)
+    }
+
+    fn number<T: FromStr>(&mut self) -> Result<T, String> {
+        self.expect("a whole number", |word| word.parse().ok())
+    }
+
+    fn time(&mut self) -> Result<Duration, String> {
+        self.expect("a time, such as `1.5s` or `20ms`", |word| {
+            let (number, micros) = match word.strip_suffix("ms") {
+                Some(number) => (number, 1e3),
+                None => (word.strip_suffix('s')?, 1e6),
+            };
+            let is_decimal = number.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
+            let number: f64 = number.parse().ok().filter(|_| is_decimal)?;
+            Some(Duration::from_micros((number * micros).round() as u64))
+        })
+    }
+}
+
+fn server(word: &str) -> Option<ServerId> {
+    word.strip_prefix('S')?.parse().ok()
+}
+
+fn within<T: PartialOrd + Debug>(name: &str, value: T, range: RangeInclusive<T>) -> Result<T, String> {
+    if !range.contains(&value) {
+        return Err(format!("`{name}` must be between {:?} and {:?}", range.start(), range.end()));
+    }
+    Ok(value)
+}
+
+fn expected(what: &str, found: &str) -> String {
+    match found {
+        "" => format!("expected {what}, but the line ends"),
+        _ => format!("expected {what}, but found `{:.30}`", found.replace(char::is_control, "?")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_action_prints_as_it_is_written() {
+        let text = r#"raftlab scenario 1
+seed 7
+servers 5
+duration 2.5s
+latency 1.5ms
+at 0s submit leader "a \"b\" # é"
+at 0.000001s crash S4
+at 2.004123s after leader saves restart S0
+at 1s pause S1
+at 1s resume S1
+at 1s isolate S1
+at 1s cut leader S2
+at 1s heal S1 S2
+at 1s heal S1
+at 1s heal
+at 1s drop S0->S1 AppendEntries 3
+at 1s hold S1->S0 RequestVote reply 1
+at 1s deliver S0->S1 "my kind" 2
+"#;
+        assert_eq!(text.parse::<Scenario>().unwrap().to_string(), text);
+    }
+
+    #[test]
+    fn comments_blank_lines_and_windows_files_are_accepted() {
+        let text = "\u{feff}# why\r\nraftlab scenario 1\r\n\r\n  at 20ms\theal S4# now\r\nservers 5";
+        let step = Step::new(Duration::from_millis(20), Action::HealServer(Target::Server(4)));
+        assert_eq!(text.parse::<Scenario>().unwrap().steps, [Step { line: 4, ..step }]);
+    }
+
+    #[test]
+    fn an_error_names_its_line_and_cause() {
+        let error = |text: &str| text.parse::<Scenario>().unwrap_err().to_string();
+        assert_eq!(error(""), "line 1: a scenario begins with the line `raftlab scenario 1`");
+        assert_eq!(error("raftlab scenario 2"), "line 1: expected format version 1, but found `2`");
+        for (body, start) in [
+            ("seed 1\nseed 2", "line 3: `seed` is set twice"),
+            ("servers 0", "line 2: `servers` must be between 1 and 7"),
+            ("duration 301s", "line 2: `duration` must be between 1ms and 300s"),
+            ("crash S0", "line 2: expected at, seed"),
+            ("at -1s heal", "line 2: expected a time"),
+            ("at 1s stop S0", "line 2: expected submit, crash"),
+            ("at 1s crash S0 S1", "line 2: expected the end of the line"),
+            ("at 1s after S3 saves heal", "line 2: there is no S3"),
+            ("at 1s drop S0->S3 RequestVote 1", "line 2: there is no S3"),
+            ("at 1s drop S0->S1 RequestVote 0", "line 2: expected the message's number"),
+            ("at 1s cut S1 S1", "line 2: a link connects two different servers"),
+            ("at 1s submit S0 \"x", "line 2: expected a string"),
+            (&format!("at 1s submit S0 \"{:101}\"", ""), "line 2: a command can be at most 100 bytes"),
+            (&"at 1s heal\n".repeat(1_001), "line 1002: a scenario can have at most 1000 actions"),
+            (&"é".repeat(BYTES_MAX), "line 2: a scenario can be at most 64 KiB"),
+        ] {
+            let error = error(&format!("raftlab scenario 1\n{body}"));
+            assert!(error.starts_with(start), "{error}");
+        }
+    }
+}

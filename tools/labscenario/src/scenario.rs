@@ -1,0 +1,217 @@
+//! A scenario, and how it is printed.
+
+use std::borrow::Cow;
+use std::fmt::{self, Display, Formatter};
+use std::time::Duration;
+
+use labraft::ServerId;
+use serde_json::Value;
+
+/// The first line of a scenario, without the version.
+pub(crate) const FORMAT: &str = "raftlab scenario";
+
+/// The version that this kit reads and writes.
+pub(crate) const VERSION: &str = "1";
+
+/// A cluster, and what happens to it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Scenario {
+    /// Determines the servers' random numbers, and thus their election timeouts.
+    pub seed: u64,
+    /// The number of servers.
+    pub servers: usize,
+    /// The length of the run.
+    pub duration: Duration,
+    /// The one-way delay of every message.
+    pub latency: Duration,
+    /// The steps. They run by time, and in this order if their times are equal.
+    pub steps: Vec<Step>,
+}
+
+/// An action, and when it fires.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Step {
+    /// Its line in the file, counting from 1; 0 if it was not parsed.
+    pub line: usize,
+    /// When it is due.
+    pub at: Duration,
+    /// If set, the action waits for this server's next save.
+    pub after_save: Option<Target>,
+    /// The action.
+    pub action: Action,
+}
+
+/// A reference to a server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Target {
+    /// This server.
+    Server(ServerId),
+    /// The running leader with the highest term when the step is due.
+    Leader,
+}
+
+/// Something that a scenario does to its cluster. An `S` refers to a server.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Action<S = Target> {
+    /// Passes a command to `start`.
+    Submit(S, String),
+    /// Crashes a server. Its messages in flight still arrive.
+    Crash(S),
+    /// Starts a server from its saved state, crashing it first if it is up.
+    Restart(S),
+    /// Suspends a server's threads.
+    Pause(S),
+    /// Ends a pause.
+    Resume(S),
+    /// Cuts all links of a server.
+    Isolate(S),
+    /// Cuts a link in both directions.
+    Cut(S, S),
+    /// Restores a link.
+    HealLink(S, S),
+    /// Restores all links of a server.
+    HealServer(S),
+    /// Restores all links.
+    HealAll,
+    /// Drops a message that is in flight or held.
+    Drop(MessageId),
+    /// Holds a message that is in flight.
+    Hold(MessageId),
+    /// Immediately delivers a message that is in flight or held.
+    Deliver(MessageId),
+}
+
+/// Identifies a message independently of the traffic on other links.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct MessageId {
+    /// The sender.
+    pub from: ServerId,
+    /// The receiver.
+    pub to: ServerId,
+    /// The kind of the request, such as `AppendEntries`.
+    pub kind: Cow<'static, str>,
+    /// True for a reply.
+    pub is_reply: bool,
+    /// Its position among the messages that agree in all other fields, counting from 1.
+    pub ordinal: usize,
+}
+
+impl Default for Scenario {
+    fn default() -> Scenario {
+        let (duration, latency) = (Duration::from_secs(10), Duration::from_millis(10));
+        Scenario { seed: 1, servers: 3, duration, latency, steps: Vec::new() }
+    }
+}
+
+impl Step {
+    /// A step that fires at `at`, rounded up to the microsecond so that it prints exactly.
+    pub fn new(at: Duration, action: Action) -> Step {
+        let at = Duration::from_micros(at.as_nanos().div_ceil(1_000) as u64);
+        Step { line: 0, at, after_save: None, action }
+    }
+}
+
+impl Action {
+    /// The action's first word.
+    pub fn verb(&self) -> &'static str {
+        match self {
+            Action::Submit(..) => "submit",
+            Action::Crash(_) => "crash",
+            Action::Restart(_) => "restart",
+            Action::Pause(_) => "pause",
+            Action::Resume(_) => "resume",
+            Action::Isolate(_) => "isolate",
+            Action::Cut(..) => "cut",
+            Action::HealLink(..) | Action::HealServer(_) | Action::HealAll => "heal",
+            Action::Drop(_) => "drop",
+            Action::Hold(_) => "hold",
+            Action::Deliver(_) => "deliver",
+        }
+    }
+
+    /// Replaces each target with the server that `find` returns for it.
+    pub(crate) fn resolve(&self, find: impl Fn(Target) -> Option<ServerId>) -> Option<Action<ServerId>> {
+        Some(match self.clone() {
+            Action::Submit(server, command) => Action::Submit(find(server)?, command),
+            Action::Crash(server) => Action::Crash(find(server)?),
+            Action::Restart(server) => Action::Restart(find(server)?),
+            Action::Pause(server) => Action::Pause(find(server)?),
+            Action::Resume(server) => Action::Resume(find(server)?),
+            Action::Isolate(server) => Action::Isolate(find(server)?),
+            Action::Cut(one, other) => Action::Cut(find(one)?, find(other)?),
+            Action::HealLink(one, other) => Action::HealLink(find(one)?, find(other)?),
+            Action::HealServer(server) => Action::HealServer(find(server)?),
+            Action::HealAll => Action::HealAll,
+            Action::Drop(message) => Action::Drop(message),
+            Action::Hold(message) => Action::Hold(message),
+            Action::Deliver(message) => Action::Deliver(message),
+        })
+    }
+
+    /// The servers that the action names, in order.
+    pub(crate) fn targets(&self) -> Vec<Target> {
+        match self {
+            Action::Submit(server, _)
+            | Action::Crash(server)
+            | Action::Restart(server)
+            | Action::Pause(server)
+            | Action::Resume(server)
+            | Action::Isolate(server)
+            | Action::HealServer(server) => vec![*server],
+            Action::Cut(one, other) | Action::HealLink(one, other) => vec![*one, *other],
+            Action::HealAll => Vec::new(),
+            Action::Drop(message) | Action::Hold(message) | Action::Deliver(message) => {
+                vec![Target::Server(message.from), Target::Server(message.to)]
+            }
+        }
+    }
+}
+
+impl Display for Scenario {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let Scenario { seed, servers, duration, latency, steps } = self;
+        writeln!(f, "{FORMAT} {VERSION}\nseed {seed}\nservers {servers}")?;
+        writeln!(f, "duration {duration:?}\nlatency {latency:?}")?;
+        steps.iter().try_for_each(|step| writeln!(f, "{step}"))
+    }
+}
+
+impl Display for Step {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        write!(f, "at {}s ", self.at.as_micros() as f64 / 1e6)?;
+        if let Some(server) = self.after_save {
+            write!(f, "after {server} saves ")?;
+        }
+        f.write_str(self.action.verb())?;
+        match &self.action {
+            Action::Submit(server, command) => write!(f, " {server} {}", Value::from(command.as_str())),
+            Action::Drop(message) | Action::Hold(message) | Action::Deliver(message) => {
+                write!(f, " {message}")
+            }
+            action => action.targets().iter().try_for_each(|server| write!(f, " {server}")),
+        }
+    }
+}
+
+impl Display for Target {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            Target::Server(server) => write!(f, "S{server}"),
+            Target::Leader => f.write_str("leader"),
+        }
+    }
+}
+
+impl Display for MessageId {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let MessageId { from, to, kind, is_reply, ordinal } = self;
+        let is_word = !kind.is_empty() && kind.chars().all(char::is_alphanumeric);
+        let kind = if is_word { kind.to_string() } else { Value::from(&**kind).to_string() };
+        write!(f, "S{from}->S{to} {kind} {}{ordinal}", if *is_reply { "reply " } else { "" })
+    }
+}
