@@ -168,23 +168,23 @@ class Timeline {
 
   /** @param {Player} player */
   draw({ replay, time }) {
-    const { hash, header } = replay.outcome;
+    const { duration, outcome: { hash, header } } = replay;
     render(this.picture, [hash, header], () => timelineShapes(replay));
     set(this.picture, { height: header.servers * LANE_HEIGHT + 16 });
-    set(this.element, { "--now": `${(100 * time) / header.duration_us}%` });
-    set(this.slider, { max: header.duration_us, "aria-valuetext": seconds(time) }).valueAsNumber = time;
+    set(this.element, { "--now": `${(100 * time) / duration}%` });
+    set(this.slider, { max: duration, "aria-valuetext": seconds(time) }).valueAsNumber = time;
   }
 }
 
 /** @param {Replay} replay */
-function timelineShapes({ run, fired, end, outcome: { header, failure } }) {
+function timelineShapes({ run, fired, end, duration, outcome: { header, failure } }) {
   /** @param {number} time */
-  const x = (time) => `${(100 * time) / header.duration_us}%`;
+  const x = (time) => `${(100 * time) / duration}%`;
   const bottom = header.servers * LANE_HEIGHT;
   const shapes = [];
   for (let id = 0; id < header.servers; id++) {
     const middle = (id + 0.5) * LANE_HEIGHT;
-    shapes.push(svg("text", { x: -15, y: middle }, `S${id}`));
+    shapes.push(svg("text", { x: -20, y: middle }, `S${id}`));
     const stretches = run.stretches[id + 1];
     const initial = { from: 0, to: stretches[0]?.from ?? end, isUp: true, term: 0, role: 0 };
     for (const { from, to, isUp, term, role } of [initial, ...stretches]) {
@@ -192,8 +192,8 @@ function timelineShapes({ run, fired, end, outcome: { header, failure } }) {
       shapes.push(svg("line", { class: status, x1: x(from), x2: x(to), y1: middle, y2: middle, "--term": termColour(term) }));
     }
   }
-  const tick = [1, 2, 5, 10, 30].find((length) => header.duration_us / 1e6 / length < 9) ?? 60;
-  for (let second = 0; second * 1e6 <= header.duration_us; second += tick) {
+  const tick = [1, 2, 5, 10, 30].find((length) => duration / 1e6 / length < 9) ?? 60;
+  for (let second = 0; second * 1e6 <= duration; second += tick) {
     shapes.push(svg("text", { x: x(second * 1e6), y: bottom + 10 }, `${second} s`));
   }
   shapes.push(...fired.map(({ at }) => svg("circle", { cx: x(at), cy: -5, r: 3 })));

@@ -40,6 +40,8 @@ class Replay {
     this.run = new Run(outcome.trace);
     this.latency = outcome.header.latency_us;
     this.end = outcome.failure?.at_us ?? outcome.header.duration_us;
+    /** A call that hangs can fail after the scenario's duration. */
+    this.duration = Math.max(this.end, outcome.header.duration_us);
     /** The actions that were not skipped, in the order of execution. */
     this.fired = outcome.actions
       .flatMap((action) => (action.at_us === null ? [] : [{ ...action, at: action.at_us }]))
