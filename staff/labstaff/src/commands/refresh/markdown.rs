@@ -46,11 +46,14 @@ impl Block {
     /// The signature that the translated block must match: the block's kind or, for code, its text.
     pub(super) fn kind(&self) -> String {
         let text = &self.text;
-        if text.starts_with("```") || text.starts_with("<!--") {
+        if text.starts_with("```") {
             return text.clone();
         }
+        if text.starts_with("<!--") {
+            return normalize_paths(text);
+        }
         if text.starts_with('<') {
-            return tags(text);
+            return normalize_paths(&tags(text));
         }
         let is_item = |line: &&str| {
             let number = line.split_once(". ").map(|(number, _)| number);
@@ -86,13 +89,16 @@ impl Block {
                 .skip(1)
                 .filter_map(move |rest| Some([open, rest.split_once(close)?.0, close].concat()))
         };
-        // A translation lives in its own folder, so its relative links differ even when the target is the same.
-        let links = between("](", ")").map(|link| link.replace("../", "").replace("(zh/", "("));
-        let mut shared: Vec<String> =
-            code.chain(links).chain(between("<!--", "-->")).chain(between("<code>", "</code>")).collect();
+        let links = between("](", ")").chain(between("<!--", "-->")).map(|link| normalize_paths(&link));
+        let mut shared: Vec<String> = code.chain(links).chain(between("<code>", "</code>")).collect();
         shared.sort();
         shared
     }
+}
+
+/// A translation lives in its own folder, so its relative paths differ even when the target is the same.
+fn normalize_paths(text: &str) -> String {
+    text.replace("../", "").replace("(zh/", "(")
 }
 
 /// The tags at the start of a block.

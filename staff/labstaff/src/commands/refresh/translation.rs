@@ -179,6 +179,10 @@ mod tests {
         );
         assert_eq!(fits("B.", "- 乙").unwrap(), "en:1 and zh:1: a paragraph versus a list of 1 items");
         assert_eq!(fits("B.\n\nC.", "乙。").unwrap(), "en has 2 paragraphs, zh 1");
+        for markup in ["<div data-src=\"PATH\">", "<!-- {{#include PATH}} -->"] {
+            assert_eq!(fits(&markup.replace("PATH", "a"), &markup.replace("PATH", "../a")), None);
+            assert_ne!(fits(&markup.replace("PATH", "a"), &markup.replace("PATH", "../b")), None);
+        }
     }
 
     #[test]
