@@ -186,16 +186,26 @@ impl Network {
     /// Intercepts the request or the reply of a call. Returns false if that has no effect.
     pub(crate) fn intercept(self: &Rc<Self>, call: u64, leg: Leg, how: Interception) -> bool {
         let select = |message: &HeldMessage| message.call == call && message.leg == leg;
-        let mut picked = self.transit.get().expect("interception is enabled").take(select);
-        if how != Interception::Hold {
-            picked.extend(self.take_held(select));
-        }
+        let transit = self.transit.get().expect("interception is enabled");
+        let picked = match how {
+            Interception::Drop | Interception::Deliver => {
+                [transit.take(select), self.take_held(select)].concat()
+            }
+            Interception::Hold => transit.take(select),
+            Interception::Duplicate => Vec::from_iter(transit.copy(select)),
+        };
         let is_found = !picked.is_empty();
         for packet in picked {
             match how {
                 Interception::Drop => self.lose(&packet, LossReason::Dropped),
                 Interception::Hold => self.hold(packet),
                 Interception::Deliver => self.deliver_after(packet, Duration::ZERO),
+                Interception::Duplicate => {
+                    if let Some(call) = self.calls.borrow_mut().get_mut(packet.call) {
+                        call.open += 1;
+                    }
+                    self.held.borrow_mut().push(packet);
+                }
             }
         }
         is_found

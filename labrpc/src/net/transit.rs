@@ -17,6 +17,8 @@ pub enum Interception {
     Hold,
     /// Immediately delivers a message that is in flight or held.
     Deliver,
+    /// Holds a copy of a message that is in flight. The original is not affected.
+    Duplicate,
 }
 
 /// The messages in flight with their keys, oldest first.
@@ -37,6 +39,15 @@ impl Transit {
         let mut packets = self.packets.borrow_mut();
         let place = packets.binary_search_by_key(&key, |(key, _)| *key).ok()?;
         Some(packets.remove(place).1)
+    }
+
+    pub(super) fn copy(&self, select: impl Fn(&HeldMessage) -> bool) -> Option<Packet> {
+        self.packets
+            .borrow()
+            .iter()
+            .map(|(_, packet)| packet)
+            .find(|packet| select(&packet.as_held()))
+            .cloned()
     }
 
     pub(super) fn take(&self, select: impl Fn(&HeldMessage) -> bool) -> Vec<Packet> {

@@ -434,7 +434,7 @@ impl World {
         self.sim().net.enable_interception();
     }
 
-    /// Drops, holds or delivers the request or the reply of a call, including its duplicates. Returns false if that
+    /// Intercepts the request or the reply of a call, including its duplicates. Returns false if that
     /// has no effect, for example because the message has already arrived.
     ///
     /// # Panics
