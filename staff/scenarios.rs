@@ -8,8 +8,11 @@ use std::process::{Command, Output, Stdio};
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use labgrading::text::{Encoding, encode};
 use labrpc::{Purpose, Recording, Stream};
-use labscenario::{Action, Execution, MessageId, Runner, Scenario, Site, Step, Support, Target};
+use labscenario::{
+    Action, Execution, MessageId, Point, Runner, Scenario, Site, Step, Support, Target, Trigger,
+};
 use labtrace::{Kind, Row};
 use serde_json::Value;
 
@@ -56,13 +59,13 @@ fn random_step(random: &mut Stream, scenario: &Scenario, so_far: &Execution) -> 
     let gap = if random.chance(0.3) { Duration::ZERO } else { random.duration(&(MS..500 * MS)) };
     let (at, message) = first_message(so_far, last + gap).filter(|_| random.chance(0.6)).unzip();
     let held = scenario.steps.iter().rev().find_map(|step| match &step.action {
-        Action::Hold(message) => Some(message.clone()),
+        Action::Hold(message) | Action::Duplicate(message) => Some(message.clone()),
         _ => None,
     });
     let other = Target::Server(random.below(scenario.servers as u64) as usize);
     let one = Target::Server(random.below(scenario.servers as u64) as usize);
     let one = if one == other || random.chance(0.3) { Target::Leader } else { one };
-    let action = match (random.below(20), message, held) {
+    let action = match (random.below(22), message, held) {
         (0, ..) => Action::Crash(one),
         (1..=3, ..) => Action::Restart(one),
         (4, ..) => Action::Pause(one),
@@ -74,11 +77,18 @@ fn random_step(random: &mut Stream, scenario: &Scenario, so_far: &Execution) -> 
         (11, ..) => Action::HealAll,
         (12, Some(message), _) => Action::Drop(message),
         (13 | 14, Some(message), _) => Action::Hold(message),
+        (17 | 18, Some(message), _) => Action::Duplicate(message),
         (15 | 16, _, Some(held)) => Action::Deliver(held),
         _ => Action::Submit(Target::Leader, "x".repeat(random.below(5) as usize)),
     };
     let mut step = Step::new(at.unwrap_or(last + gap), action);
-    step.after_save = random.chance(0.2).then_some(one);
+    step.trigger = match (random.below(12), &step.action) {
+        (0 | 1, _) => Some(Trigger::Server(one, Point::AfterSave)),
+        (2, _) => Some(Trigger::Server(one, Point::AfterSend)),
+        (3, _) => Some(Trigger::Leadership(random.below(300) as u32 * MS)),
+        (4 | 5, Action::Crash(_) | Action::Restart(_)) => Some(Trigger::Server(one, Point::BeforeSave)),
+        _ => None,
+    };
     step
 }
 
@@ -91,6 +101,7 @@ fn grow(
     let mut random = Stream::new(seed, Purpose::Faults, 0);
     let servers = [3, 5, 3, 5, 1, 2, 4, 7][seed as usize % 8];
     let mut scenario = parse(&format!("seed {seed}\nservers {servers}\nlatency {}ms", random.range(1..51)));
+    scenario.snapshots = seed as usize % 3;
     let mut before = run(&scenario, record);
     for _ in 0..25 {
         let step = random_step(&mut random, &scenario, &before);
@@ -113,7 +124,7 @@ fn random_scenarios_pass_and_replay_from_their_text() {
         let steps = scenario.steps.iter().zip(&execution.outcomes);
         fired.extend(steps.filter(|(_, outcome)| outcome.fired.is_ok()).map(|(step, _)| step.action.verb()));
     }
-    assert_eq!(fired.len(), 11, "only these actions fired: {fired:?}");
+    assert_eq!(fired.len(), 12, "only these actions fired: {fired:?}");
 }
 
 #[test]
@@ -127,7 +138,7 @@ fn neither_a_further_action_nor_a_longer_duration_changes_earlier_events() {
 }
 
 #[test]
-fn a_message_in_flight_can_be_dropped_held_and_delivered() {
+fn a_message_in_flight_can_be_dropped_held_duplicated_and_delivered() {
     let (sent, message) = first_message(&record(""), Duration::ZERO).unwrap();
     // The events of the message, in milliseconds since it was sent.
     let fate = |steps: &[(u32, &str)]| {
@@ -140,6 +151,7 @@ fn a_message_in_flight_can_be_dropped_held_and_delivered() {
     };
     assert_eq!(fate(&[(11, "drop")]), [(Kind::Received, 10)]);
     assert_eq!(fate(&[(3, "deliver")]), [(Kind::Received, 3)]);
+    assert_eq!(fate(&[(3, "duplicate"), (900, "deliver")]), [(Kind::Received, 10), (Kind::Received, 900)]);
     assert_eq!(fate(&[(3, "drop")]), [(Kind::Lost, 3), (Kind::Unanswered, 503)]);
     assert_eq!(fate(&[(3, "hold"), (4, "hold"), (900, "deliver")]), [(Kind::Held, 3), (Kind::Received, 900)]);
     assert_eq!(
@@ -158,6 +170,33 @@ fn a_crash_after_a_save_precedes_the_servers_next_message() {
         assert_eq!(kinds, [Kind::Saved, Kind::Crashed]);
         assert_eq!(reasons(&execution), ["", ""]);
     }
+}
+
+#[test]
+fn a_crash_before_a_save_loses_it_and_another_crash_cancels_it() {
+    let armed = "at 2s before leader saves restart leader\n";
+    let execution = record(&format!("{armed}at 2s submit leader \"x\""));
+    let later = rows(&execution).into_iter().filter(|row| row.at >= 2_000 * MS).map(|row| row.kind);
+    let kinds: Vec<Kind> = later.filter(|kind| [Kind::Saved, Kind::Crashed].contains(kind)).collect();
+    assert_eq!((kinds[0], reasons(&execution)[0]), (Kind::Crashed, ""));
+    assert!(reasons(&record(&format!("{armed}at 2s restart leader")))[0].ends_with("did not save"));
+}
+
+#[test]
+fn a_command_that_waits_for_leadership_reaches_the_next_leader() {
+    for fault in ["isolate", "crash", "pause"] {
+        let execution =
+            record(&format!("at 1s {fault} leader\nat 1s after 50ms of leadership submit leader \"x\""));
+        assert_eq!(reasons(&execution), ["", ""]);
+        assert_ne!(execution.outcomes[0].servers, execution.outcomes[1].servers);
+    }
+}
+
+#[test]
+fn a_server_that_misses_a_snapshot_is_sent_it() {
+    let execution = record("snapshots 1\nat 0s crash S0\nat 1s submit leader \"x\"\nat 2s restart S0");
+    let is_snapshot = |site: &Site| matches!(site, Site::Sent(message) if message.kind == "InstallSnapshot");
+    assert!(execution.sites.iter().any(|(_, site)| is_snapshot(site)));
 }
 
 #[test]
@@ -206,6 +245,39 @@ fn the_books_scenarios_pass_without_skips_and_with_one_hash_in_both_modes() {
         assert!(checked.status.success() && checked.stderr.is_empty(), "{checked:?}");
         assert!(String::from_utf8_lossy(&checked.stdout).contains(json["hash"].as_str().unwrap()));
     }
+}
+
+#[test]
+fn a_utf16_file_is_decoded() {
+    let text = "raftlab scenario 1\r\nduration 1s\r\n";
+    let utf16 = encode(text, Encoding::Utf16 { little: true });
+    assert_eq!(program(&["run"], &utf16).stdout, program(&["run"], text.as_bytes()).stdout);
+}
+
+/// The exit code and the report of a small search.
+fn search(options: &[&str]) -> (Option<i32>, String) {
+    let output = program(&[&["search", "--servers=2", "--seeds=1"], options].concat(), b"");
+    let text = String::from_utf8_lossy(&output.stdout);
+    (
+        output.status.code(),
+        text.split_inclusive('\n').filter(|line| !line.starts_with("progress: ")).collect(),
+    )
+}
+
+#[test]
+fn a_search_makes_the_same_runs_with_any_number_of_workers() {
+    let (code, report) = search(&["2a", "--seconds=600", "--jobs=1"]);
+    assert!(code == Some(0) && report.starts_with("No violation in "), "{report}");
+    assert_eq!(search(&["2a", "--seconds=600", "--jobs=5"]), (code, report));
+}
+
+#[test]
+fn a_search_that_runs_out_of_time_has_no_verdict() {
+    let (code, report) = search(&["--seconds=0"]);
+    assert!(
+        code == Some(4) && report.contains("stage 2D") && report.contains("0 of 1 with no faults"),
+        "{report}"
+    );
 }
 
 #[test]

@@ -38,9 +38,9 @@ pub(crate) fn perform(
                 return Err(format!("S{server} is not the leader"));
             }
         }
-        Action::Crash(server) => cluster.crash_with(server, InFlight::Delivered),
+        Action::Crash(server) => crash(cluster, events, server),
         Action::Restart(server) => {
-            cluster.crash_with(server, InFlight::Delivered);
+            crash(cluster, events, server);
             cluster.start1(server);
         }
         Action::Pause(server) => cluster.pause(server),
@@ -60,6 +60,7 @@ pub(crate) fn perform(
         Action::HealAll => set_links(cluster, &[], World::mend, "all partitions healed"),
         Action::Drop(ref message) => intercept(cluster, events, message, Interception::Drop)?,
         Action::Hold(ref message) => intercept(cluster, events, message, Interception::Hold)?,
+        Action::Duplicate(ref message) => intercept(cluster, events, message, Interception::Duplicate)?,
         Action::Deliver(ref message) => intercept(cluster, events, message, Interception::Deliver)?,
     }
     Ok(())
@@ -76,6 +77,21 @@ pub(crate) fn poll(cluster: &mut Cluster) -> Option<ServerId> {
         is_leader.then_some((term, server))
     });
     leaders.max().map(|(_, server)| server)
+}
+
+/// True if a server has links to a majority of running servers, counting itself.
+pub(crate) fn reaches_majority(cluster: &mut Cluster, server: ServerId) -> bool {
+    let reached = (0..cluster.len()).filter(|&peer| {
+        cluster.is_up(peer)
+            && !cluster.control().is_paused(peer)
+            && !cluster.world().is_cut(node_of(server), node_of(peer))
+    });
+    reached.count() > cluster.len() / 2
+}
+
+fn crash(cluster: &mut Cluster, events: &Events, server: ServerId) {
+    events.cancel_crashes(server);
+    cluster.crash_with(server, InFlight::Delivered);
 }
 
 /// Applies `set` to every link whose ends include all of `ends`.

@@ -1,6 +1,6 @@
-//! Follows the events of a run: numbers its messages, and triggers the actions that wait for a save.
+//! Follows the events of a run: numbers its messages, and triggers the actions that wait for a server.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,14 +10,15 @@ use labraft::ServerId;
 use labrpc::channel::Sender;
 use labrpc::{Event, InFlight, Leg, Message, Moment, NodeId, Observer, What, World};
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 
-use crate::scenario::{Action, MessageId};
+use crate::scenario::{Action, MessageId, Point};
 
 /// An event at which a further step could inject a fault.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Site {
-    /// This message was sent.
+    /// This message was sent on a link that is not cut.
     Sent(MessageId),
     /// This server saved its state.
     Saved(ServerId),
@@ -26,12 +27,20 @@ pub enum Site {
 /// The sites of a run, with their times. They outlive the run.
 pub(crate) type Sites = Arc<Mutex<Vec<(Duration, Site)>>>;
 
-/// An action that waits for a save.
+/// An action that waits until `server` reaches `point`.
 pub(crate) struct Armed {
     /// The index of its step.
     pub(crate) step: usize,
-    pub(crate) saver: ServerId,
+    pub(crate) server: ServerId,
+    pub(crate) point: Point,
     pub(crate) action: Action<ServerId>,
+}
+
+impl Armed {
+    /// True if the server crashes at the point itself. By the time the tester runs, it would have moved on.
+    fn crashes_at_point(&self) -> bool {
+        [Action::Crash(self.server), Action::Restart(self.server)].contains(&self.action)
+    }
 }
 
 /// A [`MessageId`] without its ordinal.
@@ -45,11 +54,19 @@ pub(crate) struct Events {
     armed: RefCell<Vec<Armed>>,
     triggered: Sender<Armed>,
     sites: Sites,
+    notes_sites: Cell<bool>,
 }
 
 impl Events {
     pub(crate) fn new(world: World, triggered: Sender<Armed>, sites: Sites) -> Events {
-        Events { world, calls: RefCell::default(), armed: RefCell::default(), triggered, sites }
+        Events {
+            world,
+            calls: RefCell::default(),
+            armed: RefCell::default(),
+            triggered,
+            sites,
+            notes_sites: Cell::new(true),
+        }
     }
 
     /// The call ID of a message; `None` if it has not been sent.
@@ -59,41 +76,73 @@ impl Events {
         series.get(message.ordinal.checked_sub(1)?).copied()
     }
 
-    /// Sends `armed` to the `triggered` channel at its server's next save.
+    /// Sends `armed` to the `triggered` channel when its server next reaches the point.
     pub(crate) fn arm(&self, armed: Armed) {
+        if armed.point == Point::BeforeSave {
+            // No event precedes a save, so the crash itself is the trigger.
+            self.world.crash_at(node_of(armed.server), Moment::BeforeSave, 1, InFlight::Delivered);
+        }
         self.armed.borrow_mut().push(armed);
     }
 
-    fn sent(&self, message: &Message<'_>) -> Site {
+    /// Cancels the crashes before a server's next save, because it is about to crash for another reason.
+    pub(crate) fn cancel_crashes(&self, server: ServerId) {
+        self.armed.borrow_mut().retain(|armed| (armed.server, armed.point) != (server, Point::BeforeSave));
+    }
+
+    pub(crate) fn ignore_further_sites(&self) {
+        self.notes_sites.set(false);
+    }
+
+    fn note(&self, at: Duration, site: Site) {
+        if self.notes_sites.get() {
+            self.sites.lock().push((at, site));
+        }
+    }
+
+    fn identify(&self, message: &Message<'_>) -> MessageId {
         let (from, to) = (server_of(message.from.node), server_of(message.to));
         let is_reply = message.leg == Leg::Reply;
         let mut calls = self.calls.borrow_mut();
         let series = calls.entry((from, to, is_reply, message.kind)).or_default();
         series.push(message.call);
-        Site::Sent(MessageId { from, to, kind: message.kind.into(), is_reply, ordinal: series.len() })
+        MessageId { from, to, kind: message.kind.into(), is_reply, ordinal: series.len() }
     }
 
-    fn saved(&self, server: ServerId) -> Site {
-        for armed in self.armed.borrow_mut().extract_if(.., |armed| armed.saver == server) {
-            // By the time the tester runs, the server would have acted on its save.
-            if [Action::Crash(server), Action::Restart(server)].contains(&armed.action) {
-                self.world.crash_at(node_of(server), Moment::AfterSave, 1, InFlight::Delivered);
-            }
+    /// Triggers the actions that wait for this point. A crash happens at `moment`, unless it already has.
+    fn reach(&self, node: NodeId, point: Point, moment: Option<Moment>) {
+        let is_due = |armed: &mut Armed| (armed.server, armed.point) == (server_of(node), point);
+        let due: Vec<Armed> = self.armed.borrow_mut().extract_if(.., is_due).collect();
+        if let Some(moment) = moment
+            && due.iter().any(Armed::crashes_at_point)
+        {
+            self.cancel_crashes(server_of(node));
+            self.world.crash_at(node, moment, 1, InFlight::Delivered);
+        }
+        for armed in due {
             // An observer must not use a channel itself, because that is a scheduling point.
             let triggered = self.triggered.clone();
             self.world.spawn_on(NodeId::TESTER, "trigger", move || _ = triggered.send(armed));
         }
-        Site::Saved(server)
     }
 }
 
 impl Observer for Events {
     fn observe(&self, event: &Event<'_>) {
-        let site = match event.what {
-            What::Sent(message) => self.sent(message),
-            What::Saved { node, .. } => self.saved(server_of(*node)),
-            _ => return,
-        };
-        self.sites.lock().push((event.at, site));
+        match *event.what {
+            What::Sent(message) => {
+                let id = self.identify(message);
+                if !self.world.is_cut(message.from.node, message.to) {
+                    self.note(event.at, Site::Sent(id));
+                }
+                self.reach(message.from.node, Point::AfterSend, Some(Moment::SentAny));
+            }
+            What::Saved { node, .. } => {
+                self.note(event.at, Site::Saved(server_of(node)));
+                self.reach(node, Point::AfterSave, Some(Moment::AfterSave));
+            }
+            What::NodeCrashed { node, .. } => self.reach(node, Point::BeforeSave, None),
+            _ => {}
+        }
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! A [`Scenario`] is parsed from text and prints as text; `docs/formats.md` specifies the format. [`Support`] says how
 //! much of Raft the linked code implements, and a [`Runner`] executes a scenario on that code under the safety checks.
-//! Each module uses only those in the groups before it.
+//! [`Search`] looks for a scenario that fails. Each module uses only those in the groups before it.
 
 // The format.
 mod parse;
@@ -15,8 +15,11 @@ mod support;
 
 mod runner;
 
+mod search;
+
 pub use self::events::Site;
 pub use self::parse::{BYTES_MAX, ParseError};
 pub use self::runner::{Execution, Outcome, Runner};
-pub use self::scenario::{Action, MessageId, Scenario, Step, Target};
+pub use self::scenario::{Action, MessageId, Point, Scenario, Step, Target, Trigger};
+pub use self::search::{Conclusion, Ending, Search, serve_search};
 pub use self::support::Support;

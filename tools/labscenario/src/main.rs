@@ -1,12 +1,15 @@
-//! The program behind `cargo lab play`. Each run gets its own process, which an endless loop or a stack overflow ends.
+//! The program behind `cargo lab play` and `cargo lab search`. An endless loop or a stack overflow ends its process.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::process::{Command, ExitCode};
 
 use clap::{Parser, Subcommand};
+use labgrading::text::decode;
 use labrpc::Recording;
-use labscenario::{BYTES_MAX, Execution, Runner, Scenario, Support};
+use labscenario::{
+    BYTES_MAX, Conclusion, Ending, Execution, Runner, Scenario, Search, Support, serve_search,
+};
 use labtrace::{TraceFile, Verdict, micros, seconds};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -17,6 +20,9 @@ static ALLOCATOR: labrpc::CachingAllocator = labrpc::CachingAllocator;
 
 /// The exit code if the scenario could not be run.
 const NOT_RUN: u8 = 2;
+
+/// The exit code if a search ran out of time, or could not continue.
+const UNDECIDED: u8 = 4;
 
 /// Runs a scenario on your Raft. Use it through `cargo lab play`.
 #[derive(Parser)]
@@ -38,6 +44,16 @@ enum Mode {
     },
     /// Run a scenario file as a test
     Check { file: String },
+    /// Search for a scenario that fails. Prints lines that begin with `progress: `, and then the report
+    Search {
+        #[command(flatten)]
+        search: Search,
+        /// The file for the counterexample
+        #[arg(long)]
+        out: Option<String>,
+    },
+    /// Run the scenarios of a search
+    Worker,
     /// Print what the code supports, as JSON
     Probe,
     /// Print the hash of the source files that this program was built from
@@ -49,6 +65,11 @@ fn main() -> ExitCode {
     let result = match mode {
         Mode::Run { name } => run(&name),
         Mode::Check { file } => check(file, options),
+        Mode::Search { search: parameters, out } => search(&parameters, out, &options),
+        Mode::Worker => {
+            serve_search();
+            Ok(ExitCode::SUCCESS)
+        }
         Mode::Source => {
             print(labraft::SOURCE_HASH);
             Ok(ExitCode::SUCCESS)
@@ -83,8 +104,11 @@ fn check(file: String, options: String) -> Result<ExitCode, String> {
     let runner = Runner::new(&file, &scenario, probe()?, Recording::Details);
     let execution = execute(runner, move |Execution { hash, failure, outcomes, .. }| {
         for (step, outcome) in scenario.steps.iter().zip(outcomes) {
+            // After a failure, a step that was still waiting needs no warning.
             if let Err(reason) = &outcome.fired
-                && failure.as_ref().is_none_or(|failure| micros(step.at) < failure.at_us)
+                && failure
+                    .as_ref()
+                    .is_none_or(|failure| step.trigger.is_none() && micros(step.at) < failure.at_us)
             {
                 eprintln!("warning: skipped `{}` on line {}: {reason}", step.action.verb(), step.line);
             }
@@ -97,13 +121,58 @@ fn check(file: String, options: String) -> Result<ExitCode, String> {
             ),
             Some(failure) => {
                 format!(
-                    "{}  hash      {hash:016x}\n  replay    cargo lab play {file}{options}",
-                    failure.report
+                    "{}  hash      {hash:016x}\n  replay    cargo lab play {}{options}",
+                    failure.report,
+                    quoted(&file)
                 )
             }
         });
     });
     Ok(if execution.failure.is_some() { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+}
+
+fn search(search: &Search, out: Option<String>, options: &str) -> Result<ExitCode, String> {
+    let Conclusion { report, ending, .. } =
+        match search.run(probe()?, &|text| print(&format!("progress: {text}"))) {
+            Ok(conclusion) => conclusion,
+            Err(error) => {
+                eprintln!("error: {error}");
+                return Ok(ExitCode::from(UNDECIDED));
+            }
+        };
+    print(&report);
+    if let Ending::Found(scenario) = &ending {
+        let file = out.unwrap_or_else(|| file_for(scenario));
+        fs::write(&file, scenario)
+            .map_err(|error| format!("cannot write {file}: {error}; choose another file with --out"))?;
+        let play = format!("cargo lab play {}{options}", quoted(&file));
+        print(&format!("  replay    {play}\n  retest    {play} --check"));
+    }
+    Ok(match ending {
+        Ending::Exhausted => ExitCode::SUCCESS,
+        Ending::OutOfTime => ExitCode::from(UNDECIDED),
+        _ => ExitCode::FAILURE,
+    })
+}
+
+/// A file name that overwrites no other counterexample, since those serve as regression tests.
+fn file_for(scenario: &str) -> String {
+    let mut names = (1_u64..).map(|number| format!("search-{number}.scenario"));
+    names
+        .find(|name| fs::read(name).ok().is_none_or(|old| old == scenario.as_bytes()))
+        .expect("the range is endless")
+}
+
+/// Quotes a file name so that a shell reads it as one word, and not as an option.
+fn quoted(file: &str) -> String {
+    let is_plain =
+        |letter: char| letter.is_alphanumeric() || "._-:".contains(letter) || std::path::is_separator(letter);
+    match file {
+        _ if file.starts_with('-') => quoted(&format!("./{file}")),
+        _ if file.chars().all(is_plain) => file.into(),
+        _ if cfg!(windows) => format!("\"{file}\""),
+        _ => format!("'{}'", file.replace('\'', r"'\''")),
+    }
 }
 
 /// Runs a scenario and reports its result, even if the run ends the process.
@@ -127,11 +196,11 @@ fn probe() -> Result<Support, String> {
     })
 }
 
-/// Reads no more than the parser needs to reject an oversized scenario.
+/// Reads no more than the parser needs to reject an oversized scenario, even in UTF-16.
 fn read(input: impl Read) -> io::Result<String> {
     let mut bytes = Vec::new();
-    input.take(BYTES_MAX as u64 + 1).read_to_end(&mut bytes)?;
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
+    input.take(2 * (BYTES_MAX as u64 + 2)).read_to_end(&mut bytes)?;
+    Ok(decode(&bytes).map_or_else(|| String::from_utf8_lossy(&bytes).into_owned(), |(text, _)| text))
 }
 
 fn print(text: &str) {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use labraft::ServerId;
 use serde::Serialize;
 
-use crate::scenario::{Action, FORMAT, MessageId, Scenario, Step, Target, VERSION};
+use crate::scenario::{Action, FORMAT, MessageId, Point, Scenario, Step, Target, Trigger, VERSION};
 
 /// The maximum size of a scenario file.
 pub const BYTES_MAX: usize = 64 * 1024;
@@ -18,7 +18,8 @@ const SERVERS: RangeInclusive<usize> = 1..=7;
 const DURATION: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(300);
 const LATENCY: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_millis(50);
 
-const VERBS: &str = "submit, crash, restart, pause, resume, isolate, cut, heal, drop, hold or deliver";
+const VERBS: &str =
+    "submit, crash, restart, pause, resume, isolate, cut, heal, drop, hold, duplicate or deliver";
 
 /// Why a text is not a scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -70,9 +71,19 @@ impl FromStr for Scenario {
 }
 
 fn check_targets(step: &Step, servers: usize) -> Result<(), String> {
-    let targets = step.action.targets();
+    let mut targets = step.action.targets();
+    if let Some(Trigger::Server(server, point)) = step.trigger {
+        if point == Point::BeforeSave
+            && ![Action::Crash(server), Action::Restart(server)].contains(&step.action)
+        {
+            return Err(format!(
+                "only `crash {server}` or `restart {server}` can follow `before {server} saves`"
+            ));
+        }
+        targets.push(server);
+    }
     let is_unknown = |target: &&Target| matches!(target, Target::Server(server) if *server >= servers);
-    if let Some(unknown) = targets.iter().chain(&step.after_save).find(is_unknown) {
+    if let Some(unknown) = targets.iter().find(is_unknown) {
         return Err(format!("there is no {unknown}; the last server is S{}", servers - 1));
     }
     match step.action {
@@ -112,6 +123,10 @@ impl<'a> Words<'a> {
         parse(word).ok_or_else(|| expected(what, word))
     }
 
+    fn keyword(&mut self, keyword: &str) -> Result<(), String> {
+        self.expect(&format!("`{keyword}`"), |word| (word == keyword).then_some(()))
+    }
+
     fn end(&mut self) -> Result<(), String> {
         self.expect("the end of the line", |word| word.is_empty().then_some(()))
     }
@@ -130,24 +145,40 @@ impl<'a> Words<'a> {
             "servers" => scenario.servers = within("servers", self.number()?, SERVERS)?,
             "duration" => scenario.duration = within("duration", self.time()?, DURATION)?,
             "latency" => scenario.latency = within("latency", self.time()?, LATENCY)?,
+            "snapshots" => scenario.snapshots = self.number()?,
             "at" if scenario.steps.len() == STEPS_MAX => {
                 return Err(format!("a scenario can have at most {STEPS_MAX} actions"));
             }
             "at" => {
-                let (at, after_save) = (self.time()?, self.trigger()?);
-                scenario.steps.push(Step { line, at, after_save, action: self.action()? });
+                let (at, trigger) = (self.time()?, self.trigger()?);
+                scenario.steps.push(Step { line, at, trigger, action: self.action()? });
             }
-            word => return Err(expected("at, seed, servers, duration or latency", word)),
+            word => return Err(expected("at, seed, servers, duration, latency or snapshots", word)),
         }
         self.end()
     }
 
-    fn trigger(&mut self) -> Result<Option<Target>, String> {
+    fn trigger(&mut self) -> Result<Option<Trigger>, String> {
+        if self.accept("before") {
+            let server = self.target()?;
+            self.keyword("saves")?;
+            return Ok(Some(Trigger::Server(server, Point::BeforeSave)));
+        }
         if !self.accept("after") {
             return Ok(None);
         }
+        if self.peek().starts_with(|first: char| first.is_ascii_digit()) {
+            let span = self.time()?;
+            self.keyword("of")?;
+            self.keyword("leadership")?;
+            return Ok(Some(Trigger::Leadership(span)));
+        }
         let server = self.target()?;
-        self.expect("`saves`", |word| (word == "saves").then_some(Some(server)))
+        match self.take() {
+            "saves" => Ok(Some(Trigger::Server(server, Point::AfterSave))),
+            "sends" => Ok(Some(Trigger::Server(server, Point::AfterSend))),
+            word => Err(expected("`saves` or `sends`", word)),
+        }
     }
 
     fn action(&mut self) -> Result<Action, String> {
@@ -166,6 +197,7 @@ impl<'a> Words<'a> {
             },
             "drop" => Action::Drop(self.message()?),
             "hold" => Action::Hold(self.message()?),
+            "duplicate" => Action::Duplicate(self.message()?),
             "deliver" => Action::Deliver(self.message()?),
             word => return Err(expected(VERBS, word)),
         })
@@ -256,9 +288,13 @@ seed 7
 servers 5
 duration 2.5s
 latency 1.5ms
+snapshots 2
 at 0s submit leader "a \"b\" # é"
 at 0.000001s crash S4
 at 2.004123s after leader saves restart S0
+at 1s before S1 saves crash S1
+at 1s after S1 sends duplicate S1->S0 RequestVote 1
+at 1s after 150ms of leadership crash leader
 at 1s pause S1
 at 1s resume S1
 at 1s isolate S1
@@ -296,6 +332,9 @@ at 1s deliver S0->S1 "my kind" 2
             ("at 1s after S3 saves heal", "line 2: there is no S3"),
             ("at 1s drop S0->S3 RequestVote 1", "line 2: there is no S3"),
             ("at 1s drop S0->S1 RequestVote 0", "line 2: expected the message's number"),
+            ("at 1s before S1 saves crash S0", "line 2: only `crash S1` or `restart S1`"),
+            ("at 1s after S1 votes heal", "line 2: expected `saves` or `sends`"),
+            ("at 1s after 1s heal", "line 2: expected `of`"),
             ("at 1s cut S1 S1", "line 2: a link connects two different servers"),
             ("at 1s submit S0 \"x", "line 2: expected a string"),
             (&format!("at 1s submit S0 \"{:101}\"", ""), "line 2: a command can be at most 100 bytes"),

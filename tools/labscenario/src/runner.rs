@@ -6,6 +6,7 @@
 use std::mem;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use harness_core::Context;
@@ -16,10 +17,11 @@ use labrpc::channel::{self, Receiver};
 use labrpc::{Config, Effect, Fatal, Kinds, LinkRule, Links, Recording, World};
 use labtrace::{TraceFile, Verdict};
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 
-use crate::actions::{perform, poll};
+use crate::actions::{perform, poll, reaches_majority};
 use crate::events::{Armed, Events, Site, Sites};
-use crate::scenario::{Action, Scenario, Step, Target};
+use crate::scenario::{Action, Point, Scenario, Step, Target, Trigger};
 use crate::support::Support;
 
 /// The interval between calls to `get_state`. They reveal changes that no message does, and detect a server that hangs.
@@ -37,6 +39,7 @@ pub struct Runner {
     run: Standalone,
     outcomes: Outcomes,
     sites: Sites,
+    reached_bound: Arc<AtomicBool>,
 }
 
 /// The result of a scenario.
@@ -51,12 +54,14 @@ pub struct Execution {
     pub trace: Option<TraceFile>,
     /// The outcome of each of the scenario's steps.
     pub outcomes: Vec<Outcome>,
-    /// Every message and save, with its time.
+    /// The messages and saves, with their times.
     pub sites: Vec<(Duration, Site)>,
+    /// True if the run ended at [`Bounds::end`].
+    pub(crate) reached_bound: bool,
 }
 
 /// What became of a step.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Outcome {
     /// When its action fired, or why it was skipped.
@@ -65,24 +70,51 @@ pub struct Outcome {
     pub servers: Vec<ServerId>,
 }
 
+/// Shortens a run without changing its events. Both times are as in [`Trigger::Leadership`].
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct Bounds {
+    /// Later sites are not reported.
+    pub(crate) sites: Duration,
+    /// The run ends here.
+    pub(crate) end: Duration,
+}
+
+impl Bounds {
+    pub(crate) const NONE: Bounds = Bounds { sites: Duration::MAX, end: Duration::MAX };
+}
+
 /// Shared, because the tester does not return from a run that fails.
 type Outcomes = Arc<Mutex<Vec<Outcome>>>;
 
 impl Runner {
     /// Prepares a run, which reports will call `name`.
     pub fn new(name: &str, scenario: &Scenario, support: Support, record: Recording) -> Runner {
+        Runner::bounded(name, scenario, support, record, Bounds::NONE)
+    }
+
+    pub(crate) fn bounded(
+        name: &str,
+        scenario: &Scenario,
+        support: Support,
+        record: Recording,
+        bounds: Bounds,
+    ) -> Runner {
         let config =
             Config { label: name.into(), record, step_limit: STEP_LIMIT, ..Config::new(scenario.seed) };
         let pending = Outcome { fired: Err("the run ended first".into()), servers: Vec::new() };
         let (outcomes, sites) = (Arc::new(Mutex::new(vec![pending; scenario.steps.len()])), Sites::default());
-        let run = Standalone::new(config, scenario.servers, support.scope(), &DECODER, {
+        let reached_bound = Arc::new(AtomicBool::new(false));
+        let run = Standalone::new(config, scenario.servers, support.scope(scenario), &DECODER, {
             let (scenario, outcomes, sites) = (scenario.clone(), outcomes.clone(), sites.clone());
+            let reached_bound = reached_bound.clone();
             move |context| {
                 remove_randomness(context.world(), scenario.latency);
-                Tester::start(context, support, outcomes.clone(), sites.clone()).run(&scenario);
+                let mut tester = Tester::start(context, support, bounds, outcomes.clone(), sites.clone());
+                tester.run(&scenario);
+                reached_bound.store(tester.leadership >= bounds.end, Ordering::Relaxed);
             }
         });
-        Runner { run, outcomes, sites }
+        Runner { run, outcomes, sites, reached_bound }
     }
 
     /// Runs the scenario.
@@ -97,7 +129,14 @@ impl Runner {
 
     fn execution(&self, Finished { hash, failure, trace, .. }: Finished) -> Execution {
         let (outcomes, sites) = (self.outcomes.lock().clone(), mem::take(&mut *self.sites.lock()));
-        Execution { hash, failure, trace, outcomes, sites }
+        Execution {
+            hash,
+            failure,
+            trace,
+            outcomes,
+            sites,
+            reached_bound: self.reached_bound.load(Ordering::Relaxed),
+        }
     }
 }
 
@@ -117,38 +156,61 @@ struct Tester {
     triggered: Receiver<Armed>,
     outcomes: Outcomes,
     next_poll: Duration,
+    bounds: Bounds,
+    /// The leader at the last poll, if it could reach a majority.
+    leader: Option<ServerId>,
+    /// The total time with such a leader.
+    leadership: Duration,
+    /// The actions that wait until `leadership` reaches a value, with the indexes of their steps.
+    waiting: Vec<(Duration, usize, Action)>,
 }
 
 impl Tester {
-    fn start(context: &Context, support: Support, outcomes: Outcomes, sites: Sites) -> Tester {
+    fn start(
+        context: &Context,
+        support: Support,
+        bounds: Bounds,
+        outcomes: Outcomes,
+        sites: Sites,
+    ) -> Tester {
         context.world().enable_interception();
         let (sender, triggered) = channel::unbounded();
         let events = Rc::new(Events::new(context.world().clone(), sender, sites));
         let monitor = Monitor::install_for_safety(context);
         monitor.observe_after(events.clone());
         let cluster = Cluster::new(monitor, None, None);
-        Tester { cluster, support, events, triggered, outcomes, next_poll: Duration::ZERO }
+        Tester {
+            cluster,
+            support,
+            events,
+            triggered,
+            outcomes,
+            next_poll: Duration::ZERO,
+            bounds,
+            leader: None,
+            leadership: Duration::ZERO,
+            waiting: Vec::new(),
+        }
     }
 
     fn run(&mut self, scenario: &Scenario) {
+        self.cluster.snapshot_every(scenario.snapshots);
         let mut steps: Vec<(usize, &Step)> = scenario.steps.iter().enumerate().collect();
         steps.retain(|(_, step)| step.at < scenario.duration);
         steps.sort_by_key(|(_, step)| step.at);
         for (index, step) in steps {
             self.advance_to(step.at);
-            if let Err(reason) = self.begin(index, step) {
-                self.note(index, Err(reason.into()));
-            }
+            self.begin(index, step.trigger, &step.action);
         }
         self.advance_to(scenario.duration);
     }
 
     /// Polls the servers and fires triggered actions until `end`.
     fn advance_to(&mut self, end: Duration) {
-        while self.cluster.now() < end {
+        while self.cluster.now() < end && self.leadership < self.bounds.end {
             let now = self.cluster.now();
             if self.next_poll <= now {
-                poll(&mut self.cluster);
+                self.track_leadership();
                 while self.next_poll <= self.cluster.now() {
                     self.next_poll += POLL;
                 }
@@ -158,10 +220,43 @@ impl Tester {
         }
     }
 
-    /// Fires or arms a step that is due, or returns the reason for skipping it.
-    fn begin(&mut self, index: usize, step: &Step) -> Result<(), &'static str> {
+    /// Polls the servers, and fires the actions that have waited for enough leadership.
+    fn track_leadership(&mut self) {
+        let leader = poll(&mut self.cluster).filter(|&leader| reaches_majority(&mut self.cluster, leader));
+        if mem::replace(&mut self.leader, leader) == leader && leader.is_some() {
+            self.leadership += POLL;
+        }
+        if self.leadership >= self.bounds.sites {
+            self.events.ignore_further_sites();
+        }
+        let due: Vec<_> = self.waiting.extract_if(.., |(due, ..)| *due <= self.leadership).collect();
+        for (_, index, action) in due {
+            self.begin(index, None, &action);
+        }
+    }
+
+    /// Fires, arms or skips a step that is due.
+    fn begin(&mut self, index: usize, trigger: Option<Trigger>, action: &Action) {
+        let point = match trigger {
+            None => None,
+            Some(Trigger::Server(server, point)) => Some((server, point)),
+            Some(Trigger::Leadership(span)) => {
+                return self.waiting.push((self.leadership + span, index, action.clone()));
+            }
+        };
+        if let Err(reason) = self.fire_or_arm(index, point, action) {
+            self.note(index, Err(reason.into()));
+        }
+    }
+
+    fn fire_or_arm(
+        &mut self,
+        index: usize,
+        point: Option<(Target, Point)>,
+        action: &Action,
+    ) -> Result<(), &'static str> {
         const NO_LEADER: &str = "there is no leader";
-        self.support.check(&step.action)?;
+        self.support.check(action)?;
         // The step must see the immediate effects of earlier ones, such as the messages that a command causes.
         self.cluster.world().wait_until_idle();
         while let Ok(armed) = self.triggered.try_recv() {
@@ -173,22 +268,23 @@ impl Tester {
             Target::Server(server) => Some(server),
             Target::Leader => leader,
         };
-        let action = step.action.resolve(find).ok_or(NO_LEADER)?;
-        self.outcomes.lock()[index].servers = step.action.targets().into_iter().filter_map(find).collect();
-        match step.after_save {
-            None => self.fire(index, &action),
-            Some(saver) => {
-                let saver = find(saver).ok_or(NO_LEADER)?;
-                self.note(index, Err(format!("S{saver} did not save")));
-                self.events.arm(Armed { step: index, saver, action });
+        let resolved = action.resolve(find).ok_or(NO_LEADER)?;
+        self.outcomes.lock()[index].servers = action.targets().into_iter().filter_map(find).collect();
+        match point {
+            None => self.fire(index, &resolved),
+            Some((server, point)) => {
+                let server = find(server).ok_or(NO_LEADER)?;
+                let verb = if point == Point::AfterSend { "send" } else { "save" };
+                self.note(index, Err(format!("S{server} did not {verb}")));
+                self.events.arm(Armed { step: index, server, point, action: resolved });
             }
         }
         Ok(())
     }
 
     fn fire_triggered(&mut self, armed: &Armed) {
-        if armed.action == Action::Crash(armed.saver) {
-            // The server has already crashed, inside its save.
+        if armed.action == Action::Crash(armed.server) {
+            // The server has already crashed, at the point itself.
             return self.note(armed.step, Ok(self.cluster.now()));
         }
         self.cluster.world().wait_until_idle();

@@ -5,6 +5,7 @@ use std::fmt::{self, Display, Formatter};
 use std::time::Duration;
 
 use labraft::ServerId;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// The first line of a scenario, without the version.
@@ -25,6 +26,8 @@ pub struct Scenario {
     pub duration: Duration,
     /// The one-way delay of every message.
     pub latency: Duration,
+    /// The number of entries between a service's snapshots; 0 disables snapshots.
+    pub snapshots: usize,
     /// The steps. They run by time, and in this order if their times are equal.
     pub steps: Vec<Step>,
 }
@@ -37,10 +40,33 @@ pub struct Step {
     pub line: usize,
     /// When it is due.
     pub at: Duration,
-    /// If set, the action waits for this server's next save.
-    pub after_save: Option<Target>,
+    /// What the action waits for once it is due.
+    pub trigger: Option<Trigger>,
     /// The action.
     pub action: Action,
+}
+
+/// Something that an action can wait for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Trigger {
+    /// The next time that a server reaches this point.
+    Server(Target, Point),
+    /// The cluster has had a leader that can reach a majority for this long in total. Elections do not count, so the
+    /// trigger suits any election timeout.
+    Leadership(Duration),
+}
+
+/// A point in a server's execution.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Point {
+    /// It is about to save. The action must crash or restart it.
+    BeforeSave,
+    /// It has saved.
+    AfterSave,
+    /// It has sent a message.
+    AfterSend,
 }
 
 /// A reference to a server.
@@ -49,7 +75,7 @@ pub struct Step {
 pub enum Target {
     /// This server.
     Server(ServerId),
-    /// The running leader with the highest term when the step is due.
+    /// The running leader with the highest term.
     Leader,
 }
 
@@ -81,12 +107,14 @@ pub enum Action<S = Target> {
     Drop(MessageId),
     /// Holds a message that is in flight.
     Hold(MessageId),
+    /// Holds a copy of a message that is in flight.
+    Duplicate(MessageId),
     /// Immediately delivers a message that is in flight or held.
     Deliver(MessageId),
 }
 
 /// Identifies a message independently of the traffic on other links.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct MessageId {
     /// The sender.
@@ -104,7 +132,7 @@ pub struct MessageId {
 impl Default for Scenario {
     fn default() -> Scenario {
         let (duration, latency) = (Duration::from_secs(10), Duration::from_millis(10));
-        Scenario { seed: 1, servers: 3, duration, latency, steps: Vec::new() }
+        Scenario { seed: 1, servers: 3, duration, latency, snapshots: 0, steps: Vec::new() }
     }
 }
 
@@ -112,7 +140,7 @@ impl Step {
     /// A step that fires at `at`, rounded up to the microsecond so that it prints exactly.
     pub fn new(at: Duration, action: Action) -> Step {
         let at = Duration::from_micros(at.as_nanos().div_ceil(1_000) as u64);
-        Step { line: 0, at, after_save: None, action }
+        Step { line: 0, at, trigger: None, action }
     }
 }
 
@@ -130,6 +158,7 @@ impl Action {
             Action::HealLink(..) | Action::HealServer(_) | Action::HealAll => "heal",
             Action::Drop(_) => "drop",
             Action::Hold(_) => "hold",
+            Action::Duplicate(_) => "duplicate",
             Action::Deliver(_) => "deliver",
         }
     }
@@ -149,6 +178,7 @@ impl Action {
             Action::HealAll => Action::HealAll,
             Action::Drop(message) => Action::Drop(message),
             Action::Hold(message) => Action::Hold(message),
+            Action::Duplicate(message) => Action::Duplicate(message),
             Action::Deliver(message) => Action::Deliver(message),
         })
     }
@@ -165,7 +195,10 @@ impl Action {
             | Action::HealServer(server) => vec![*server],
             Action::Cut(one, other) | Action::HealLink(one, other) => vec![*one, *other],
             Action::HealAll => Vec::new(),
-            Action::Drop(message) | Action::Hold(message) | Action::Deliver(message) => {
+            Action::Drop(message)
+            | Action::Hold(message)
+            | Action::Duplicate(message)
+            | Action::Deliver(message) => {
                 vec![Target::Server(message.from), Target::Server(message.to)]
             }
         }
@@ -174,9 +207,12 @@ impl Action {
 
 impl Display for Scenario {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Scenario { seed, servers, duration, latency, steps } = self;
+        let Scenario { seed, servers, duration, latency, snapshots, steps } = self;
         writeln!(f, "{FORMAT} {VERSION}\nseed {seed}\nservers {servers}")?;
         writeln!(f, "duration {duration:?}\nlatency {latency:?}")?;
+        if *snapshots > 0 {
+            writeln!(f, "snapshots {snapshots}")?;
+        }
         steps.iter().try_for_each(|step| writeln!(f, "{step}"))
     }
 }
@@ -184,16 +220,30 @@ impl Display for Scenario {
 impl Display for Step {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         write!(f, "at {}s ", self.at.as_micros() as f64 / 1e6)?;
-        if let Some(server) = self.after_save {
-            write!(f, "after {server} saves ")?;
+        if let Some(trigger) = self.trigger {
+            write!(f, "{trigger} ")?;
         }
         f.write_str(self.action.verb())?;
         match &self.action {
             Action::Submit(server, command) => write!(f, " {server} {}", Value::from(command.as_str())),
-            Action::Drop(message) | Action::Hold(message) | Action::Deliver(message) => {
+            Action::Drop(message)
+            | Action::Hold(message)
+            | Action::Duplicate(message)
+            | Action::Deliver(message) => {
                 write!(f, " {message}")
             }
             action => action.targets().iter().try_for_each(|server| write!(f, " {server}")),
+        }
+    }
+}
+
+impl Display for Trigger {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            Trigger::Server(server, Point::BeforeSave) => write!(f, "before {server} saves"),
+            Trigger::Server(server, Point::AfterSave) => write!(f, "after {server} saves"),
+            Trigger::Server(server, Point::AfterSend) => write!(f, "after {server} sends"),
+            Trigger::Leadership(span) => write!(f, "after {}ms of leadership", span.as_micros() as f64 / 1e3),
         }
     }
 }

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::actions::poll;
-use crate::scenario::Action;
+use crate::scenario::{Action, Scenario};
 
 const ELECTED_WITHIN: Duration = Duration::from_secs(5);
 const APPLIED_WITHIN: Duration = Duration::from_millis(500);
@@ -58,12 +58,13 @@ impl Support {
         Support { submit, restart: submit && found.restart, ..found }
     }
 
-    /// The checks that apply to the code.
-    pub(crate) fn scope(self) -> Scope {
+    /// The checks that apply to the code in this scenario.
+    pub(crate) fn scope(self, scenario: &Scenario) -> Scope {
         match self {
             Support { submit: false, .. } => Scope::Elections,
             Support { restart: false, .. } => Scope::Logs,
-            _ => Scope::Disk,
+            _ if scenario.snapshots == 0 => Scope::Disk,
+            _ => Scope::Snapshots,
         }
     }
 

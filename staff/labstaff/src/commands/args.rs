@@ -3,8 +3,8 @@
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
 use lab::commands::{
-    ClusterArguments, DrawArguments, PlayArguments, RunArguments, TestArguments, TraceArguments,
-    ViewArguments, command_line, with_wrapped_help,
+    ClusterArguments, DrawArguments, PlayArguments, RunArguments, SearchArguments, TestArguments,
+    TraceArguments, ViewArguments, command_line, with_wrapped_help,
 };
 use lablauncher::WhichCode;
 
@@ -31,6 +31,7 @@ pub(crate) enum Invocation {
     View(ViewArguments, WhichRun),
     Draw(DrawArguments, WhichRun),
     Play(PlayArguments, WhichRun),
+    Search(SearchArguments, WhichRun),
     /// `cluster` or `torture`.
     Real(&'static str, ClusterArguments, WhichRun),
     Staff(StaffCommand),
@@ -62,6 +63,9 @@ impl Invocation {
             }
             Some(("play", run)) => {
                 Invocation::Play(PlayArguments::from_arg_matches(run)?, WhichRun::from_arg_matches(run)?)
+            }
+            Some(("search", run)) => {
+                Invocation::Search(SearchArguments::from_arg_matches(run)?, WhichRun::from_arg_matches(run)?)
             }
             Some(("cluster", real)) => real_cluster("cluster", real)?,
             Some(("torture", real)) => real_cluster("torture", real)?,
@@ -95,10 +99,10 @@ pub(super) fn definition() -> clap::Command {
                 .mut_arg("kv", |option| option.hide(true))
                 .mut_arg("submission", |option| option.hide(true)),
             // Scenarios run only Raft, and have no sandbox either.
-            "play" => ["raft", "kv", "submission"]
+            "play" | "search" => ["raft", "kv", "submission"]
                 .into_iter()
-                .fold(WhichRun::augment_args(command), |play, name| {
-                    play.mut_arg(name, |option| option.hide(true))
+                .fold(WhichRun::augment_args(command), |command, name| {
+                    command.mut_arg(name, |option| option.hide(true))
                 }),
             _ => command,
         }

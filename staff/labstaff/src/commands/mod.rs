@@ -52,6 +52,10 @@ pub(crate) fn run(asked: &Invocation) -> Result<u8, Error> {
             let kit = Kit::find()?;
             commands::play(&kit, arguments, build_runner(catalog, &kit, which)?)
         }
+        Invocation::Search(arguments, which) => {
+            let kit = Kit::find()?;
+            commands::search(&kit, arguments, build_runner(catalog, &kit, which)?)
+        }
         Invocation::Real(command, arguments, which) => {
             real(catalog, &Kit::find()?, command, arguments, which)
         }

@@ -10,6 +10,7 @@ use super::cluster::{self, ClusterArguments};
 use super::draw::DrawArguments;
 use super::help::with_wrapped_help;
 use super::play::{self, PlayArguments};
+use super::search::{self, SearchArguments};
 use super::select_run::RunArguments;
 use super::test::TestArguments;
 use super::trace::TraceArguments;
@@ -87,6 +88,9 @@ pub(super) enum AddedCommand {
     /// Run your Raft as an interactive cluster in a browser.
     #[command(long_about = play::HELP, display_order = 5)]
     Play(PlayArguments),
+    /// Search for a short run that breaks your Raft.
+    #[command(long_about = search::HELP, display_order = 5)]
+    Search(SearchArguments),
 }
 
 /// The commands of `cargo lab`.

@@ -13,6 +13,7 @@ mod hint;
 mod parse;
 mod play;
 mod replay;
+mod search;
 mod select_run;
 mod status;
 pub mod submit;
@@ -45,6 +46,7 @@ pub use self::help::with_wrapped_help;
 pub use self::parse::parse_count;
 pub use self::play::{PlayArguments, play};
 pub use self::replay::replay;
+pub use self::search::{SearchArguments, search};
 pub use self::select_run::{Part, RecordedRun, RunArguments};
 pub use self::status::status;
 #[doc(hidden)]
@@ -87,6 +89,7 @@ pub fn dispatch(catalog: &Catalog, matches: &ArgMatches) -> Result<u8, Error> {
     }
     match parsed(matches) {
         AddedCommand::Play(arguments) => play(&Kit::find()?, &arguments, None),
+        AddedCommand::Search(arguments) => search(&Kit::find()?, &arguments, None),
     }
 }
 

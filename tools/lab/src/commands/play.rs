@@ -63,11 +63,16 @@ pub fn play(kit: &Kit, arguments: &PlayArguments, runner: Option<Runner>) -> Res
     }
 }
 
+/// Returns `runner`, or builds one with the student's code.
+pub(super) fn or_students(kit: &Kit, runner: Option<Runner>) -> Result<Runner, Error> {
+    match runner {
+        Some(runner) => Ok(runner),
+        None => Runner::install(kit, &scenario::build(kit, Code::STUDENT, None)?, Code::STUDENT.suffix),
+    }
+}
+
 fn check(kit: &Kit, file: &Path, runner: Option<Runner>) -> Result<u8, Error> {
-    let runner = match runner {
-        Some(runner) => runner,
-        None => Runner::new(scenario::build(kit, Code::STUDENT, None)?, Code::STUDENT.suffix),
-    };
+    let runner = or_students(kit, runner)?;
     let status = runner.command("check").arg("--").arg(file).status();
     let status = status.map_err(|error| Error::file("run", &runner.program, &error))?;
     match status.code().map(u8::try_from) {

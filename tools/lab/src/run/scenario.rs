@@ -14,6 +14,9 @@ use crate::os::archive::read_within;
 use crate::os::nonce;
 use crate::terminal::interrupt;
 
+/// The stages that `cargo lab search` covers.
+pub(crate) const SEARCH_STAGES: [&str; 4] = ["2a", "2b", "2c", "2d"];
+
 /// The real time limit of a run. The simulator reports an endless loop much sooner.
 const TIME_MAX: Duration = Duration::from_secs(60);
 
@@ -21,7 +24,7 @@ const TIME_MAX: Duration = Duration::from_secs(60);
 const OUTPUT_MAX: u64 = 128 << 20;
 
 /// How often a run checks for Ctrl-C.
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A `labscenario` binary, which contains one implementation of Raft.
 #[derive(Debug)]

@@ -11,6 +11,7 @@ use super::warnings::{self, NAMES, and_more, indented};
 use crate::kit::{Code, Given};
 use crate::run::grade::{Grade, Grades, is_reportable, rank};
 use crate::run::saved_grades::Changes;
+use crate::run::scenario::SEARCH_STAGES;
 use crate::students::up_to_lab;
 use crate::terminal::{BAD, DULL, GOOD, STRONG, fitted, labelled, painted};
 
@@ -65,7 +66,25 @@ pub(crate) fn results(catalog: &Catalog, grades: &Grades, code: Code, width: usi
             code.suffix
         ));
     }
+    if let Some(stage) = stage_to_search(grades) {
+        text.push_str(&format!(
+            "\nTo look for a shorter failing run: cargo lab search {stage}{}\n",
+            code.suffix
+        ));
+    }
     text + &points(catalog, grades) + &fitted(&notes(grades, code), width)
+}
+
+/// The first stage whose checkpoints pass, while a randomized test has a kind of failure that the search detects.
+fn stage_to_search(grades: &Grades) -> Option<&'static str> {
+    SEARCH_STAGES.into_iter().find(|&stage| {
+        let of_stage = grades.0.iter().filter(|grade| grade.test.stage() == stage);
+        let (checkpoints, randomized): (Vec<&Grade>, _) =
+            of_stage.partition(|grade| grade.test.is_checkpoint);
+        !checkpoints.is_empty()
+            && checkpoints.iter().all(|grade| matches!(grade.class(), None | Some(Class::NotJudged)))
+            && randomized.iter().any(|grade| matches!(grade.class(), Some(Class::Safety | Class::Stuck)))
+    })
 }
 
 /// The rows of the tests that passed after the first failure.

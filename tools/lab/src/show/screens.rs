@@ -102,6 +102,24 @@ fn the_results_of_a_stage() {
 }
 
 #[test]
+fn the_search_is_suggested_for_a_violation_that_the_checkpoints_miss() {
+    let catalog = sample_catalog();
+    let is_suggested = |class, checkpoints_pass: bool| {
+        let mut grades = grades(&catalog);
+        for grade in &mut grades.0 {
+            grade.run.outcome = match grade.test.is_checkpoint && checkpoints_pass {
+                true => Outcome::Passed,
+                false => Outcome::Failed(failure(class, "a rule", Evidence::Act, "a violation")),
+            };
+        }
+        results(&catalog, &grades, Code::STUDENT, WIDTH).contains(": cargo lab search 2b\n")
+    };
+    assert!(is_suggested(Class::Safety, true));
+    assert!(!is_suggested(Class::Safety, false));
+    assert!(!is_suggested(Class::Liveness, true));
+}
+
+#[test]
 fn many_failures_fold_the_passed_tests_and_report_the_costliest_cause() {
     let catalog = sample_catalog();
     let mut grades = grades(&catalog);

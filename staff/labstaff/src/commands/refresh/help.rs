@@ -14,7 +14,7 @@ const INTRODUCTION: &str = "\
 # Commands
 
 Without a command, `cargo lab` shows your progress and the next step. `cargo lab COMMAND --help` adds details and
-examples to this page, which `cargo lab refresh commands` generates. Student kits have the commands up to `play`, without
+examples to this page, which `cargo lab refresh commands` generates. Student kits have the commands up to `search`, without
 the options that select the reference, a bug, a variant or a submission. `cargo lab --version` prints the version.
 ";
 

@@ -1,0 +1,111 @@
+//! `cargo lab search`: looks for a scenario with few faults that breaks the student's Raft. `labscenario` does the
+//! search; this command shows its progress and its report.
+
+use std::io::{BufRead, BufReader};
+use std::process::{Child, Stdio};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+
+use clap::{Args, value_parser};
+
+use super::play::or_students;
+use crate::error::Error;
+use crate::exit::{FAILED, PASSED, UNDECIDED, WRONG_USAGE};
+use crate::kit::Kit;
+use crate::run::scenario::{POLL_INTERVAL, Runner, SEARCH_STAGES};
+use crate::terminal::progress::Progress;
+use crate::terminal::{self, interrupt};
+
+/// The text of `cargo lab search --help`.
+pub(super) const HELP: &str = "\
+Search for a short run that breaks your Raft. The search runs a small cluster without faults, then with one fault, then \
+with two. A fault is a lost, late or duplicated message, an isolated server, or from 2C on, a crash next to a save.
+
+It stops at the first safety violation, panic or hang, and saves that run as a scenario for `cargo lab play`. It does not \
+check progress or vary the order of threads, and it is not graded.
+
+Exit codes: 0 all runs passed; 1 a run failed, or the stage is unfinished; 4 out of time, or interrupted.";
+
+/// The bounds of a search.
+#[derive(Args, Debug)]
+pub struct SearchArguments {
+    /// The stage. Default: the last one that your code implements.
+    #[arg(value_name = "STAGE", value_parser = SEARCH_STAGES, ignore_case = true)]
+    stage: Option<String>,
+    /// The time budget.
+    #[arg(long, value_name = "N", default_value_t = 20, value_parser = value_parser!(u32).range(1..))]
+    seconds: u32,
+    /// The number of servers, up to 7.
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = value_parser!(u8).range(1..=7))]
+    servers: u8,
+    /// Try the election timeouts of seeds 1 to N.
+    #[arg(long, value_name = "N", default_value_t = 2, value_parser = value_parser!(u16).range(1..=1_000))]
+    seeds: u16,
+    /// The number of worker processes. Default: one per core.
+    #[arg(long, value_name = "N", value_parser = value_parser!(u8).range(1..))]
+    jobs: Option<u8>,
+    /// Save the failing run here. Default: a new file, such as search-1.scenario.
+    #[arg(long, value_name = "FILE")]
+    out: Option<String>,
+}
+
+/// Searches with `runner`, or by default with the student's code.
+///
+/// # Errors
+///
+/// If the binary cannot be built or started, or the search is interrupted. A counterexample is not an error.
+pub fn search(kit: &Kit, arguments: &SearchArguments, runner: Option<Runner>) -> Result<u8, Error> {
+    let SearchArguments { stage, seconds, servers, seeds, jobs, out } = arguments;
+    let runner = or_students(kit, runner)?;
+    let mut command = runner.command("search");
+    command.args(stage.as_deref().map(str::to_lowercase));
+    command.args([
+        format!("--seconds={seconds}"),
+        format!("--servers={servers}"),
+        format!("--seeds={seeds}"),
+    ]);
+    command
+        .args(jobs.map(|jobs| format!("--jobs={jobs}")))
+        .args(out.iter().map(|out| format!("--out={out}")));
+    let cannot_run = |error| Error::file("run", &runner.program, &error);
+    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().map_err(cannot_run)?;
+    let report = follow(&mut child);
+    let output = child.wait_with_output().map_err(cannot_run)?;
+    let (report, error) = (report?, String::from_utf8_lossy(&output.stderr));
+    let code = match output.status.code().map(u8::try_from) {
+        Some(Ok(code @ (PASSED | FAILED | WRONG_USAGE | UNDECIDED))) => code,
+        _ => {
+            return Err(Error::Kit(format!(
+                "the search ended without a result ({})\n{error}",
+                output.status
+            )));
+        }
+    };
+    terminal::exit_on_closed_pipe_with(code);
+    terminal::put(terminal::fitted(&report, terminal::width()));
+    error.lines().for_each(terminal::say);
+    Ok(code)
+}
+
+/// Shows the progress of a search until it ends, and returns its report.
+fn follow(child: &mut Child) -> Result<String, Error> {
+    let output = BufReader::new(child.stdout.take().expect("its output is piped"));
+    let (sender, lines) = mpsc::channel();
+    thread::spawn(move || output.lines().map_while(Result::ok).try_for_each(|line| sender.send(line)));
+    let (progress, mut report) = (Progress::new("searching"), String::new());
+    loop {
+        match lines.recv_timeout(POLL_INTERVAL) {
+            _ if interrupt::requested() => {
+                // It may already have exited. Its workers exit when their input closes.
+                let _ = child.kill();
+                return Err(Error::Interrupted("interrupted; there is no verdict".into()));
+            }
+            Ok(line) => match line.strip_prefix("progress: ") {
+                Some(text) => progress.say(text),
+                None => report.extend([&line, "\n"]),
+            },
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => return Ok(report),
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! Runs scenarios in a child process, which an endless loop or a stack overflow can end without ending the search.
+
+use std::io::{self, BufRead, BufReader, Write};
+use std::process::{Child, ChildStdout, Command, Stdio};
+use std::time::Duration;
+
+use labrpc::Recording;
+use labtrace::Verdict;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+
+use super::space::Candidate;
+use crate::events::Site;
+use crate::runner::{Bounds, Execution, Outcome, Runner};
+use crate::support::Support;
+
+/// Distinguishes a reply from the output of the student's code.
+const MARKER: &str = "labscenario reply: ";
+
+/// Runs leak their threads, so a process is replaced after this many.
+const RUNS_PER_PROCESS: usize = 2_000;
+
+#[derive(Serialize, Deserialize)]
+struct Request {
+    scenario: String,
+    support: Support,
+    bounds: Bounds,
+}
+
+/// The parts of an [`Execution`] that a search needs.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Reply {
+    pub(super) failure: Option<(Verdict, Vec<Outcome>)>,
+    pub(super) sites: Vec<(Duration, Site)>,
+    pub(super) reached_bound: bool,
+}
+
+/// Answers a search's requests on standard input until it closes. A search starts the current program with the
+/// argument `worker`, which must call this.
+pub fn serve_search() {
+    static CURRENT: Mutex<Option<Runner>> = Mutex::new(None);
+    labrpc::on_fatal(|fatal| CURRENT.lock().iter().for_each(|runner| reply(runner.after_fatal(fatal))));
+    for line in io::stdin().lines().map_while(Result::ok) {
+        let Request { scenario, support, bounds } = serde_json::from_str(&line).expect("the search wrote it");
+        let scenario = scenario.parse().expect("the search printed it");
+        let runner = Runner::bounded("search", &scenario, support, Recording::Off, bounds);
+        *CURRENT.lock() = Some(runner.clone());
+        reply(runner.run());
+    }
+}
+
+fn reply(Execution { failure, outcomes, sites, reached_bound, .. }: Execution) {
+    let reply = Reply { failure: failure.map(|failure| (failure, outcomes)), sites, reached_bound };
+    let line = format!("\n{MARKER}{}\n", serde_json::to_string(&reply).expect("it is plain data"));
+    // An error means that the search has ended.
+    let _ = io::stdout().write_all(line.as_bytes());
+}
+
+/// Starts a worker process on demand, and replaces it when necessary.
+#[derive(Default)]
+pub(super) struct Worker(Option<Process>);
+
+impl Worker {
+    pub(super) fn run(
+        &mut self,
+        candidate: &Candidate,
+        support: Support,
+        bounds: Bounds,
+    ) -> Result<Reply, String> {
+        let process = self.0.take().map_or_else(Process::start, Ok);
+        let mut process = process.map_err(|error| format!("cannot start a worker process: {error}"))?;
+        let reply = process.call(&Request { scenario: candidate.to_string(), support, bounds });
+        let reply = reply
+            .ok_or_else(|| format!("a worker process died while it ran this scenario:\n\n{candidate}"))?;
+        self.0 = (reply.failure.is_none() && process.runs < RUNS_PER_PROCESS).then_some(process);
+        Ok(reply)
+    }
+}
+
+struct Process {
+    child: Child,
+    output: BufReader<ChildStdout>,
+    runs: usize,
+}
+
+impl Process {
+    fn start() -> io::Result<Process> {
+        let mut command = Command::new(std::env::current_exe()?);
+        let mut child = command
+            .arg("worker")
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .spawn()?;
+        let output = BufReader::new(child.stdout.take().expect("its output is piped"));
+        Ok(Process { child, output, runs: 0 })
+    }
+
+    fn call(&mut self, request: &Request) -> Option<Reply> {
+        self.runs += 1;
+        let line = serde_json::to_string(request).expect("it is plain data") + "\n";
+        self.child.stdin.as_mut()?.write_all(line.as_bytes()).ok()?;
+        let mut lines = (&mut self.output).split(b'\n').map_while(Result::ok);
+        lines.find_map(|line| serde_json::from_slice(line.strip_prefix(MARKER.as_bytes())?).ok())
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        // This closes its input first, which makes it exit.
+        let _ = self.child.wait();
+    }
+}
