@@ -232,6 +232,22 @@ test("markup in a command stays text, also in the diagram", async () => {
   for (const page of [tab, diagram]) assert.equal(await page.locator("img").count(), 0);
 });
 
+test("a scenario of the search shows its duplicate, its snapshot, and its actions in firing order", async () => {
+  await open();
+  const [submit, duplicate] = ['after 50ms of leadership submit leader "a"', "duplicate S1->S0 RequestVote 1"];
+  await load(`snapshots 1\nat 0s ${submit}\nat 0.433s ${duplicate}\nat 1s heal\nat 2s deliver S1->S0 RequestVote 1`);
+  assert.deepEqual((await actions()).slice(0, 2), [duplicate, submit]);
+  /** @param {string} action */
+  const heldAfter = async (action) => {
+    await tab.locator("#actions .item", { hasText: action }).click();
+    return tab.locator("#messages li", { hasText: "held" }).count();
+  };
+  assert.equal(await heldAfter("duplicate"), 1);
+  assert.equal(await tab.locator("#messages li", { hasText: "S1 → S0" }).count(), 2);
+  assert.deepEqual([await heldAfter("heal"), await heldAfter("deliver")], [1, 0]);
+  assert.equal(await log("S0"), "in a snapshot, applied");
+});
+
 test("a missing message is marked, and a malformed file replaces nothing", async () => {
   await open();
   await load("at 1s drop S0->S1 RequestVote 99");

@@ -195,10 +195,11 @@ class Logs {
 function logEntry({ log, covered, applied }, index, commands) {
   if (index > covered + log.length) return html("div", { class: "entry" });
   const term = log[index - covered - 1] ?? 0;
+  const [mark, about] = index <= covered ? ["s", WORDS.snapshot] : [String(term || "?"), `${WORDS.term} ${term || WORDS.unknown}`];
   const command = commands.get(`${index}@${term}`) ?? "";
   const status = index <= applied ? "applied" : "stored";
-  const title = [command, `${WORDS.term} ${term || WORDS.unknown}`, WORDS[status]].filter(Boolean).join(", ");
+  const title = [command, about, WORDS[status]].filter(Boolean).join(", ");
   return html("div", { class: `entry ${status}`, "--term": termColour(term), role: "img", title },
-    html("b", {}, String(term || "?")),
+    html("b", {}, mark),
     html("span", {}, command));
 }

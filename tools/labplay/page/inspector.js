@@ -126,7 +126,7 @@ class Inspector {
           () => this.selectMessage(name), { class: "item" });
         summary.append(html("b", {}, `S${from} → S${to} `), replay.run.labelOf(event), html("small", {}, status === "moving" ? "" : status));
         if (name !== this.selected.message) return html("li", {}, summary);
-        const verbs = { moving: ["Drop", "Hold", "Deliver"], held: ["Drop", "Deliver"] }[status] ?? [];
+        const verbs = { moving: ["Drop", "Hold", "Duplicate", "Deliver"], held: ["Drop", "Deliver"] }[status] ?? [];
         return html("li", { "aria-current": "true" }, summary,
           html("code", {}, replay.run.textOf(event)),
           html("div", { class: "row" }, ...verbs.map((verb) => this.actionButton(verb, `${verb.toLowerCase()} ${name}`))));
@@ -136,15 +136,18 @@ class Inspector {
 
   /** @param {Player} player */
   drawActions(player) {
-    const { actions, hash } = player.replay.outcome;
-    const past = actions.filter(({ due_us }) => due_us <= player.time);
+    const { outcome, end } = player.replay;
+    /** @type {(action: Action) => number} An action with a trigger fires later than it is due, or waits until the end. */
+    const timeOf = ({ at_us, due_us, skipped }) => at_us ?? (skipped === "the run ended first" ? Math.max(due_us, end) : due_us);
+    const actions = [...outcome.actions].sort((one, other) => timeOf(one) - timeOf(other));
+    const past = actions.filter((action) => timeOf(action) <= player.time);
     const list = byId("actions");
-    render(list, [hash, actions, past.length], () => {
+    render(list, [outcome.hash, actions, past.length], () => {
       if (actions.length === 0) return [html("li", { class: "hint" }, "Your actions appear here. Try crashing the leader.")];
       // Once the new items are in place, scroll to the latest action.
       queueMicrotask(() => list.scrollTo(0, (list.scrollHeight * past.length) / actions.length - list.clientHeight / 2));
       return actions.map((action) => {
-        const [time, text] = [action.at_us ?? action.due_us, action.text.replace(/^at\s+\S+\s+/, "")];
+        const [time, text] = [timeOf(action), action.text.replace(/^at\s+\S+\s+/, "")];
         const summary = button(html("small", {}, seconds(time)), () => player.pause(time + REACTION_TIME), { class: "item" });
         summary.append(html("span", {}, html("code", {}, text), action.skipped ? html("em", { class: "bad" }, `Skipped: ${action.skipped}`) : ""));
         return html("li", { "data-future": !past.includes(action) }, summary, iconButton("remove", `Remove ${text}`, () => this.page.remove(action)));

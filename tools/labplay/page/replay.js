@@ -21,6 +21,7 @@
  * @property {string} kind See `Run.classOf`.
  * @property {boolean} isReply
  * @property {number} sent
+ * @property {number} since When this copy appeared; later than `sent` for a duplicate.
  * @property {number} held This and the following times are infinite if the event never happens.
  * @property {number} lost
  * @property {number} received
@@ -46,7 +47,7 @@ class Replay {
     this.fired = outcome.actions
       .flatMap((action) => (action.at_us === null ? [] : [{ ...action, at: action.at_us }]))
       .sort((one, other) => one.at - other.at);
-    this.messages = readMessages(this.run);
+    this.messages = readMessages(this.run, this.fired);
     // A paused server that crashes loses the messages that were waiting for it. The trace has no event for that.
     const crashes = this.fired.filter(({ verb }) => verb === "crash" || verb === "restart");
     for (const message of this.messages.filter(({ held, lost, received }) => Math.min(held, lost, received) === Infinity)) {
@@ -94,7 +95,7 @@ class Replay {
    * @param {number} time
    */
   messagesAt(time) {
-    return this.messages.filter(({ sent, lost, received }) => sent <= time && time < Math.min(received, lost + this.latency));
+    return this.messages.filter(({ since, lost, received }) => since <= time && time < Math.min(received, lost + this.latency));
   }
 
   /**
@@ -115,9 +116,13 @@ class Replay {
  */
 const isRoutine = ({ kind, lost }) => kind === "heartbeats" || (kind !== "votes" && lost < Infinity);
 
-/** @param {Run} run */
-function readMessages(run) {
-  /** @type {Map<number, Message>} */
+/**
+ * @param {Run} run
+ * @param {(Action & {at: number})[]} fired
+ */
+function readMessages(run, fired) {
+  const duplications = fired.filter(({ verb }) => verb === "duplicate");
+  /** @type {Map<number, Message[]>} Each message, followed by its duplicates. */
   const messages = new Map();
   /** @type {Map<string, number>} */
   const counts = new Map();
@@ -128,15 +133,18 @@ function readMessages(run) {
       const series = `S${from}->S${to} ${/^\w+$/.test(rpc) ? rpc : JSON.stringify(rpc)}${isReply ? " reply" : ""}`;
       const ordinal = (counts.get(series) ?? 0) + 1;
       counts.set(series, ordinal);
-      messages.set(event, {
+      const original = {
         name: `${series} ${ordinal}`, event, from, to, kind: run.classOf(event), isReply,
-        sent: at, held: Infinity, lost: Infinity, received: Infinity,
-      });
+        sent: at, since: at, held: Infinity, lost: Infinity, received: Infinity,
+      };
+      // The trace shows a duplicate only when it arrives or is lost.
+      const copies = duplications.filter(({ text }) => text.endsWith(` ${original.name}`));
+      messages.set(event, [original, ...copies.map(({ at }) => ({ ...original, since: at, held: at }))]);
     }
-    const message = messages.get(run.sending[event]);
+    const message = messages.get(run.sending[event])?.find(({ lost, received }) => Math.min(lost, received) === Infinity);
     if (message && kind === KIND.HELD) message.held = at;
     if (message && kind === KIND.LOST) message.lost = at;
     if (message && kind === KIND.RECEIVED) message.received = at;
   }
-  return [...messages.values()];
+  return [...messages.values()].flat();
 }
