@@ -405,5 +405,5 @@ fn stalled_handlers(test: Graded) {
 /// Fifteen seconds of random server, network and client faults. The seed determines the number of servers and
 /// clients. Some clients crash in the middle of an operation, which may or may not take effect.
 fn fault_storm(test: Graded) {
-    test.with_any_service(None, |kv| kv.storm_under_load(Duration::from_secs(15), 20));
+    test.with_any_service(None, |kv| kv.storm_under_load(Duration::from_secs(15), 24));
 }
