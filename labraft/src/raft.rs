@@ -16,9 +16,9 @@ use labrpc::time::Instant;
 use labrpc::{rng, thread};
 
 use crate::{
-    AppendEntriesArgs, AppendEntriesReply, ApplyMsg, Bytes, Command, EntryId, Index, InstallSnapshotArgs,
-    InstallSnapshotReply, NotLeader, Peer, PersistentState, Persister, RaftHandlers, RaftServer,
-    RequestVoteArgs, RequestVoteReply, ServerId, Term,
+    AppendEntriesArgs, AppendEntriesReply, ApplyMsg, Bytes, Command, Entry, EntryId, Index,
+    InstallSnapshotArgs, InstallSnapshotReply, NotLeader, Peer, PersistentState, Persister, RaftHandlers,
+    RaftServer, RequestVoteArgs, RequestVoteReply, ServerId, Term,
 };
 
 /// One Raft server.
@@ -144,6 +144,11 @@ impl State {
     /// Stores a leader's entries. Returns false if the log does not match right before them (5.3).
     fn store(&mut self, args: &AppendEntriesArgs) -> bool {
         todo!("2B: check the entry before the new ones; then replace only the conflicting entries")
+    }
+
+    /// On a leader: sends one AppendEntries to `server`, without waiting for the reply (5.3).
+    fn send_entries(&self, raft: &Arc<Raft>, server: ServerId) {
+        todo!("2B: on a new thread, send the entries from `next_index` on, and handle the reply")
     }
 
     /// On a leader: commits what a majority has stored (5.3, 5.4.2).
