@@ -3,8 +3,8 @@
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
 use lab::commands::{
-    ClusterArguments, DrawArguments, PlayArguments, RunArguments, SearchArguments, TestArguments,
-    TraceArguments, ViewArguments, command_line, with_wrapped_help,
+    ClusterArguments, CommandGroup, DrawArguments, PlayArguments, RunArguments, SearchArguments,
+    TestArguments, TraceArguments, ViewArguments, command_line, with_grouped_help,
 };
 use lablauncher::WhichCode;
 
@@ -18,6 +18,12 @@ use super::refresh::{self, RefreshArguments};
 use super::release::{self, ReleaseArguments};
 use super::similar::{self, SimilarArguments};
 use super::sweep::{self, SweepArguments};
+
+/// The headings of the staff's commands in the help.
+pub(super) const STAFF_GROUPS: [CommandGroup; 2] = [
+    ("Run a course", &["release", "grade", "collect", "export", "similar"]),
+    ("Maintain the tests and the book", &["bugs", "coverage", "sweep", "refresh"]),
+];
 
 /// The command to run.
 pub(crate) enum Invocation {
@@ -110,7 +116,7 @@ pub(super) fn definition() -> clap::Command {
 }
 
 fn command() -> clap::Command {
-    with_wrapped_help(definition())
+    with_grouped_help(definition(), &STAFF_GROUPS)
 }
 
 #[derive(Debug, Subcommand)]
@@ -161,6 +167,16 @@ mod tests {
                     assert!(line.chars().count() <= 80, "{name:?} {flag}: {line}");
                 }
             }
+        }
+    }
+
+    #[test]
+    fn the_help_lists_every_command_in_one_group() {
+        let help = command().render_help().to_string();
+        assert!(!help.contains("Other commands"), "add these commands to a group:\n{help}");
+        for command in definition().get_subcommands() {
+            let name = command.get_name();
+            assert_eq!(help.matches(&format!("\n  {name} ")).count(), 1, "{name}:\n{help}");
         }
     }
 

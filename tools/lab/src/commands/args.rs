@@ -8,7 +8,7 @@ use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use super::cluster::{self, ClusterArguments};
 use super::draw::DrawArguments;
-use super::help::with_wrapped_help;
+use super::groups::with_grouped_help;
 use super::play::{self, PlayArguments};
 use super::search::{self, SearchArguments};
 use super::select_run::RunArguments;
@@ -61,7 +61,7 @@ pub fn read_command_line() -> Result<ArgMatches, Error> {
 }
 
 fn read(definition: clap::Command) -> Result<ArgMatches, Error> {
-    let matches = with_wrapped_help(definition).try_get_matches();
+    let matches = with_grouped_help(definition, &[]).try_get_matches();
     matches.map_err(|error| staff_only(&error).unwrap_or_else(|| error.exit()))
 }
 
@@ -82,14 +82,14 @@ fn staff_only(error: &clap::Error) -> Option<Error> {
 }
 
 // New commands go here, because `Command` is public and exhaustive. Clap would print a doc comment in place of the
-// program's description.
+// program's description. Each command also needs a group in `groups.rs`.
 #[derive(Debug, Subcommand)]
 pub(super) enum AddedCommand {
     /// Run your Raft as an interactive cluster in a browser.
-    #[command(long_about = play::HELP, display_order = 5)]
+    #[command(long_about = play::HELP)]
     Play(PlayArguments),
     /// Search for a short run that breaks your Raft.
-    #[command(long_about = search::HELP, display_order = 5)]
+    #[command(long_about = search::HELP)]
     Search(SearchArguments),
 }
 

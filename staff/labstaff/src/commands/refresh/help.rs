@@ -2,8 +2,11 @@
 
 use clap::{Arg, ArgAction, Command};
 use lab::Error;
+use lab::commands::grouped_commands;
 use lab::kit::Kit;
 use lab::os::disk;
+
+use crate::commands::args::STAFF_GROUPS;
 
 /// The name that selects the page on the command line.
 pub(super) const NAME: &str = "commands";
@@ -14,7 +17,7 @@ const INTRODUCTION: &str = "\
 # Commands
 
 Without a command, `cargo lab` shows your progress and the next step. `cargo lab COMMAND --help` adds details and
-examples to this page, which `cargo lab refresh commands` generates. Student kits have the commands up to `search`, without
+examples to this page, which `cargo lab refresh commands` generates. Student kits lack the last two groups of commands, and
 the options that select the reference, a bug, a variant or a submission. `cargo lab --version` prints the version.
 ";
 
@@ -38,7 +41,17 @@ fn page(cli: &Command) -> String {
         }
         sections += &section(command, &own, &common);
     }
-    format!("{INTRODUCTION}{}\n## Shared options\n\n{}{sections}", notes(cli), shared.concat())
+    format!("{INTRODUCTION}{}{}\n## Shared options\n\n{}{sections}", index(cli), notes(cli), shared.concat())
+}
+
+/// A table of links to the commands, grouped as in the help.
+fn index(cli: &Command) -> String {
+    let mut text = String::from("\n| group | commands |\n|---|---|\n");
+    for (heading, commands) in grouped_commands(cli, &STAFF_GROUPS) {
+        let links = commands.iter().map(|command| format!("[`{0}`](#{0})", command.get_name()));
+        text += &format!("| {heading} | {} |\n", Vec::from_iter(links).join(", "));
+    }
+    text
 }
 
 fn arguments(command: &Command) -> impl Iterator<Item = &Arg> {

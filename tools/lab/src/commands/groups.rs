@@ -1,0 +1,69 @@
+//! Groups the commands in `cargo lab --help`. Clap itself lists all subcommands under one heading.
+
+use clap::Command;
+
+use super::help::with_wrapped_help;
+
+/// A heading in the help, and the names of the commands under it.
+pub type CommandGroup = (&'static str, &'static [&'static str]);
+
+const GROUPS: [CommandGroup; 5] = [
+    ("Start here", &["book", "test", "hint", "replay"]),
+    ("Debug your code", &["watch", "trace", "view", "draw", "play", "search"]),
+    ("Run a real cluster", &["cluster", "torture"]),
+    ("Explore", &["experiment", "check-history"]),
+    ("Manage your kit", &["submit", "update", "doctor"]),
+];
+
+/// Sorts the visible subcommands into the students' groups, followed by `extra`. Commands that are in no group come
+/// last, under a heading of their own.
+pub fn grouped_commands<'a>(
+    cli: &'a Command,
+    extra: &[CommandGroup],
+) -> Vec<(&'static str, Vec<&'a Command>)> {
+    let mut rest: Vec<&Command> = cli.get_subcommands().filter(|command| !command.is_hide_set()).collect();
+    let mut groups: Vec<(&str, Vec<&Command>)> = Vec::new();
+    for &(heading, names) in GROUPS.iter().chain(extra) {
+        let commands = names.iter().filter_map(|&name| {
+            let position = rest.iter().position(|command| command.get_name() == name)?;
+            Some(rest.remove(position))
+        });
+        groups.push((heading, commands.collect()));
+    }
+    groups.push(("Other commands", rest));
+    groups.retain(|(_, commands)| !commands.is_empty());
+    groups
+}
+
+/// Wraps the help like [`with_wrapped_help`], and lists the subcommands as [`grouped_commands`] sorts them.
+pub fn with_grouped_help(cli: Command, extra: &[CommandGroup]) -> Command {
+    let cli = with_wrapped_help(cli);
+    let (header, literal) = (*cli.get_styles().get_header(), *cli.get_styles().get_literal());
+    let width = cli.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or(0);
+    let line_break = format!("\n  {:width$}  ", "");
+    let mut template = String::from("{about-with-newline}\n{usage-heading} {usage}\n");
+    for (heading, commands) in grouped_commands(&cli, extra) {
+        template += &format!("\n{header}{heading}:{header:#}\n");
+        for command in commands {
+            let name = command.get_name();
+            let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+            template +=
+                &format!("  {literal}{name:width$}{literal:#}  {}\n", about.replace('\n', &line_break));
+        }
+    }
+    template += &format!("\n{header}Options:{header:#}\n");
+    cli.help_template(template + "{options}{after-help}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_without_a_group_is_still_listed() {
+        let cli =
+            Command::new("lab").subcommands(["new", "test"].map(|name| Command::new(name).about("Run")));
+        let help = with_grouped_help(cli, &[]).render_help().to_string();
+        assert!(help.contains("Start here:\n  test  Run\n\nOther commands:\n  new   Run\n"), "{help}");
+    }
+}
