@@ -35,17 +35,27 @@ pub(crate) fn run(kit: &Kit, open: bool, in_chinese: bool) -> Result<(), Error> 
     Ok(())
 }
 
-/// The user's own mdBook, or else a copy in the target folder.
+/// The user's own mdBook if it is compatible, or else a copy in the target folder.
 fn find_or_install(kit: &Kit) -> Result<PathBuf, Error> {
     let root = kit.target().join(format!("mdbook-{MDBOOK_VERSION}"));
     let copy = root.join("bin").join(format!("mdbook{}", env::consts::EXE_SUFFIX));
-    if Command::new("mdbook").arg("--version").output().is_ok_and(|output| output.status.success()) {
+    let own = Command::new("mdbook").arg("--version").output();
+    if own.is_ok_and(|output| {
+        output.status.success() && is_compatible(&String::from_utf8_lossy(&output.stdout))
+    }) {
         return Ok("mdbook".into());
     }
     if !copy.is_file() {
         install(kit, &root)?;
     }
     Ok(copy)
+}
+
+/// True if the output of `mdbook --version` has the major and minor version of [`MDBOOK_VERSION`]. The book's scripts
+/// rely on element IDs that differ in other versions.
+fn is_compatible(output: &str) -> bool {
+    let version = output.trim_start_matches(|letter: char| !letter.is_ascii_digit());
+    version.split('.').take(2).eq(MDBOOK_VERSION.split('.').take(2))
 }
 
 /// Installs mdBook into `root`. Cargo shows its own progress.
@@ -89,4 +99,17 @@ fn build(kit: &Kit, mdbook: &Path, book: &str, place: &Path) -> Result<(), Error
         return Err(Error::Kit(format!("mdBook cannot build the book:\n{}", said.trim_end())));
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_compatible;
+
+    #[test]
+    fn only_the_patch_version_of_mdbook_may_differ() {
+        assert!(is_compatible("mdbook v0.5.0\n") && is_compatible("mdbook v0.5.12\n"));
+        for output in ["mdbook v0.4.52\n", "mdbook v0.50.2\n", "mdbook v1.5.2\n", ""] {
+            assert!(!is_compatible(output), "{output}");
+        }
+    }
 }
