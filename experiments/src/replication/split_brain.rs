@@ -34,7 +34,7 @@ enum Seat {
 requests! {
     Book(u64) -> Seat;
     Ping -> Done;
-    /// Asks the arbiter for the primary, followed by its backup if it still has one.
+    /// Asks the arbiter for the replicas that a client must write to.
     GetView -> Vec<u32>;
 }
 
