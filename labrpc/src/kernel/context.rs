@@ -7,7 +7,7 @@
 #![allow(unsafe_code)]
 
 use std::cell::{Cell, RefCell};
-use std::mem;
+use std::mem::{self, ManuallyDrop};
 
 use corosensei::stack::{DefaultStack, Stack};
 use corosensei::{Coroutine, CoroutineResult, Yielder};
@@ -55,7 +55,11 @@ impl Context {
     pub(crate) fn new(pool: &StackPool, body: impl FnOnce(Door, Resume) + 'static) -> Context {
         let stack = pool.take();
         let limit = stack.limit().get();
-        let coroutine = Coroutine::with_stack(stack, move |yielder, first| body(Door(yielder), first));
+        // `leave_behind` must not run the destructors of the body's captures.
+        let body = ManuallyDrop::new(body);
+        let coroutine = Coroutine::with_stack(stack, move |yielder, first| {
+            ManuallyDrop::into_inner(body)(Door(yielder), first)
+        });
         Context { coroutine, limit }
     }
 
@@ -81,13 +85,18 @@ impl Context {
     ///
     /// Call this only when no other thread of its node will run again.
     pub(crate) fn leave_behind(mut self, pool: &StackPool) {
+        if !self.coroutine.started() {
+            // There is nothing to unwind. On Windows, `force_reset` would not preserve the limits of an unused stack.
+            self.coroutine.force_unwind();
+            return self.recycle(pool);
+        }
         // SAFETY: leaking values is safe, as with `mem::forget`, unless other code relies on the destructor of a
         // value on this stack. A scoped thread that borrows from the stack would, but simulated threads are
         // spawned with a `'static` body, so no other stack borrows from this one. So would an intrusive list of
         // pinned values, but no thread of this node will run again, and `Config::leaves_threads` requires that
         // no other node can reach such a list.
         unsafe { self.coroutine.force_reset() };
-        pool.give_back(self.coroutine.into_stack());
+        self.recycle(pool);
     }
 
     /// Leaks the thread: its stack stays allocated, and nothing on it is dropped.
@@ -183,5 +192,24 @@ impl Drop for StackPool {
         let mut idle = IDLE_STACKS.lock();
         idle.append(self.0.get_mut());
         idle.truncate(IDLE_STACKS_MAX);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::rc::Rc;
+
+    use super::*;
+
+    #[test]
+    fn a_thread_that_never_ran_drops_nothing_and_leaves_its_stack_intact() {
+        let (stack, captured) = (DefaultStack::new(STACK_BYTES).unwrap(), Rc::new(()));
+        #[cfg(windows)]
+        let limit = stack.teb_fields().StackLimit;
+        let (pool, alive) = (StackPool(RefCell::new(vec![stack])), Rc::downgrade(&captured));
+        Context::new(&pool, move |_, _| drop(captured)).leave_behind(&pool);
+        assert_eq!((alive.strong_count(), pool.0.borrow().len()), (1, 1));
+        #[cfg(windows)]
+        assert_eq!(pool.take().teb_fields().StackLimit, limit);
     }
 }
