@@ -241,6 +241,7 @@ fn inject_faults(
     findings.locks = found;
     let done = done.and_then(|()| read_everything(&mut nemesis, load, &mut findings));
     findings.changes = nemesis.changes.clone();
+    findings.incomplete = nemesis.incomplete;
     findings.ended = nemesis.ended();
     match done {
         Ok(()) | Err(Exit::Unmet(_) | Exit::Broken) => Ok(Some(findings)),
@@ -269,6 +270,8 @@ fn execute(parts: &[Part], nemesis: &mut Nemesis<'_>) -> Result<(), Exit> {
         };
         if let Err(Exit::Unmet(why)) = &done {
             nemesis.note(&format!("the scenario ended early: {why}"));
+            put(format_args!("        ended early: {why}\n"));
+            nemesis.incomplete += 1;
         }
         done.or_else(Exit::or_go_on)?;
         nemesis.restore()?;

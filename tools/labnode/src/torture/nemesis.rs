@@ -53,6 +53,8 @@ pub(super) struct Nemesis<'a> {
     pub(super) lost: Option<usize>,
     /// What the membership changes have shown.
     pub(super) changes: Changes,
+    /// The number of scenarios that ended early.
+    pub(super) incomplete: usize,
     /// Servers that exited unexpectedly, with their output.
     ended: Vec<String>,
     /// The appends performed by scenarios. They are checked like the clients' append logs.
@@ -131,7 +133,19 @@ impl<'a> Nemesis<'a> {
         random: Stream,
     ) -> Nemesis<'a> {
         let (down, paused, lost, changes, ended, append_log) = Default::default();
-        Nemesis { cluster, load, is_interrupted, random, down, paused, lost, changes, ended, append_log }
+        Nemesis {
+            cluster,
+            load,
+            is_interrupted,
+            random,
+            down,
+            paused,
+            lost,
+            changes,
+            incomplete: 0,
+            ended,
+            append_log,
+        }
     }
 
     /// Locks the cluster, which is shared with the thread that measures gaps without a leader.

@@ -35,6 +35,8 @@ pub(super) struct Findings {
     pub(super) gap: Gap,
     pub(super) max_gap: Option<Duration>,
     pub(super) changes: Changes,
+    /// The number of scenarios that ended early.
+    pub(super) incomplete: usize,
     /// What the kit did wrong, if that ended the run.
     pub(super) kit_fault: Option<String>,
 }
@@ -98,6 +100,10 @@ pub(super) fn judge(history: &KvHistory, findings: &Findings) -> (u8, String) {
     let (gap_code, lines) = judge_gap(findings.gap, findings.max_gap);
     put(&lines);
     code = if gap_code == FAILED { FAILED } else { code };
+    if findings.incomplete > 0 {
+        put(&format!("note  scenarios that ended early, and so tested less: {}", findings.incomplete));
+        put("      A busy machine can cause this; repeat the run on an idle one.");
+    }
     if let Some(fault) = &findings.kit_fault {
         let fault = fault.replace('\n', "\n      ");
         put(&format!(
@@ -235,6 +241,12 @@ mod tests {
         let (code, text) = judge(&KvHistory::new(), &Findings { changes, ..Findings::default() });
         assert_eq!(code, FAILED);
         assert!(text.contains("did not complete in 30 s without faults:\n      adding server 3\n"), "{text}");
+    }
+
+    #[test]
+    fn scenarios_that_ended_early_are_counted_but_do_not_fail_the_run() {
+        let (code, text) = judge(&KvHistory::new(), &Findings { incomplete: 2, ..Findings::default() });
+        assert!(code == PASSED && text.contains("ended early, and so tested less: 2\n"), "{text}");
     }
 
     #[test]
