@@ -28,6 +28,8 @@ mod situations;
 mod snapshots;
 mod stale_appends;
 mod terms;
+#[cfg(test)]
+mod tests;
 mod vector_clocks;
 mod votes;
 
