@@ -238,13 +238,21 @@ fn program(arguments: &[&str], input: &[u8]) -> Output {
 #[test]
 fn the_books_scenarios_pass_without_skips_and_with_one_hash_in_both_modes() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../handouts/scenarios");
-    for file in fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
+    for file in labgrading::sources_under(&folder).unwrap() {
         let json: Value =
             serde_json::from_slice(&program(&["run"], &fs::read(&file).unwrap()).stdout).unwrap();
         let checked = program(&["check", file.to_str().unwrap()], b"");
         assert!(checked.status.success() && checked.stderr.is_empty(), "{checked:?}");
         assert!(String::from_utf8_lossy(&checked.stdout).contains(json["hash"].as_str().unwrap()));
     }
+}
+
+/// The hash is the one that commit 5690639b printed.
+#[test]
+fn a_released_scenario_makes_the_same_run() {
+    let checked = program(&["check", "../../staff/released/actions.scenario"], b"");
+    assert!(checked.status.success() && checked.stderr.is_empty(), "{checked:?}");
+    assert!(String::from_utf8_lossy(&checked.stdout).contains("hash fe95605d6129011a"), "{checked:?}");
 }
 
 #[test]
