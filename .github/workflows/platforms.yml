@@ -1,4 +1,4 @@
-# Grades the reference on real runners, and checks that every platform produces the same trace hashes.
+# Runs the README's commands on real runners, and checks that every platform produces the same trace hashes.
 name: platforms
 
 on:
@@ -25,19 +25,26 @@ jobs:
           - { os: macos-15, rust: stable }
           - { os: windows-2025, rust: stable }
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 45
+    timeout-minutes: 60
     env:
       RUSTUP_TOOLCHAIN: ${{ matrix.rust }}
     steps:
       - uses: actions/checkout@v7
-      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy
-      - name: Clippy
-        if: matrix.rust == 'stable'
-        run: cargo clippy --locked --workspace --all-targets --features kits -- -D warnings
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
       - name: Grade the reference
         run: |
           cargo lab test --solution --seeds 5 --json >grades.json
           jq -c '.tests[] | .id as $id | .seeds[] | [$id, .seed, .trace_hash]' grades.json | tr -d '\r' >hashes.txt
+      - name: Test the kit
+        run: cargo test --locked --features solution --no-fail-fast
+      - name: Create a student kit, and grade its skeleton
+        if: ${{ !cancelled() }}
+        run: |
+          cargo lab release "../my labs"
+          cd "../my labs"
+          cargo lab doctor
+          cargo lab test 2a --json >grades.json || [ $? -eq 1 ]
+          jq --exit-status '[.tests[].class] | unique == ["not-started"]' grades.json
       - name: Grade a service with a HashMap in its snapshot
         run: |
           cp staff/variants/one_thread_kv/*.rs staff/solutions/kv/
@@ -46,6 +53,19 @@ jobs:
         with:
           name: ${{ matrix.os }}-${{ matrix.rust }}
           path: hashes.txt
+
+  # A separate job, so that a new lint in stable Rust does not keep the tests from running.
+  clippy:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04, macos-15, windows-2025]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - run: rustup toolchain install stable --profile minimal --component clippy
+      - run: cargo +stable clippy --locked --workspace --all-targets --features kits -- -D warnings
 
   compare:
     needs: grade
