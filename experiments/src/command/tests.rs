@@ -38,8 +38,8 @@ fn output(experiment: &'static Experiment, options: &str) -> String {
     table + &super::chart_of(&arguments, &rows).unwrap_or_default()
 }
 
-fn assert_table_at(limit: fn(u64, u64) -> u64) {
-    for experiment in experiments() {
+fn assert_table_at(experiments: impl IntoIterator<Item = &'static Experiment>, limit: fn(u64, u64) -> u64) {
+    for experiment in experiments {
         for one in experiment.parameters.iter().filter(|one| limit(one.min, one.max) != one.default) {
             let option = format!("--{}={}", one.name, limit(one.min, one.max));
             assert!(output(experiment, &option).contains(&option), "{} {option}", experiment.name);
@@ -48,13 +48,22 @@ fn assert_table_at(limit: fn(u64, u64) -> u64) {
 }
 
 #[test]
-fn the_minimum_of_each_parameter_gives_a_table() {
-    assert_table_at(u64::min);
+fn the_limits_of_one_experiments_parameters_give_a_table() {
+    for limit in [u64::min, u64::max] {
+        assert_table_at([find("redlock").unwrap()], limit);
+    }
 }
 
 #[test]
+#[ignore = "slow: `.ci/run slow-tests` runs it"]
+fn the_minimum_of_each_parameter_gives_a_table() {
+    assert_table_at(experiments(), u64::min);
+}
+
+#[test]
+#[ignore = "slow: `.ci/run slow-tests` runs it"]
 fn the_maximum_of_each_parameter_gives_a_table() {
-    assert_table_at(u64::max);
+    assert_table_at(experiments(), u64::max);
 }
 
 #[test]

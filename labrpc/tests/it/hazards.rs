@@ -58,10 +58,8 @@ fn child() {
 
 fn endless_loop() {
     thread::sleep(ms(5));
-    let mut turns = 0_u64;
-    loop {
-        turns = black_box(turns.wrapping_add(1));
-    }
+    // The watchdog can interrupt any instruction of the loop, so all of them must belong to one line.
+    while black_box(true) {}
 }
 
 fn std_lock() {

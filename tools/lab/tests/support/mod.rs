@@ -1,10 +1,10 @@
 //! Runs the command, in the kit or in a copy of it, for the tests of `lab` and `labstaff`.
 
-// Each test file is a separate binary and uses only part of this module.
+// Each test program uses only part of this module.
 #![allow(dead_code)]
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 use std::process::{Command, Output};
 use std::sync::Mutex;
 
@@ -87,11 +87,13 @@ pub(crate) fn hand_in(class: &Path, name: &str, files: &[(&str, &str)]) {
     }
 }
 
-/// The relative paths of all files in a folder, sorted.
+/// The relative paths of the files in a folder, with slashes and sorted. Finder's files are skipped.
 pub(crate) fn listing(folder: &Path) -> Vec<String> {
     let files = labgrading::files_under(folder).expect("the folder can be read");
-    let name = |file: &PathBuf| file.strip_prefix(folder).expect("it is in the folder").display().to_string();
-    let mut names: Vec<String> = files.iter().map(name).collect();
+    let name = |file: &PathBuf| {
+        path(file.strip_prefix(folder).expect("it is in the folder")).replace(MAIN_SEPARATOR, "/")
+    };
+    let mut names: Vec<String> = files.iter().filter(|file| !file.ends_with(".DS_Store")).map(name).collect();
     names.sort();
     names
 }

@@ -1,0 +1,10 @@
+//! Tests of the staff's commands, the book and the kit's structure. Those that build whole kits are in `../kits`.
+
+mod book;
+mod cli;
+mod imports;
+mod released;
+mod rules;
+#[path = "../../../../tools/lab/tests/support/mod.rs"]
+mod support;
+mod updates;

@@ -1,0 +1,160 @@
+//! Checks that files saved by earlier releases can still be read in full. The samples are in `staff/released`, as
+//! written by commit 3866796 or by the commit that introduced their format.
+
+use std::fs;
+use std::path::{MAIN_SEPARATOR, Path};
+
+use insta::assert_snapshot;
+use labgrading::Catalog;
+use serde_json::Value;
+
+use crate::support::{code, copy_folder, hand_in, lab, path, read, workspace};
+
+/// Runs a command that must succeed, and returns its output.
+fn said(arguments: &[&str]) -> String {
+    let output = lab(arguments);
+    assert_eq!(code(&output), 0, "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).expect("it is text")
+}
+
+#[test]
+fn a_trace_file_shows_the_same_events() {
+    let file = workspace().join("staff/released/run.lab");
+    assert_snapshot!(said(&["trace", file.to_str().expect("it is text")]));
+}
+
+#[test]
+fn a_trace_file_with_groups_shows_the_steps_of_its_moves() {
+    let file = workspace().join("staff/released/groups.lab");
+    let output = lab(&["trace", file.to_str().expect("it is text")]);
+    let shown = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(code(&output), 1, "it is a run that fails");
+    assert!(shown.contains("K0    -> X2 #18 Freeze(shard 4, no. 2)"), "{shown}");
+    assert!(shown.contains("FAIL  K0 has sent Delete(shard 4, no. 2) to X"), "{shown}");
+}
+
+#[test]
+fn grading_results_can_be_put_together_and_exported() {
+    let folder = released_grades();
+    let grades = path(folder.path());
+    assert_snapshot!(said(&["collect", grades]).replace(grades, "GRADES").replace(MAIN_SEPARATOR, "/"));
+    assert_snapshot!(said(&["export", "csv", grades]));
+}
+
+#[test]
+fn results_without_hashes_keep_their_late_days_and_get_a_notice() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    copy_folder(&workspace().join("staff/released/grades-late"), folder.path());
+    let (out, file) = (path(folder.path()), folder.path().join("class.json"));
+    // The folder is from commit 6f548383. Commit 9be7bba wrote the same fields, except for this one.
+    let mut older = json(&file);
+    older.as_object_mut().and_then(|plan| plan.remove("seed_derivation")).expect("it is recorded");
+    for plan in [json(&file), older] {
+        fs::write(&file, plan.to_string()).expect("it can be written");
+        let notice = String::from_utf8(lab(&["collect", out]).stderr).expect("it is text");
+        assert!(notice.contains("from an older release"), "{notice}");
+        assert!(said(&["export", "csv", out]).contains("ann,graded,0,1,1,\"100 % off"));
+    }
+    let other = lab(&["grade", path(&workspace().join("staff/released/class")), "2b", "--out", out]);
+    assert!(String::from_utf8_lossy(&other.stderr).contains("late days for other tests"), "{other:?}");
+}
+
+/// The folder is from commit 5690639b.
+#[test]
+fn results_with_an_assignment_are_collected_without_a_notice() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    copy_folder(&workspace().join("staff/released/grades-assignment"), folder.path());
+    let (out, file) = (path(folder.path()), folder.path().join("class.json"));
+    let (before, collected) = (json(&file), lab(&["collect", out]));
+    assert!(code(&collected) == 0 && collected.stderr.is_empty(), "{collected:?}");
+    assert_eq!(json(&file)["assignment"], before["assignment"]);
+    assert!(said(&["export", "csv", out]).contains("ann,graded,1,1,1,"));
+}
+
+/// A copy of the released results.
+fn released_grades() -> tempfile::TempDir {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    copy_folder(&workspace().join("staff/released/grades"), folder.path());
+    folder
+}
+
+fn json(file: &Path) -> Value {
+    serde_json::from_str(&read(file)).expect("it is JSON")
+}
+
+#[test]
+fn a_results_folder_keeps_its_hidden_seeds_until_it_is_graded_afresh() {
+    let (out, class) = (released_grades(), tempfile::tempdir().expect("a folder can be created"));
+    // Without code to grade, nothing is built.
+    hand_in(class.path(), "cal", &[("essay.md", "")]);
+    let secret = read(&out.path().join("secret.txt"));
+    let grade = |more: &[&str]| {
+        said(&[&["grade", path(class.path()), "2a::vote_table", "--out", path(out.path())], more].concat());
+        let derivation = json(&out.path().join("class.json"))["seed_derivation"].clone();
+        (derivation, read(&out.path().join("secret.txt")) == secret)
+    };
+    for more in [&[][..], &["--shard", "1/2"], &["--only", "cal"]] {
+        assert_eq!(grade(more), ("fnv-1a".into(), true));
+    }
+    for more in [&["--fresh"][..], &[]] {
+        assert_eq!(grade(more), ("hmac-sha256".into(), false));
+    }
+}
+
+#[test]
+fn collecting_applies_late_days_and_keeps_them() {
+    let out = released_grades();
+    let table = out.path().join("late.csv");
+    let collect = |days: Option<&str>| {
+        let mut arguments = vec!["collect", path(out.path())];
+        if let Some(days) = days {
+            fs::write(&table, format!("name,days_late\nann,{days}\n")).expect("it can be written");
+            arguments.extend(["--metadata", path(&table)]);
+        }
+        let exit = code(&lab(&arguments));
+        (exit, json(&out.path().join("ann.json"))["points"].clone())
+    };
+    assert_eq!(collect(Some("10")), (0, 0.into()));
+    assert_eq!(collect(None), (0, 0.into()));
+    assert_eq!(collect(Some("soon")), (2, 0.into()));
+    let plan = json(&out.path().join("class.json"));
+    assert_eq!((&plan["late"][1][1], &plan["seed_derivation"]), (&"10".into(), &"fnv-1a".into()));
+    assert_eq!(collect(Some("0")), (0, 1.into()));
+}
+
+#[test]
+fn collecting_warns_of_shards_with_different_hidden_seeds() {
+    let out = released_grades();
+    let warns = |seed_prefix: &str| {
+        let bob = read(&out.path().join("ann.json")).replace("65020688", seed_prefix);
+        fs::write(out.path().join("bob.json"), bob).expect("it can be written");
+        let output = lab(&["collect", path(out.path())]);
+        String::from_utf8_lossy(&output.stderr).contains("ann and bob ran on different hidden seeds")
+    };
+    assert_eq!(["65020688", "75020688"].map(warns), [false, true]);
+}
+
+#[test]
+fn a_submission_is_read_from_its_archive() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    let out = folder.path().join("out");
+    let class = workspace().join("staff/released/class");
+    said(&["similar", class.to_str().expect("it is text"), "--out", out.to_str().expect("it is text")]);
+    let files = labgrading::files_under(&out.join("submissions/ann")).expect("it was written");
+    let lines = |file: &std::path::PathBuf| read(file).lines().count();
+    assert_eq!(files.iter().map(lines).sum::<usize>(), LINES);
+}
+
+/// The total line count of the three files in the archive.
+const LINES: usize = 637;
+
+#[test]
+fn a_catalogue_gives_the_same_points() {
+    let catalogue =
+        Catalog::read(&read(&workspace().join("staff/released/catalog.toml"))).expect("it is read");
+    let files: Vec<&str> = catalogue.stages.iter().map(|stage| stage.file.as_str()).collect();
+    let (raft, server) = ("labraft/src/raft.rs", "labkv/src/server.rs");
+    assert_eq!(files, [raft, raft, raft, raft, server, server]);
+    let tests = catalogue.select(&[]).expect("no name is wrong");
+    assert_eq!(tests.iter().map(|test| test.points).sum::<u32>(), 338);
+}
