@@ -13,7 +13,10 @@ mod rules;
 use std::time::Duration;
 
 use harness::nemesis::scaled_stalls;
-use harness::{Client, Graded, KvCluster, LEADER_WITHIN, Load, POLL_INTERVAL, Use};
+use harness::{
+    Client, Graded, KvCluster, LEADER_WITHIN, Load, POLL_INTERVAL, SLOW_DELAY, SLOW_PROGRESS_WITHIN, Use,
+    rule,
+};
 use labrpc::{Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, Stalls};
 
 harness::use_caching_allocator!();
@@ -225,6 +228,7 @@ fn same_request_twice(test: Graded) {
 }
 
 /// Most requests are duplicated. Each duplicate arrives up to a second later, after the client has moved on.
+/// On every other seed, a new client then uses the service over a steadily slow network.
 fn late_duplicates(test: Graded) {
     test.with_service(3, None, |kv| {
         let late = Effect::Duplicate { chance: 0.7, delay: Duration::ZERO..Duration::from_secs(1) };
@@ -243,7 +247,39 @@ fn late_duplicates(test: Graded) {
         }
         kv.stop_work(&busy);
         kv.servers.sleep(Duration::from_secs(1));
+        if kv.servers.world().seed() % 2 == 1 {
+            kv.heal();
+            check_slow_network(kv);
+        }
     });
+}
+
+/// Checks that every kind of operation returns over a slow network.
+fn check_slow_network(kv: &mut KvCluster) {
+    let client = kv.new_client();
+    let seconds = SLOW_PROGRESS_WITHIN.as_secs();
+    kv.servers.slow_network();
+    for begin in [KvCluster::begin_put, KvCluster::begin_append, KvCluster::begin_get] {
+        let pending = begin(kv, client, "slow");
+        kv.give_time(&pending, SLOW_PROGRESS_WITHIN);
+        let has_returned = pending.is_over();
+        kv.servers.expect(
+            rule::RETURNS_ON_SLOW_NETWORK,
+            format_args!("{} returns within {seconds} s", pending.call),
+            has_returned,
+            format_args!(
+                "{} is still pending after {seconds} s on a slow network, where a message takes {} to {} ms",
+                pending.call,
+                SLOW_DELAY.start.as_millis(),
+                SLOW_DELAY.end.as_millis()
+            ),
+        );
+        if !has_returned {
+            kv.heal();
+            kv.wait(&pending);
+            return;
+        }
+    }
 }
 
 /// Isolates the leader of a three-server cluster and returns it. The clients in `of_old` can reach only that leader,
@@ -386,7 +422,8 @@ fn new_leader_reads(test: Graded) {
 const STALLS: Stalls = Stalls { one_in: 60, span: Duration::from_millis(1)..Duration::from_millis(60) };
 
 /// Server threads stall at random while a client waits for one operation. The stalls then end, and no further
-/// operations arrive. In the last rounds, the seed determines the length of the stalls.
+/// operations arrive. In the last rounds, the seed determines the length of the stalls. Then every kind of operation
+/// runs under stalls, with and without duplicates.
 fn stalled_handlers(test: Graded) {
     test.with_service(3, None, |kv| {
         let client = kv.new_client();
@@ -399,6 +436,7 @@ fn stalled_handlers(test: Graded) {
             kv.servers.end_stalls();
             kv.wait(&write);
         }
+        kv.stall_operations(&[KvCluster::begin_get, KvCluster::begin_put, KvCluster::begin_append]);
     });
 }
 

@@ -30,7 +30,7 @@ pub(super) fn client_finds_leader(test: Graded) {
 }
 
 /// Every retry of an operation has the same client ID and sequence number, and no other operation shares them.
-/// The sequence numbers increase.
+/// The sequence numbers increase. On one seed in ten, the test also compares the IDs of thousands of clients.
 pub(super) fn requests_keep_their_number(test: Graded) {
     test.with_client_script(3, |script| {
         let clients = [script.new_client(), script.new_client()];
@@ -66,6 +66,9 @@ pub(super) fn requests_keep_their_number(test: Graded) {
                     ),
                 );
             }
+        }
+        if script.seed() % 10 == 2 {
+            script.check_ids_differ();
         }
     });
 }

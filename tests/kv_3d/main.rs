@@ -8,7 +8,7 @@ mod rules;
 
 use std::time::Duration;
 
-use harness::Graded;
+use harness::{Graded, KvCluster};
 use labrpc::{InFlight, Leg, Moment};
 
 harness::use_caching_allocator!();
@@ -26,7 +26,7 @@ fn counter(test: Graded) {
 }
 
 /// Two clients race to swap the same value, and one wins. The leader crashes around the time of the commit, usually
-/// before the clients receive their replies, so they must retry.
+/// before the clients receive their replies, so they must retry. Then swaps and their duplicates run under stalls.
 fn lost_answers(test: Graded) {
     test.with_service(3, None, |kv| {
         let clients = kv.new_clients(2);
@@ -52,6 +52,15 @@ fn lost_answers(test: Graded) {
             let won = found.iter().position(|found| *found == Some(value.clone()));
             value = won.map_or(value, |place| news[place].clone());
         }
+        // A crash that is still scheduled would leave its server down.
+        (0..3).for_each(|server| kv.servers.world().forget_crashes(harness::node_of(server)));
+        kv.heal();
+        // The values recur, so a swap that is executed twice can succeed twice.
+        kv.stall_operations(&[
+            KvCluster::begin_get,
+            |kv, client, key| kv.begin_swap(client, key, "", "held"),
+            |kv, client, key| kv.begin_swap(client, key, "held", ""),
+        ]);
     });
 }
 

@@ -1,4 +1,4 @@
-//! Stage 2B: log replication with duplicate, reordered and held messages, and under a partial partition.
+//! Stage 2B: log replication with slow, duplicate, reordered and held messages, and under a partial partition.
 
 use std::time::Duration;
 
@@ -8,6 +8,7 @@ use labrpc::{Effect, HeldMessage, Kinds, Leg, LinkRule, Links, long_reordering};
 use super::SEVERAL_TIMEOUTS;
 
 /// Requests are duplicated and reordered, with delays of up to several seconds. Old messages must not undo new ones.
+/// On every other seed, the leader is then replaced over a steadily slow network.
 pub(super) fn reordered_appends(test: Graded) {
     test.with_cluster(3, |cluster| {
         cluster.one(3);
@@ -19,6 +20,9 @@ pub(super) fn reordered_appends(test: Graded) {
         }
         cluster.heal();
         cluster.one(3);
+        if cluster.world().seed() % 2 == 1 {
+            cluster.check_slow_failover();
+        }
     });
 }
 

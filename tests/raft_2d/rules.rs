@@ -3,6 +3,7 @@
 //! S0 is the student's server, and the harness simulates the others: see `Script`. Comments write a log as
 //! the terms of its entries: in [1, 1, 2], entry 3 has term 2.
 
+mod hints;
 mod late;
 mod terms;
 
@@ -33,7 +34,7 @@ pub(super) fn snapshot_cuts_log(test: Graded) {
     });
 }
 
-/// Compaction does not affect how the log behaves: indexes stay the same.
+/// Compaction does not affect how the log behaves: indexes stay the same, including those in conflict hints.
 pub(super) fn indexes_after_cut(test: Graded) {
     test.with_script(3, |script| {
         take_snapshot(script);
@@ -65,6 +66,7 @@ pub(super) fn indexes_after_cut(test: Graded) {
             );
         }
         check_last(script, rule::INDEXES_AFTER_CUT, entry_id(7, 3));
+        hints::check_after_compaction(script);
     });
 }
 

@@ -3,6 +3,7 @@
 //! All times are virtual. Time that a test takes from a server never counts against a limit: a limit either applies
 //! only in a [`FaultFreePeriod`](crate::FaultFreePeriod), or is a [`Deadline`](crate::Deadline).
 
+use std::ops::Range;
 use std::time::Duration;
 
 /// A new leader is expected within this time. The limit applies to the median over a test's seeds, in the
@@ -151,6 +152,19 @@ pub const IDLE_CATCH_UP_WITHIN: Duration = Duration::from_secs(20);
 /// Once every follower stores its log, an idle leader may go on sending entries for this long, because their
 /// acknowledgements may have been lost.
 pub const IDLE_QUIET_WITHIN: Duration = Duration::from_secs(2);
+
+/// The delay of every message on a slow network. A round trip takes longer than the usual heartbeat interval, but less
+/// than the shortest election timeout in use, 150 ms.
+pub const SLOW_DELAY: Range<Duration> = Duration::from_millis(60)..Duration::from_millis(65);
+
+/// On a slow network, a command is applied or an operation returns within this time, including any elections. Split
+/// votes are common there only with short timeouts, for which the limit allows two hundred rounds.
+pub const SLOW_PROGRESS_WITHIN: Duration = Duration::from_secs(60);
+
+/// The factor by which a follower's election timeout may grow over its lifetime. It compares the shortest of twenty
+/// late samples with the longest of six early ones. Even timeouts of 150 to 1,500 ms exceed it by chance in fewer than
+/// one run in a million.
+pub const TIMEOUT_GROWTH_MAX: u32 = 2;
 
 /// A new server may lack this many entries when it becomes a voter.
 pub const LEARNER_LAG_MAX: usize = 1_000;

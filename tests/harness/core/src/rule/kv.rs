@@ -18,6 +18,8 @@ pub const OPERATION_NEEDS_ANSWER: Rule =
     safety("an operation returns only after a server has confirmed it", "Raft 8");
 pub const OPERATION_RETURNS: Rule =
     liveness("an operation returns if its client can reach a connected majority", "Raft 8");
+pub const RETURNS_ON_SLOW_NETWORK: Rule =
+    liveness("an operation returns even if the network is slow", "Raft 8").owned_by(&["3a::late_duplicates"]);
 pub const OPERATION_RETURNS_SOON: Rule =
     performance("an operation does not wait for the next heartbeat", "median over all seeds")
         .owned_by(&["3a::speed", "4a::speed"]);

@@ -82,6 +82,9 @@ pub const STANDS_WITHOUT_LEADER: Rule =
     liveness("a server that does not hear from a leader starts an election", "Raft 5.2");
 pub const TIMEOUTS_ARE_RANDOM: Rule =
     liveness("election timeouts are randomized to avoid repeated split votes", "Raft 5.2");
+pub const TIMEOUT_DOES_NOT_GROW: Rule =
+    performance("a follower's election timeout does not grow with past elections", "Raft 5.2")
+        .owned_by(&["2a::leadership_ends"]);
 pub const NO_NEEDLESS_ELECTION: Rule =
     liveness("no server starts an election while the leader is healthy", "Raft 5.2");
 pub const HEARTBEAT_HOLDS_OFF: Rule =
@@ -249,6 +252,9 @@ pub const LEADER_COMPLETENESS: Rule = safety(
     "Raft 5.4, Leader Completeness",
 );
 pub const AGREEMENT: Rule = liveness("servers that can reach each other agree on commands", "Raft 5.3");
+pub const AGREEMENT_ON_SLOW_NETWORK: Rule =
+    liveness("servers elect a leader and agree on commands over a slow network", "Raft 5.6")
+        .owned_by(&["2b::reordered_appends"]);
 pub const COMMAND_APPLIED_EVERYWHERE: Rule = liveness(
     "a command that a leader accepts is committed, and every reachable server applies it",
     "Raft 5.3",
@@ -293,6 +299,9 @@ pub const APPLIED_AGAIN: Rule =
 // Snapshots.
 pub const LOG_IS_CUT: Rule = liveness("a server discards the log entries that its snapshot covers", "Raft 7");
 pub const INDEXES_AFTER_CUT: Rule = safety("entries keep their indexes when the log is compacted", "Raft 7");
+pub const HINT_AFTER_COMPACTION: Rule =
+    performance("the hint for a conflict after the snapshot points into the remaining log", "Raft 5.3, 7")
+        .owned_by(&["2d::indexes_after_cut"]);
 pub const OWN_INDEXES: Rule = safety("every entry is stored at its own index", "Raft 5.3, 7");
 pub const NO_HOLE: Rule =
     safety("the snapshot and the log together cover every entry, with no gap", "Raft 7");

@@ -9,6 +9,7 @@ mod client;
 mod coverage;
 mod diagnosis;
 mod request_log;
+mod stalls;
 mod storm;
 mod swaps;
 mod waiting;
@@ -50,6 +51,7 @@ use crate::service::{KV_SERVICE, ServiceChecks};
 pub struct KvCluster {
     /// The servers. Tests inject faults through this field.
     pub servers: Cluster,
+    monitor: Rc<Monitor>,
     clients: Vec<ClientNode>,
     history: Rc<RefCell<History>>,
     /// The clients' requests and their replies.
@@ -72,8 +74,16 @@ impl KvCluster {
             monitor.observe_after(Rc::new(RequestProbes::new(context, calls.clone(), &checks)));
         }
         let (clients, history) = (Vec::new(), History::new(context));
-        let mut kv =
-            KvCluster { servers, clients, history, calls, checks, explanation: "".into(), workloads: 0 };
+        let mut kv = KvCluster {
+            servers,
+            monitor,
+            clients,
+            history,
+            calls,
+            checks,
+            explanation: "".into(),
+            workloads: 0,
+        };
         body(&mut kv);
         kv.finish();
     }

@@ -10,7 +10,7 @@ use harness_core::{Context, Observers, names, node_of};
 use labkv::{ClientId, GetArgs, KvClient, PutAppendArgs, SwapArgs, Write, WrongLeader};
 use labraft::ServerId;
 use labrpc::sync::{Arc, Mutex};
-use labrpc::{Effect, Handlers, Kinds, Leg, LinkRule, Links, NodeId, Purpose, Stream, World};
+use labrpc::{Effect, Handlers, Kinds, Leg, LinkRule, Links, NodeId, Peer, Purpose, Stream, World};
 
 use crate::cluster::{Slot, start_client};
 
@@ -73,6 +73,11 @@ impl ClientScript {
         (0..servers).for_each(|server| start_server(world, server, &fakes));
         let random = world.stream(Purpose::Faults, 0);
         ClientScript { context: context.clone(), servers, fakes, clients: Vec::new(), random }
+    }
+
+    /// The seed of the run.
+    pub fn seed(&self) -> u64 {
+        self.context.world().seed()
     }
 
     /// The random stream for a script's choices.
@@ -198,6 +203,44 @@ impl ClientScript {
                 first.server, first.number, first.client, other.server, other.number, other.client
             ),
         );
+    }
+
+    /// Has up to 2,000 new clients write once each, and fails the run if two use the same ID and sequence number. That
+    /// is likely with a million possible IDs, and happens once in 10^13 runs with random 64-bit IDs.
+    pub fn check_ids_differ(&mut self) {
+        const NODES: usize = 20;
+        const CLIENTS_PER_NODE: usize = 100;
+        let (world, servers) = (self.context.world().clone(), self.servers);
+        self.answer(&vec![Answer::Ok; servers]);
+        let mut known = BTreeMap::new();
+        for _ in 0..NODES {
+            let host = self.new_client();
+            let (node, earlier) = (self.clients[host].0, self.fakes.lock().tried.len());
+            // A timeout only makes the sample smaller.
+            let _ = world.on_named(node, "client", ANSWER_WITHIN, move || {
+                for client in 0..CLIENTS_PER_NODE {
+                    let peers = (0..servers).map(|server| Peer::simulated(node_of(server))).collect();
+                    labkv::Client::make(peers).append("k", &format!("{host}.{client}"));
+                }
+            });
+            let tried = self.fakes.lock().tried.split_off(earlier);
+            for Tried { value, client, number, .. } in tried {
+                let first: &String = known.entry((client, number)).or_insert_with(|| value.clone());
+                if *first != value {
+                    self.context.fail(
+                        rule::OWN_NUMBER,
+                        "each client generates a unique ID, even among thousands of clients",
+                        format_args!(
+                            "two clients have the same client ID: the writes of {first:?} and {value:?} both \
+                             have sequence number {number} and client ID {client:?}.\nDoes the ID have 64 \
+                             random bits?"
+                        ),
+                    );
+                }
+            }
+            // This stops any threads that the clients have spawned.
+            world.crash(node);
+        }
     }
 
     /// Fails the run if `condition` is false: see [`Context::expect`].
