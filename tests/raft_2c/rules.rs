@@ -166,7 +166,7 @@ pub(super) fn candidacy_is_saved(test: Graded) {
         let term = script.elect();
         let disk = script.disk();
         script.expect(
-            rule::SAVED_BEFORE_ANSWER,
+            rule::SAVED_BEFORE_LEADING,
             format_args!("S0 persists term {term} and its vote for itself before it acts as leader"),
             disk.current_term == term && disk.voted_for == Some(0),
             format_args!("S0 is leader in term {term}, but its disk has {disk:?}"),

@@ -147,7 +147,7 @@ pub struct FailureReport {
 pub struct Warning {
     /// The violated rule.
     pub rule: String,
-    /// The ID of the test that deducts points for the rule.
+    /// The ID of the test that deducts points for the rule; for a precaution, of the stage that teaches it.
     pub owner: String,
     /// The first seed that showed the violation.
     pub seed: u64,

@@ -135,7 +135,13 @@ impl Context {
         Ok(())
     }
 
-    /// Records a violation of a rule that has an [owner](Rule::owned_by), and lets the run continue.
+    /// True if this run continues after a violation of `rule`, which then has an [owner](Rule::owned_by) or is a
+    /// [precaution](Rule::precaution).
+    pub fn tolerates(&self, rule: Rule) -> bool {
+        self.outputs.warnings.tolerates(rule)
+    }
+
+    /// Records a violation that the run [tolerates](Context::tolerates), and lets the run continue.
     ///
     /// # Errors
     ///

@@ -166,6 +166,14 @@ pub const SLOW_PROGRESS_WITHIN: Duration = Duration::from_secs(60);
 /// one run in a million.
 pub const TIMEOUT_GROWTH_MAX: u32 = 2;
 
+/// How often a follower may reject a position that it has acknowledged in the same term. No correct design does so at
+/// all, but rejecting a few outdated requests does no harm.
+pub const CONTRADICTIONS_MAX: usize = 100;
+
+/// How often a leader may resend a position after another rejection of it has arrived. A design that ignores the
+/// replies to its heartbeats resends it up to 140 times while one lost call delays the repair.
+pub const REJECTED_RETRIES_MAX: usize = 1_000;
+
 /// A new server may lack this many entries when it becomes a voter.
 pub const LEARNER_LAG_MAX: usize = 1_000;
 

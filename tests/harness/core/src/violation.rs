@@ -10,6 +10,9 @@ use crate::abbreviation::abbreviated;
 use crate::nodes::{Nodes, ServerId};
 use crate::rule::Rule;
 
+/// The stage that teaches the precautions, which are the only warnings without an owning test.
+const PERSISTENCE: &str = "2c";
+
 /// A broken rule, with the evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
@@ -100,7 +103,7 @@ impl Violation {
     pub(crate) fn to_warning(&self, test: &Test, seed: u64) -> Warning {
         let owners = self.rule.owners();
         let owner = owners.iter().find(|owner| owner.starts_with(test.lab())).or(owners.first());
-        let owner = owner.copied().unwrap_or_default().to_owned();
+        let owner = owner.copied().unwrap_or(PERSISTENCE).to_owned();
         Warning { rule: self.rule.to_string(), owner, seed, seen: self.seen.clone() }
     }
 

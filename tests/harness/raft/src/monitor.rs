@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::time::Duration;
 
-use harness_core::{Context, Incarnation, Nodes, Observers, Scope, Violation};
+use harness_core::{Context, Incarnation, Nodes, Observers, Scope, Violation, rule};
 use labraft::{
     ApplyMsg, Bytes, Command, Configuration, EntryId, Index, InstallSnapshotArgs, PersistentState, ServerId,
     Term,
@@ -94,7 +94,8 @@ impl Monitor {
         let (world, nodes, scope) = (context.world(), context.nodes(), context.scope());
         let checkers = Checkers {
             world: world.clone(),
-            checks: Checks::new(nodes.servers, scope, initial),
+            checks: Checks::new(nodes.servers, scope, initial)
+                .tolerant(context.tolerates(rule::SAVED_BEFORE_ANSWER)),
             information_flow: InformationFlow::new(nodes, scope, initial),
             hints: (scope >= Scope::Logs).then(|| HintInRange::new(nodes.servers)),
             heartbeats: Some(Heartbeats::new(world.clone(), nodes, scope)),

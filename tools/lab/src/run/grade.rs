@@ -191,11 +191,12 @@ pub(crate) fn comes_before(grade: &Grade, other: &Grade) -> bool {
     }
 }
 
-/// True if the failure of `grade` points to a source line and that of `other` does not.
+/// True if the failure of `grade` points to a source line and that of `other` does not, or else if it is a
+/// checkpoint's and the other is not.
 pub(crate) fn is_more_specific(grade: &Grade, other: &Grade) -> bool {
     let names_line =
         |grade: &Grade| grade.failure().is_some_and(|failure| failure.evidence == Evidence::Line);
-    names_line(grade) && !names_line(other)
+    (names_line(grade), grade.test.is_checkpoint) > (names_line(other), other.test.is_checkpoint)
 }
 
 /// The sort key for showing failures. Those that point to a source line come first, then checkpoints in task order.

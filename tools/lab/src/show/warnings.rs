@@ -24,6 +24,11 @@ pub(super) fn of_tests(catalog: &Catalog, grades: &Grades, width: usize) -> Stri
         text.push_str(&format!("{}{test}{more}  seed {}\n", label(), warning.seed));
         let cost = match catalog.test(&warning.owner) {
             Some(owner) => format!("This can cost points only in {}.", owner.id),
+            None if catalog.stage(&warning.owner).is_some() => format!(
+                "A crash could lose that state. This costs points in {}, in lab 2's tests that crash servers, and \
+                 wherever harm follows.",
+                warning.owner.to_uppercase()
+            ),
             None => "This costs no points.".into(),
         };
         text.push_str(&indented(&format!("{}\n{cost}", warning.seen), width));

@@ -5,7 +5,8 @@
 //! [`safety`], [`liveness`], [`performance`] and [`contract`].
 //!
 //! The penalty fits the harm. A safety or liveness violation fails every test in which it occurs. A rule of the other
-//! two classes costs points only in the test that [owns](Rule::owned_by) it.
+//! two classes costs points only in the test that [owns](Rule::owned_by) it. A [precaution](Rule::precaution) costs
+//! points only in the tests that are about persistence.
 
 // The text of each rule is its documentation.
 #![allow(missing_docs)]
@@ -36,11 +37,12 @@ pub struct Rule {
     source: &'static str,
     owners: &'static [&'static str],
     by_action: bool,
+    is_precaution: bool,
 }
 
 impl Rule {
     const fn new(class: Class, words: &'static str, source: &'static str) -> Rule {
-        Rule { class, words, source, owners: &[], by_action: false }
+        Rule { class, words, source, owners: &[], by_action: false, is_precaution: false }
     }
 
     /// Returns the rule with a different failure class, for a violation that does more or less harm than usual.
@@ -58,6 +60,17 @@ impl Rule {
     /// other tests report it as a warning.
     pub const fn owned_by(self, tests: &'static [&'static str]) -> Rule {
         Rule { owners: tests, ..self }
+    }
+
+    /// Marks a rule about saving before sending, whose violation does harm only if the server then crashes. The tests
+    /// in `tolerant_tests.txt` report it as a warning, and continue.
+    pub const fn precaution(self) -> Rule {
+        Rule { is_precaution: true, ..self }
+    }
+
+    /// True for a [precaution](Rule::precaution).
+    pub const fn is_precaution(self) -> bool {
+        self.is_precaution
     }
 
     /// The IDs of the tests that own the rule; empty if it applies to every test alike.

@@ -150,6 +150,8 @@ pub const ONLY_CONFLICTS_GO: Rule = safety(
     "a server truncates its log only from an entry that conflicts with the leader's",
     "Raft Figure 2, AppendEntries 3",
 );
+pub const ACKNOWLEDGED_MATCHES: Rule =
+    safety("within a term, a follower's log matches at every entry that it has acknowledged", "Raft 5.3");
 pub const HINT_IN_RANGE: Rule =
     contract("the index in a conflict hint is between 1 and the index of the mismatch", "end of Raft 5.3")
         .owned_by(&["2b::hints_are_in_range"]);
@@ -279,14 +281,18 @@ pub const COMMITTED_IS_APPLIED_ALONE: Rule =
 
 // Persistence and crashes.
 pub const SAVED_BEFORE_ANSWER: Rule =
-    safety("a server persists its state before it replies", "Raft Figure 2, persistent state");
+    safety("a server persists its state before it replies", "Raft Figure 2, persistent state").precaution();
 pub const VOTE_SAVED_WITH_TERM: Rule =
     contract("a server saves a vote together with its term", "Raft Figure 2, persistent state")
         .owned_by(&["2c::vote_is_saved"]);
 pub const SAVED_BEFORE_LEADING: Rule = safety(
-    "a server persists its term before it sends anything as leader",
+    "a server persists its term and its own vote before it sends anything as leader",
     "Raft Figure 2, persistent state",
-);
+)
+.precaution();
+pub const SAVED_BEFORE_COMMIT: Rule =
+    safety("a leader counts its own replica of an entry only after persisting it", "Raft 5.3, thesis 10.2.1")
+        .precaution();
 pub const STORED_IS_KEPT: Rule =
     safety("a server keeps the entries that it has acknowledged", "Raft 5.3, 5.4, Figure 2");
 pub const BEGINS_AS_FOLLOWER: Rule = safety("a server always starts as a follower", "Raft 5.2");

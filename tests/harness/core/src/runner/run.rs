@@ -131,7 +131,7 @@ fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>) -> SeedRun
     let servers = servers.on(run.test, seed);
     let selection = FaultSelection { numbers: run.keep.map(<[usize]>::to_vec), ..FaultSelection::default() };
     let trace = Trace::new(servers, scope >= Scope::Disk, style != Style::ServiceScript);
-    let outputs = Outputs { warnings: Warnings::enforcing(enforced), ..Outputs::new(trace, selection) };
+    let outputs = Outputs { warnings: Warnings::new(run.test, enforced), ..Outputs::new(trace, selection) };
     *RECORDED.lock() = (config.record != Recording::Off).then(|| outputs.trace.clone());
     let shared = outputs.clone();
     let report = panic::catch_unwind(AssertUnwindSafe(|| {

@@ -21,6 +21,8 @@ pub(crate) struct ClusterState {
     pub(crate) scope: Scope,
     /// False if the servers use custom messages, in which case commits cannot be observed.
     is_readable: bool,
+    /// False once a server has relied on an entry that is not on its disk.
+    trusts_disks: bool,
     pub(crate) observed: ObservedEntries,
     pub(crate) commits: CommitHistory,
     /// `None` if the membership is fixed, or the servers use custom messages.
@@ -94,6 +96,7 @@ impl ClusterState {
             servers,
             scope,
             is_readable: true,
+            trusts_disks: true,
             observed: ObservedEntries::default(),
             commits: CommitHistory::new(servers),
             configurations: initial.map(Configurations::new),
@@ -112,7 +115,14 @@ impl ClusterState {
 
     /// True if every commit is observed before any server can learn of it.
     pub(crate) fn knows_commits(&self) -> bool {
-        self.is_readable
+        self.is_readable && self.trusts_disks
+    }
+
+    /// Stops deriving logs and commits from the disks, which would report a missing save as harm. A lost commit still
+    /// shows when a different command is applied at its index.
+    pub(super) fn distrust_disks(&mut self) {
+        self.trusts_disks = false;
+        self.configurations.iter_mut().for_each(|configurations| configurations.checks_changes = false);
     }
 
     /// True if every snapshot is observed before it can reach another server. The harness cannot observe the
@@ -207,7 +217,7 @@ impl ClusterState {
             }
             // A single server is a majority on its own, and may apply a command before `start` returns.
             RaftEvent::Applied { .. } if self.servers == 1 && self.scope < Scope::Disk => Ok(()),
-            RaftEvent::Applied { by, message: ApplyMsg::Command { index, command } } => {
+            RaftEvent::Applied { by, message: ApplyMsg::Command { index, command } } if self.trusts_disks => {
                 self.check_applied(by.server, *index, command)
             }
             RaftEvent::Saved { by, state, kept, snapshot } if self.scope >= Scope::Disk => {
@@ -287,7 +297,10 @@ impl ClusterState {
         configurations.learn(by, previous, entries, |entry| self.commits.holds(entry))
     }
 
-    fn accept(&mut self, server: ServerId, entry: EntryId) -> Result<(), Violation> {
+    pub(super) fn accept(&mut self, server: ServerId, entry: EntryId) -> Result<(), Violation> {
+        if !self.trusts_disks {
+            return Ok(());
+        }
         self.commits.accept(&self.observed, self.configurations.as_ref(), server, entry)
     }
 

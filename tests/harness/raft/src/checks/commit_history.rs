@@ -75,6 +75,12 @@ impl CommitHistory {
         (0..lasts.len()).filter(|server| lasts[*server] >= entry.index).collect()
     }
 
+    /// The last entry of each term that any server has accepted in that term, the latest term first.
+    pub(super) fn last_accepted(&self) -> Vec<EntryId> {
+        let last = |(term, accepted): &(Term, Accepted)| Some(entry_id(*accepted.lasts.iter().max()?, *term));
+        self.accepted.iter().rev().filter_map(last).collect()
+    }
+
     /// Records that `server` accepted `entry` in the entry's term, and commits the entries that a majority has
     /// accepted. Without `configurations`, all servers vote.
     pub(crate) fn accept(

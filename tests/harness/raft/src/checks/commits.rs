@@ -4,7 +4,7 @@
 //! reaches the service.
 
 use harness_core::{Scope, Violation, majority, names, rule};
-use labraft::{AppendEntriesArgs, Command, Index, ServerId, Term};
+use labraft::{AppendEntriesArgs, Command, Configuration, Index, ServerId, Term};
 
 use super::cluster_state::ClusterState;
 use super::configurations::quorum_of;
@@ -18,12 +18,13 @@ impl ClusterState {
         args: &AppendEntriesArgs,
     ) -> Result<(), Violation> {
         let index = args.leader_commit;
-        if index <= self.commits.last() || self.commit_what_all_have(index)? {
+        if index <= self.commits.last() || !self.knows_commits() || self.commit_what_all_have(index)? {
             return Ok(());
         }
         let who = format!("S{leader}, leader of term {}, treated", args.term);
         let term = self.term_in_log_of(leader, args, index);
-        Err(self.unjustified(&who, index, term))
+        let violation = self.unjustified(&who, index, term);
+        Err(self.missing_save(leader, index).unwrap_or(violation))
     }
 
     /// Checks a command that a service has received.
@@ -44,7 +45,8 @@ impl ClusterState {
                 }
                 None => format!("S{server} applied"),
             };
-            return Err(self.unjustified(&who, index, term));
+            let violation = self.unjustified(&who, index, term);
+            return Err(self.missing_save(server, index).unwrap_or(violation));
         }
         let term = self.commits.at(index).expect("it is committed").term;
         let right =
@@ -58,6 +60,37 @@ impl ClusterState {
                 "S{server} applies {right:?} at index {index}, where the committed entry has term {term}"
             ),
             format!("S{server} applied {command:?} at index {index}"),
+        ))
+    }
+
+    /// The violated precaution, if entry `index`, which `server` treats as committed, lacks only its leader's save.
+    /// This spoils the commit history, which is not used after either result.
+    fn missing_save(&mut self, server: ServerId, index: Index) -> Option<Violation> {
+        if self.scope < Scope::Disk {
+            return None;
+        }
+        let saved = self.disks[server].last();
+        let is_sole_voter = match &self.configurations {
+            Some(configurations) => configurations.at(saved) == Some(Configuration::new([server])),
+            None => self.servers == 1,
+        };
+        let (leader, unsaved) = match is_sole_voter && saved.index < index {
+            true => (server, index),
+            false => self.commits.last_accepted().into_iter().find_map(|entry| {
+                let leader =
+                    self.observed.leader_of(entry.term).filter(|&leader| !self.disks[leader].holds(entry))?;
+                self.accept(leader, entry).ok()?;
+                (self.commits.last() >= index).then_some((leader, entry.index))
+            })?,
+        };
+        self.distrust_disks();
+        Some(Violation::new(
+            rule::SAVED_BEFORE_COMMIT,
+            format!("S{leader} saves an entry before it counts itself towards that entry's majority"),
+            format!(
+                "S{server} treated entry {index} as committed, but the majority includes the leader, S{leader}, whose \
+                 disk lacks entry {unsaved}"
+            ),
         ))
     }
 

@@ -100,8 +100,11 @@ impl Durability {
         let Some(other) = cluster.term_on_disk(server, index) else {
             return missing(format!("entry {index} of term {term}"));
         };
+        let rule =
+            if index == args.prev_log_index { rule::CONSISTENCY_CHECK } else { rule::CONFLICT_REPLACED };
         Err(Violation::new(
-            if index == args.prev_log_index { rule::CONSISTENCY_CHECK } else { rule::CONFLICT_REPLACED },
+            // The disk proves no more than a missing save.
+            rule.precaution(),
             format!("S{server} replies with success only if it has stored entry {index} of term {term}"),
             format!(
                 "S{server} acknowledged entry {index} of term {term}, but its disk has a conflicting entry of \

@@ -74,8 +74,8 @@ fn two_claims(term: Term, claims: [(Incarnation, Claim); 2], wins: Option<&Justi
 }
 
 /// A leader must have votes for its term from a majority of *all* voters. These are the votes delivered to its
-/// current incarnation, plus its own vote once persisted. It must also have persisted its term, because a leader
-/// that lost its term in a crash could win the same term again with different entries.
+/// current incarnation, plus its own. As a precaution, it must have persisted that vote and its term: a leader
+/// that lost them in a crash could win the same term again with different entries.
 pub(super) struct JustifiedWin {
     servers: usize,
     /// The servers whose votes have reached each candidate.
@@ -115,25 +115,37 @@ impl JustifiedWin {
                 if !self.judged.add((term, from)) {
                     return Ok(());
                 }
-                let mut voters = self.votes.get((term, from)).cloned().unwrap_or_default();
-                let saved = self.saved.get((term, from.server)).copied();
-                if cluster.scope < Scope::Disk || saved == Some(true) {
-                    add_voter(&mut voters, from.server);
-                }
-                if saved.is_none() && cluster.scope >= Scope::Disk {
-                    return Err(Violation::new(
-                        rule::SAVED_BEFORE_LEADING,
-                        format!(
-                            "S{} persists term {term} before it acts as leader in that term",
-                            from.server
-                        ),
-                        format!("S{} is leader in term {term}, but never persisted that term", from.server),
-                    ));
-                }
-                self.check_votes(from.server, request, &voters, cluster)
+                self.check_win(from, request, cluster)
             }
             _ => Ok(()),
         }
+    }
+
+    /// Checks the first request of a leader.
+    fn check_win(
+        &self,
+        leader: Incarnation,
+        request: &RaftRequest,
+        cluster: &ClusterState,
+    ) -> Result<(), Violation> {
+        let (term, server) = (request.term(), leader.server);
+        let others = self.votes.get((term, leader)).cloned().unwrap_or_default();
+        let mut voters = others.clone();
+        add_voter(&mut voters, server);
+        self.check_votes(server, request, &voters, cluster)?;
+        let unsaved = match self.saved.get((term, server)) {
+            _ if cluster.scope < Scope::Disk => return Ok(()),
+            None => "never persisted that term",
+            Some(false) if self.check_votes(server, request, &others, cluster).is_err() => {
+                "its own vote, which its majority needs, is not on its disk"
+            }
+            Some(_) => return Ok(()),
+        };
+        Err(Violation::new(
+            rule::SAVED_BEFORE_LEADING,
+            format!("S{server} persists term {term} and its vote for itself before it acts as leader"),
+            format!("S{server} is leader in term {term}, but {unsaved}"),
+        ))
     }
 
     /// Checks that the votes of `granted` entitle `leader` to send `request`.
@@ -148,6 +160,8 @@ impl JustifiedWin {
         let (rule, needed) = match &cluster.configurations {
             None if granted.len() >= majority(servers) => return Ok(()),
             None => (rule::MAJORITY_OF_VOTES, format!("at least {} of {servers} votes", majority(servers))),
+            // The leader may have a configuration that it has not saved.
+            Some(_) if !cluster.knows_commits() => return Ok(()),
             Some(configurations) => match configurations.at_election(term, cluster.disks[leader].last()) {
                 Some(voters) if !is_majority_of(voters, granted) => {
                     (rule::MAJORITY_OF_VOTERS, format!("votes from {}", quorum_of(voters)))
@@ -155,14 +169,14 @@ impl JustifiedWin {
                 _ => return Ok(()),
             },
         };
-        let votes = match granted {
-            [] => "without any votes".into(),
-            _ => format!("with votes from {} only", names(granted)),
-        };
         Err(Violation::new(
             rule,
             format!("the leader of term {term} has {needed}"),
-            format!("S{leader} sent {} as leader of term {term} {votes}", request.kind()),
+            format!(
+                "S{leader} sent {} as leader of term {term} with votes from {} only",
+                request.kind(),
+                names(granted)
+            ),
         ))
     }
 }

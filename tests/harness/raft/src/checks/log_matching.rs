@@ -73,9 +73,14 @@ impl ObservedEntries {
         }
     }
 
+    /// The leader of `term`, once it has sent a message.
+    pub(super) fn leader_of(&self, term: Term) -> Option<ServerId> {
+        self.leaders.get(term).copied()
+    }
+
     /// The leader of `term`, if it is known and is not `server`.
     fn other_leader(&self, term: Term, server: ServerId) -> Option<ServerId> {
-        self.leaders.get(term).copied().filter(|leader| *leader != server)
+        self.leader_of(term).filter(|leader| *leader != server)
     }
 
     /// Adds entries that follow `previous` in a message or saved log of server `by`.

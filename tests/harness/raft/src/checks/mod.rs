@@ -23,6 +23,7 @@ mod leader_completeness;
 mod log_matching;
 mod raft_event;
 mod read_index;
+mod rejections;
 mod replication;
 mod situations;
 mod snapshots;
@@ -49,6 +50,7 @@ pub(crate) use self::heartbeats::Heartbeats;
 pub(crate) use self::information_flow::InformationFlow;
 use self::leader_completeness::LeaderCompleteness;
 pub(crate) use self::raft_event::RaftEvent;
+use self::rejections::RejectionLoops;
 pub(crate) use self::replication::Replication;
 pub(crate) use self::situations::Situations;
 use self::snapshots::SnapshotConsistency;
@@ -68,6 +70,10 @@ pub(crate) struct Checks {
     of_logs: Option<LogChecks>,
     of_disks: Option<Durability>,
     of_snapshots: Option<SnapshotConsistency>,
+    /// `None` once there are snapshots, below which a correct follower may reject any number of requests.
+    rejections: Option<RejectionLoops>,
+    /// True if the run continues after a missing save.
+    is_tolerant: bool,
     /// A harmless violation in the last event.
     warning: Option<Violation>,
 }
@@ -102,6 +108,7 @@ impl Checks {
             }),
             of_disks: (scope >= Scope::Disk).then(Durability::default),
             of_snapshots: (scope >= Scope::Snapshots).then_some(SnapshotConsistency),
+            rejections: (Scope::Logs..Scope::Snapshots).contains(&scope).then(RejectionLoops::default),
             ..Checks::opaque(servers, scope)
         }
     }
@@ -117,8 +124,15 @@ impl Checks {
             of_logs: None,
             of_disks: None,
             of_snapshots: None,
+            rejections: None,
+            is_tolerant: false,
             warning: None,
         }
+    }
+
+    /// Sets whether a violated precaution is only a warning.
+    pub(crate) fn tolerant(self, is_tolerant: bool) -> Checks {
+        Checks { is_tolerant, ..self }
     }
 
     /// The last committed entry, if the leader of `term` committed it. An entry that counts as committed only because
@@ -180,7 +194,7 @@ impl Checks {
             _ => self.dispatch(seen),
         }?;
         match &mut self.of_logs {
-            Some(logs) if self.cluster.commits.last() != committed => {
+            Some(logs) if self.cluster.commits.last() != committed && self.cluster.knows_commits() => {
                 logs.completeness.after_commit(&self.cluster)
             }
             _ => Ok(()),
@@ -189,10 +203,10 @@ impl Checks {
 
     #[inline(always)]
     fn dispatch(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
-        let cluster = &self.cluster;
+        let cluster = &mut self.cluster;
         // The run continues after a harmless violation, so the remaining checks must still see the event.
         let mut defer = |violation: Violation| {
-            if violation.rule.owners().is_empty() {
+            if violation.rule.owners().is_empty() && !(self.is_tolerant && violation.rule.is_precaution()) {
                 return Err(violation);
             }
             self.warning = Some(violation);
@@ -204,20 +218,30 @@ impl Checks {
         read_index::on_event(seen, cluster)?;
         if let Some(ElectionChecks { one_vote, justified_win }) = &mut self.of_votes {
             one_vote.on_event(seen, cluster).or_else(&mut defer)?;
-            justified_win.on_event(seen, cluster)?;
+            justified_win.on_event(seen, cluster).or_else(&mut defer)?;
         }
         if let Some(LogChecks { restriction, completeness, matches, stale_appends }) = &mut self.of_logs {
-            restriction.on_event(seen, cluster)?;
-            completeness.on_event(seen, cluster)?;
+            if cluster.knows_commits() {
+                restriction.on_event(seen, cluster)?;
+                completeness.on_event(seen, cluster)?;
+            }
             matches.on_event(seen, cluster)?;
             stale_appends.on_event(seen, cluster)?;
         }
-        if let Some(durability) = &mut self.of_disks {
-            durability.on_event(seen, cluster).or_else(&mut defer)?;
+        if let Some(rejections) = &mut self.rejections {
+            rejections.on_event(seen)?;
+        }
+        if let Some(durability) = self.of_disks.as_mut().filter(|_| cluster.knows_commits())
+            && let Err(violation) = durability.on_event(seen, cluster)
+        {
+            if matches!(seen, RaftEvent::ReplyLeft { request, .. } if request.is_leaders()) {
+                cluster.distrust_disks();
+            }
+            defer(violation)?;
         }
         if let Some(states) = &mut self.of_snapshots {
             states.on_event(seen, cluster).or_else(&mut defer)?;
         }
-        self.cluster.on_event(seen)
+        cluster.on_event(seen).or_else(defer)
     }
 }

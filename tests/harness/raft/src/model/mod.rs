@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use harness_core::limits::ANSWER_WITHIN;
-use harness_core::{Context, Deadline, Incarnation, Violation, node_of};
+use harness_core::{Context, Deadline, Incarnation, Scope, Violation, node_of};
 use labraft::{AppendEntriesArgs, EntryId, InstallSnapshotArgs, RequestVoteArgs, ServerId, Term};
 use labrpc::{
     Effect, Event, Handlers, Kinds, Leg, LinkRule, LinkRuleId, Links, Observer, Purpose, Request, What,
@@ -81,6 +81,8 @@ impl Model {
         context.nodes().add_to(world);
         let peers = Arc::new(Mutex::new(Peers::default()));
         peers.lock().sends_hints = world.seed().is_multiple_of(2);
+        // Only the stage that teaches the follower's commit rule charges for it.
+        peers.lock().bounds_commit = context.scope() > Scope::Logs;
         let watcher = Rc::new(Watcher {
             monitor: Rc::downgrade(&monitor),
             peers: peers.clone(),

@@ -73,6 +73,8 @@ pub(super) struct Peers {
     /// The vote requests of the peers' last election: the winner's, then its rival's.
     pub(super) candidates: Vec<RequestVoteArgs>,
     pub(super) sends_hints: bool,
+    /// True if `leader_commit` never exceeds the last entry of its request, so that S0 need not bound it.
+    pub(super) bounds_commit: bool,
     /// The changes that the monitor has yet to see: the peer, its state, and how many entries it has kept.
     pub(super) saves: Vec<(ServerId, PersistentState, usize)>,
     /// The last term in which the peers voted among themselves.
@@ -142,13 +144,14 @@ impl Peers {
     pub(super) fn request(&self, leader: ServerId, previous: Index, count: usize) -> AppendEntriesArgs {
         let Peer { term, log, commit_index, .. } = &self.all[leader];
         let previous = log.at(previous);
+        let bound = if self.bounds_commit { previous.index.saturating_add(count) } else { Index::MAX };
         AppendEntriesArgs {
             term: *term,
             leader_id: leader,
             prev_log_index: previous.index,
             prev_log_term: previous.term,
             entries: log.0[previous.index..].iter().take(count).cloned().collect(),
-            leader_commit: *commit_index,
+            leader_commit: bound.min(*commit_index),
         }
     }
 

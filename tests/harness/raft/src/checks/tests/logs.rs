@@ -1,11 +1,14 @@
 //! The checks of replication, commitment and the order in which entries are applied.
 
+use harness_core::limits::{CONTRADICTIONS_MAX, REJECTED_RETRIES_MAX};
 use harness_core::{Scope, rule};
-use labraft::{AppendEntriesArgs, Term};
+use labraft::{AppendEntriesArgs, AppendEntriesReply, Term};
 
 use super::run::{Run, append, empty_append, heartbeat, server};
 use crate::checks::{Checks, RaftEvent};
-use crate::message::RaftRequest;
+use crate::message::{RaftReply, RaftRequest};
+
+const REJECTED: RaftReply = RaftReply::Append(AppendEntriesReply { term: 1, success: false, conflict: None });
 
 /// S0 leads term 1, and has sent "a", which no other server has stored.
 fn sent_a() -> Run {
@@ -67,6 +70,26 @@ fn a_wrong_index_from_start() {
 #[test]
 fn a_match_without_the_preceding_entry() {
     sent_a().accept(1, &append(0, 1, (1, 1), &[])).violates(rule::CONSISTENCY_CHECK, "preceding entry 1");
+}
+
+#[test]
+fn a_follower_that_keeps_rejecting_what_it_acknowledged() {
+    let reject = |run: Run, by| {
+        (0..=CONTRADICTIONS_MAX).fold(run, |run, _| run.answer(by, &commit_notice(1), &REJECTED))
+    };
+    // S2 has acknowledged nothing.
+    reject(reject(committed_a(), 2), 1).violates(rule::ACKNOWLEDGED_MATCHES, "S1 acknowledged entry 1@1");
+}
+
+#[test]
+fn a_leader_that_keeps_resending_a_rejected_position() {
+    let (request, reply) = (&commit_notice(1), &REJECTED);
+    let send = |run: Run| run.event(RaftEvent::RequestLeft { from: server(0), to: Some(2), request });
+    let reject =
+        |run: Run| run.event(RaftEvent::ReplyDelivered { from: server(2), to: server(0), request, reply });
+    // Only the first request after each rejection counts.
+    let run = (0..=REJECTED_RETRIES_MAX).fold(committed_a(), |run, _| send(reject(send(run))));
+    run.violates(rule::LEADER_BACKS_UP, "S2 keeps rejecting it");
 }
 
 #[test]

@@ -5,5 +5,6 @@ mod information_flow;
 mod logs;
 mod membership;
 mod persistence;
+mod precautions;
 mod run;
 mod snapshots;

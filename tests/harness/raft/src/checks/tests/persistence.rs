@@ -27,9 +27,15 @@ fn a_leader_that_has_not_saved_its_term() {
 }
 
 #[test]
+fn a_leader_that_has_not_saved_its_own_vote() {
+    let run = run().save(0, 1, None, &[]).receive_vote(0, 1, 1);
+    run.send(0, &heartbeat(0, 1)).violates(rule::SAVED_BEFORE_LEADING, "its own vote");
+}
+
+#[test]
 fn an_acknowledgement_despite_a_conflicting_entry() {
     let run = run().save(1, 2, None, &[(1, "a")]).accept(1, &append(0, 2, (0, 0), &[(2, "b")]));
-    run.violates(rule::CONFLICT_REPLACED, "a conflicting entry of term 1");
+    run.violates(rule::CONFLICT_REPLACED.precaution(), "a conflicting entry of term 1");
 }
 
 #[test]

@@ -37,7 +37,8 @@ impl Run {
 
     pub(super) fn event(mut self, event: RaftEvent<'_>) -> Run {
         assert_eq!(self.violation, None, "before {event:?}");
-        self.violation = self.checks.on_event(&event).and(self.checks.take_warning()).err();
+        assert_eq!(self.checks.take_warning(), Ok(()), "before {event:?}");
+        self.violation = self.checks.on_event(&event).err();
         self
     }
 
@@ -45,6 +46,12 @@ impl Run {
     pub(super) fn violates(self, rule: Rule, seen: &str) {
         let violation = self.violation.expect("the last event violates a rule");
         assert!(violation.rule == rule && violation.seen.contains(seen), "{violation:#?}");
+    }
+
+    #[track_caller]
+    pub(super) fn warns(mut self, rule: Rule) -> Run {
+        assert_eq!(self.checks.take_warning().map_err(|warning| warning.rule), Err(rule));
+        self
     }
 
     pub(super) fn send(self, from: ServerId, request: &RaftRequest) -> Run {

@@ -1,0 +1,33 @@
+//! In a tolerant run, a missing save is a warning, and only harm ends the run.
+
+use harness_core::{Scope, rule};
+
+use super::run::{Run, append, heartbeat, vote};
+use crate::checks::Checks;
+
+fn run() -> Run {
+    Run::with(Checks::new(3, Scope::Disk, None).tolerant(true))
+}
+
+#[test]
+fn an_unsaved_vote_hides_no_other_violation() {
+    let led = || {
+        let run = run().accept(1, &vote(0, 1, (0, 0))).warns(rule::SAVED_BEFORE_ANSWER).receive_vote(0, 1, 1);
+        run.send(0, &append(0, 1, (0, 0), &[(1, "a")])).warns(rule::SAVED_BEFORE_LEADING)
+    };
+    led().get_state(2, 1, true).violates(rule::ONE_LEADER, "in term 1");
+    led().apply(0, 1, "a").violates(rule::COMMITTED_ONCE_STORED, "entry 1");
+    led().send(0, &heartbeat(0, 2)).violates(rule::MAJORITY_OF_VOTES, "from S0 only");
+}
+
+#[test]
+fn an_unsaved_entry_can_be_committed_but_not_lost() {
+    let request = append(0, 1, (0, 0), &[(1, "a")]);
+    let sent = || run().elect(0, 1, &[]).send(0, &request);
+    let by_follower = sent().accept(1, &request).warns(rule::SAVED_BEFORE_ANSWER).apply(0, 1, "a");
+    let by_leader = sent().save(1, 1, None, &[(1, "a")]).accept(1, &request).apply(0, 1, "a");
+    for run in [by_follower, by_leader.warns(rule::SAVED_BEFORE_COMMIT)] {
+        let run = run.apply(1, 1, "a").elect(0, 2, &[]).send(0, &heartbeat(0, 2));
+        run.apply(2, 1, "b").violates(rule::STATE_MACHINE_SAFETY, "at index 1");
+    }
+}
