@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use crate::describe::{Line, in_columns, seconds};
 use crate::event::{Direction, Event, EventKind, Index, Payload, Term};
+use crate::focus::Followed;
 use crate::groups::Group;
 use crate::outline::Outline;
 use crate::trace::Trace;
@@ -31,7 +32,8 @@ const LATE: Duration = Duration::from_millis(40);
 pub struct FailurePoint {
     /// Virtual time.
     pub at: Duration,
-    /// The node whose last event violated the rule; `None` for the last event overall.
+    /// The node whose last event violated the rule; `None` for the last event overall. For a silence, the node
+    /// whose last crash is shown.
     pub node: Option<usize>,
     /// True if the failure is a missing event or an excessive cost rather than a single event.
     pub is_silence: bool,
@@ -70,6 +72,8 @@ enum Weight {
     News,
     /// The event explains the failure, even though no message links it to the failure.
     Telling,
+    /// The event always has its own line, such as the last crash.
+    Pinned,
     /// The event violated the rule or is one of the causes of the violation.
     Key,
 }
@@ -97,8 +101,10 @@ impl Trace {
     pub fn events_in(&self, group: Option<Group>, moment: FailurePoint) -> CausalHistory {
         let is_foreign = |place: usize| group.is_some_and(|group| !self.concerns(group, place));
         let end = self.events.partition_point(|event| event.at <= moment.at);
-        let is_meant = |event: &Event| match moment.node {
-            Some(node) => event.node == node,
+        let is_meant = |event: &Event| match moment.node.filter(|_| !moment.is_silence) {
+            Some(node) => {
+                event.node == node && !matches!(event.deed, EventKind::Fault | EventKind::CutOffFrom(_))
+            }
             None => group.map_or(event.node > 0, |group| group.has(event.node)),
         };
         let is_meant = |event: &Event| match event.deed {
@@ -120,8 +126,9 @@ impl Trace {
         };
         let chain = chain_to(culprit);
         let rivals = chain_to(moment.rival.and_then(|(node, term)| self.first_act_as_leader(node, term)));
-        let builder =
+        let mut builder =
             HistoryBuilder::new(self, end, culprit, chain, rivals, &causes, moment.is_about_clients);
+        builder.focus(group, moment);
         let mut told = builder.told();
         told.retain(|told| !is_foreign(told.place));
         told.sort_by_key(|told| (told.weight, told.place));
@@ -135,35 +142,6 @@ impl Trace {
             told: told.iter().zip(&lines).map(|(told, line)| (told.place, line.without_time())).collect(),
             chain: builder.chain,
         }
-    }
-
-    /// True if an event occurs within the group, between the group and a client, or in the group's part of the
-    /// network.
-    fn concerns(&self, group: Group, place: usize) -> bool {
-        let event = &self.events[self.send_event(place)];
-        match &event.deed {
-            EventKind::Network => self.group_named_in(&event.text).is_none_or(|named| named == group),
-            EventKind::Sent(message) => {
-                let mut groups =
-                    [event.node, message.to].into_iter().filter_map(|node| self.group_of(node)).peekable();
-                groups.peek().is_some() && groups.all(|other| other == group)
-            }
-            _ => group.has(event.node),
-        }
-    }
-
-    /// The event at which a node first acts as the leader of a term.
-    fn first_act_as_leader(&self, node: usize, term: Term) -> Option<usize> {
-        self.events.iter().position(|event| {
-            event.node == node
-                && match &event.deed {
-                    EventKind::Sent(message) => matches!(&message.said, Payload::Request(request)
-                        if request.is_leaders() && request.term() == term),
-                    EventKind::Took(entry) => entry.term == term,
-                    EventKind::State { term: stated, is_leader: true } => *stated == term,
-                    _ => false,
-                }
-        })
     }
 
     /// The events up to `end` that may change a server's behaviour, excluding the test's own actions. Only the
@@ -193,6 +171,11 @@ struct HistoryBuilder<'a> {
     relevant: BTreeSet<usize>,
     /// The saves that truncated a log, each with the log's previous last index.
     shorter: BTreeMap<usize, Index>,
+    /// The nodes that have crashed, whose persisted state therefore matters.
+    crashed: BTreeSet<usize>,
+    /// The events that are always shown, each with the events that share its line.
+    pinned: BTreeMap<usize, Vec<usize>>,
+    followed: Option<Followed>,
     is_about_clients: bool,
 }
 
@@ -213,7 +196,46 @@ impl HistoryBuilder<'_> {
         let shortened_by = shorter.keys().filter_map(|&save| causes.get(save).copied().flatten());
         let relevant =
             rivals.iter().copied().chain(shortened_by).map(|place| trace.send_event(place)).collect();
-        HistoryBuilder { trace, end, culprit, chain, marked, relevant, shorter, is_about_clients }
+        let crashes = trace.events[..end].iter().filter(|event| matches!(event.deed, EventKind::Crashed));
+        let crashed = crashes.map(|event| event.node).collect();
+        let (pinned, followed) = (BTreeMap::new(), None);
+        HistoryBuilder {
+            trace,
+            end,
+            culprit,
+            chain,
+            marked,
+            relevant,
+            shorter,
+            crashed,
+            pinned,
+            followed,
+            is_about_clients,
+        }
+    }
+
+    /// Pins the failed node's last crash and restart, and the request that the failure concerns.
+    fn focus(&mut self, group: Option<Group>, moment: FailurePoint) {
+        let (trace, end) = (self.trace, self.culprit.map_or(self.end, |culprit| culprit + 1));
+        let failed = self.culprit.map(|culprit| trace.events[culprit].node).or(moment.node);
+        let mut outage = trace.last_outage(end, |node| Some(node) == failed);
+        if outage.is_empty() && (moment.is_silence || trace.is_scripted) {
+            outage = trace.last_outage(end, |node| group.map_or(trace.is_server(node), |it| it.has(node)));
+        }
+        self.pinned.extend(outage.into_iter().map(|place| (place, trace.coinciding(place, end))));
+
+        let blamed = self.culprit.filter(|_| moment.node.is_some());
+        let mut exchange = blamed.and_then(|place| trace.failed_exchange(place, moment.at));
+        if trace.is_scripted {
+            // Unless a script blames a particular reply, it has just checked the last one.
+            exchange = (0..end).rev().find_map(|place| trace.exchange(place));
+        } else {
+            let place = exchange.map(|it| it.request).or(blamed);
+            self.followed = place.and_then(|place| trace.operation_at(place));
+        }
+        if let Some(exchange) = exchange {
+            self.pinned.extend([exchange.request, exchange.reply].map(|place| (place, Vec::new())));
+        }
     }
 
     fn events(&self) -> &[Event] {
@@ -225,6 +247,10 @@ impl HistoryBuilder<'_> {
         if let Some(before) = self.shorter.get(&told.place) {
             // Repeated saves may have started from different lengths.
             line.end = if told.times == 1 { format!(", down from {before}") } else { ", truncated".into() };
+        }
+        if let Some(others) = self.pinned.get(&told.place).filter(|others| !others.is_empty()) {
+            let name = |&place: &usize| self.trace.names[self.trace.events[place].node].as_str();
+            line.end = format!(" (also {})", Vec::from_iter(others.iter().map(name)).join(", "));
         }
         let is_marked = self.marked.len() > 1 && self.marked.contains(&self.trace.send_event(told.place));
         match told.times {
@@ -258,11 +284,13 @@ impl HistoryBuilder<'_> {
             };
             let message = self.trace.send_event(place);
             let is_key = self.marked.contains(&message) || last_received == Some(message);
-            let usual = self.weight(event, &mut disks);
+            let usual = self.weight_for_client(place, self.weight(event, &mut disks));
             let is_relevant = self.relevant.contains(&message) || self.shorter.contains_key(&place);
             let weight = match (is_key, is_relevant) {
                 (true, _) => Weight::Key,
-                (_, true) => Weight::Telling,
+                _ if self.pinned.contains_key(&message) => Weight::Pinned,
+                _ if self.pinned.values().any(|others| others.contains(&place)) => Weight::None,
+                (_, true) if self.followed.is_none() => Weight::Telling,
                 _ => usual,
             };
             if !is_shown || weight == Weight::None {
@@ -270,7 +298,7 @@ impl HistoryBuilder<'_> {
             }
             let says = denied.remove(&place).unwrap_or_else(|| self.signature(place));
             if let Some(&first) = alike.get(&says)
-                && weight < Weight::Key
+                && weight < Weight::Pinned
             {
                 let first: &mut ReportedEvent = &mut told[first];
                 if acknowledges(event) {
@@ -332,7 +360,8 @@ impl HistoryBuilder<'_> {
         for (place, event) in self.events().iter().enumerate().rev() {
             let is_known = known.get(&event.node).is_some_and(|&before| place < before);
             let is_rivals = self.relevant.contains(&self.trace.send_event(place));
-            past[place] = is_known || is_rivals || matches!(event.deed, EventKind::Network);
+            let is_pinned = self.pinned.contains_key(&place);
+            past[place] = is_known || is_rivals || is_pinned || matches!(event.deed, EventKind::Network);
             if let (true, EventKind::Received { sent }) = (is_known, &event.deed) {
                 let before = known.entry(self.trace.events[*sent].node).or_default();
                 *before = (*before).max(sent + 1);
@@ -373,7 +402,7 @@ impl HistoryBuilder<'_> {
             EventKind::Saved(saved) => {
                 let promise = (saved.term, saved.vote);
                 let is_new = disks.insert(event.node, promise) != Some(promise);
-                if is_new && self.crashes(event.node) { Weight::News } else { Weight::None }
+                if is_new && self.crashed.contains(&event.node) { Weight::News } else { Weight::None }
             }
             EventKind::Took(_) | EventKind::Crashed | EventKind::Network => Weight::News,
             EventKind::Started(life) if *life > 1 => Weight::News,
@@ -384,9 +413,18 @@ impl HistoryBuilder<'_> {
         }
     }
 
-    /// True if a node has crashed, in which case its persisted state matters.
-    fn crashes(&self, node: usize) -> bool {
-        self.events().iter().any(|event| event.node == node && matches!(event.deed, EventKind::Crashed))
+    /// Adjusts the `usual` weight of an event if the report follows one operation, which other traffic would bury.
+    fn weight_for_client(&self, place: usize, usual: Weight) -> Weight {
+        let Some(Followed { client, since }) = self.followed else { return usual };
+        let event = &self.trace.events[self.trace.send_event(place)];
+        let ends = [event.node, event.message().map_or(event.node, |message| message.to)];
+        match event.deed {
+            EventKind::Network | EventKind::Crashed | EventKind::Started(_) => usual,
+            _ if place < since => Weight::None,
+            EventKind::Sent(_) | EventKind::Called(_) if ends.contains(&client) => Weight::News,
+            _ if ends.iter().any(|&node| self.trace.is_client(node)) => Weight::None,
+            _ => usual.min(Weight::Routine),
+        }
     }
 
     /// A key that is equal for equivalent events.
@@ -427,11 +465,6 @@ impl Trace {
             }
         }
         shorter
-    }
-
-    /// The index of the send event of the message that this event concerns; for any other event, its own index.
-    pub(crate) fn send_event(&self, place: usize) -> usize {
-        self.events[place].sending().unwrap_or(place)
     }
 }
 

@@ -4,7 +4,7 @@
 //! a request arrived, becomes leader because of the last vote, and sends an entry because a client submitted it.
 //! Timeouts, client commands, faults and scripted peers' requests have no cause.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::event::{Direction, EntryId, Event, EventKind, Payload, Term};
@@ -43,25 +43,20 @@ impl Trace {
     pub(crate) fn causes(&self) -> Vec<Option<usize>> {
         let mut nodes: BTreeMap<usize, Memory> = BTreeMap::new();
         let mut causes = Vec::with_capacity(self.events.len());
-        let mut open_stalls: Vec<usize> = Vec::new();
+        let mut open_stalls: BTreeSet<(Duration, usize)> = BTreeSet::new();
         for (place, event) in self.events.iter().enumerate() {
-            open_stalls.retain(|&stall| {
-                let (node, from) = (self.events[stall].node, stall);
-                let EventKind::Stalled(stall) = &self.events[stall].deed else { return false };
-                if stall.until > event.at {
-                    return true;
-                }
-                let memory = nodes.entry(node).or_default();
+            while let Some(&(until, from)) = open_stalls.first().filter(|stall| stall.0 <= event.at) {
+                open_stalls.pop_first();
+                let memory = nodes.entry(self.events[from].node).or_default();
                 if memory.notable_events.is_some_and(|notable_events| notable_events > from) {
-                    memory.stall = Some((from, stall.until));
+                    memory.stall = Some((from, until));
                 }
-                false
-            });
+            }
             let memory = nodes.entry(event.node).or_default();
             let cause = memory.cause(event, self);
             memory.note(place, event, self);
-            if matches!(event.deed, EventKind::Stalled(_)) {
-                open_stalls.push(place);
+            if let EventKind::Stalled(stall) = &event.deed {
+                open_stalls.insert((stall.until, place));
             }
             causes.push(cause);
         }

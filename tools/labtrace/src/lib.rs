@@ -17,6 +17,7 @@
 //! anomalies                        unusual behaviour that the events prove
 //! commands                         which operation a log command contains
 //! causal_history  stalls           what led to an event
+//! focus                            the events that a failure concerns
 //! row  state_table  group_table    one event, and the servers' state at one moment, as text
 //! causes  server_state  describe   each event's cause, its effect on the servers, and its description
 //! trace                            all events in order, and how they are recorded
@@ -35,6 +36,7 @@ mod divergence;
 mod event;
 mod evidence;
 mod file;
+mod focus;
 mod group_table;
 mod groups;
 mod outline;

@@ -1,9 +1,11 @@
 //! The threads that stalled before a failure, and what happened on their servers in the meantime.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::describe::{cut, seconds};
 use crate::event::{Event, EventKind, Stall};
+use crate::focus::Exchange;
 use crate::groups::Group;
 use crate::trace::{Act, Trace};
 
@@ -64,6 +66,9 @@ impl Trace {
         if stalls.iter().any(is_last_call) {
             stalls.retain(is_last_call);
         }
+        if let Some(exchange) = told.last().and_then(|&last| self.failed_exchange(last, end)) {
+            self.narrow_to_request(&mut stalls, exchange);
+        }
         stalls.sort_by_cached_key(|(event, stall)| {
             let act = self.act(event.node, stall).filter(|&act| self.events[act].at <= end);
             (
@@ -72,19 +77,38 @@ impl Trace {
                 stall.until,
             )
         });
+        let changes = self.changes_by_node();
         let mut shown: Vec<(&Event, Vec<String>)> = Vec::new();
         for (event, stall) in stalls.into_iter().rev() {
             let of_node = shown.iter().filter(|(other, _)| other.node == event.node).count();
             if shown.len() == STALLS_MAX || of_node == STALLS_OF_SERVER_MAX {
                 continue;
             }
-            let meanwhile = self.meanwhile(event, stall);
+            let meanwhile =
+                changes.get(&event.node).map(|all| self.meanwhile(all, event, stall)).unwrap_or_default();
             if !meanwhile.is_empty() {
-                shown.push((event, self.lines_of(event, stall, &meanwhile)));
+                shown.push((event, self.lines_of(event, stall, meanwhile)));
             }
         }
         shown.sort_by_key(|(event, _)| event.at);
         shown.into_iter().flat_map(|(_, lines)| lines).collect()
+    }
+
+    /// Keeps the stalls of the request's handler or, failing that, those on its server while the request was pending.
+    fn narrow_to_request(&self, stalls: &mut Vec<(&Event, &Stall)>, exchange: Exchange) {
+        let (arrival, reply) = (&self.events[exchange.arrival], &self.events[exchange.reply]);
+        stalls.retain(|(event, stall)| event.node == reply.node && stall.until >= arrival.at);
+        // Handlers share their name, so only the reply identifies this one.
+        let own = Vec::from_iter(self.acts.iter().filter(|act| act.at == reply.at));
+        let is_own = |(_, stall): &(&Event, &Stall)| own.iter().any(|act| act.follows(stall));
+        let handler = format!("'{} handler'", reply.message().map_or("", |message| message.kind));
+        let may_be_own =
+            |(event, stall): &(&Event, &Stall)| stall.thread == handler && event.at >= arrival.at;
+        if stalls.iter().any(is_own) {
+            stalls.retain(is_own);
+        } else if stalls.iter().any(may_be_own) {
+            stalls.retain(may_be_own);
+        }
     }
 
     fn lines_of(&self, event: &Event, stall: &Stall, meanwhile: &[usize]) -> Vec<String> {
@@ -113,11 +137,9 @@ impl Trace {
                 |event: &Event| event.node == node && matches!(event.deed, EventKind::State { .. });
             return soon.position(is_result).map(|after| first + after);
         }
-        let is_its = |act: &&Act| act.until == stall.until && act.thread == stall.thread;
-        let at = self.acts.iter().find(is_its)?.at;
-        if at > stall.until + ACTS_WITHIN {
-            return None;
-        }
+        let later = &self.acts[self.acts.partition_point(|act| act.at < stall.until)..];
+        let mut soon = later.iter().take_while(|act| act.at <= stall.until + ACTS_WITHIN);
+        let at = soon.find(|act| act.follows(stall))?.at;
         let is_act = |event: &Event| {
             event.at == at
                 && event.node == node
@@ -128,15 +150,25 @@ impl Trace {
         position.map(|after| first + after)
     }
 
-    /// The last changes on the thread's server during a stall.
-    fn meanwhile(&self, of: &Event, stall: &Stall) -> Vec<usize> {
-        let is_during = |event: &Event| {
-            event.at > of.at && event.at <= stall.until && event.node == of.node && event.is_change()
-        };
-        let events = self.events.iter().enumerate();
-        let mut places: Vec<usize> =
-            events.filter(|(_, event)| is_during(event)).map(|(place, _)| place).collect();
-        places.drain(..places.len().saturating_sub(MEANWHILE_MAX));
-        places
+    /// For each node, the events that can change its state.
+    fn changes_by_node(&self) -> BTreeMap<usize, Vec<usize>> {
+        let mut changes: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+        for (place, event) in self.events.iter().enumerate().filter(|(_, event)| event.is_change()) {
+            changes.entry(event.node).or_default().push(place);
+        }
+        changes
+    }
+
+    /// The last of a server's `changes` during a stall.
+    fn meanwhile<'a>(&self, changes: &'a [usize], of: &Event, stall: &Stall) -> &'a [usize] {
+        let up_to = |at: Duration| changes.partition_point(|&place| self.events[place].at <= at);
+        let during = &changes[up_to(of.at)..up_to(stall.until)];
+        &during[during.len().saturating_sub(MEANWHILE_MAX)..]
+    }
+}
+
+impl Act {
+    fn follows(&self, stall: &Stall) -> bool {
+        self.until == stall.until && self.thread == stall.thread
     }
 }

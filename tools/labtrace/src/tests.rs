@@ -2,6 +2,7 @@
 
 mod anomalies;
 mod commands;
+mod focus;
 mod groups;
 
 use std::sync::Arc;

@@ -116,6 +116,11 @@ impl Trace {
         (1..=self.servers).contains(&node)
     }
 
+    /// The index of the send event of the message that this event concerns; for any other event, its own index.
+    pub(crate) fn send_event(&self, place: usize) -> usize {
+        self.events[place].sending().unwrap_or(place)
+    }
+
     /// The server groups; empty for a single cluster.
     pub fn groups(&self) -> impl Iterator<Item = Group> {
         let names = self.names.get(1..).unwrap_or_default();

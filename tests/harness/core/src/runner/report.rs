@@ -179,10 +179,11 @@ pub(super) fn causal_history(violation: &Violation, trace: &Trace, is_scripted: 
     // If a script waits before checking, the last event is not necessarily the one that broke the rule.
     let last = trace.events.iter().rfind(|event| event.node > 0 && event.at <= violation.at);
     let has_waited = is_scripted && last.is_some_and(|event| violation.at - event.at > CHECKED_WITHIN);
+    let is_silence = node.is_none() && (!violation.rule.is_about_action() || has_waited);
     let moment = FailurePoint {
         at: violation.at,
-        node,
-        is_silence: !violation.rule.is_about_action() || (has_waited && node.is_none()),
+        node: if is_silence { first_named(violation, trace) } else { node },
+        is_silence,
         // The tester's node comes before the servers.
         is_about_clients: is_between_groups || (is_scripted && trace.names.len() > trace.servers + 1),
         rival: violation.details.rival.map(|(server, term)| (node_of(server).0 as usize, term)),
@@ -198,10 +199,16 @@ fn has_groups(trace: &Trace) -> bool {
     trace.groups().next().is_some()
 }
 
-/// The node that failed on its own, for example by panicking. A client counts only in a run with groups.
+/// The server or client that failed on its own, for example by panicking.
 fn failed_node(violation: &Violation, trace: &Trace) -> Option<usize> {
     let node = node_of(violation.details.by?).0 as usize;
-    (node <= trace.servers || has_groups(trace)).then_some(node)
+    (node < trace.names.len()).then_some(node)
+}
+
+/// The first node that the headline names.
+fn first_named(violation: &Violation, trace: &Trace) -> Option<usize> {
+    let mut words = violation.seen.lines().next()?.split(|next: char| !next.is_alphanumeric());
+    words.find_map(|word| trace.names.iter().position(|name| name == word))
 }
 
 /// The group in which a Raft check failed or a panic occurred. A violation that comes with the timeline of a shard or
@@ -223,10 +230,10 @@ fn sections(
     let timeline = &violation.details.timeline;
     let (title, events) = if timeline.title.is_some() || !timeline.lines.is_empty() {
         (timeline.title.as_deref().unwrap_or("during these operations"), timeline.lines.clone())
-    } else if !violation.rule.is_about_action() {
-        ("before the failure", history.lines.clone())
     } else if history.has_marks() {
         ("leading to the failure; each marked event caused the next", history.lines.clone())
+    } else if !violation.rule.is_about_action() {
+        ("before the failure", history.lines.clone())
     } else {
         ("leading to the failure", history.lines.clone())
     };

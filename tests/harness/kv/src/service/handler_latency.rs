@@ -8,7 +8,7 @@ use std::rc::{Rc, Weak};
 use std::time::Duration;
 
 use harness_core::limits::HANDLER_WITHIN;
-use harness_core::{Violation, rule};
+use harness_core::{Details, Violation, rule};
 use harness_raft::Monitor;
 use labraft::{PersistentState, ServerId, Term};
 use labrpc::{Event, Leg, Message, Observer, What};
@@ -109,4 +109,5 @@ fn too_slow(server: ServerId, kind: &str, arrived: Duration, took: Duration) -> 
             arrived.as_secs_f64()
         ),
     )
+    .with(Details { by: Some(server), ..Details::default() })
 }
