@@ -29,7 +29,7 @@ pub enum Anomaly {
     FutureRead,
     /// Two writes took effect in the wrong order: the first completed before the second was invoked.
     WriteOrder,
-    /// A write was acknowledged, but later operations show that it never took effect.
+    /// A write was acknowledged, but later operations do not reflect it.
     LostWrite,
     /// Two epochs interleave: each must come before the other.
     Interleaved,

@@ -37,9 +37,7 @@ pub(super) fn in_one_sentence(proof: &Proof) -> &'static str {
         Anomaly::WriteOrder => {
             "Two writes took effect in the wrong order: the first completed before the second was invoked."
         }
-        Anomaly::LostWrite => {
-            "A write was acknowledged, but later operations show that it never took effect."
-        }
+        Anomaly::LostWrite => "A write was acknowledged, but later operations do not reflect it.",
         Anomaly::Interleaved => "The key diverged into two versions, each starting from a different write.",
         Anomaly::WrongCas => "A compare-and-set succeeded, but the register did not hold the expected value.",
         Anomaly::DeniedSwap => "A swap took effect but did not return the value it replaced.",

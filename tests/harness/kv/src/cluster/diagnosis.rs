@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use harness_core::node_of;
 use labcheck::{Anomaly, Background, KvInput, KvOperation, KvOutcome, KvWitness, OpId};
-use labkv::SwapArgs;
+use labkv::{GetArgs, SwapArgs};
 use labraft::ServerId;
 use labrpc::Request;
 use labtrace::{Bytes, Event, EventKind, Index, Trace};
@@ -69,11 +69,27 @@ impl<'a> Evidence<'a> {
         ids.iter().filter_map(one).collect()
     }
 
-    /// Describes the witness operations in `requested`. `end` is when the last of them returned.
+    /// A put whose value one of the `requested` operations returned, and that was committed both before and after one of
+    /// their writes. The checker cannot see the second copy, so to it that write appears to be lost.
+    pub(super) fn repeated_put(&self, requested: &[Requested<'_>], end: Duration) -> Option<Requested<'_>> {
+        let (history, log) = (self.history, committed(self.trace, end));
+        let is_read = |&id: &OpId| {
+            history.operations().get(id).is_some_and(|put| requested.iter().any(|one| one.has_read(put)))
+        };
+        let writes = Vec::from_iter(requested.iter().filter_map(|one| one.indexes_in(&log).first().copied()));
+        self.requested(&Vec::from_iter(history.ids().filter(is_read))).into_iter().find(|put| {
+            let copies = put.indexes_in(&log);
+            copies.windows(2).any(|pair| writes.iter().any(|&write| pair[0] < write && write < pair[1]))
+        })
+    }
+
+    /// Describes the witness operations in `requested`, and their [`Evidence::repeated_put`]. `end` is when the last of
+    /// them returned.
     pub(super) fn diagnose(
         &self,
         witness: &KvWitness,
         requested: &[Requested<'_>],
+        repeated: Option<&Requested<'_>>,
         end: Duration,
     ) -> Background {
         let cause = requested.iter().find_map(|one| one.client_mistake(witness.anomaly)).unwrap_or_default();
@@ -85,9 +101,19 @@ impl<'a> Evidence<'a> {
         let mut facts = Vec::from_iter(lacking.iter().flat_map(|text| text.lines()).map(str::to_owned));
         facts.extend(requested.iter().find_map(|one| self.emptied_key(one, requested)));
         let shown = &requested[requested.len().saturating_sub(SHOWN)..];
-        for one in shown {
+        if let Some(put) = repeated {
+            facts.extend(self.describe_repeated(put, requested, &log));
+            facts.extend(self.writes_between_duplicates(put, &log));
+            facts.extend(self.gets_between_duplicates(put, &log));
+        }
+        for one in shown.iter().filter(|one| repeated.is_none_or(|put| put.id != one.id)) {
             facts.push(self.summary(one, requested, &log));
-            facts.extend(self.writes_between_duplicates(one, &log));
+            if repeated.is_none() {
+                facts.extend(self.writes_between_duplicates(one, &log));
+            }
+        }
+        if repeated.is_none() && is_repetition(witness.anomaly) {
+            facts.extend(shown.iter().find_map(|one| self.gets_between_duplicates(one, &log)));
         }
         let begun = requested.iter().map(|one| self.history.invoked_at(one.id)).min().unwrap_or_default();
         for (server, at) in shown.iter().filter_map(|one| one.replied) {
@@ -101,13 +127,8 @@ impl<'a> Evidence<'a> {
     /// Describes an operation's sequence number and position in the committed `log`, and the responder's state.
     fn summary(&self, one: &Requested<'_>, all: &[Requested<'_>], log: &[(Index, &Bytes)]) -> String {
         let label = self.history.label(one.id, one.asked.iter().map(|asked| asked.number));
-        let indexes = Vec::from_iter(one.indexes_in(log).iter().map(Index::to_string));
-        let place = match &indexes[..] {
-            [] => String::new(),
-            [index] => format!("committed at index {index}; "),
-            _ if indexes.len() <= SHOWN => format!("committed at indexes {}; ", indexes.join(", ")),
-            [first, .., last] => format!("committed {} times, from index {first} to {last}; ", indexes.len()),
-        };
+        let indexes = one.indexes_in(log);
+        let place = commits(&indexes).map(|text| text + "; ").unwrap_or_default();
         let Some((server, at)) = one.replied else {
             return format!("{label}: {place}{}.", tally("the client", &one.asked));
         };
@@ -141,6 +162,46 @@ impl<'a> Evidence<'a> {
         text + "."
     }
 
+    /// Names a [repeated put](Evidence::repeated_put), and the last operation that returned its value.
+    fn describe_repeated(
+        &self,
+        put: &Requested<'_>,
+        all: &[Requested<'_>],
+        log: &[(Index, &Bytes)],
+    ) -> Option<String> {
+        let reader = all.iter().rfind(|one| one.has_read(put.operation))?.id;
+        let label = self.history.label(put.id, put.asked.iter().map(|asked| asked.number));
+        let (client, value) = (put.operation.client, self.history.written(put.id)?);
+        let kind = if put.expected.is_some() { "swap to" } else { "put of" };
+        let commits = commits(&put.indexes_in(log))?;
+        Some(format!("{label}, C{client}'s {kind} {value:?}, was {commits}; {reader} saw its value."))
+    }
+
+    /// Lists the client's last gets to reach a leader between the first and the last copy of `one` in the committed
+    /// `log`, preferring those older than `one`. A get cannot be located in a log, but it may change the session.
+    fn gets_between_duplicates(&self, one: &Requested<'_>, log: &[(Index, &Bytes)]) -> Option<String> {
+        let (events, copies, write) = (&self.trace.events, one.indexes_in(log), one.asked.first()?);
+        let applied = |copy: Index| {
+            events
+                .iter()
+                .position(|event| matches!(event.deed, EventKind::Applied { index, .. } if index == copy))
+        };
+        let between = events.get(applied(*copies.first()?)?..applied(*copies.last()?)?)?;
+        let sent = self.calls.of_client(write.client, 0..u64::MAX);
+        let gets: BTreeMap<u64, &SentRequest> =
+            sent.iter().filter(|get| get.kind == GetArgs::KIND).map(|get| (get.call, get)).collect();
+        let number_of = |event: &Event| {
+            let EventKind::Received { sent } = event.deed else { return None };
+            let get = gets.get(&events[sent].message()?.call)?;
+            (node_of(self.calls.leader_at(event.at)?.server).0 as usize == event.node).then_some(get.number)
+        };
+        let gets = describe_gets(between.iter().filter_map(number_of).collect(), write.number)?;
+        Some(format!(
+            "Between the copies of {}, a leader received C{}'s {gets}.",
+            one.id, one.operation.client
+        ))
+    }
+
     /// Describes a swap that claimed to fill an emptied key, if a later operation found the key still empty.
     fn emptied_key(&self, swap: &Requested<'_>, all: &[Requested<'_>]) -> Option<String> {
         let (history, operations) = (self.history, self.history.operations());
@@ -172,15 +233,15 @@ impl<'a> Evidence<'a> {
     fn writes_between_duplicates(&self, one: &Requested<'_>, log: &[(Index, &Bytes)]) -> Option<String> {
         let (history, client) = (self.history, one.operation.client);
         let is_own = |&id: &OpId| history.operations().get(id).is_some_and(|other| other.client == client);
-        let own = Vec::from_iter(history.ids().filter(is_own));
+        let own: BTreeMap<usize, OpId> = history.ids().filter(is_own).map(|id| (id.number(), id)).collect();
         let write_in = |&(index, command): &(Index, &Bytes)| {
-            let number = *self.operations.get(command)?;
-            let id = own.iter().copied().find(|id| id.number() == number)?;
+            let id = *own.get(self.operations.get(command)?)?;
             Some((index, self.calls.of_operation(history, id).first()?.number))
         };
         let number = one.asked.first()?.number;
         let before_duplicate = |pair: &[Index]| {
-            let mut between = log.iter().rev().filter(|(index, _)| pair[0] < *index && *index < pair[1]);
+            let earlier = &log[..log.partition_point(|(index, _)| *index < pair[1])];
+            let mut between = earlier.iter().rev().take_while(|(index, _)| pair[0] < *index);
             let (index, other) = between.find_map(write_in)?;
             Some(format!("seq {other} at index {index}, then seq {number} again at {}", pair[1]))
         };
@@ -193,6 +254,14 @@ impl<'a> Evidence<'a> {
 impl Requested<'_> {
     fn precedes(&self, other: &Requested<'_>) -> bool {
         self.operation.response.is_some_and(|response| response < other.operation.invocation)
+    }
+
+    /// True if the operation returned the value of `put`, possibly followed by appends.
+    fn has_read(&self, put: &KvOperation) -> bool {
+        let (KvInput::Put(value), KvOutcome::Ok(Some(read))) = (&put.input, &self.operation.outcome) else {
+            return false;
+        };
+        put.key == self.operation.key && !value.is_empty() && read.starts_with(value.as_str())
     }
 
     fn indexes_in(&self, log: &[(Index, &Bytes)]) -> Vec<Index> {
@@ -208,8 +277,6 @@ impl Requested<'_> {
             |asked: &SentRequest| matches!(&asked.end, Outcome::Ok { value, .. } if value == returned);
         let delivered = asked.iter().filter(|asked| asked.arrivals > 0);
         let names = BTreeSet::from_iter(delivered.map(|asked| (asked.by, asked.number)));
-        let is_repeated =
-            matches!(anomaly, Anomaly::DuplicateAppend | Anomaly::ExecutedAgain | Anomaly::DeniedSwap);
         if last_ok(asked).is_none() {
             Some(format!(
                 "the client gave up. C{client} returned from {id} although no server had replied Ok. Until \
@@ -221,7 +288,7 @@ impl Requested<'_> {
             ))
         } else if returned.is_some() && !asked.iter().any(has_returned_value) {
             Some(format!("no server replied to {id} with the value that C{client} returned."))
-        } else if is_repeated && names.len() > 1 && operation.input != KvInput::Get {
+        } else if is_repetition(anomaly) && names.len() > 1 && operation.input != KvInput::Get {
             Some(format!(
                 "C{client} retried {id} with a different sequence number or client ID, so the servers cannot \
                  detect the duplicate. Keep both until the operation completes."
@@ -230,6 +297,32 @@ impl Requested<'_> {
             None
         }
     }
+}
+
+/// True if the anomaly shows that an operation took effect twice.
+fn is_repetition(anomaly: Anomaly) -> bool {
+    matches!(anomaly, Anomaly::DuplicateAppend | Anomaly::ExecutedAgain | Anomaly::DeniedSwap)
+}
+
+/// Says that an operation was committed at these indexes.
+fn commits(indexes: &[Index]) -> Option<String> {
+    let indexes = Vec::from_iter(indexes.iter().map(Index::to_string));
+    Some(match &indexes[..] {
+        [] => return None,
+        [index] => format!("committed at index {index}"),
+        _ if indexes.len() <= SHOWN => format!("committed at indexes {}", indexes.join(", ")),
+        [first, .., last] => format!("committed {} times, from index {first} to {last}", indexes.len()),
+    })
+}
+
+/// Names the last few gets with these sequence numbers: only those below `write`, if there are any.
+fn describe_gets(mut numbers: Vec<u64>, write: u64) -> Option<String> {
+    let has_older = numbers.iter().any(|&number| number < write);
+    numbers.retain(|&number| !has_older || number < write);
+    numbers.dedup();
+    let last = Vec::from_iter(numbers[numbers.len().saturating_sub(SHOWN)..].iter().map(u64::to_string));
+    let (older, plural) = (if has_older { "older " } else { "" }, if last.len() > 1 { "s" } else { "" });
+    (!last.is_empty()).then(|| format!("{older}get{plural} with seq {}", last.join(", ")))
 }
 
 /// The commands that any server had applied by `end`, in log order.
@@ -272,4 +365,16 @@ fn applied_by(trace: &Trace, server: ServerId, at: Duration) -> Option<Index> {
         }
     }
     applied
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn gets_that_are_older_than_the_write_take_precedence() {
+        assert_eq!(describe_gets(vec![8, 3, 3, 9], 5).as_deref(), Some("older get with seq 3"));
+        assert_eq!(describe_gets(vec![8, 9], 5).as_deref(), Some("gets with seq 8, 9"));
+        assert_eq!(describe_gets(Vec::new(), 5), None);
+    }
 }

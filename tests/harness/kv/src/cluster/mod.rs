@@ -132,8 +132,11 @@ impl KvCluster {
         let illegal = self.history.borrow().judge(|history, witness, end| {
             let writer = self.context().trace().lock();
             let evidence = Evidence::new(history, &self.calls, &self.checks, writer.trace());
-            let requested = evidence.requested(&witness.operations);
-            (Some(evidence.diagnose(witness, &requested, end)), causal_path(evidence.trace, end, &requested))
+            let mut requested = evidence.requested(&witness.operations);
+            let repeated = evidence.repeated_put(&requested, end);
+            let known = evidence.diagnose(witness, &requested, repeated.as_ref(), end);
+            requested.extend(repeated.filter(|put| !witness.operations.contains(&put.id)));
+            (Some(known), causal_path(evidence.trace, end, &requested))
         });
         if let Some(violation) = illegal {
             let parts = [violation.seen.as_str(), &self.explanation];
