@@ -9,7 +9,7 @@ mod log;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use harness::{Answer, Graded, RequestCase, ServiceScript, Tried, append_of, get_of, put_of, rule};
+use harness::{Answer, Graded, RequestCase, Sent, ServiceScript, Tried, append_of, get_of, put_of, rule};
 
 /// The client tries each server in turn, moving on if it is rejected or gets no reply, until a server executes the
 /// operation. This may take many attempts.
@@ -105,8 +105,8 @@ pub(super) fn only_leader_answers(test: Graded) {
         let write = script.send(&put_of(0xc1, 1, "k", "a"));
         let read = script.send(&get_of(0xc2, 1, "k"));
         let why = "S0 is not the leader";
-        check_refused(script, "put", script.wait_let_go(&write, why).is_ok(), why);
-        check_refused(script, "get", script.wait_let_go(&read, why).is_ok(), why);
+        check_refused(script, "put", &write, why);
+        check_refused(script, "get", &read, why);
     });
 }
 
@@ -145,8 +145,8 @@ pub(super) fn lone_leader_lets_go(test: Graded) {
         let write = script.send(&put_of(0xc1, 2, "k", "b"));
         script.raft.sleep(log::LEASE_IS_OVER);
         let read = script.send(&get_of(0xc2, 1, "k"));
-        check_refused(script, "put", script.wait_let_go(&write, why).is_ok(), why);
-        check_refused(script, "get", script.wait_let_go(&read, why).is_ok(), why);
+        check_refused(script, "put", &write, why);
+        check_refused(script, "get", &read, why);
         script.raft.end_rules();
         script.ask(&put_of(0xc1, 2, "k", "b"));
         if script.raft.world().seed().is_multiple_of(3) {
@@ -217,12 +217,18 @@ pub(super) fn logged_twice_executed_once(test: Graded) {
     test.with_service_script(3, None, log::logged_twice_executed_once);
 }
 
-/// Checks that the reply to an operation was not Ok. `why` explains why Ok would be wrong.
-fn check_refused(script: &ServiceScript, operation: &str, is_ok: bool, why: &str) {
-    script.raft.expect(
+/// Waits for the reply to an operation, and checks that it is not Ok. `why` explains why Ok would be wrong.
+fn check_refused<T: Clone, E: Clone>(
+    script: &ServiceScript,
+    operation: &str,
+    sent: &Sent<Result<T, E>>,
+    why: &str,
+) {
+    script.expect_of_reply(
+        sent,
         rule::OPERATION_NEEDS_MAJORITY,
         "S0 replies WrongLeader",
-        !is_ok,
+        script.wait_let_go(sent, why).is_err(),
         format_args!("S0 replied Ok to a {operation}, although {why}"),
     );
 }

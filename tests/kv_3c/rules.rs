@@ -28,7 +28,7 @@ fn check_gets_skip_log(script: &ServiceScript, last: u64, has_puts: bool) {
         let put = has_puts.then(|| script.send(&put_of(1, number, "other", "x")));
         check_value(script, number, "a", "put(\"k\", \"a\") completed");
         if let Some(put) = put {
-            _ = script.wait_let_go(&put, "its peers reply");
+            _ = script.wait_let_go(&put, "it can reach its peers");
         }
     }
     let (puts, beside) = if has_puts { (GETS as usize, ", each concurrent with a put,") } else { (0, "") };
@@ -78,13 +78,13 @@ fn overlap_gets(script: &ServiceScript) {
     script.raft.release_held();
     script.raft.sleep(10 * MOMENT);
     if let Some(Ok(value)) = second.answer() {
-        script.raft.fail(
+        script.fail_on_reply(
+            &second,
             rule::OPERATION_NEEDS_MAJORITY,
             "S0 does not reply Ok to the second get: the other servers may have a new leader and newer values by now",
             format_args!(
-                "S0 replied {value:?} to a get that arrived after S0 had been isolated for {} s.\nIts peers had \
-                 confirmed its leadership only for an earlier get. A get cannot share a `read_index` call that \
-                 began before it arrived.",
+                "S0 replied {value:?} to a get that arrived after S0 had been isolated for {} s.\nDid it share \
+                 the `read_index` call of an earlier get?",
                 ISOLATED.as_secs()
             ),
         );
@@ -108,13 +108,14 @@ pub(super) fn waits_until_executed(test: Graded) {
         script.release_service();
         script.raft.wait_until(Duration::from_secs(5), Duration::from_millis(1), || get.is_over());
         let value = get.answer().and_then(Result::ok);
-        script.raft.expect(
+        script.expect_of_reply(
+            &get,
             rule::READS_WHAT_WAS_WRITTEN,
             "get(\"k\") returns \"b\" or WrongLeader",
             value.as_deref().is_none_or(|value| value == "b"),
             format_args!(
-                "put(\"k\", \"b\") had completed, but get(\"k\") returned {:?}: S0's service had not \
-                 reapplied the put since the restart",
+                "put(\"k\", \"b\") had completed, but get(\"k\") returned {:?}; it arrived before \
+                 S0's service had reapplied the put",
                 value.as_deref().unwrap_or_default()
             ),
         );

@@ -53,7 +53,7 @@ pub(super) fn repeated_swap(test: Graded) {
         let swaps = [swap_of(1, 1, "k", "", "a"), swap_of(2, 1, "k", "", "b")];
         let answers = swaps.each_ref().map(|swap| script.ask(swap));
         let swaps: Vec<_> = swaps.into_iter().zip(answers).collect();
-        check_repeated(script, &swaps, 1, "a", "the value is still \"a\"");
+        check_repeated(script, &swaps, 1, "a", "there was no put in between");
         script.ask(&put_of(3, 1, "k", ""));
         check_repeated(script, &swaps, 2, "", "in between, a put restored the original value");
         let cases = Vec::from_iter(
@@ -93,7 +93,7 @@ fn check_repeated(
             rule::REPEATED_SWAP,
             format_args!("a retry of {swap:?} has no effect"),
             now == value,
-            format_args!("a retry of {swap:?} changed the value from {value:?} to {now:?}; {story}"),
+            format_args!("after a retry of {swap:?}, the value is {now:?}, not {value:?}; {story}"),
         );
     }
 }

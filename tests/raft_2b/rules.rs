@@ -65,7 +65,8 @@ pub(super) fn sends_entries(test: Graded) {
         for arrived in script.arrived() {
             let RaftRequest::Append(args) = &arrived.request else { continue };
             let follows_soundly = args.prev_log_index > 0 || args.prev_log_term == 0;
-            script.expect(
+            script.expect_of_request(
+                &arrived,
                 rule::APPEND_NAMES_PREVIOUS,
                 format_args!("S0 sends term {term}, leader_id 0, and prev 0@0 before the first entry"),
                 args.term == term && args.leader_id == 0 && follows_soundly,
@@ -164,7 +165,7 @@ pub(super) fn conflict_cuts_tail(test: Graded) {
 pub(super) fn vote_restriction(test: Graded) {
     test.with_script(3, |script| {
         let rows = [
-            (entry_id(1, 2), false, "a candidate whose last entry has a lower term"),
+            (entry_id(1, 2), false, "a candidate with a single entry, of term 2"),
             (entry_id(9, 1), false, "a candidate with a longer log whose last entry has a lower term"),
             (entry_id(2, 2), false, "a candidate with a shorter log whose last entry has the same term"),
             (NO_ENTRY, false, "a candidate with an empty log"),
@@ -330,8 +331,8 @@ pub(super) fn refused_by_later_term(test: Graded) {
             format_args!("S0 is in term {later} or higher, and is no longer the leader of term {term}"),
             now >= later && !(is_leader && now == term),
             format_args!(
-                "S0's `get_state` returned ({now}, {is_leader}) one second after a reply with term {later}, \
-                 but S0 should be a follower in that term"
+                "S0's `get_state` returned ({now}, {is_leader}) after one second; {}",
+                script.describe_reply_term()
             ),
         );
     });

@@ -23,7 +23,7 @@ pub(super) fn vote_is_saved(test: Graded) {
             rule::SAVED_BEFORE_ANSWER,
             "S0 votes for S2 in term 10, and persists the term and the vote",
             disk.current_term == 10 && disk.voted_for == Some(2),
-            format_args!("S0 voted for S2 in term 10, but its disk has {disk:?}"),
+            format_args!("S0 voted for S2 in term 10, but replied while its disk had {disk:?}"),
         );
         // S0's next vote is for another candidate, or for itself.
         script.crash_at(Moment::AfterSave, 1);
@@ -92,7 +92,7 @@ pub(super) fn term_survives(test: Graded) {
             "after a crash, S0 is in term 10 or higher, and rejects a leader of term 9",
             term >= 10 && !reply.success,
             format_args!(
-                "S0 accepted an entry of term 10; after a crash it was in term {term}, and {} a leader of \
+                "S0 received an entry of term 10; after a crash it was in term {term}, and {} a leader of \
                  term 9",
                 if reply.success { "accepted" } else { "rejected" }
             ),
@@ -356,6 +356,6 @@ fn check_saved(script: &Script, terms: &[Term], disk: &PersistentState) {
         rule::SAVED_BEFORE_ANSWER,
         format_args!("S0's disk has entries with terms {terms:?}"),
         saved == terms,
-        format_args!("S0 has entries with terms {terms:?}, but its disk has {saved:?}"),
+        format_args!("S0's disk had entries with terms {saved:?} instead of {terms:?}"),
     );
 }

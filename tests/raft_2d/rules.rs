@@ -297,7 +297,7 @@ pub(super) fn leader_sends_snapshot(test: Graded) {
             rule::SENT_AFTER_SNAPSHOT,
             "S0 sends S1 an AppendEntries that continues after entry 4",
             sent.is_some(),
-            "S0 sent S1 the snapshot, but no AppendEntries after it",
+            "S0 sent S1 the snapshot, but no AppendEntries that continues after it",
         );
         terms::higher_terms(script);
     });

@@ -113,7 +113,7 @@ pub(super) fn lets_go(test: Graded) {
         script.sleep(Duration::from_millis(2));
         script.request_vote(1, vote_request(term + 100, 1));
         let index = script.wait_read(&replaced);
-        check_unconfirmed(script, index, "another server has started an election in a higher term");
+        check_unconfirmed(script, index, "no reply has reached S0 since the read began");
     });
 }
 
@@ -194,7 +194,7 @@ fn check_asks(script: &Script) {
     (reached..servers).for_each(|peer| script.silence(peer));
     script.sleep(LEASES_ARE_OVER);
     let why = format!(
-        "for more than a second, S0 has reached only {reached} of {servers} servers, including itself"
+        "for more than a second, S0 has heard from at most {reached} of {servers} servers, including itself"
     );
     check_unconfirmed(script, script.read_index(), &why);
 }

@@ -77,11 +77,12 @@ pub(super) fn answers_after_commit(test: Graded) {
         [1, 2].iter().for_each(|&peer| script.raft.silence(peer));
         let sent = script.send(&new_shard(1));
         script.raft.sleep(Duration::from_secs(2));
-        script.raft.expect(
+        script.expect_of_reply(
+            &sent,
             rule::ANSWERED_AFTER_COMMIT,
-            "S0 does not reply Ok, because no other server has stored the Install",
+            "S0 does not reply Ok until it knows that a majority has stored the Install",
             sent.answer() != Some(Ok(())),
-            "S0 replied Ok to Install, although no other server had acknowledged its entry",
+            "S0 replied Ok to Install, although no acknowledgement of it had reached S0",
         );
         script.raft.release();
         script.ask(&new_shard(1));
@@ -96,7 +97,7 @@ pub(super) fn answers_for_its_own(test: Graded) {
             rule::ANSWERS_FOR_ITS_OWN,
             "S0 replies WrongLeader, because its entry was overwritten",
             answer.is_err(),
-            "S0 replied Ok to the Install of shard 2, but a new leader had overwritten its entry",
+            "S0 replied Ok to the Install of shard 2, but a new leader committed another entry at its index",
         );
     });
 }

@@ -127,7 +127,7 @@ pub(super) fn other_keys_stay_free(test: Graded) {
         group.prepare(attempt_of(0xc1, 1), &[append("k1", "a")], &[]);
         group.ask(&prepare_of(attempt_of(0xc2, 1), &[append("a1", "x"), expect("b1", "x")]));
         group.ask(&prepare_of(attempt_of(0xc3, 1), &[append("c1", "x"), append("k1", "x")]));
-        let story = "only the attempt on \"k1\" got the vote Yes";
+        let story = "only the attempt on \"k1\" may hold a lock";
         for (number, key) in (1..).zip(["k11", "a1", "b1", "c1"]) {
             let read =
                 ExecuteArgs { key: key.into(), action: Action::Get, ..append_to(1, "", PLAIN, number) };
@@ -176,7 +176,7 @@ pub(super) fn commit_applies_writes(test: Graded) {
             1,
             "abc",
             rule::REFUSAL_HAS_NO_EFFECT,
-            "an append was rejected by a lock, and retried",
+            "an append arrived while its key was locked, and was retried",
         );
         group.resolve(id, 1, Commit);
         let story = "Prepare and Resolve each arrived twice";

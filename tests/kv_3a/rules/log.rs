@@ -21,11 +21,12 @@ pub(super) fn answers_after_commit(script: &mut ServiceScript) {
     let write = put_of(0xc1, 1, "k", "a");
     let sent = script.send(&write);
     script.raft.sleep(LEASE_IS_OVER);
-    script.raft.expect(
+    script.expect_of_reply(
+        &sent,
         rule::ANSWERED_AFTER_COMMIT,
-        "S0 does not reply Ok, because no other server has stored the put",
+        "S0 does not reply Ok until it knows that a majority has stored the put",
         !matches!(sent.answer(), Some(Ok(()))),
-        "S0 replied Ok to put(\"k\", \"a\"), although no other server had acknowledged its entry",
+        "S0 replied Ok to put(\"k\", \"a\"), although no acknowledgement of it had reached S0",
     );
     script.raft.release();
     script.ask(&write);
@@ -51,16 +52,16 @@ pub(super) fn reads_need_majority(script: &mut ServiceScript) {
     // Skipping a put that appears to change nothing amounts to a read.
     let unchanged = script.send(&put_of(0xc1, 3, "k", "b"));
     script.raft.sleep(LEASE_IS_OVER);
-    let replied = match (read.answer(), unchanged.answer()) {
-        (Some(Ok(value)), _) => format!("{value:?} to get(\"k\")"),
-        (_, Some(Ok(()))) => "Ok to a put of the value that \"k\" already had on S0".into(),
-        _ => return,
-    };
-    script.raft.fail(
-        rule::OPERATION_NEEDS_MAJORITY,
-        "S0 does not reply Ok: the other servers may have a new leader and newer values by now",
-        format_args!("S0 replied {replied}, although it had been isolated for 3 s"),
-    );
+    let rule = rule::OPERATION_NEEDS_MAJORITY;
+    let expected = "S0 does not reply Ok: the other servers may have a new leader and newer values by now";
+    let seen = |reply: &str| format!("S0 replied {reply}, although it had been isolated for 3 s");
+    if let Some(Ok(value)) = read.answer() {
+        script.fail_on_reply(&read, rule, expected, seen(&format!("{value:?} to get(\"k\")")));
+    }
+    if let Some(Ok(())) = unchanged.answer() {
+        let seen = seen("Ok to a put of the value that \"k\" already had on S0");
+        script.fail_on_reply(&unchanged, rule, expected, seen);
+    }
 }
 
 pub(super) fn logged_twice_executed_once(script: &mut ServiceScript) {
@@ -94,6 +95,6 @@ pub(super) fn answers_for_its_own(script: &mut ServiceScript) {
         rule::ANSWERS_FOR_ITS_OWN,
         "S0 replies WrongLeader to put(\"k\", \"b\"), because its entry was overwritten",
         answer.is_err(),
-        "S0 replied Ok to put(\"k\", \"b\"), but a new leader had overwritten its entry with put(\"k\", \"a\")",
+        "S0 replied Ok to put(\"k\", \"b\"), but a new leader committed put(\"k\", \"a\") at its index",
     );
 }

@@ -156,7 +156,7 @@ pub(super) fn stalled_votes(script: &mut Script) {
             rule::VOTE_COUNTS_IN_ITS_TERM,
             format_args!("S0 does not become leader in term {term}, which S2 has won"),
             format_args!(
-                "S0 sent AppendEntries in term {term}, but its votes were for term {granted}. Does a thread \
+                "S0 sent AppendEntries in term {term}, but was a candidate in term {granted}. Does a thread \
                  release the lock and then continue without rechecking the term?"
             ),
         );
@@ -243,7 +243,7 @@ pub(super) fn wins_once(script: &mut Script) {
         ),
         by_all <= 2 * by_majority,
         format_args!(
-            "S0 sent {by_all} requests after all nine servers had voted for it: does each extra vote make it \
+            "S0 sent {by_all} requests when no peer denied its vote: does each extra vote make it \
              leader again?"
         ),
     );
@@ -304,7 +304,7 @@ fn elect_by(script: &mut Script, last: ServerId, after: Term) -> Term {
                 "S0 becomes leader in a term above {after} and sends AppendEntries, because S1 to S{last} \
                  vote for it"
             ),
-            "S0 sent no AppendEntries",
+            format_args!("S0 received {}, and sent no AppendEntries", script.describe_votes(after + 1..)),
         ),
     }
 }

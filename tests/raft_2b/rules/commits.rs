@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use harness::{
     Arrived, FollowerLog, NO_ENTRY, RaftRequest, Rule, Script, append, command, entries, entry_id, heartbeat,
-    rule,
+    index_of, rule,
 };
 use labraft::{ApplyMsg, Index};
 use labrpc::Leg;
@@ -15,12 +15,7 @@ pub(super) fn commits_by_majority(script: &mut Script) {
     [2, 3, 4].iter().for_each(|&peer| script.silence(peer));
     script.start_as_leader(&command("a"));
     script.sleep(Duration::from_secs(1));
-    check_applied_up_to(
-        script,
-        0,
-        rule::COMMITTED_BY_MAJORITY,
-        "only two of five servers, S0 and S1, have stored entry 1",
-    );
+    check_lacks_majority(script, 1, rule::COMMITTED_BY_MAJORITY);
     script.release();
     [3, 4].iter().for_each(|&peer| script.silence(peer));
     script.wait_applied(1);
@@ -35,7 +30,8 @@ pub(super) fn applies_in_order(script: &mut Script) {
     let applied = script.wait_applied(3);
     for (message, (index, entry)) in applied.into_iter().zip((1..).zip(expected)) {
         let expected = ApplyMsg::Command { index, command: entry.command };
-        script.expect(
+        script.expect_of_applied(
+            index_of(&message),
             rule::APPLIED_IN_ORDER,
             format_args!("S0 applies {expected:?}"),
             message == expected,
@@ -65,7 +61,8 @@ pub(super) fn commits_with_leader(script: &mut Script) {
     let applied = script.wait_applied(4);
     let expected = entries(3, &[2, 2]);
     for (message, entry) in applied[2..].iter().zip(&expected) {
-        script.expect(
+        script.expect_of_applied(
+            index_of(message),
             rule::STATE_MACHINE_SAFETY,
             format_args!("S0 applies the command of {entry:?}"),
             matches!(message, ApplyMsg::Command { command, .. } if *command == entry.command),
@@ -92,7 +89,7 @@ pub(super) fn commit_travels(script: &mut Script) {
         rule::COMMIT_INDEX_TRAVELS,
         "S0 sends AppendEntries with leader_commit 1 within a second",
         told.is_some(),
-        "S0 has applied entry 1, but its AppendEntries requests still show nothing as committed",
+        "S0 has applied entry 1, but has sent no AppendEntries with leader_commit 1 since",
     );
 }
 
@@ -115,12 +112,13 @@ pub(super) fn commit_index_stays(script: &mut Script) {
         let RaftRequest::Append(args) = &arrived.request else { continue };
         // A leader may limit the index to the entries that this request covers.
         let is_limited = args.leader_commit >= args.prev_log_index + args.entries.len();
-        script.expect(
+        script.expect_of_request(
+            &arrived,
             rule::LEADER_COMMIT_NEVER_FALLS,
             "S0, which has applied entry 4, sends leader_commit 4",
             args.term < led || args.leader_commit >= 4 || is_limited,
             format_args!(
-                "S0 has applied entry 4, but sent leader_commit {}: its commit index has decreased.\nBefore its \
+                "S0 has applied entry 4, but sent leader_commit {}: has its commit index decreased?\nBefore its \
                  election, it received a heartbeat with prev_log_index {} and leader_commit {leader_commit}",
                 args.leader_commit, previous.index
             ),
@@ -143,7 +141,8 @@ pub(super) fn figure_8_rule(script: &mut Script) {
     script.sleep(Duration::from_secs(2));
     let stored = logs.lock().iter().filter(|log| log.terms.get(1) == Some(&2)).count();
     let is_committed = claims_commit(script, 2) || script.applied().len() > 1;
-    script.expect(
+    script.expect_of_applied(
+        2,
         rule::FIGURE_8,
         format_args!(
             "S0, leader of term {term}, does not commit entry 2 of term 2 by counting replicas: a server \
@@ -151,8 +150,8 @@ pub(super) fn figure_8_rule(script: &mut Script) {
         ),
         !is_committed,
         format_args!(
-            "S0, leader of term {term}, committed entry 2 from previous term 2 by counting replicas: \
-             {stored} of the other four servers had stored it"
+            "S0, leader of term {term}, committed entry 2 from previous term 2, which reached \
+             {stored} of the other four servers"
         ),
     );
     if script.random().chance(0.5) {
@@ -187,14 +186,29 @@ fn old_entries_are_replaced(script: &mut Script) {
     script.wait_applied(3);
 }
 
-/// Checks that S0 has applied at most `most` entries; `why` gives the reason.
-pub(super) fn check_applied_up_to(script: &Script, most: usize, rule: Rule, why: &str) {
-    if let Some(message) = script.applied().get(most) {
-        let what = if most == 0 { "no entry".into() } else { format!("no entry after index {most}") };
+/// Checks that the leader S0 has not applied entry `index`, which too few peers can have acknowledged.
+pub(super) fn check_lacks_majority(script: &Script, index: Index, rule: Rule) {
+    if let Some(message) = script.applied().get(index - 1) {
+        let servers = script.servers();
         script.fail_on_applied(
             message,
             rule,
-            format_args!("S0 applies {what}, because {why}"),
+            format_args!(
+                "S0 applies entry {index} once it knows that {} of {servers} servers have it",
+                servers / 2 + 1
+            ),
+            format_args!("S0 applied {message:?}, although {}", script.describe_acks(index_of(message))),
+        );
+    }
+}
+
+/// Checks that S0 has applied at most `most` entries; `why` gives the reason.
+fn check_applied_up_to(script: &Script, most: usize, rule: Rule, why: &str) {
+    if let Some(message) = script.applied().get(most) {
+        script.fail_on_applied(
+            message,
+            rule,
+            format_args!("S0 applies no entry after index {most}, because {why}"),
             format_args!("S0 applied {message:?}, although {why}"),
         );
     }

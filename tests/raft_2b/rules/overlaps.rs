@@ -45,8 +45,8 @@ pub(super) fn entries_overtake_votes(script: &Script) {
             ),
             !(is_stored && is_granted),
             format_args!(
-                "S0 accepted entry {} from S1 while handling S2's vote request, and still voted for S2, \
-                 which lacks that entry",
+                "S0 accepted entry {} from S1 in term {term}, but voted for S2, which lacks that entry, in \
+                 the next term",
                 last.index + 1
             ),
         );
@@ -72,8 +72,8 @@ pub(super) fn later_leaders_overtake(script: &Script) {
             format_args!("S0 keeps entry {next}, which it has accepted from S2"),
             !stored.success || reply.success,
             format_args!(
-                "S0 accepted entry {next} from S2 while handling a message from S1, the leader of term \
-                 {old}. It then overwrote that entry with S1's entries"
+                "S0 accepted entry {next} from S2, but then rejected a heartbeat that follows it. Did a \
+                 request from S1, the leader of term {old}, overwrite it?"
             ),
         );
         (term, last) = (reply.term + 5, next);

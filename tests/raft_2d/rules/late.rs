@@ -114,8 +114,7 @@ pub(super) fn newer_snapshot_stays(script: &mut Script) {
             format_args!("S0 keeps its snapshot up to entry 10 after {late}"),
             last == entry_id(10, TERM) && bytes == newer.snapshot,
             format_args!(
-                "S0's disk has the snapshot {:?}, but its log begins at entry {}: the entries in between are \
-                 lost",
+                "S0's disk has the snapshot {:?}, and its log begins at entry {}",
                 String::from_utf8_lossy(&bytes),
                 last.index + 1
             ),

@@ -37,8 +37,6 @@ pub(super) fn higher_terms(script: &mut Script) {
             "S0, leader of term {led}, sends its snapshot to S1, and adopts term {later} from the reply"
         ),
         script.wait_until(DEPOSED_WITHIN, POLL_INTERVAL, || script.get_state().0 >= later),
-        format_args!(
-            "S0 has not moved to term {later}: does it ignore the term in replies to InstallSnapshot?"
-        ),
+        format_args!("S0 has not moved to term {later}; {}", script.describe_reply_term()),
     );
 }

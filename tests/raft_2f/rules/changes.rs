@@ -19,12 +19,7 @@ pub(crate) fn change_takes_effect(test: Graded) {
         let four = Configuration::new(0..4);
         let entry = check_accepts(script, four);
         check_configuration(script, four, "it has appended the removal of S4, which need not be committed");
-        check_needs(
-            script,
-            entry,
-            2,
-            "S4 is no longer a voter, and of the other four only S0 and S1 have it",
-        );
+        check_needs(script, entry, 2, "the voters are now S0 to S3");
         let received = script.applied().pop();
         script.expect(
             rule::START_TELLS_PLACE,

@@ -28,12 +28,12 @@ pub(crate) fn catches_up_first(test: Graded) {
         let_catch_up(script);
         script.hold_replies(1);
         let entry = script.start_as_leader(&command("with a learner"));
-        check_needs(script, entry, 1, "no other voter has replied: S3 is only a learner");
+        check_needs(script, entry, 1, "S3 is only a learner");
 
         check_commits(script, check_accepts(script, four));
         script.hold_replies(3);
         let entry = script.start_as_leader(&command("with a fourth voter"));
-        check_needs(script, entry, 3, "of the four voters only S0 and S1 have it");
+        check_needs(script, entry, 3, "there are now four voters");
     });
 }
 
@@ -118,7 +118,7 @@ fn let_catch_up(script: &Script) {
 /// Asks S0 to add `learner`, whose replies must be lost. Checks that S0 sends it the log, but does not make it a voter.
 fn check_stays_learner(script: &mut Script, new: Configuration, learner: ServerId) {
     script.forget();
-    let why = format!("none of S{learner}'s replies have reached it in this term");
+    let why = format!("it cannot hear from S{learner}");
     check_refuses(script, new, ASKING, rule::LEARNER_CATCHES_UP, &why);
     if script.next_request(AGREED_WITHIN, |arrived| arrived.peer == learner).is_none() {
         script.fail(

@@ -85,7 +85,7 @@ pub(crate) fn counts_replicas_of_voters(test: Graded) {
         only_reply(script, &[1, 3, 4]);
         script.hold_replies(1);
         let entry = script.start_as_leader(&command("second"));
-        check_needs(script, entry, 1, "no other voter has replied: S3 and S4 are not voters");
+        check_needs(script, entry, 1, "S3 and S4 are not voters");
 
         script.end_rules();
         let term = entry.term + 10;
@@ -95,12 +95,7 @@ pub(crate) fn counts_replicas_of_voters(test: Graded) {
         only_reply(script, &[1, 3, 4]);
         script.hold_replies(3);
         let entry = script.start_as_leader(&command("after the change"));
-        check_needs(
-            script,
-            entry,
-            3,
-            "entry 4 added S3, and of the four voters only S0 and S1 have that entry",
-        );
+        check_needs(script, entry, 3, "since entry 4, the voters are S0 to S3");
     });
 }
 
@@ -127,12 +122,7 @@ pub(crate) fn reads_count_voters(test: Graded) {
         let four = Configuration::new(0..4);
         check_commits(script, check_accepts(script, four));
         check_reads(script, &[1, 3]);
-        check_refuses_now(
-            script,
-            four.with(4),
-            rule::LEARNER_CATCHES_UP,
-            "none of S4's replies have reached it",
-        );
+        check_refuses_now(script, four.with(4), rule::LEARNER_CATCHES_UP, "it cannot hear from S4");
         only_reply(script, &[1, 2, 4]);
         script.sleep(LONG_SILENCE / 3);
         only_reply(script, &[1, 4]);
@@ -142,7 +132,7 @@ pub(crate) fn reads_count_voters(test: Graded) {
             "S0's `read_index` returns an error",
             script.read_index().is_none(),
             format_args!(
-                "S0's `read_index` returned an index, although of the voters {four} only S1 replies to S0"
+                "S0's `read_index` returned an index, although of the voters {four} only S1 can reach S0"
             ),
         );
     });
@@ -188,9 +178,9 @@ fn check_wins(script: &mut Script, peers: &'static [ServerId]) -> Term {
             rule::VOTERS_SUFFICE,
             format_args!("S0 is elected by a majority of the voters {voters}"),
             format_args!(
-                "S0 has not become leader in {} s, although {} would vote for it",
+                "S0 has not become leader in {} s, and received {}",
                 SILENCE_MAX.as_secs(),
-                Configuration::new(peers.iter().copied()).with(0)
+                script.describe_votes(term..)
             ),
         ),
     }
@@ -208,15 +198,13 @@ fn check_loses(script: &mut Script, peers: &'static [ServerId]) {
             format_args!("S0 has not requested votes in two terms within {} s", SILENCE_MAX.as_secs()),
         );
     };
-    script.expect(
+    let won = arrived.request.term();
+    script.expect_of_request(
+        &arrived,
         rule::MAJORITY_OF_VOTERS,
         format_args!("S0 is not elected without a majority of the voters {voters}"),
         !arrived.request.is_leaders(),
-        format_args!(
-            "S0 became leader in term {}, although only {} would vote for it",
-            arrived.request.term(),
-            Configuration::new(peers.iter().copied()).with(0)
-        ),
+        format_args!("S0 became leader in term {won}; it received {}", script.describe_votes(won..=won)),
     );
 }
 

@@ -63,7 +63,7 @@ pub(super) fn check_commits(script: &Script, entry: EntryId) {
             rule::VOTERS_SUFFICE,
             format_args!("S0 commits entry {}", entry.index),
             format_args!(
-                "S0 has not applied entry {} after {} s, although a majority of the voters {} replies to it",
+                "S0 has not applied entry {} after {} s, although it can reach a majority of the voters {}",
                 entry.index,
                 AGREED_WITHIN.as_secs(),
                 script.configuration()
@@ -77,11 +77,16 @@ pub(super) fn check_commits(script: &Script, entry: EntryId) {
 pub(super) fn check_needs(script: &mut Script, entry: EntryId, last: ServerId, why: &str) {
     script.next_request(AGREED_WITHIN, |arrived| arrived.peer == last && carries(arrived, entry));
     script.sleep(MOMENT);
-    script.expect(
+    script.expect_of_applied(
+        entry.index,
         rule::MAJORITY_OF_VOTERS,
         format_args!("S0 does not commit entry {} before S{last} replies", entry.index),
         last_applied(script) < entry.index,
-        format_args!("S0 applied entry {}, although {why}", entry.index),
+        format_args!(
+            "S0 applied entry {}, although {}; {why}",
+            entry.index,
+            script.describe_acks(entry.index)
+        ),
     );
     script.stop_holding(last);
     check_commits(script, entry);
@@ -96,7 +101,7 @@ pub(super) fn check_accepts(script: &Script, new: Configuration) -> EntryId {
     });
     changed.unwrap_or_else(|error| {
         let learner = new.voters().find(|&server| !old.contains(server));
-        let learner = learner.map_or_else(String::new, |learner| format!("; S{learner} replies to it"));
+        let learner = learner.map_or_else(String::new, |learner| format!("; it can reach S{learner}"));
         script.fail(
             rule::CHANGE_IS_ACCEPTED,
             format_args!("S0 accepts the change to {new}"),

@@ -52,11 +52,11 @@ pub(crate) fn leader_is_sticky(test: Graded) {
         for _ in 0..20 {
             let pause = script.random().range(50..250);
             script.sleep(Duration::from_millis(pause));
-            check_ignores(script, 5, term, "it is leader, and a majority replies to it");
+            check_ignores(script, 5, term, "it was elected, and can still reach a majority");
         }
         only_reply(script, &[1, 5]);
         script.sleep(LONG_SILENCE);
-        check_votes(script, "S0 has heard from only one of the other four voters in that time");
+        check_votes(script, "S0 has heard from at most one of the other four voters in that time");
     });
 }
 

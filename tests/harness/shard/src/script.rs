@@ -192,11 +192,12 @@ impl GroupScript<'_> {
     pub fn make_snapshot(&mut self) {
         const STALLS: Stalls =
             Stalls { one_in: 4, span: Duration::from_micros(200)..Duration::from_millis(4) };
+        const BURSTS: usize = 12;
         self.install(FILLED, 1, &Content::default());
-        let (saved, value) = (self.raft.disk(), "x".repeat(300));
+        let (mut saved, value) = (self.raft.disk(), "x".repeat(300));
         let end = saved.last_included.index + saved.log.len();
         self.raft.world().stall(node_of(0), Some(STALLS));
-        for _ in 0..12 {
+        for _ in 0..BURSTS {
             let writes =
                 [0, 1, 2].map(|client| append_to(FILLED, &value, FILLER + client, self.next_number()));
             for (write, sent) in writes.each_ref().map(|write| (write, self.send(write))) {
@@ -206,22 +207,18 @@ impl GroupScript<'_> {
                 }
                 self.filling += &value;
             }
-            if self.raft.disk().last_included.index > end {
+            saved = self.raft.disk();
+            if saved.last_included.index > end {
                 return self.raft.world().stall(node_of(0), None);
             }
         }
-        let seen = format!("S0 has not taken a snapshot, although its log is {} bytes", self.log_bytes());
-        self.raft.fail(
-            rule::SNAPSHOT_AT_LIMIT,
-            "a snapshot once `log_bytes()` reaches `limit`, 1,000 bytes",
-            seen,
-        );
+        self.fail_without_snapshot(3 * BURSTS, end, &saved);
     }
 
     /// Checks that each append of [`GroupScript::make_snapshot`] has taken effect once. `story` describes the events
     /// since then.
     pub fn check_filling(&mut self, rule: Rule, story: &str) {
-        let story = format!("appends raced with a snapshot while threads stalled; {story}");
+        let story = format!("concurrent appends led to a snapshot; {story}");
         self.check_value(FILLED, &self.filling.clone(), rule, &story);
     }
 

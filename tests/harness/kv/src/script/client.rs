@@ -171,7 +171,7 @@ impl ClientScript {
             rule::OPERATION_NEEDS_ANSWER,
             format_args!("{operation} retries until a server replies Ok"),
             is_done,
-            format_args!("{operation} returned although no server had replied Ok; it tried {asked}"),
+            format_args!("{operation} returned without receiving an Ok reply; it tried {asked}"),
         );
         (tried, returned.unwrap_or_else(|_| unreachable!("the first check has failed")))
     }

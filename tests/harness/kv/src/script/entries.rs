@@ -25,7 +25,7 @@ impl ServiceScript {
                 rule::OPERATION_IS_LOGGED,
                 format_args!("S0 passes the {what} to Raft's `start`, and AppendEntries replicates it"),
                 format_args!(
-                    "S0 is leader and received a {what}, but sent its peers no entry after index {known} \
+                    "S0 was elected and received a {what}, but sent its peers no entry after index {known} \
                      within {} s",
                     LOGGED_WITHIN.as_secs()
                 ),
@@ -86,7 +86,7 @@ impl ServiceScript {
             ..heartbeat(term, 1)
         };
         self.raft.append_entries(1, committed);
-        self.wait_let_go(&own, "a new leader has overwritten its entry")
+        self.wait_let_go(&own, "a new leader has committed another entry at its index")
     }
 }
 

@@ -108,9 +108,12 @@ impl ServiceScript {
     /// Other checkpoints report a handler that does not return.
     fn check_cases(&self, sent: &[Sent<String>], rule: Rule, expected: &str, story: &str) {
         self.raft.wait_until(EXPIRED_AFTER, POLL_INTERVAL, || sent.iter().all(Sent::is_over));
-        let wrong = sent
-            .iter()
-            .find_map(|sent| Some(format!("S0 replied {} to {}, {story}", sent.answer()?, sent.call)));
-        self.raft.expect(rule, expected, wrong.is_none(), wrong.unwrap_or_default());
+        match sent.iter().find_map(|sent| Some((sent, sent.answer()?))) {
+            Some((sent, reply)) => {
+                let seen = format!("S0 replied {reply} to {}, {story}", sent.call);
+                self.expect_of_reply(sent, rule, expected, false, seen);
+            }
+            None => self.context.note_checked(expected),
+        }
     }
 }

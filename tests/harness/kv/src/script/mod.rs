@@ -7,6 +7,7 @@ mod client;
 mod compaction;
 mod entries;
 mod failover;
+mod failures;
 mod gate;
 mod samples;
 mod server;

@@ -97,9 +97,9 @@ impl ServiceScript {
             if deadline.has_passed() {
                 self.raft.fail(
                     rule::LEADER_ANSWERS,
-                    format_args!("S0, which is leader and can reach its peers, executes {args:?}"),
+                    format_args!("S0, which was elected and can reach its peers, executes {args:?}"),
                     format_args!(
-                        "S0 is leader, but has not executed {args:?} after {} s; it replied WrongLeader \
+                        "S0 has not replied Ok to {args:?} after {} s; it replied WrongLeader \
                          {refusals} times",
                         OPERATION_WITHIN.as_secs()
                     ),
@@ -162,22 +162,16 @@ impl ServiceScript {
     pub fn make_snapshot(&self, client: u64) {
         /// These writes add up to more than eight times the limit.
         const WRITES: u64 = 50;
-        let (value, saved) = ("x".repeat(200), self.raft.disk());
+        let (value, mut saved) = ("x".repeat(200), self.raft.disk());
         let end = saved.last_included.index + saved.log.len();
         for number in 1..=WRITES {
             self.ask(&put_of(client, number, "busy", &value));
-            if self.raft.disk().last_included.index > end && !self.raft.disk_snapshot().is_empty() {
+            saved = self.raft.disk();
+            if saved.last_included.index > end && !self.raft.disk_snapshot().is_empty() {
                 return;
             }
         }
-        self.raft.fail(
-            rule::SNAPSHOT_AT_LIMIT,
-            "S0 takes a snapshot once `log_bytes()` reaches `limit`, 1,000 bytes",
-            format_args!(
-                "S0 has not taken a snapshot, although its log is {} bytes and the limit is 1,000",
-                self.log_bytes()
-            ),
-        );
+        self.fail_without_snapshot(WRITES as usize, end, &saved);
     }
 
     /// Checks that requests which change nothing do not make the log grow without bound. `request` builds one from a

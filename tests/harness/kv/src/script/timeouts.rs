@@ -46,7 +46,7 @@ impl ServiceScript {
             self.context.probe("commit between a handler's timeout and its next step");
         }
         self.raft.release();
-        _ = self.wait_let_go(&sent, "its peers acknowledged the entry just after the handler had timed out");
+        _ = self.wait_let_go(&sent, "its peers' replies, which were delayed, can now reach it");
         self.ask(second);
     }
 }

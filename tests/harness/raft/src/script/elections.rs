@@ -41,7 +41,12 @@ impl Script {
             _ => self.fail(
                 rule::STANDS_WITHOUT_LEADER,
                 format_args!("S0 requests votes within {:.1} s", limit.as_secs_f64()),
-                "S0 did not request votes, although it heard from no leader".to_string(),
+                match after {
+                    0 => "S0 did not request votes, although it heard from no leader".to_string(),
+                    _ => {
+                        format!("S0 requested no votes after term {after}, although it heard from no leader")
+                    }
+                },
             ),
         }
     }
@@ -80,8 +85,8 @@ impl Script {
             }
             None => self.fail(
                 rule::WINNER_SPEAKS,
-                format_args!("S0 becomes leader in term {} and sends AppendEntries", args.term),
-                "S0 won every vote, but sent no AppendEntries".to_string(),
+                "S0 becomes leader once it has a majority, and sends AppendEntries",
+                format_args!("S0 received {}, but sent no AppendEntries", self.describe_votes(args.term..)),
             ),
         }
     }

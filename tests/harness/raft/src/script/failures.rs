@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use harness_core::Violation;
 use harness_core::rule::Rule;
-use labraft::ApplyMsg;
+use labraft::{ApplyMsg, Index};
 use labtrace::EventKind;
 
 use super::{Arrived, Script};
@@ -40,10 +40,50 @@ impl Script {
 
     /// Like [`Script::expect`], for a condition on the state that S0 saved last.
     pub fn expect_of_save(&self, rule: Rule, expected: impl Display, condition: bool, seen: impl Display) {
-        if let Err(violation) = self.context.check(rule, expected, condition, seen) {
-            let at = self.time_of_last(|event| matches!(event, EventKind::Saved(_)));
-            self.end_run(Violation { at, ..violation });
+        let at = || self.time_of_last(|event| matches!(event, EventKind::Saved(_)));
+        self.expect_at(at, rule, expected, condition, seen);
+    }
+
+    /// Like [`Script::expect`], for a condition on a request that S0 has sent.
+    pub fn expect_of_request(
+        &self,
+        request: &Arrived,
+        rule: Rule,
+        expected: impl Display,
+        condition: bool,
+        seen: impl Display,
+    ) {
+        self.expect_at(|| request.at, rule, expected, condition, seen);
+    }
+
+    /// Like [`Script::expect`], for a condition that S0 may have violated by applying `entry`.
+    pub fn expect_of_applied(
+        &self,
+        entry: Index,
+        rule: Rule,
+        expected: impl Display,
+        condition: bool,
+        seen: impl Display,
+    ) {
+        let at = || {
+            self.time_of_last(|event| matches!(event, EventKind::Applied { index, .. } if *index == entry))
+        };
+        self.expect_at(at, rule, expected, condition, seen);
+    }
+
+    fn expect_at(
+        &self,
+        at: impl FnOnce() -> Duration,
+        rule: Rule,
+        expected: impl Display,
+        condition: bool,
+        seen: impl Display,
+    ) {
+        if condition {
+            return self.context.note_checked(expected);
         }
+        let violation = Violation { at: at(), ..Violation::new(rule, expected, seen) };
+        self.context.tolerate(violation).unwrap_or_else(|violation| self.end_run(violation));
     }
 
     /// The time of the last matching event. If the trace has none, zero, which stands for the end of the run.

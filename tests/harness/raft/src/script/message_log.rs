@@ -36,6 +36,10 @@ struct State {
     followed: Option<Followed>,
     /// The kind of a non-standard request that S0 has sent, if any.
     own_request: Option<&'static str>,
+    /// The granted votes that S0 has received.
+    votes: Vec<(Term, ServerId)>,
+    /// The highest term in any reply that S0 has received.
+    reply_term: Option<Term>,
 }
 
 /// State for the highest term in which S0 has sent messages as leader.
@@ -88,6 +92,24 @@ impl MessageLog {
     /// The kind of a non-standard request that S0 has sent, if any.
     pub(crate) fn own_request(&self) -> Option<&'static str> {
         self.facts.borrow().own_request
+    }
+
+    /// The granted votes that S0 has received, each with its term.
+    pub(super) fn votes(&self) -> Vec<(Term, ServerId)> {
+        self.facts.borrow().votes.clone()
+    }
+
+    /// The highest term in any reply that S0 has received.
+    pub(super) fn reply_term(&self) -> Option<Term> {
+        self.facts.borrow().reply_term
+    }
+
+    /// S0's last term as leader, and the peers whose acknowledgement of entry `index` in that term has reached it.
+    pub(super) fn acknowledged(&self, index: Index) -> Option<(Term, Vec<ServerId>)> {
+        let facts = self.facts.borrow();
+        let led = facts.led.as_ref()?;
+        let peers = led.stored.iter().filter(|(_, last)| last.index >= index).map(|(&peer, _)| peer);
+        Some((led.term, peers.collect()))
     }
 
     /// The leader's next heartbeat, if S0 has accepted its snapshot and has not led or heard from a leader since.
@@ -164,7 +186,7 @@ impl MessageLog {
         Reason {
             rule: rule::SENT_UNTIL_STORED,
             seen: format!(
-                "S0, leader of term {term}, has sent {has_sent}. Entries stored by followers: {}{}",
+                "S0, leader of term {term}, has sent {has_sent}. Entries acknowledged: {}{}",
                 answered.join(", "),
                 refused.unwrap_or_default()
             ),
@@ -206,9 +228,15 @@ impl MessageLog {
             return;
         }
         let mut facts = self.facts.borrow_mut();
-        let State { requests, led: Some(led), .. } = &mut *facts else { return };
         let peer = server_of(message.from.node);
         let reply = message.body.and_then(RaftReply::of);
+        if let Some(reply) = &reply {
+            facts.reply_term = facts.reply_term.max(Some(reply.term()));
+            if reply.grants_vote() {
+                facts.votes.push((reply.term(), peer));
+            }
+        }
+        let State { requests, led: Some(led), .. } = &mut *facts else { return };
         let acknowledged = match (requests.get(&message.call), reply) {
             (Some(RaftRequest::Append(args)), Some(RaftReply::Append(reply)))
                 if args.term == led.term && reply.success =>
