@@ -104,8 +104,13 @@ impl Trace {
         let handler = format!("'{} handler'", reply.message().map_or("", |message| message.kind));
         let may_be_own =
             |(event, stall): &(&Event, &Stall)| stall.thread == handler && event.at >= arrival.at;
-        if stalls.iter().any(is_own) {
-            stalls.retain(is_own);
+        if let Some(last) = stalls.iter().position(is_own) {
+            // The reply identifies only the handler's last stall. An earlier one may be the cause.
+            let begun = stalls[last].0.at;
+            stalls.retain(|one| {
+                is_own(one)
+                    || (may_be_own(one) && one.1.until <= begun && self.act(reply.node, one.1).is_none())
+            });
         } else if stalls.iter().any(may_be_own) {
             stalls.retain(may_be_own);
         }

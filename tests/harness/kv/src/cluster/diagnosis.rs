@@ -69,8 +69,8 @@ impl<'a> Evidence<'a> {
         ids.iter().filter_map(one).collect()
     }
 
-    /// A put whose value one of the `requested` operations returned, and that was committed both before and after one of
-    /// their writes. The checker cannot see the second copy, so to it that write appears to be lost.
+    /// A put whose value one of the `requested` operations returned, and that was committed both before and after one
+    /// of their writes. The checker cannot see the second copy, so to it that write appears to be lost.
     pub(super) fn repeated_put(&self, requested: &[Requested<'_>], end: Duration) -> Option<Requested<'_>> {
         let (history, log) = (self.history, committed(self.trace, end));
         let is_read = |&id: &OpId| {
