@@ -3,8 +3,8 @@
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
 use lab::commands::{
-    ClusterArguments, CommandGroup, DrawArguments, PlayArguments, RunArguments, SearchArguments,
-    TestArguments, TraceArguments, ViewArguments, command_line, with_grouped_help,
+    ClusterArguments, DrawArguments, PlayArguments, RunArguments, SearchArguments, TestArguments,
+    TraceArguments, ViewArguments, command_line, with_grouped_help,
 };
 use lablauncher::WhichCode;
 
@@ -14,16 +14,11 @@ use super::collect::{self, CollectArguments};
 use super::coverage::{self, CoverageArguments};
 use super::export::{self, ExportArguments};
 use super::grade::{self, GradeArguments};
+use super::groups::STAFF_GROUPS;
 use super::refresh::{self, RefreshArguments};
 use super::release::{self, ReleaseArguments};
 use super::similar::{self, SimilarArguments};
 use super::sweep::{self, SweepArguments};
-
-/// The headings of the staff's commands in the help.
-pub(super) const STAFF_GROUPS: [CommandGroup; 2] = [
-    ("Run a course", &["release", "grade", "collect", "export", "similar"]),
-    ("Maintain the tests and the book", &["bugs", "coverage", "sweep", "refresh"]),
-];
 
 /// The command to run.
 pub(crate) enum Invocation {

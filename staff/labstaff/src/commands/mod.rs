@@ -7,6 +7,7 @@ mod collect;
 mod coverage;
 mod export;
 mod grade;
+mod groups;
 mod refresh;
 mod release;
 mod similar;

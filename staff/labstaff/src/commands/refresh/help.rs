@@ -6,7 +6,7 @@ use lab::commands::grouped_commands;
 use lab::kit::Kit;
 use lab::os::disk;
 
-use crate::commands::args::STAFF_GROUPS;
+use crate::commands::groups::STAFF_GROUPS;
 
 /// The name that selects the page on the command line.
 pub(super) const NAME: &str = "commands";
