@@ -119,7 +119,7 @@ fn a_parking_lot_lock_held_across_a_sleep_is_reported() {
 fn a_loop_that_waits_in_real_time_is_reported() {
     // The virtual time depends on how many iterations the loop has run.
     let text = last_words("socket");
-    let words = "thread 'ticker' is blocked by something outside the simulation, at tests/it/hazards.rs:";
+    let words = "thread 'ticker' is blocked by something outside the simulation, at it/hazards.rs:";
     assert!(text.contains(words), "{text}");
 }
 

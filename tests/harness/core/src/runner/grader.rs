@@ -10,7 +10,7 @@ use super::kit_panics;
 use super::medians::exceeded;
 use super::passing_run::{PassingRun, passing_run};
 use super::report::{RunDetails, causal_history, report, verdict};
-use super::run::{RunSpec, SeedRun, record_seed, run_seed};
+use super::run::{RunSpec, SeedRun, record_seed, run_seed, try_variation};
 use super::shrink::{Attempt, Budget, shrink};
 use crate::rule;
 use crate::violation::Violation;
@@ -167,9 +167,11 @@ impl Grader<'_> {
         let faults = first.faults.iter().map(|(number, _)| *number).collect();
         let budget =
             if self.run.scenario.style.is_script() { Budget::OF_A_MODEL } else { Budget::OF_A_FAILURE };
+        // The first run counts, so that one which has exhausted its steps is not repeated.
+        let budget = Budget { steps: budget.steps.saturating_sub(first.steps), ..budget };
         shrink(faults, budget, |plan| {
             let SeedRun { outcome, steps, .. } =
-                run_seed(RunSpec { keep: Some(plan), ..self.run }, first.seed);
+                try_variation(RunSpec { keep: Some(plan), ..self.run }, first, None);
             let is_alike = |other: Violation| other.rule == violation.rule;
             Attempt { fails_alike: outcome.is_err_and(is_alike), steps }
         })

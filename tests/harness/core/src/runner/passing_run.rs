@@ -9,7 +9,7 @@ use labgrading::Class;
 use labrpc::Turn;
 use labtrace::CausalHistory;
 
-use super::run::{RunSpec, SeedRun, record_diverging};
+use super::run::{RunSpec, SeedRun, record_diverging, try_variation};
 use super::scenario::Style;
 use crate::violation::Violation;
 
@@ -30,7 +30,7 @@ const BEFORE: [Duration; 9] = [
 const WAYS: u64 = 2;
 
 /// No further runs are started once the total number of steps reaches this limit.
-const STEPS_MAX: u64 = 6_000_000;
+const STEPS_MAX: u64 = 2_000_000;
 
 /// A passing run, and its first difference from the failing one.
 #[derive(Clone, Debug)]
@@ -62,16 +62,17 @@ pub(super) fn passing_run(
     if violation.rule.class != Class::Safety || run.scenario.style != Style::Cluster {
         return None;
     }
-    let mut steps = 0;
+    let mut steps = failed.steps;
     for before in BEFORE.into_iter().take_while(|before| *before < violation.at) {
         let at = violation.at - before;
         for way in 1..=WAYS {
             if steps > STEPS_MAX {
                 return None;
             }
-            let other = record_diverging(run, failed.seed, Turn { at, way });
+            let other = try_variation(run, failed, Some(Turn { at, way }));
             steps += other.steps;
-            let passed = other.trace.filter(|_| other.outcome.is_ok());
+            let passed =
+                other.outcome.ok().and_then(|_| record_diverging(run, failed.seed, Turn { at, way }).trace);
             if let Some(divergence) = passed.and_then(|passed| trace.divergence(&passed, at, history)) {
                 let [here, there] = divergence.lines;
                 let lines = [format!("failing  {here}"), format!("passing  {there}")];

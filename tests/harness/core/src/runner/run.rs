@@ -100,6 +100,15 @@ pub(super) fn record_seed(run: RunSpec<'_>, seed: u64) -> SeedRun {
     run_with(run, Config { record: Recording::Details, ..Config::new(seed) })
 }
 
+/// Tries a variation of a `failed` run for its report, without recording it. A variation that takes far more steps
+/// than that run would explain nothing, so it fails at a step limit of its own.
+pub(super) fn try_variation(run: RunSpec<'_>, failed: &SeedRun, turn: Option<Turn>) -> SeedRun {
+    /// More than a whole storm takes.
+    const EXTRA_STEPS: u64 = 500_000;
+    let test = &Test { step_limit: run.test.step_limit.min(failed.steps + EXTRA_STEPS), ..run.test.clone() };
+    run_with(RunSpec { test, ..run }, Config { record: Recording::Off, turn, ..Config::new(failed.seed) })
+}
+
 /// Like [`record_seed`], but makes different random choices after a given point.
 pub(super) fn record_diverging(run: RunSpec<'_>, seed: u64, turn: Turn) -> SeedRun {
     run_with(run, Config { record: Recording::Details, turn: Some(turn), ..Config::new(seed) })

@@ -13,11 +13,9 @@ pub(super) struct Budget {
 }
 
 impl Budget {
-    /// The budget for one failure. The run limit is enough for most plans, and the step limit allows half a million
-    /// steps per run, which is more than a storm takes. A cluster that never settles, such as one whose leader sends
-    /// continuously, hits its step limit in every run. That leaves only one or two attempts, but those remove most of
-    /// the faults.
-    pub(super) const OF_A_FAILURE: Budget = Budget { runs: 80, steps: 40_000_000 };
+    /// The budget for one failure. The run limit is enough for most plans, and the step limit for most storms.
+    /// Longer runs get fewer attempts, but the first few remove most of the faults.
+    pub(super) const OF_A_FAILURE: Budget = Budget { runs: 80, steps: 6_000_000 };
 
     /// The budget for a model-based test. Its plan is far longer than a storm's, but its runs get shorter as it shrinks.
     pub(super) const OF_A_MODEL: Budget = Budget { runs: 2_000, steps: 10_000_000 };
