@@ -58,8 +58,10 @@ fn child() {
 
 fn endless_loop() {
     thread::sleep(ms(5));
-    // The watchdog can interrupt any instruction of the loop, so all of them must belong to one line.
-    while black_box(true) {}
+    let mut turns = 0_u64;
+    loop {
+        turns = black_box(turns.wrapping_add(1));
+    }
 }
 
 fn std_lock() {
