@@ -27,7 +27,7 @@ const LOCK: &str = "lock";
 pub(super) struct Folder {
     path: PathBuf,
     description: Description,
-    lock: File,
+    lock: Lock,
 }
 
 impl Folder {
@@ -65,7 +65,7 @@ impl Folder {
 
     /// Fails if the folder is no longer at its path, where commands and the next start would look for it.
     pub(super) fn check_in_place(&self) -> Result<(), Error> {
-        is_at(&self.lock, &self.path.join(LOCK)).then_some(()).ok_or_else(|| {
+        is_at(&self.lock.0, &self.path.join(LOCK)).then_some(()).ok_or_else(|| {
             let why = "its folder or its lock was deleted or moved";
             Error::failed(format!("the cluster has stopped, because {why}:\n  {}", self.path.display()))
         })
@@ -197,7 +197,17 @@ fn removed(path: &Path, result: io::Result<()>) -> Result<(), Error> {
     }
 }
 
-pub(super) fn lock(folder: &Path) -> Result<File, Error> {
+/// The exclusive lock on a cluster's folder.
+pub(super) struct Lock(File);
+
+impl Drop for Lock {
+    fn drop(&mut self) {
+        // Closing the file is not enough: a process that another thread is spawning shares it until it calls `exec`.
+        _ = self.0.unlock();
+    }
+}
+
+pub(super) fn lock(folder: &Path) -> Result<Lock, Error> {
     let path = folder.join(LOCK);
     let file = File::create(&path).map_err(|error| Error::file("create", &path, &error))?;
     match file.try_lock() {
@@ -207,7 +217,7 @@ pub(super) fn lock(folder: &Path) -> Result<File, Error> {
             command("stop")
         ))),
         // Some file systems do not support locks.
-        Ok(()) | Err(TryLockError::Error(_)) => Ok(file),
+        Ok(()) | Err(TryLockError::Error(_)) => Ok(Lock(file)),
     }
 }
 
@@ -285,6 +295,16 @@ fn membership_from_files(folder: &Path) -> Membership {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_lock_is_released_even_if_its_file_is_shared() {
+        let folder = tempfile::tempdir().unwrap();
+        let held = lock(folder.path()).unwrap();
+        let _inherited = held.0.try_clone().unwrap();
+        assert!(lock(folder.path()).is_err());
+        drop(held);
+        assert!(lock(folder.path()).is_ok());
+    }
 
     #[test]
     fn a_description_that_was_lost_is_written_anew() {
