@@ -65,7 +65,7 @@ fn random_step(random: &mut Stream, scenario: &Scenario, so_far: &Execution) -> 
     let other = Target::Server(random.below(scenario.servers as u64) as usize);
     let one = Target::Server(random.below(scenario.servers as u64) as usize);
     let one = if one == other || random.chance(0.3) { Target::Leader } else { one };
-    let action = match (random.below(22), message, held) {
+    let action = match (random.below(26), message, held) {
         (0, ..) => Action::Crash(one),
         (1..=3, ..) => Action::Restart(one),
         (4, ..) => Action::Pause(one),
@@ -79,6 +79,9 @@ fn random_step(random: &mut Stream, scenario: &Scenario, so_far: &Execution) -> 
         (13 | 14, Some(message), _) => Action::Hold(message),
         (17 | 18, Some(message), _) => Action::Duplicate(message),
         (15 | 16, _, Some(held)) => Action::Deliver(held),
+        (19 | 20, ..) => Action::Timeout(other),
+        (21, ..) => Action::HoldTimers(Some(one)),
+        (22, ..) => Action::ReleaseTimers(None),
         _ => Action::Submit(Target::Leader, "x".repeat(random.below(5) as usize)),
     };
     let mut step = Step::new(at.unwrap_or(last + gap), action);
@@ -124,7 +127,7 @@ fn random_scenarios_pass_and_replay_from_their_text() {
         let steps = scenario.steps.iter().zip(&execution.outcomes);
         fired.extend(steps.filter(|(_, outcome)| outcome.fired.is_ok()).map(|(step, _)| step.action.verb()));
     }
-    assert_eq!(fired.len(), 12, "only these actions fired: {fired:?}");
+    assert_eq!(fired.len(), 15, "only these actions fired: {fired:?}");
 }
 
 #[test]
@@ -200,6 +203,35 @@ fn a_server_that_misses_a_snapshot_is_sent_it() {
 }
 
 #[test]
+fn a_timeout_elects_the_chosen_server() {
+    for servers in 1..=5 {
+        let last = servers - 1;
+        let execution = record(&format!("servers {servers}\nat 0s timeout S{last}\nat 30ms crash leader"));
+        assert_eq!((reasons(&execution), execution.outcomes[1].leader), (vec!["", ""], Some(last)));
+    }
+}
+
+#[test]
+fn held_timers_keep_their_remaining_time_and_stay_held_after_a_restart() {
+    let election = |body| first_message(&record(body), Duration::ZERO).map(|(at, _)| at);
+    let delay = election("at 0.1s hold timers\nat 1.1s release timers").unwrap() - election("").unwrap();
+    assert!(delay.abs_diff(1_000 * MS) < MS, "{delay:?}");
+    assert_eq!(election("at 0s hold timers\nat 1s restart S0"), None);
+}
+
+#[test]
+fn figure_8_has_the_same_leaders_on_every_seed() {
+    let mut scenario: Scenario = include_str!("../handouts/scenarios/figure-8.scenario").parse().unwrap();
+    for seed in 1..=20 {
+        scenario.seed = seed;
+        let execution = run(&scenario, Recording::Off);
+        assert_eq!(reasons(&execution).concat(), "");
+        let entries = execution.outcomes.iter().filter_map(|outcome| outcome.accepted);
+        assert_eq!(Vec::from_iter(entries.map(|id| (id.index, id.term))), [(1, 1), (1, 2), (2, 4)]);
+    }
+}
+
+#[test]
 fn an_impossible_action_is_skipped_with_its_reason() {
     let (lines, expected): (Vec<&str>, Vec<&str>) = [
         ("at 3s heal", "the run ended first"),
@@ -209,7 +241,11 @@ fn an_impossible_action_is_skipped_with_its_reason() {
         ("at 0s resume S0", "S0 is not paused"),
         ("at 0s pause S0", ""),
         ("at 0s submit S0 \"x\"", "S0 is paused"),
+        ("at 0s timeout S0", "S0 is paused"),
         ("at 0s crash S0", ""),
+        ("at 0s timeout S0", "S0 is down"),
+        ("at 0s timeout S1", ""),
+        ("at 1s timeout S1", "S1 is itself the leader"),
         ("at 0s resume S0", "S0 is down"),
         ("at 0s after S0 saves heal", "S0 did not save"),
     ]
@@ -247,12 +283,39 @@ fn the_books_scenarios_pass_without_skips_and_with_one_hash_in_both_modes() {
     }
 }
 
-/// The hash is the one that commit 5690639b printed.
+/// The hashes are the ones that commit 5690639b printed.
 #[test]
 fn a_released_scenario_makes_the_same_run() {
-    let checked = program(&["check", "../../staff/released/actions.scenario"], b"");
-    assert!(checked.status.success() && checked.stderr.is_empty(), "{checked:?}");
-    assert!(String::from_utf8_lossy(&checked.stdout).contains("hash fe95605d6129011a"), "{checked:?}");
+    for (name, hash) in [("actions", "fe95605d6129011a"), ("figure-8", "ae282923729fa381")] {
+        let checked = program(&["check", &format!("../../staff/released/{name}.scenario")], b"");
+        assert!(checked.status.success() && checked.stderr.is_empty(), "{checked:?}");
+        assert!(String::from_utf8_lossy(&checked.stdout).contains(hash), "{checked:?}");
+    }
+}
+
+#[test]
+fn skipped_actions_are_counted_and_fail_only_a_strict_check() {
+    let file = concat!(env!("CARGO_TARGET_TMPDIR"), "/skips.scenario");
+    fs::write(file, parse("at 1s drop S0->S1 AppendEntrys 3\nat 1s heal\nat 20s heal").to_string()).unwrap();
+    for (arguments, code, word) in
+        [(&["check", file][..], 0, "PASS"), (&["check", file, "--strict"], 1, "FAIL")]
+    {
+        let checked = program(arguments, b"");
+        let text = String::from_utf8_lossy(&checked.stdout);
+        assert_eq!(checked.status.code(), Some(code));
+        assert!(text.starts_with(word) && text.contains("(2 of 3 actions skipped)\n"), "{text}");
+    }
+}
+
+#[test]
+fn the_result_describes_each_action_as_data() {
+    let text = parse("at 0s timeout S2\nat 1s submit leader \"x\"\nat 1s submit S0 \"y\"").to_string();
+    let json: Value = serde_json::from_slice(&program(&["run"], text.as_bytes()).stdout).unwrap();
+    assert_eq!(json["actions"][0]["what"], "timeout S2");
+    assert_eq!(json["actions"][1]["leader"], 2);
+    assert_eq!(json["actions"][1]["accepted"], serde_json::json!({ "index": 1, "term": 1, "command": "x" }));
+    assert_eq!(json["actions"][2]["skip"], "not_leader");
+    assert!(json["clocks"][0]["local_us"].as_u64() >= Some(300_000));
 }
 
 #[test]

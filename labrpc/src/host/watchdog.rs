@@ -10,7 +10,7 @@
 //!   such as a timeout on a std channel, in a loop that does call into labrpc.
 //!
 //! Only Linux provides this information about another thread. On other platforms, a simulation is stuck once it has
-//! not called into labrpc for 15 seconds of real time.
+//! not called into labrpc for 15 seconds of real time, by default.
 //!
 //! A stuck thread cannot be unwound, so the watchdog terminates the process. The report goes to the hook set with
 //! [`on_fatal`].
@@ -181,7 +181,10 @@ mod platform {
 
     /// The number of checks without progress after which a simulation is considered stuck. Counting checks instead of
     /// reading the clock excludes time spent at a breakpoint or while the machine is suspended.
-    const STUCK_AFTER: u32 = 150;
+    fn checks_max(vitals: &Vitals) -> u32 {
+        const BY_DEFAULT: f64 = 150.0;
+        (BY_DEFAULT * vitals.cpu_limit.div_duration_f64(crate::constants::STUCK_AFTER)).ceil() as u32
+    }
 
     pub(super) fn watch() {
         // Each simulation, its last progress count, and the number of checks since that count changed.
@@ -197,7 +200,9 @@ mod platform {
                 (vitals, beats, checks)
             };
             samples = watched.into_iter().map(sample).collect();
-            if let Some((vitals, ..)) = samples.iter().find(|(.., checks)| *checks >= STUCK_AFTER) {
+            if let Some((vitals, ..)) =
+                samples.iter().find(|(vitals, _, checks)| *checks >= checks_max(vitals))
+            {
                 let line =
                     vitals.pulse.last_operation.load().map_or("an unknown line".into(), location::line);
                 let place = Place { thread: "a thread".into(), line };

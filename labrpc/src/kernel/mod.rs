@@ -15,6 +15,7 @@ mod describe;
 mod failures;
 mod kill;
 mod node_model;
+mod node_time;
 mod priorities;
 mod progress;
 mod running;
@@ -25,10 +26,12 @@ mod timers;
 mod wait_queue;
 
 use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 use std::sync::Arc;
 
 use self::context::StackPool;
+use self::node_time::NodeTime;
 use self::priorities::Priorities;
 use self::running::Running;
 use self::termination::Termination;
@@ -79,6 +82,7 @@ pub(crate) struct Kernel {
     /// The ready queue, from which the next thread is picked.
     ready: RefCell<Vec<ThreadId>>,
     timers: RefCell<Timers<Action>>,
+    node_times: RefCell<BTreeMap<NodeId, NodeTime>>,
     stacks: StackPool,
     random: RefCell<Stream>,
     /// `None` if threads are picked at random.
@@ -148,6 +152,7 @@ impl Kernel {
             threads: RefCell::default(),
             ready: RefCell::default(),
             timers: RefCell::default(),
+            node_times: RefCell::default(),
             stacks: StackPool::new(),
             random: RefCell::new(random),
             priorities: settings.by_priorities.then(|| Priorities::new(settings.seed)),
@@ -207,18 +212,20 @@ impl Kernel {
     /// Returns the time on the clock of the running thread's node.
     pub(crate) fn local_now(&self) -> Nanos {
         if self.may_drift.get() {
-            self.node_model().local_time(self.my_node(), self.now())
+            self.node_model().local_time(self.my_node(), self.node_now(self.my_node()))
         } else {
             self.now()
         }
     }
 
-    /// Returns the global time at which the running thread's node clock will have advanced by `span`.
+    /// Returns the node time at which the running thread's node clock will have advanced by `span`.
     pub(crate) fn deadline(&self, span: std::time::Duration) -> Nanos {
         let span = crate::units::nanos(span);
-        let span =
-            if self.may_drift.get() { self.node_model().world_span(self.my_node(), span) } else { span };
-        self.now().saturating_add(span)
+        if !self.may_drift.get() {
+            return self.now().saturating_add(span);
+        }
+        let node = self.my_node();
+        self.node_now(node).saturating_add(self.node_model().world_span(node, span))
     }
 
     /// Returns the running thread.

@@ -172,12 +172,16 @@ impl Kernel {
         }
     }
 
-    /// Blocks the running thread until it is woken or `deadline` has passed.
+    /// Blocks the running thread until it is woken or its node time has reached `deadline`.
     ///
     /// Before this call, the caller must check with [`Kernel::step`] that the thread is not unwinding, and
     /// must store the thread's ID where its waker will find it.
     pub(crate) fn block(&self, waiting: Waiting, at: CallSite, deadline: Option<Nanos>) -> Woken {
         let since = self.now();
+        let deadline = match deadline {
+            Some(due) if self.may_drift.get() => self.convert_or_hold(due),
+            deadline => deadline,
+        };
         let woken = self.wait(waiting, at, deadline);
         if woken == Woken::TimedOut && self.may_stall.get() {
             self.node_model().timed_out(self.now() - since);
@@ -222,7 +226,7 @@ impl Kernel {
             && !self.termination.over.get()
     }
 
-    fn set_timer(&self, due: Nanos, action: Action) {
+    pub(super) fn set_timer(&self, due: Nanos, action: Action) {
         self.timers.borrow_mut().set(self.now(), due, action);
     }
 
@@ -431,18 +435,20 @@ impl Kernel {
         Some(ready.swap_remove(place))
     }
 
+    /// Returns true if the timer was set for a wait that has ended.
+    pub(super) fn is_stale(&self, action: &Action) -> bool {
+        let Action::Wake { thread, wait } = action else { return false };
+        let threads = self.threads.borrow();
+        threads
+            .get(*thread)
+            .is_none_or(|found| found.waits != *wait || !matches!(found.state, State::Blocked { .. }))
+    }
+
     /// Advances time to the next timer that still has an effect. If there is none, the run is deadlocked.
     fn advance(&self) {
         let next = {
-            let threads = self.threads.borrow();
-            let is_stale = |action: &Action| match action {
-                Action::Wake { thread, wait } => threads.get(*thread).is_none_or(|found| {
-                    found.waits != *wait || !matches!(found.state, State::Blocked { .. })
-                }),
-                Action::Ready(_) | Action::Run(_) => false,
-            };
             let mut timers = self.timers.borrow_mut();
-            timers.drop_stale(is_stale);
+            timers.drop_stale(|action| self.is_stale(action));
             timers.next_due()
         };
         match next {

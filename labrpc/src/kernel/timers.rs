@@ -101,6 +101,18 @@ impl<A> Timers<A> {
         }
     }
 
+    /// Removes the timers that match `select`, and returns them with their deadlines, in firing order.
+    pub(super) fn extract(&mut self, select: impl Fn(&A) -> bool) -> Vec<(Nanos, A)> {
+        let is_selected = |key: &Key| self.actions[key.slot()].as_ref().is_some_and(&select);
+        let all = self.short.iter().copied().chain(self.heap.iter().map(|long| long.0));
+        let mut keys: Vec<Key> = all.filter(is_selected).collect();
+        keys.sort_unstable();
+        self.short.retain(|key| !is_selected(key));
+        self.heap.retain(|long| !is_selected(&long.0));
+        self.free.extend(keys.iter().map(|key| key.slot() as u32));
+        keys.into_iter().filter_map(|key| Some((key.due(), self.actions[key.slot()].take()?))).collect()
+    }
+
     #[inline]
     fn next(&self) -> Option<Key> {
         match (self.short.last(), self.heap.peek()) {

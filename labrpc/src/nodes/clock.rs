@@ -8,7 +8,7 @@ const TRUE_RATE: u64 = 1_000_000;
 pub(super) struct Clock {
     /// Nanoseconds that the clock advances per millisecond of global time.
     rate: u64,
-    /// Global time of the last rate change.
+    /// Node time of the last rate change.
     set_at: Nanos,
     /// Local time of the last rate change.
     shown_then: Nanos,

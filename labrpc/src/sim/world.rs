@@ -12,7 +12,7 @@ use crate::current::Current;
 use crate::failure::{Cause, Stuck};
 use crate::handlers::Handlers;
 use crate::ids::NodeId;
-use crate::kernel::{Mode, ThreadName};
+use crate::kernel::{Mode, NodeModel, ThreadName};
 use crate::location::CallSite;
 use crate::message::{Body, Leg};
 use crate::net::{HeldMessage, Interception, LinkRule, LinkRuleId, Traffic};
@@ -345,7 +345,9 @@ impl World {
         let end = sim.nodes.running_time(timed).saturating_add(nanos(limit));
         let mut left = nanos(limit);
         loop {
-            match completion.wait(kernel, at, Some(kernel.now().saturating_add(left))) {
+            // `f` may depend on a timer, so a stopped clock advances while it is blocked.
+            let span = if kernel.is_time_stopped(node) { left.min(EXTENSION_MIN) } else { left };
+            match completion.wait(kernel, at, Some(kernel.node_now(kernel.my_node()).saturating_add(span))) {
                 Progress::Returned(value) => return Ok(value),
                 Progress::Destroyed => return Err(NoResult::Down),
                 Progress::Running => match end.saturating_sub(sim.nodes.running_time(timed)) {
@@ -353,7 +355,43 @@ impl World {
                     rest => left = rest.max(EXTENSION_MIN),
                 },
             }
+            kernel.advance_time(node, span);
         }
+    }
+}
+
+/// Manual control of a node's clock.
+impl World {
+    /// Stops the node's clock, even across restarts. Its threads still run, but no sleep or timeout expires, except
+    /// while a call such as [`World::on`] is blocked on the node.
+    pub fn stop_clock(&self, node: NodeId) {
+        self.sim().kernel.stop_time(node);
+    }
+
+    /// Lets the node's clock continue from where it stopped.
+    pub fn start_clock(&self, node: NodeId) {
+        self.sim().kernel.start_time(node);
+    }
+
+    /// Returns true if the node's clock is stopped.
+    pub fn is_clock_stopped(&self, node: NodeId) -> bool {
+        self.sim().kernel.is_time_stopped(node)
+    }
+
+    /// Advances a stopped clock as if `span` had passed, and fires the timers that expire.
+    pub fn advance_clock(&self, node: NodeId, span: Duration) {
+        self.sim().kernel.advance_time(node, nanos(span));
+    }
+
+    /// Returns the time left on the node's next timer; `None` if it has none, or its clock is running.
+    pub fn next_timer(&self, node: NodeId) -> Option<Duration> {
+        self.sim().kernel.next_timer(node).map(Duration::from_nanos)
+    }
+
+    /// Returns the time on the node's clock.
+    pub fn local_time(&self, node: NodeId) -> Duration {
+        let sim = self.sim();
+        Duration::from_nanos(sim.nodes.local_time(node, sim.kernel.node_now(node)))
     }
 }
 

@@ -37,7 +37,7 @@ pub enum Error {
         /// True if the failure is deterministic. Otherwise the machine may be the cause.
         is_certain: bool,
     },
-    /// A test binary containing student code never started running its tests.
+    /// A binary containing student code never started its tests, or died in a scenario.
     NeverStarts(String),
     /// The kit, the toolchain or the machine is at fault.
     Kit(String),
@@ -65,6 +65,11 @@ impl Error {
     /// The test with this id failed because of a bug in the kit.
     pub(crate) fn kit_fault(test: &str) -> Error {
         Error::Kit(format!("{test} failed because of a bug in the kit itself"))
+    }
+
+    /// The failure in this report killed the process, and the trace with it.
+    pub(crate) fn no_trace(report: &str) -> Error {
+        Error::Usage(format!("this run ended before its trace could be read:\n{report}"))
     }
 
     /// An operation on a file or folder failed; `what` is the verb, such as "read".

@@ -182,8 +182,8 @@ fn a_request_needs_the_token_a_loopback_host_and_the_same_origin() {
 fn the_server_survives_a_large_body_and_a_crashed_run() {
     let server = Server::start("// one");
     assert_eq!(server.post("run", &"#".repeat((1 << 20) + 1)).0, 413);
-    let reason = "the run ended without a result (exit status: 7); see the terminal";
-    assert_eq!(server.post("run", "crash"), (500, reason.into()));
+    let (status, report) = server.post("run", "crash");
+    assert!(status == 500 && report.contains("exited without a verdict (exit status: 7)"), "{report}");
     assert_eq!(server.post("run", &"#".repeat(1 << 20)).0, 200);
 }
 

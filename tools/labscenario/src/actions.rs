@@ -6,36 +6,43 @@ use labraft::{Command, ServerId};
 use labrpc::{InFlight, Interception, Leg, NodeId, World};
 
 use crate::events::Events;
+use crate::outcome::{Outcome, Skip};
 use crate::scenario::{Action, MessageId};
+use crate::timers;
 
-/// Performs an action, or returns the reason for skipping it.
+/// Performs an action and adds its results to `outcome`, or returns the reason for skipping it.
 pub(crate) fn perform(
     cluster: &mut Cluster,
     events: &Events,
     action: &Action<ServerId>,
-) -> Result<(), String> {
+    outcome: &mut Outcome,
+) -> Result<(), Skip> {
     match *action {
         Action::Submit(server, _)
         | Action::Crash(server)
         | Action::Pause(server)
         | Action::Resume(server)
+        | Action::Timeout(server)
             if !cluster.is_up(server) =>
         {
-            return Err(format!("S{server} is down"));
+            return Err(Skip::Down(server));
         }
-        Action::Submit(server, _) | Action::Pause(server) if cluster.control().is_paused(server) => {
-            return Err(format!("S{server} is paused"));
+        Action::Submit(server, _) | Action::Pause(server) | Action::Timeout(server)
+            if cluster.control().is_paused(server) =>
+        {
+            return Err(Skip::Paused(server));
         }
         Action::Resume(server) if !cluster.control().is_paused(server) => {
-            return Err(format!("S{server} is not paused"));
+            return Err(Skip::NotPaused(server));
         }
         Action::Cut(one, other) | Action::HealLink(one, other) if one == other => {
-            return Err(format!("S{one} is itself the leader"));
+            return Err(Skip::IsLeader(one));
         }
         Action::Submit(server, ref command) => {
+            outcome.accepted = cluster.start(server, &Command(command.as_bytes().into()));
             // A server may accept the command, and crash at its save.
-            if cluster.start(server, &Command(command.as_bytes().into())).is_none() && cluster.is_up(server) {
-                return Err(format!("S{server} is not the leader"));
+            if outcome.accepted.is_none() && cluster.is_up(server) {
+                return Err(Skip::NotLeader(server));
             }
         }
         Action::Crash(server) => crash(cluster, events, server),
@@ -62,6 +69,13 @@ pub(crate) fn perform(
         Action::Hold(ref message) => intercept(cluster, events, message, Interception::Hold)?,
         Action::Duplicate(ref message) => intercept(cluster, events, message, Interception::Duplicate)?,
         Action::Deliver(ref message) => intercept(cluster, events, message, Interception::Deliver)?,
+        Action::Timeout(server) => {
+            let result = timers::time_out(cluster, events, server);
+            outcome.clocks.push(timers::read_clock(cluster, server));
+            result?;
+        }
+        Action::HoldTimers(only) => outcome.clocks = timers::set_held(cluster, only, true),
+        Action::ReleaseTimers(only) => outcome.clocks = timers::set_held(cluster, only, false),
     }
     Ok(())
 }
@@ -107,13 +121,8 @@ fn set_links(cluster: &mut Cluster, ends: &[ServerId], set: fn(&World, NodeId, N
     cluster.control().note_change();
 }
 
-fn intercept(
-    cluster: &Cluster,
-    events: &Events,
-    message: &MessageId,
-    how: Interception,
-) -> Result<(), &'static str> {
-    let call = events.call_of(message).ok_or("the message has not been sent")?;
+fn intercept(cluster: &Cluster, events: &Events, message: &MessageId, how: Interception) -> Result<(), Skip> {
+    let call = events.call_of(message).ok_or(Skip::NotSent)?;
     let leg = if message.is_reply { Leg::Reply } else { Leg::Request };
-    cluster.world().intercept(call, leg, how).then_some(()).ok_or("the message is no longer in flight")
+    cluster.world().intercept(call, leg, how).then_some(()).ok_or(Skip::NotInFlight)
 }

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use harness_core::{node_of, server_of};
-use labraft::ServerId;
+use labraft::{AppendEntriesArgs, InstallSnapshotArgs, ServerId};
 use labrpc::channel::Sender;
-use labrpc::{Event, InFlight, Leg, Message, Moment, NodeId, Observer, What, World};
+use labrpc::{Event, InFlight, Leg, Message, Moment, NodeId, Observer, Request, What, World};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
@@ -72,8 +72,26 @@ impl Events {
     /// The call ID of a message; `None` if it has not been sent.
     pub(crate) fn call_of(&self, message: &MessageId) -> Option<u64> {
         let calls: &BTreeMap<Series<'_>, _> = &self.calls.borrow();
-        let series = calls.get(&(message.from, message.to, message.is_reply, &*message.kind))?;
+        let series_of = |kind| calls.get(&(message.from, message.to, message.is_reply, kind));
+        let mut in_any_case =
+            calls.keys().map(|&(.., kind)| kind).filter(|kind| kind.eq_ignore_ascii_case(&message.kind));
+        let series = series_of(&*message.kind).or_else(|| in_any_case.find_map(series_of))?;
         series.get(message.ordinal.checked_sub(1)?).copied()
+    }
+
+    /// The number of vote requests that a server has sent. Any kind that is not in the paper counts, such as PreVote.
+    pub(crate) fn vote_requests(&self, server: ServerId) -> usize {
+        let asks_for_votes = |&(from, _, is_reply, kind): &Series<'_>| {
+            from == server
+                && !is_reply
+                && ![AppendEntriesArgs::KIND, InstallSnapshotArgs::KIND].contains(&kind)
+        };
+        self.calls
+            .borrow()
+            .iter()
+            .filter(|(series, _)| asks_for_votes(series))
+            .map(|(_, calls)| calls.len())
+            .sum()
     }
 
     /// Sends `armed` to the `triggered` channel when its server next reaches the point.

@@ -2,13 +2,15 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
-use std::process::{Command, ExitCode};
+use std::process::{self, Command, ExitCode};
 
 use clap::{Parser, Subcommand};
 use labgrading::text::decode;
+use labgrading::{Class, early_exit};
 use labrpc::Recording;
 use labscenario::{
-    BYTES_MAX, Conclusion, Ending, Execution, Runner, Scenario, Search, Support, serve_search,
+    Action, BYTES_MAX, ClockReading, Conclusion, Ending, Execution, Outcome, Runner, Scenario, Search, Skip,
+    Step, Support, serve_search,
 };
 use labtrace::{TraceFile, Verdict, micros, seconds};
 use serde::Serialize;
@@ -43,7 +45,12 @@ enum Mode {
         name: String,
     },
     /// Run a scenario file as a test
-    Check { file: String },
+    Check {
+        file: String,
+        /// Fail if an action is skipped
+        #[arg(long)]
+        strict: bool,
+    },
     /// Search for a scenario that fails. Prints lines that begin with `progress: `, and then the report
     Search {
         #[command(flatten)]
@@ -64,7 +71,7 @@ fn main() -> ExitCode {
     let Arguments { mode, options } = Arguments::parse();
     let result = match mode {
         Mode::Run { name } => run(&name),
-        Mode::Check { file } => check(file, options),
+        Mode::Check { file, strict } => check(file, strict, options),
         Mode::Search { search: parameters, out } => search(&parameters, out, &options),
         Mode::Worker => {
             serve_search();
@@ -90,7 +97,7 @@ fn run(name: &str) -> Result<ExitCode, String> {
     match text.parse::<Scenario>() {
         Err(error) => print_json(json!({ "error": error })),
         Ok(scenario) => {
-            let support = probe()?;
+            let support = probe(name)?;
             let runner = Runner::new(name, &scenario, support, Recording::Details);
             execute(runner, move |execution| print_json(Output::new(&scenario, support, execution)));
         }
@@ -98,10 +105,10 @@ fn run(name: &str) -> Result<ExitCode, String> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn check(file: String, options: String) -> Result<ExitCode, String> {
+fn check(file: String, strict: bool, options: String) -> Result<ExitCode, String> {
     let text = File::open(&file).and_then(read).map_err(|error| format!("cannot read {file}: {error}"))?;
     let scenario: Scenario = text.parse().map_err(|error| format!("{file}, {error}"))?;
-    let runner = Runner::new(&file, &scenario, probe()?, Recording::Details);
+    let runner = Runner::new(&file, &scenario, probe(&file)?, Recording::Details);
     let execution = execute(runner, move |Execution { hash, failure, outcomes, .. }| {
         for (step, outcome) in scenario.steps.iter().zip(outcomes) {
             // After a failure, a step that was still waiting needs no warning.
@@ -113,27 +120,30 @@ fn check(file: String, options: String) -> Result<ExitCode, String> {
                 eprintln!("warning: skipped `{}` on line {}: {reason}", step.action.verb(), step.line);
             }
         }
+        let replay = format!("  replay    cargo lab play {}{options}", quoted(&file));
+        let run =
+            format!("{file}  seed {}  t={}s  hash {hash:016x}", scenario.seed, seconds(scenario.duration));
+        let count = format!("{} of {} actions skipped", skipped(outcomes), outcomes.len());
         print(&match failure {
-            None => format!(
-                "PASS {file}  seed {}  t={}s  hash {hash:016x}",
-                scenario.seed,
-                seconds(scenario.duration)
+            Some(failure) => format!("{}  hash      {hash:016x}\n{replay}", failure.report),
+            None if skipped(outcomes) == 0 => format!("PASS {run}"),
+            None if strict => format!(
+                "FAIL {run}  ({count})\n  No rule was violated, but --strict requires every action to run.\n{replay}"
             ),
-            Some(failure) => {
-                format!(
-                    "{}  hash      {hash:016x}\n  replay    cargo lab play {}{options}",
-                    failure.report,
-                    quoted(&file)
-                )
-            }
+            None => format!("PASS {run}  ({count})"),
         });
     });
-    Ok(if execution.failure.is_some() { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+    let has_failed = execution.failure.is_some() || (strict && skipped(&execution.outcomes) > 0);
+    Ok(if has_failed { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+}
+
+fn skipped(outcomes: &[Outcome]) -> usize {
+    outcomes.iter().filter(|outcome| outcome.skip.is_some()).count()
 }
 
 fn search(search: &Search, out: Option<String>, options: &str) -> Result<ExitCode, String> {
     let Conclusion { report, ending, .. } =
-        match search.run(probe()?, &|text| print(&format!("progress: {text}"))) {
+        match search.run(probe("search")?, &|text| print(&format!("progress: {text}"))) {
             Ok(conclusion) => conclusion,
             Err(error) => {
                 eprintln!("error: {error}");
@@ -187,12 +197,15 @@ fn execute(runner: Runner, report: impl Fn(&Execution) + Clone + Send + Sync + '
 }
 
 /// Probes the code in a child process, so that the scenario still runs if the probe hits an endless loop.
-fn probe() -> Result<Support, String> {
+/// If the child dies, reports that as the failure of the run `name`, and exits.
+fn probe(name: &str) -> Result<Support, String> {
     let output = std::env::current_exe().and_then(|program| Command::new(program).arg("probe").output());
     let output = output.map_err(|error| format!("cannot start a trial run: {error}"))?;
     let printed = String::from_utf8_lossy(&output.stdout);
     serde_json::from_str(printed.lines().last().unwrap_or_default()).map_err(|_| {
-        format!("your code ended the process ({}); run `cargo lab test` for details", output.status)
+        let failure = early_exit::report(name, None, output.status, &String::from_utf8_lossy(&output.stderr));
+        print(failure.report.trim_end());
+        process::exit(1)
     })
 }
 
@@ -219,36 +232,63 @@ struct Output<'a> {
     header: Value,
     hash: String,
     failure: Option<&'a Verdict>,
+    /// True if the failure is a `todo!`.
+    not_started: bool,
     supports: Support,
     actions: Vec<Value>,
+    clocks: Vec<ClockReading>,
     trace: Option<&'a TraceFile>,
 }
 
 impl<'a> Output<'a> {
     fn new(scenario: &Scenario, supports: Support, execution: &'a Execution) -> Output<'a> {
-        let actions = scenario.steps.iter().zip(&execution.outcomes).map(|(step, outcome)| {
-            json!({
-                "line": step.line,
-                "text": step.to_string(),
-                "verb": step.action.verb(),
-                "due_us": micros(step.at),
-                "at_us": outcome.fired.as_ref().ok().copied().map(micros),
-                "skipped": outcome.fired.as_ref().err(),
-                "servers": outcome.servers,
-            })
-        });
+        let actions =
+            scenario.steps.iter().zip(&execution.outcomes).map(|(step, outcome)| action_json(step, outcome));
+        let mut clocks =
+            Vec::from_iter(execution.outcomes.iter().flat_map(|outcome| &outcome.clocks).copied());
+        clocks.sort_by_key(|reading| reading.at_us);
+        let failure = execution.failure.as_ref();
         Output {
             header: json!({
                 "seed": scenario.seed,
                 "servers": scenario.servers,
                 "duration_us": micros(scenario.duration),
                 "latency_us": micros(scenario.latency),
+                "snapshots": scenario.snapshots,
             }),
             hash: format!("{:016x}", execution.hash),
-            failure: execution.failure.as_ref(),
+            failure,
+            not_started: failure.is_some_and(|failure| failure.class == Class::NotStarted.to_string()),
             supports,
             actions: actions.collect(),
+            clocks,
             trace: execution.trace.as_ref(),
         }
     }
+}
+
+fn action_json(step: &Step, outcome: &Outcome) -> Value {
+    let (command, message) = match &step.action {
+        Action::Submit(_, command) => (Some(command), None),
+        Action::Drop(id) | Action::Hold(id) | Action::Duplicate(id) | Action::Deliver(id) => {
+            (None, Some(id.to_string()))
+        }
+        _ => (None, None),
+    };
+    json!({
+        "line": step.line,
+        "text": step.to_string(),
+        "what": format!("{step:#}"),
+        "verb": step.action.verb(),
+        "command": command,
+        "message": message,
+        "due_us": micros(step.at),
+        "at_us": outcome.fired.as_ref().ok().copied().map(micros),
+        "skipped": outcome.fired.as_ref().err(),
+        "skip": json!(outcome.skip)["reason"],
+        "pending": outcome.skip == Some(Skip::RunEnded),
+        "servers": outcome.servers,
+        "leader": outcome.leader,
+        "accepted": outcome.accepted.map(|id| json!({ "index": id.index, "term": id.term, "command": command })),
+    })
 }

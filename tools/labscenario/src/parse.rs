@@ -1,11 +1,12 @@
-//! The parser for scenario files, and their limits.
+//! The parser for scenario files, and their limits. It ignores letter case, except in commands.
 
 use std::fmt::{self, Debug, Display, Formatter};
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::time::Duration;
 
-use labraft::ServerId;
+use labraft::{AppendEntriesArgs, InstallSnapshotArgs, RequestVoteArgs, ServerId};
+use labrpc::Request;
 use serde::Serialize;
 
 use crate::scenario::{Action, FORMAT, MessageId, Point, Scenario, Step, Target, Trigger, VERSION};
@@ -18,8 +19,14 @@ const SERVERS: RangeInclusive<usize> = 1..=7;
 const DURATION: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(300);
 const LATENCY: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_millis(50);
 
-const VERBS: &str =
-    "submit, crash, restart, pause, resume, isolate, cut, heal, drop, hold, duplicate or deliver";
+const VERBS: &str = "submit, crash, restart, pause, resume, timeout, isolate, cut, heal, drop, hold, \
+                     release, duplicate or deliver";
+
+/// Reports print the first, and the page prints the second.
+const ARROWS: [&str; 2] = ["->", "→"];
+
+/// Word processors and chat programs substitute these for straight quotes.
+const SMART_QUOTES: [char; 3] = ['“', '”', '„'];
 
 /// Why a text is not a scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -55,8 +62,8 @@ impl FromStr for Scenario {
 
         let (mut scenario, mut settings) = (Scenario::default(), Vec::new());
         for (line, mut words) in lines {
-            match words.peek() {
-                "at" => {}
+            match words.peek().to_ascii_lowercase() {
+                name if name == "at" => {}
                 name if settings.contains(&name) => return Err(on(line)(format!("`{name}` is set twice"))),
                 name => settings.push(name),
             }
@@ -98,9 +105,14 @@ fn check_targets(step: &Step, servers: usize) -> Result<(), String> {
 struct Words<'a>(&'a str);
 
 impl<'a> Words<'a> {
-    /// The next word; empty at a comment or at the end of the line.
+    /// The next word or arrow; empty at a comment or at the end of the line.
     fn peek(&self) -> &'a str {
-        self.0.trim_start().split(|next: char| next.is_whitespace() || next == '#').next().unwrap_or_default()
+        let word = self.0.trim_start().split(|next: char| next.is_whitespace() || next == '#').next();
+        ARROWS.iter().fold(word.unwrap_or_default(), |word, arrow| match word.find(arrow) {
+            Some(0) => &word[..arrow.len()],
+            Some(start) => &word[..start],
+            None => word,
+        })
     }
 
     fn take(&mut self) -> &'a str {
@@ -111,16 +123,17 @@ impl<'a> Words<'a> {
 
     /// Consumes the next word if it is `word`.
     fn accept(&mut self, word: &str) -> bool {
-        let is_next = self.peek() == word;
+        let is_next = self.peek().eq_ignore_ascii_case(word);
         if is_next {
             self.take();
         }
         is_next
     }
 
+    /// Passes the next word to `parse`, in lower case.
     fn expect<T>(&mut self, what: &str, parse: impl FnOnce(&str) -> Option<T>) -> Result<T, String> {
         let word = self.take();
-        parse(word).ok_or_else(|| expected(what, word))
+        parse(&word.to_ascii_lowercase()).ok_or_else(|| expected(what, word))
     }
 
     fn keyword(&mut self, keyword: &str) -> Result<(), String> {
@@ -140,7 +153,8 @@ impl<'a> Words<'a> {
     }
 
     fn statement(&mut self, line: usize, scenario: &mut Scenario) -> Result<(), String> {
-        match self.take() {
+        let word = self.take();
+        match word.to_ascii_lowercase().as_str() {
             "seed" => scenario.seed = self.number()?,
             "servers" => scenario.servers = within("servers", self.number()?, SERVERS)?,
             "duration" => scenario.duration = within("duration", self.time()?, DURATION)?,
@@ -153,7 +167,7 @@ impl<'a> Words<'a> {
                 let (at, trigger) = (self.time()?, self.trigger()?);
                 scenario.steps.push(Step { line, at, trigger, action: self.action()? });
             }
-            word => return Err(expected("at, seed, servers, duration, latency or snapshots", word)),
+            _ => return Err(expected("at, seed, servers, duration, latency or snapshots", word)),
         }
         self.end()
     }
@@ -174,15 +188,16 @@ impl<'a> Words<'a> {
             return Ok(Some(Trigger::Leadership(span)));
         }
         let server = self.target()?;
-        match self.take() {
-            "saves" => Ok(Some(Trigger::Server(server, Point::AfterSave))),
-            "sends" => Ok(Some(Trigger::Server(server, Point::AfterSend))),
-            word => Err(expected("`saves` or `sends`", word)),
-        }
+        self.expect("`saves` or `sends`", |word| match word {
+            "saves" => Some(Some(Trigger::Server(server, Point::AfterSave))),
+            "sends" => Some(Some(Trigger::Server(server, Point::AfterSend))),
+            _ => None,
+        })
     }
 
     fn action(&mut self) -> Result<Action, String> {
-        Ok(match self.take() {
+        let word = self.take();
+        Ok(match word.to_ascii_lowercase().as_str() {
             "submit" => Action::Submit(self.target()?, self.command()?),
             "crash" => Action::Crash(self.target()?),
             "restart" => Action::Restart(self.target()?),
@@ -190,16 +205,22 @@ impl<'a> Words<'a> {
             "resume" => Action::Resume(self.target()?),
             "isolate" => Action::Isolate(self.target()?),
             "cut" => Action::Cut(self.target()?, self.target()?),
-            "heal" if self.peek().is_empty() => Action::HealAll,
-            "heal" => match (self.target()?, self.peek()) {
-                (server, "") => Action::HealServer(server),
-                (server, _) => Action::HealLink(server, self.target()?),
+            "heal" | "reconnect" => match (self.target_or_all()?, self.peek()) {
+                (None, _) => Action::HealAll,
+                (Some(server), "") => Action::HealServer(server),
+                (Some(server), _) => Action::HealLink(server, self.target()?),
             },
+            "timeout" => Action::Timeout(self.target()?),
+            "hold" if self.accept("timers") => Action::HoldTimers(self.target_or_all()?),
+            "release" => {
+                self.keyword("timers")?;
+                Action::ReleaseTimers(self.target_or_all()?)
+            }
             "drop" => Action::Drop(self.message()?),
             "hold" => Action::Hold(self.message()?),
             "duplicate" => Action::Duplicate(self.message()?),
             "deliver" => Action::Deliver(self.message()?),
-            word => return Err(expected(VERBS, word)),
+            _ => return Err(expected(VERBS, word)),
         })
     }
 
@@ -210,14 +231,18 @@ impl<'a> Words<'a> {
         })
     }
 
+    fn target_or_all(&mut self) -> Result<Option<Target>, String> {
+        if self.peek().is_empty() || self.accept("all") { Ok(None) } else { self.target().map(Some) }
+    }
+
     fn message(&mut self) -> Result<MessageId, String> {
-        let (from, to) = self.expect("a link, such as `S0->S1`", |word| {
-            word.split_once("->").and_then(|(from, to)| server(from).zip(server(to)))
-        })?;
+        let from = self.expect("a link, such as `S0->S1`", server)?;
+        self.expect("`->`", |word| ARROWS.contains(&word).then_some(()))?;
+        let to = self.expect("a server, such as `S1`", server)?;
         let kind = match self.peek() {
             "" => return Err(expected("a kind of message, such as `AppendEntries`", "")),
-            word if word.starts_with('"') => self.string()?,
-            _ => self.take().to_owned(),
+            word if word.starts_with('"') || word.starts_with(SMART_QUOTES) => self.string()?,
+            _ => standard_spelling(self.take()).to_owned(),
         };
         let is_reply = self.accept("reply");
         let ordinal = self.expect("the message's number, counting from 1", |word| {
@@ -235,6 +260,11 @@ impl<'a> Words<'a> {
     }
 
     fn string(&mut self) -> Result<String, String> {
+        let opened = self.0.trim_start().strip_prefix(SMART_QUOTES);
+        if let Some((string, rest)) = opened.and_then(|opened| opened.split_once(SMART_QUOTES)) {
+            self.0 = rest;
+            return Ok(string.into());
+        }
         let mut strings = serde_json::Deserializer::from_str(self.0).into_iter();
         let string = strings.next().and_then(Result::ok);
         let string = string.ok_or_else(|| expected("a string in double quotes", self.peek()))?;
@@ -247,20 +277,27 @@ impl<'a> Words<'a> {
     }
 
     fn time(&mut self) -> Result<Duration, String> {
-        self.expect("a time, such as `1.5s` or `20ms`", |word| {
-            let (number, micros) = match word.strip_suffix("ms") {
-                Some(number) => (number, 1e3),
-                None => (word.strip_suffix('s')?, 1e6),
-            };
-            let is_decimal = number.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
-            let number: f64 = number.parse().ok().filter(|_| is_decimal)?;
-            Some(Duration::from_micros((number * micros).round() as u64))
-        })
+        let word = self.take();
+        let (number, unit) = match word.find(|next: char| !next.is_ascii_digit() && next != '.') {
+            Some(end) => word.split_at(end),
+            None => (word, self.take()),
+        };
+        let micros = match (number.parse::<f64>(), unit.to_ascii_lowercase().as_str()) {
+            (Ok(number), "s") => number * 1e6,
+            (Ok(number), "ms") => number * 1e3,
+            _ => return Err(expected("a time, such as `1.5s` or `20ms`", word)),
+        };
+        Ok(Duration::from_micros(micros.round() as u64))
     }
 }
 
 fn server(word: &str) -> Option<ServerId> {
-    word.strip_prefix('S')?.parse().ok()
+    word.strip_prefix('s')?.parse().ok()
+}
+
+fn standard_spelling(kind: &str) -> &str {
+    let standard = [RequestVoteArgs::KIND, AppendEntriesArgs::KIND, InstallSnapshotArgs::KIND];
+    standard.into_iter().find(|standard| standard.eq_ignore_ascii_case(kind)).unwrap_or(kind)
 }
 
 fn within<T: PartialOrd + Debug>(name: &str, value: T, range: RangeInclusive<T>) -> Result<T, String> {
@@ -302,11 +339,31 @@ at 1s cut leader S2
 at 1s heal S1 S2
 at 1s heal S1
 at 1s heal
+at 1s timeout S1
+at 1s hold timers
+at 1s release timers leader
 at 1s drop S0->S1 AppendEntries 3
 at 1s hold S1->S0 RequestVote reply 1
 at 1s deliver S0->S1 "my kind" 2
 "#;
         assert_eq!(text.parse::<Scenario>().unwrap().to_string(), text);
+    }
+
+    #[test]
+    fn other_spellings_mean_the_same() {
+        for (written, canonical) in [
+            ("At 1 s Crash s0", "at 1s crash S0"),
+            ("AT 20 MS AFTER LEADER SAVES Heal All", "at 0.02s after leader saves heal"),
+            ("at 1.000S after 50 ms Of Leadership Reconnect S1", "at 1s after 50ms of leadership heal S1"),
+            ("at 1s drop S1 -> S0 requestvote Reply 2", "at 1s drop S1->S0 RequestVote reply 2"),
+            ("at 1s hold s1→s0 “My kind” 2", r#"at 1s hold S1->S0 "My kind" 2"#),
+            ("at 1s submit S0 “A -> #b” # c", r#"at 1s submit S0 "A -> #b""#),
+            (r#"at 1s submit S0 "“A”""#, r#"at 1s submit S0 "“A”""#),
+            ("at 1s Hold Timers all", "at 1s hold timers"),
+        ] {
+            let scenario: Scenario = format!("Raftlab Scenario 1\nSeed 2\n{written}").parse().unwrap();
+            assert_eq!(scenario.steps[0].to_string(), canonical);
+        }
     }
 
     #[test]
@@ -322,11 +379,14 @@ at 1s deliver S0->S1 "my kind" 2
         assert_eq!(error(""), "line 1: a scenario begins with the line `raftlab scenario 1`");
         assert_eq!(error("raftlab scenario 2"), "line 1: expected format version 1, but found `2`");
         for (body, start) in [
-            ("seed 1\nseed 2", "line 3: `seed` is set twice"),
+            ("seed 1\nSeed 2", "line 3: `seed` is set twice"),
             ("servers 0", "line 2: `servers` must be between 1 and 7"),
             ("duration 301s", "line 2: `duration` must be between 1ms and 300s"),
             ("crash S0", "line 2: expected at, seed"),
             ("at -1s heal", "line 2: expected a time"),
+            ("at 1 heal", "line 2: expected a time"),
+            ("at 1s hold timers S3", "line 2: there is no S3"),
+            ("at 1s release S0", "line 2: expected `timers`"),
             ("at 1s stop S0", "line 2: expected submit, crash"),
             ("at 1s crash S0 S1", "line 2: expected the end of the line"),
             ("at 1s after S3 saves heal", "line 2: there is no S3"),

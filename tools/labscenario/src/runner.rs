@@ -21,6 +21,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::actions::{perform, poll, reaches_majority};
 use crate::events::{Armed, Events, Site, Sites};
+use crate::outcome::{Outcome, Skip};
 use crate::scenario::{Action, Point, Scenario, Step, Target, Trigger};
 use crate::support::Support;
 
@@ -60,16 +61,6 @@ pub struct Execution {
     pub(crate) reached_bound: bool,
 }
 
-/// What became of a step.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Outcome {
-    /// When its action fired, or why it was skipped.
-    pub fired: Result<Duration, String>,
-    /// The servers that its action names; empty if they were never resolved.
-    pub servers: Vec<ServerId>,
-}
-
 /// Shortens a run without changing its events. Both times are as in [`Trigger::Leadership`].
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct Bounds {
@@ -101,8 +92,8 @@ impl Runner {
     ) -> Runner {
         let config =
             Config { label: name.into(), record, step_limit: STEP_LIMIT, ..Config::new(scenario.seed) };
-        let pending = Outcome { fired: Err("the run ended first".into()), servers: Vec::new() };
-        let (outcomes, sites) = (Arc::new(Mutex::new(vec![pending; scenario.steps.len()])), Sites::default());
+        let outcomes = Arc::new(Mutex::new(vec![Outcome::pending(); scenario.steps.len()]));
+        let sites = Sites::default();
         let reached_bound = Arc::new(AtomicBool::new(false));
         let run = Standalone::new(config, scenario.servers, support.scope(scenario), &DECODER, {
             let (scenario, outcomes, sites) = (scenario.clone(), outcomes.clone(), sites.clone());
@@ -245,7 +236,7 @@ impl Tester {
             }
         };
         if let Err(reason) = self.fire_or_arm(index, point, action) {
-            self.note(index, Err(reason.into()));
+            self.note(index, Err(reason));
         }
     }
 
@@ -254,8 +245,7 @@ impl Tester {
         index: usize,
         point: Option<(Target, Point)>,
         action: &Action,
-    ) -> Result<(), &'static str> {
-        const NO_LEADER: &str = "there is no leader";
+    ) -> Result<(), Skip> {
         self.support.check(action)?;
         // The step must see the immediate effects of earlier ones, such as the messages that a command causes.
         self.cluster.world().wait_until_idle();
@@ -268,14 +258,17 @@ impl Tester {
             Target::Server(server) => Some(server),
             Target::Leader => leader,
         };
-        let resolved = action.resolve(find).ok_or(NO_LEADER)?;
+        let resolved = action.resolve(find).ok_or(Skip::NoLeader)?;
         self.outcomes.lock()[index].servers = action.targets().into_iter().filter_map(find).collect();
+        if action.targets().contains(&Target::Leader) || matches!(point, Some((Target::Leader, _))) {
+            self.outcomes.lock()[index].leader = leader;
+        }
         match point {
             None => self.fire(index, &resolved),
             Some((server, point)) => {
-                let server = find(server).ok_or(NO_LEADER)?;
-                let verb = if point == Point::AfterSend { "send" } else { "save" };
-                self.note(index, Err(format!("S{server} did not {verb}")));
+                let server = find(server).ok_or(Skip::NoLeader)?;
+                let skip = if point == Point::AfterSend { Skip::DidNotSend } else { Skip::DidNotSave };
+                self.note(index, Err(skip(server)));
                 self.events.arm(Armed { step: index, server, point, action: resolved });
             }
         }
@@ -294,12 +287,14 @@ impl Tester {
     fn fire(&mut self, index: usize, action: &Action<ServerId>) {
         // Noted first, because the action may end the run.
         self.note(index, Ok(self.cluster.now()));
-        if let Err(reason) = perform(&mut self.cluster, &self.events, action) {
-            self.note(index, Err(reason));
+        let mut outcome = self.outcomes.lock()[index].clone();
+        if let Err(reason) = perform(&mut self.cluster, &self.events, action, &mut outcome) {
+            outcome.set(Err(reason));
         }
+        self.outcomes.lock()[index] = outcome;
     }
 
-    fn note(&self, index: usize, fired: Result<Duration, String>) {
-        self.outcomes.lock()[index].fired = fired;
+    fn note(&self, index: usize, fired: Result<Duration, Skip>) {
+        self.outcomes.lock()[index].set(fired);
     }
 }

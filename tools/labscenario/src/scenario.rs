@@ -111,6 +111,12 @@ pub enum Action<S = Target> {
     Duplicate(MessageId),
     /// Immediately delivers a message that is in flight or held.
     Deliver(MessageId),
+    /// Advances a server's clock until it starts an election.
+    Timeout(S),
+    /// Stops the clock of one server, or of all.
+    HoldTimers(Option<S>),
+    /// Lets the clock of one server, or of all, continue.
+    ReleaseTimers(Option<S>),
 }
 
 /// Identifies a message independently of the traffic on other links.
@@ -145,7 +151,7 @@ impl Step {
 }
 
 impl Action {
-    /// The action's first word.
+    /// The action's name.
     pub fn verb(&self) -> &'static str {
         match self {
             Action::Submit(..) => "submit",
@@ -160,11 +166,15 @@ impl Action {
             Action::Hold(_) => "hold",
             Action::Duplicate(_) => "duplicate",
             Action::Deliver(_) => "deliver",
+            Action::Timeout(_) => "timeout",
+            Action::HoldTimers(_) => "hold timers",
+            Action::ReleaseTimers(_) => "release timers",
         }
     }
 
     /// Replaces each target with the server that `find` returns for it.
     pub(crate) fn resolve(&self, find: impl Fn(Target) -> Option<ServerId>) -> Option<Action<ServerId>> {
+        let find_any = |only: Option<Target>| only.map_or(Some(None), |server| find(server).map(Some));
         Some(match self.clone() {
             Action::Submit(server, command) => Action::Submit(find(server)?, command),
             Action::Crash(server) => Action::Crash(find(server)?),
@@ -180,6 +190,9 @@ impl Action {
             Action::Hold(message) => Action::Hold(message),
             Action::Duplicate(message) => Action::Duplicate(message),
             Action::Deliver(message) => Action::Deliver(message),
+            Action::Timeout(server) => Action::Timeout(find(server)?),
+            Action::HoldTimers(only) => Action::HoldTimers(find_any(only)?),
+            Action::ReleaseTimers(only) => Action::ReleaseTimers(find_any(only)?),
         })
     }
 
@@ -192,7 +205,9 @@ impl Action {
             | Action::Pause(server)
             | Action::Resume(server)
             | Action::Isolate(server)
+            | Action::Timeout(server)
             | Action::HealServer(server) => vec![*server],
+            Action::HoldTimers(only) | Action::ReleaseTimers(only) => Vec::from_iter(*only),
             Action::Cut(one, other) | Action::HealLink(one, other) => vec![*one, *other],
             Action::HealAll => Vec::new(),
             Action::Drop(message)
@@ -217,9 +232,12 @@ impl Display for Scenario {
     }
 }
 
+/// The alternate form, `{:#}`, omits the time.
 impl Display for Step {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        write!(f, "at {}s ", self.at.as_micros() as f64 / 1e6)?;
+        if !f.alternate() {
+            write!(f, "at {}s ", self.at.as_micros() as f64 / 1e6)?;
+        }
         if let Some(trigger) = self.trigger {
             write!(f, "{trigger} ")?;
         }

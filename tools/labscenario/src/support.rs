@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::actions::poll;
+use crate::outcome::Skip;
 use crate::scenario::{Action, Scenario};
 
 const ELECTED_WITHIN: Duration = Duration::from_secs(5);
@@ -69,10 +70,10 @@ impl Support {
     }
 
     /// Returns the reason for skipping an action that needs a later stage.
-    pub(crate) fn check(self, action: &Action) -> Result<(), &'static str> {
+    pub(crate) fn check(self, action: &Action) -> Result<(), Skip> {
         match action {
-            Action::Submit(..) if !self.submit => Err("commands need stage 2B"),
-            Action::Restart(_) if !self.restart => Err("restarts need stage 2C"),
+            Action::Submit(..) if !self.submit => Err(Skip::NeedsCommands),
+            Action::Restart(_) if !self.restart => Err(Skip::NeedsPersistence),
             _ => Ok(()),
         }
     }

@@ -16,7 +16,7 @@ mod sweep;
 mod whole_classes;
 
 use lab::build::{self, Binaries};
-use lab::commands::{self, ClusterArguments, cluster};
+use lab::commands::{self, ClusterArguments, RunKind, cluster};
 use lab::exit::{FAILED, PASSED};
 use lab::kit::{Code, Kit};
 use lab::run::scenario::Runner;
@@ -41,13 +41,17 @@ pub(crate) fn run(asked: &Invocation) -> Result<u8, Error> {
             commands::replay(catalog, &Kit::find()?, arguments, |kit, test| build(which, kit, test))
         }
         Invocation::Trace(arguments, which) => {
-            commands::trace(catalog, &Kit::find()?, arguments, |kit, test| build(which, kit, test))
+            let kit = Kit::find()?;
+            let runner = runner_for(catalog, &kit, &arguments.run.run, which)?;
+            commands::trace_with(catalog, &kit, arguments, |kit, test| build(which, kit, test), runner)
         }
         Invocation::View(arguments, which) => {
             commands::view(catalog, &Kit::find()?, arguments, |kit, test| build(which, kit, test))
         }
         Invocation::Draw(arguments, which) => {
-            commands::draw(catalog, &Kit::find()?, arguments, |kit, test| build(which, kit, test))
+            let kit = Kit::find()?;
+            let runner = runner_for(catalog, &kit, &arguments.run.run, which)?;
+            commands::draw_with(catalog, &kit, arguments, |kit, test| build(which, kit, test), runner)
         }
         Invocation::Play(arguments, which) => {
             let kit = Kit::find()?;
@@ -118,6 +122,11 @@ fn build_runner(catalog: &Catalog, kit: &Kit, which: &WhichRun) -> Result<Option
         None if code == Code::STUDENT => Ok(None),
         None => Runner::install(kit, &build::scenario::build(kit, code, None)?, code.suffix).map(Some),
     }
+}
+
+/// Like [`build_runner`], but builds nothing unless `name` is a scenario.
+fn runner_for(catalog: &Catalog, kit: &Kit, name: &str, which: &WhichRun) -> Result<Option<Runner>, Error> {
+    if RunKind::of(name)? == RunKind::Scenario { build_runner(catalog, kit, which) } else { Ok(None) }
 }
 
 /// Builds a test against the selected code.

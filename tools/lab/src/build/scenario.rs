@@ -22,12 +22,13 @@ pub fn source(kit: &Kit, code: Code) -> Result<String, Error> {
 }
 
 /// Builds the binary and returns its path. Compiler errors go to `log` if given, and otherwise to standard error.
+/// Warnings about unrepeatable code are always printed, because every action reruns the scenario.
 ///
 /// # Errors
 ///
 /// As for [`super::stages`].
 pub fn build(kit: &Kit, code: Code, mut log: Option<&mut String>) -> Result<PathBuf, Error> {
-    check_statically(kit, &code.students_modules(LAB).collect(), log.is_none())?;
+    check_statically(kit, &code.students_modules(LAB).collect(), true)?;
     let program = compile(kit, code, log.as_deref_mut())?;
     let built_from = Command::new(&program).arg("source").output();
     let built_from = built_from.map_err(|error| Error::file("run", &program, &error))?.stdout;

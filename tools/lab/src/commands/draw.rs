@@ -12,6 +12,7 @@ use crate::exit::PASSED;
 use crate::kit::Kit;
 use crate::os::disk;
 use crate::picture;
+use crate::run::scenario::Runner;
 use crate::terminal::put;
 
 /// The part of a run to draw.
@@ -39,7 +40,22 @@ pub fn draw(
     arguments: &DrawArguments,
     build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
 ) -> Result<u8, Error> {
-    let (_, trace) = recorded(catalog, kit, &arguments.run, build)?;
+    draw_with(catalog, kit, arguments, build, None)
+}
+
+/// Like [`draw()`], but a scenario runs on `runner`, if given, instead of the student's code.
+///
+/// # Errors
+///
+/// As for [`draw()`].
+pub fn draw_with(
+    catalog: &Catalog,
+    kit: &Kit,
+    arguments: &DrawArguments,
+    build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
+    runner: Option<Runner>,
+) -> Result<u8, Error> {
+    let (_, trace) = recorded(catalog, kit, &arguments.run, build, runner)?;
     let drawing = picture::draw(&trace, arguments.part.from, arguments.part.to)?;
     disk::write(&arguments.out, drawing)?;
     let is_svg = arguments.out.extension().is_some_and(|kind| kind.eq_ignore_ascii_case("svg"));

@@ -14,6 +14,7 @@ mod hint;
 mod parse;
 mod play;
 mod replay;
+mod run_kind;
 mod search;
 mod select_run;
 mod status;
@@ -42,19 +43,20 @@ use crate::terminal::{self, interrupt};
 pub use self::args::{Arguments, Command, command_line, read_command_line};
 pub use self::cargo_test::cargo_test;
 pub use self::cluster::ClusterArguments;
-pub use self::draw::{DrawArguments, draw};
+pub use self::draw::{DrawArguments, draw, draw_with};
 pub use self::groups::{CommandGroup, grouped_commands, with_grouped_help};
 pub use self::help::with_wrapped_help;
 pub use self::parse::parse_count;
 pub use self::play::{PlayArguments, play};
 pub use self::replay::replay;
+pub use self::run_kind::RunKind;
 pub use self::search::{SearchArguments, search};
 pub use self::select_run::{Part, RecordedRun, RunArguments};
 pub use self::status::status;
 #[doc(hidden)]
 pub use self::status::status as stand;
 pub use self::test::{TestArguments, test};
-pub use self::trace::{TraceArguments, trace};
+pub use self::trace::{TraceArguments, trace, trace_with};
 pub use self::view::{ViewArguments, view};
 
 /// Prints a command's error, if any, and returns the process's exit code.

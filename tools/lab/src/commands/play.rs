@@ -1,20 +1,19 @@
 //! `cargo lab play`: an interactive cluster. `labplay` serves its page and `labscenario` runs its scenarios; both are
 //! built on first use.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
 use clap::builder::{PathBufValueParser, TypedValueParser};
 use clap::{Args, value_parser};
 
 use super::parse::parse_seed;
-use crate::build::{on_demand, scenario};
+use super::select_run::or_students;
+use crate::build::on_demand;
 use crate::error::Error;
-use crate::exit::{FAILED, KIT_FAILED, PASSED, WRONG_USAGE};
-use crate::kit::{Code, Kit};
+use crate::kit::Kit;
 use crate::os;
 use crate::run::scenario::Runner;
-use crate::terminal::interrupt;
 
 /// The text of `cargo lab play --help`.
 pub(super) const HELP: &str = "\
@@ -34,6 +33,9 @@ pub struct PlayArguments {
     /// Run FILE as a test, without a browser.
     #[arg(long, requires = "file", conflicts_with_all = ["servers", "seed"])]
     check: bool,
+    /// With --check, also fail if an action is skipped.
+    #[arg(long, requires = "check")]
+    strict: bool,
     /// The number of servers in a new scenario, up to 7.
     #[arg(long, value_name = "N", default_value_t = 5, conflicts_with = "file")]
     #[arg(value_parser = value_parser!(u8).range(1..=7))]
@@ -58,28 +60,8 @@ fn existing_file(path: PathBuf) -> Result<PathBuf, &'static str> {
 /// If a binary cannot be built or started. A failed check is not an error.
 pub fn play(kit: &Kit, arguments: &PlayArguments, runner: Option<Runner>) -> Result<u8, Error> {
     match &arguments.file {
-        Some(file) if arguments.check => check(kit, file, runner),
+        Some(file) if arguments.check => or_students(kit, runner)?.check(file, arguments.strict),
         _ => serve(kit, arguments, runner),
-    }
-}
-
-/// Returns `runner`, or builds one with the student's code.
-pub(super) fn or_students(kit: &Kit, runner: Option<Runner>) -> Result<Runner, Error> {
-    match runner {
-        Some(runner) => Ok(runner),
-        None => Runner::install(kit, &scenario::build(kit, Code::STUDENT, None)?, Code::STUDENT.suffix),
-    }
-}
-
-fn check(kit: &Kit, file: &Path, runner: Option<Runner>) -> Result<u8, Error> {
-    let runner = or_students(kit, runner)?;
-    let status = runner.command("check").arg("--").arg(file).status();
-    let status = status.map_err(|error| Error::file("run", &runner.program, &error))?;
-    match status.code().map(u8::try_from) {
-        _ if interrupt::requested() => Err(Error::Interrupted("interrupted; there is no verdict".into())),
-        Some(Ok(code @ (PASSED | WRONG_USAGE | KIT_FAILED))) => Ok(code),
-        // An endless loop or a stack overflow ends the process with another code.
-        _ => Ok(FAILED),
     }
 }
 
@@ -88,8 +70,8 @@ fn serve(kit: &Kit, arguments: &PlayArguments, runner: Option<Runner>) -> Result
     let mut server = Command::new(program);
     server.args([format!("--servers={}", arguments.servers), format!("--seed={}", arguments.seed)]);
     server.args(arguments.no_open.then_some("--no-open"));
-    if let Some(Runner { program, options }) = runner {
-        server.arg("--runner").arg(program).args(["--options", &options]);
+    if let Some(Runner { program, options, .. }) = &runner {
+        server.arg("--runner").arg(program).args(["--options", options]);
     }
     os::exec(server.arg("--").args(&arguments.file))
 }

@@ -2,6 +2,7 @@
 
 use labgrading::{Catalog, Class, Test};
 
+use super::run_kind::RunKind;
 use super::select_run::{RunArguments, run_once};
 use crate::build::Binaries;
 use crate::error::Error;
@@ -22,6 +23,13 @@ pub fn replay(
     arguments: &RunArguments,
     build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
 ) -> Result<u8, Error> {
+    if RunKind::of(&arguments.id)? != RunKind::Test {
+        return Err(Error::Usage(format!(
+            "{} is a file, but `replay` takes a test\n\
+             print its run with `cargo lab trace`, or open it with `cargo lab play`",
+            arguments.id
+        )));
+    }
     let run = run_once(catalog, kit, arguments, build)?;
     put(show::replay(&run, terminal::width())?);
     verdict_on(&run)

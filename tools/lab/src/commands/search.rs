@@ -8,7 +8,7 @@ use std::thread;
 
 use clap::{Args, value_parser};
 
-use super::play::or_students;
+use super::select_run::or_students;
 use crate::error::Error;
 use crate::exit::{FAILED, PASSED, UNDECIDED, WRONG_USAGE};
 use crate::kit::Kit;

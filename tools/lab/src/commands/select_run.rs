@@ -8,9 +8,11 @@ use labgrading::{Catalog, RunRequest, SeedRange, Test};
 use labtrace::TraceFile;
 
 use super::parse::{parse_seed, parse_time};
-use crate::build::Binaries;
+use super::run_kind::RunKind;
+use crate::build::{Binaries, scenario};
 use crate::error::Error;
-use crate::kit::Kit;
+use crate::kit::{Code, Kit};
+use crate::run::scenario::Runner;
 use crate::run::traces::{self, PackedTrace};
 use crate::run::{process, saved_grades};
 use crate::terminal::progress::Progress;
@@ -32,7 +34,7 @@ pub struct RunArguments {
 /// A run that is either loaded from a trace file or reproduced.
 #[derive(Args, Debug)]
 pub struct RecordedRun {
-    /// The test, such as 2a::initial_election, or a trace file.
+    /// A test, such as 2a::initial_election, a trace file or a scenario.
     #[arg(value_name = "ID or FILE")]
     pub run: String,
     /// The seed. Default: the seed of the test's last failing run.
@@ -55,18 +57,26 @@ pub struct Part {
 }
 
 /// Returns the trace of a run, both compressed and parsed. It comes from a file, from the saved failing runs, or from
-/// rerunning the test.
+/// running the test or the scenario. `runner` is as in [`or_students`].
 pub(super) fn recorded(
     catalog: &Catalog,
     kit: &Kit,
     arguments: &RecordedRun,
     build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
+    runner: Option<Runner>,
 ) -> Result<(PackedTrace, TraceFile), Error> {
     let RecordedRun { run: name, seed, keep } = arguments;
     let file = Path::new(name);
-    // A test id contains neither a dot nor a path separator.
-    if file.is_file() || file.extension().is_some() || file.components().count() > 1 {
-        return PackedTrace::read(file);
+    match RunKind::of(name)? {
+        RunKind::Test => {}
+        RunKind::Trace => return PackedTrace::read(file),
+        RunKind::Scenario if seed.is_some() => {
+            return Err(Error::Usage(format!("--seed is for tests; set the `seed` line in {name} instead")));
+        }
+        RunKind::Scenario => {
+            let trace = or_students(kit, runner)?.trace(file)?;
+            return Ok((PackedTrace::of(&trace.write()), trace));
+        }
     }
     if seed.is_none()
         && let Some(kept) = traces::kept(kit, find_test(catalog, name)?)?
@@ -75,13 +85,17 @@ pub(super) fn recorded(
     }
     let run =
         run_once(catalog, kit, &RunArguments { id: name.clone(), seed: *seed, keep: keep.clone() }, build)?;
-    // A failure that kills the process also truncates its trace.
     let report = run.failure().map(|failure| failure.report.clone()).unwrap_or_default();
     let opened = run.opened_trace()?;
-    run.trace()
-        .cloned()
-        .zip(opened)
-        .ok_or_else(|| Error::Usage(format!("this run ended before its trace could be read:\n{report}")))
+    run.trace().cloned().zip(opened).ok_or_else(|| Error::no_trace(&report))
+}
+
+/// Returns `runner`, or builds one with the student's code.
+pub(super) fn or_students(kit: &Kit, runner: Option<Runner>) -> Result<Runner, Error> {
+    match runner {
+        Some(runner) => Ok(runner),
+        None => Runner::install(kit, &scenario::build(kit, Code::STUDENT, None)?, Code::STUDENT.suffix),
+    }
 }
 
 pub(super) fn run_once(
@@ -103,7 +117,7 @@ pub(super) fn run_once(
 }
 
 /// The seed of a test's last failing run, and the storm faults selected by its `--keep` option.
-fn last_failure(kit: &Kit, test: &Test) -> Result<(u64, Option<Vec<usize>>), Error> {
+pub(super) fn last_failure(kit: &Kit, test: &Test) -> Result<(u64, Option<Vec<usize>>), Error> {
     let last = saved_grades::read(kit)?.tests.remove(&test.id);
     let failed = last.filter(|last| last.class.is_some());
     let Some(seed) = failed.as_ref().and_then(|last| last.seed) else {
@@ -121,7 +135,7 @@ fn kept_faults(options: &str) -> Option<Vec<usize>> {
     Some(numbers.split(',').filter_map(|number| number.parse().ok()).collect())
 }
 
-fn find_test<'a>(catalog: &'a Catalog, id: &str) -> Result<&'a Test, Error> {
+pub(super) fn find_test<'a>(catalog: &'a Catalog, id: &str) -> Result<&'a Test, Error> {
     catalog.test(id).ok_or_else(|| match catalog.stage(id) {
         Some(stage) => {
             let ids: Vec<&str> = catalog.tests_of(&stage.id).map(|test| test.id.as_str()).collect();

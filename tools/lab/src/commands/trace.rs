@@ -12,6 +12,7 @@ use crate::exit::{FAILED, PASSED};
 use crate::kit::Kit;
 use crate::os::disk;
 use crate::picture;
+use crate::run::scenario::Runner;
 use crate::show::{self, Filter};
 use crate::terminal::{self, put};
 
@@ -33,7 +34,7 @@ pub struct TraceArguments {
     /// Show only events that involve the log entry at this index.
     #[arg(long, value_name = "N")]
     pub index: Option<usize>,
-    /// Write the whole run to a trace file instead, for `cargo lab view` on any machine.
+    /// Write the whole run to a trace file instead, for `cargo lab play` on any machine.
     #[arg(long, value_name = "FILE", conflicts_with = "shiviz")]
     pub save: Option<PathBuf>,
     /// Write a ShiViz log instead. Its first line is the regular expression that parses the log.
@@ -64,10 +65,25 @@ pub fn trace(
     arguments: &TraceArguments,
     build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
 ) -> Result<u8, Error> {
-    let (packed, trace) = recorded(catalog, kit, &arguments.run, build)?;
+    trace_with(catalog, kit, arguments, build, None)
+}
+
+/// Like [`trace()`], but a scenario runs on `runner`, if given, instead of the student's code.
+///
+/// # Errors
+///
+/// As for [`trace()`].
+pub fn trace_with(
+    catalog: &Catalog,
+    kit: &Kit,
+    arguments: &TraceArguments,
+    build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
+    runner: Option<Runner>,
+) -> Result<u8, Error> {
+    let (packed, trace) = recorded(catalog, kit, &arguments.run, build, runner)?;
     if let Some(file) = &arguments.save {
         packed.write(file)?;
-        put(format_args!("saved the run to {}; open it with cargo lab view {0}\n", file.display()));
+        put(format_args!("saved the run to {}; open it with cargo lab play {0}\n", file.display()));
     } else if let Some(file) = &arguments.shiviz {
         disk::write(file, picture::shiviz(&trace))?;
         put(format_args!("wrote the ShiViz log to {}\n", file.display()));

@@ -37,7 +37,7 @@ pub fn view(
     arguments: &ViewArguments,
     build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
 ) -> Result<u8, Error> {
-    let (packed, trace) = recorded(catalog, kit, &arguments.run, build)?;
+    let (packed, trace) = recorded(catalog, kit, &arguments.run, build, None)?;
     picture::show(kit, &trace.run, &packed, arguments.out.as_deref(), !arguments.no_open)?;
     Ok(PASSED)
 }

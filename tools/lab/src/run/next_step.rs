@@ -9,6 +9,7 @@ use crate::error::Error;
 use crate::kit::todos::{self, Todo, was_shipped_complete};
 use crate::kit::{Code, Kit};
 use crate::run::saved_grades::{SavedGrade, SavedGrades};
+use crate::run::scenario::SEARCH_STAGES;
 
 /// The number of seeds needed to expose most rare failures.
 const MANY_SEEDS: u64 = 1000;
@@ -229,6 +230,9 @@ impl<'a> Work<'a> {
         let (id, upper) = (&before.id, before.id.to_uppercase());
         let mut text =
             format!("{upper} is complete. Commit it:\n      git add . && git commit -m \"{upper}\"\n");
+        if SEARCH_STAGES.contains(&id.as_str()) {
+            text.push_str(&format!("Watch your cluster in a browser:\n      cargo lab play{suffix}\n"));
+        }
         if self.last.of_stage(id).any(|last| last.passed < MANY_SEEDS) {
             text.push_str(&format!(
                 "Look for rare failures:\n      cargo lab test {id} --seeds {MANY_SEEDS}{suffix}\n"

@@ -13,12 +13,12 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use labgrading::{
-    Class, Evidence, FailureReport, Outcome, Record, RunRequest, SeedRange, Test, Warning, parse_record,
+    Class, Evidence, FailureReport, Outcome, Record, RunRequest, SeedRange, Test, Warning, early_exit,
+    parse_record,
 };
 use labtrace::TraceFile;
 
 use super::binaries::Binaries;
-use super::early_exit;
 use crate::error::Error;
 use crate::os::sandbox::Task;
 use crate::os::{nonce, process_group};
@@ -187,7 +187,14 @@ pub(crate) fn run(
         None => {
             let seed = run.seeds.last().map_or(order.seeds.first, |last| last.seed.saturating_add(1));
             let seed = (seed <= order.seeds.last).then_some(seed);
-            Outcome::Failed(early_exit::report(test, seed, status, &errors, &order.replay_suffix))
+            let mut failure = early_exit::report(&test.id, seed, status, &errors);
+            if let Some(seed) = seed {
+                let (id, suffix) = (&test.id, &order.replay_suffix);
+                failure
+                    .report
+                    .push_str(&format!("  replay    cargo lab replay {id} --seed {seed}{suffix}\n"));
+            }
+            Outcome::Failed(failure)
         }
         Some((outcome, source)) if source == binaries.source(test) => outcome,
         Some(_) => {
@@ -215,14 +222,7 @@ enum ProcessOutput {
 fn listen(nonce: String, output: ChildStdout, errors: ChildStderr) -> Receiver<ProcessOutput> {
     let (sender, receiver) = mpsc::channel();
     let of_errors = sender.clone();
-    thread::spawn(move || {
-        let mut text = Vec::new();
-        let mut errors = BufReader::new(errors);
-        // Stop at the first read error. Output beyond the limit is read and discarded.
-        let _ = errors.by_ref().take(PRINTED_MAX).read_to_end(&mut text);
-        let _ = std::io::copy(&mut errors, &mut std::io::sink());
-        let _ = of_errors.send(ProcessOutput::Errors(String::from_utf8_lossy(&text).into_owned()));
-    });
+    thread::spawn(move || _ = of_errors.send(ProcessOutput::Errors(read_errors(errors))));
     thread::spawn(move || {
         let mut output = BufReader::new(output);
         let (mut bytes, mut printed) = (Vec::new(), 0);
@@ -247,6 +247,14 @@ fn listen(nonce: String, output: ChildStdout, errors: ChildStderr) -> Receiver<P
         }
     });
     receiver
+}
+
+/// Reads standard error until it closes or fails. Output beyond the limit is discarded.
+pub(super) fn read_errors(mut errors: ChildStderr) -> String {
+    let mut text = Vec::new();
+    let _ = errors.by_ref().take(PRINTED_MAX).read_to_end(&mut text);
+    let _ = std::io::copy(&mut errors, &mut std::io::sink());
+    String::from_utf8_lossy(&text).into_owned()
 }
 
 /// Collects the output of a test process until it closes. Returns the run so far, the verdict with its source hash,

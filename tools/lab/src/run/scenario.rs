@@ -1,20 +1,26 @@
 //! Runs a scenario in its own `labscenario` process, so that an endless loop or a crash ends only that run.
 
-use std::env::consts::EXE_SUFFIX;
+use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
 use std::time::{Duration, Instant};
-use std::{fs, thread};
 
+use labgrading::early_exit;
+use labgrading::text::decode;
+use labtrace::{TraceFile, Verdict};
+use serde::Deserialize;
+
+use super::{installed, process};
 use crate::error::Error;
+use crate::exit::{FAILED, PASSED, WRONG_USAGE};
 use crate::kit::Kit;
-use crate::os::archive::read_within;
-use crate::os::nonce;
-use crate::terminal::interrupt;
+use crate::os::archive::{read_file, read_within};
+use crate::terminal::{self, interrupt};
 
-/// The stages that `cargo lab search` covers.
+/// The stages that scenarios and `cargo lab search` cover.
 pub(crate) const SEARCH_STAGES: [&str; 4] = ["2a", "2b", "2c", "2d"];
 
 /// The real time limit of a run. The simulator reports an endless loop much sooner.
@@ -22,6 +28,9 @@ const TIME_MAX: Duration = Duration::from_secs(60);
 
 /// The maximum size of a run's output, in bytes.
 const OUTPUT_MAX: u64 = 128 << 20;
+
+/// No more of a scenario file is read. The parser enforces the actual, lower limit.
+const FILE_MAX: u64 = 1 << 20;
 
 /// How often a run checks for Ctrl-C.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -31,30 +40,68 @@ pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub struct Runner {
     pub(crate) program: PathBuf,
     pub(crate) options: String,
+    _in_use: Option<File>,
+}
+
+/// A process that has exited.
+struct Exited {
+    status: ExitStatus,
+    output: String,
+    errors: String,
+}
+
+impl Exited {
+    /// The report for a process that gave no result.
+    fn explain(&self, name: &str) -> String {
+        match self.output.starts_with(&format!("FAIL {name} ")) {
+            // The code ended the trial run, which `labscenario` reports in the same words.
+            true => self.output.clone(),
+            false => early_exit::report(name, None, self.status, &self.errors).report,
+        }
+    }
+}
+
+/// The parts of a run's result that a trace needs.
+#[derive(Deserialize)]
+struct RunResult {
+    error: Option<SyntaxError>,
+    failure: Option<Verdict>,
+    #[serde(default)]
+    actions: Vec<ActionResult>,
+    trace: Option<TraceFile>,
+}
+
+#[derive(Deserialize)]
+struct SyntaxError {
+    line: usize,
+    message: String,
+}
+
+#[derive(Deserialize)]
+struct ActionResult {
+    line: usize,
+    verb: String,
+    skipped: Option<String>,
+    pending: bool,
 }
 
 impl Runner {
     /// The binary at `program`. `options` select its code in replay commands, like [`crate::kit::Code::suffix`].
     pub fn new(program: PathBuf, options: &str) -> Runner {
-        Runner { program, options: options.into() }
+        Runner { _in_use: installed::mark_in_use(&program), program, options: options.into() }
     }
 
-    /// Copies the binary at `built` to a place where builds of other code do not overwrite it.
+    /// Copies the binary at `built` to a place where later builds do not overwrite it.
     ///
     /// # Errors
     ///
     /// If it cannot be copied.
     pub fn install(kit: &Kit, built: &Path, options: &str) -> Result<Runner, Error> {
-        let folder = kit.target().join("lab").join("runners");
         let code = options.replace(|letter: char| !letter.is_alphanumeric(), "-");
-        let program = folder.join(format!("labscenario{code}{EXE_SUFFIX}"));
-        // Another command may be running the previous copy.
-        let draft = folder.join(nonce());
-        fs::create_dir_all(&folder)
-            .and_then(|()| fs::copy(built, &draft))
-            .and_then(|_| fs::rename(&draft, &program))
-            .map_err(|error| Error::file("write", &program, &error))?;
-        Ok(Runner::new(program, options))
+        let folder = kit.target().join("lab").join("runners").join(format!("code{code}"));
+        let (program, _in_use) =
+            installed::install(built, &folder).map_err(|error| Error::file("write to", &folder, &error))?;
+        Ok(Runner { program, options: options.into(), _in_use })
     }
 
     pub(crate) fn command(&self, subcommand: &str) -> Command {
@@ -69,20 +116,74 @@ impl Runner {
     ///
     /// If the process ends without a result. A malformed scenario or a failed check is a result.
     pub fn run(&self, name: &str, scenario: &str) -> Result<String, Error> {
+        let exited = self.execute(self.command("run").arg(format!("--name={name}")), scenario)?;
+        // Any earlier lines are the output of the student's code.
+        match exited.output.lines().next_back() {
+            Some(line) if line.starts_with("{\"") && line.ends_with('}') => Ok(line.into()),
+            _ => Err(Error::NeverStarts(exited.explain(name).trim_end().into())),
+        }
+    }
+
+    /// Runs a scenario file, warns of skipped actions, and returns the trace.
+    pub(crate) fn trace(&self, file: &Path) -> Result<TraceFile, Error> {
+        let name = file.display().to_string();
+        let unreadable = |why: &str| Error::Usage(format!("cannot read {name}: {why}"));
+        let bytes = read_file(file, FILE_MAX).map_err(|error| unreadable(&error.to_string()))?;
+        let text = decode(&bytes).map_or_else(|| String::from_utf8_lossy(&bytes).into(), |(text, _)| text);
+        let RunResult { error, failure, actions, trace } = serde_json::from_str(&self.run(&name, &text)?)
+            .map_err(|why| Error::Kit(format!("cannot read the run's result: {why}")))?;
+        if let Some(SyntaxError { line, message }) = error {
+            return Err(Error::Usage(format!("{name}, line {line}: {message}")));
+        }
+        for ActionResult { line, verb, skipped, pending } in actions {
+            if let Some(reason) = skipped.filter(|_| !pending || failure.is_none()) {
+                terminal::say(format_args!("warning: skipped `{verb}` on line {line}: {reason}"));
+            }
+        }
+        let mut trace = trace.ok_or_else(|| Error::no_trace(&failure.unwrap_or_default().report))?;
+        trace.run.options.clone_from(&self.options);
+        Ok(trace)
+    }
+
+    /// Runs a scenario file as a test, prints the verdict, and returns the exit code.
+    pub(crate) fn check(&self, file: &Path, strict: bool) -> Result<u8, Error> {
+        let exited =
+            self.execute(self.command("check").args(strict.then_some("--strict")).arg("--").arg(file), "")?;
+        let name = file.display().to_string();
+        // As in a graded test, an exit code alone is not a verdict.
+        let has_verdict = exited.output.contains(&format!(" {name}  "));
+        let (code, text) = match exited.status.code() {
+            Some(0) if has_verdict => (PASSED, exited.output),
+            _ if has_verdict => (FAILED, exited.output),
+            Some(code) if code == i32::from(WRONG_USAGE) && exited.errors.starts_with("error: ") => {
+                return Ok(WRONG_USAGE);
+            }
+            _ => (FAILED, exited.explain(&name)),
+        };
+        terminal::exit_on_closed_pipe_with(code);
+        terminal::put(text);
+        Ok(code)
+    }
+
+    /// Runs `command` within the limits on time and output, and passes its standard error on.
+    fn execute(&self, command: &mut Command, input: &str) -> Result<Exited, Error> {
         let cannot_run = |error| Error::file("run", &self.program, &error);
-        let mut command = self.command("run");
-        command.arg(format!("--name={name}")).stdin(Stdio::piped()).stdout(Stdio::piped());
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().map_err(cannot_run)?;
         // The process reads its input first, and stops reading only to reject it.
-        let _ = child.stdin.take().expect("its input is piped").write_all(scenario.as_bytes());
+        let _ = child.stdin.take().expect("its input is piped").write_all(input.as_bytes());
         let output = child.stdout.take().expect("its output is piped");
+        let errors = child.stderr.take().expect("its errors are piped");
+        let errors = thread::spawn(move || process::read_errors(errors));
         let (sender, receiver) = mpsc::channel();
         thread::spawn(move || sender.send(read_within(output, OUTPUT_MAX)));
 
         let start = Instant::now();
         let output = loop {
             match receiver.recv_timeout(POLL_INTERVAL) {
-                _ if interrupt::requested() => break Err(Error::Interrupted("interrupted".into())),
+                _ if interrupt::requested() => {
+                    break Err(Error::Interrupted("interrupted; there is no verdict".into()));
+                }
                 Ok(output) => {
                     break output.map_err(|why| Error::Kit(format!("cannot read the run's result: {why}")));
                 }
@@ -97,10 +198,21 @@ impl Runner {
             let _ = child.kill();
         }
         let status = child.wait().map_err(cannot_run)?;
-        // Any earlier lines are the output of the student's code.
-        match String::from_utf8_lossy(&output?).lines().next_back() {
-            Some(line) if line.starts_with("{\"") && line.ends_with('}') => Ok(line.into()),
-            _ => Err(Error::Kit(format!("the run ended without a result ({status}); see the terminal"))),
-        }
+        let output = String::from_utf8_lossy(&output?).into_owned();
+        let errors = errors.join().unwrap_or_default();
+        errors.lines().for_each(terminal::say);
+        Ok(Exited { status, output, errors })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[cfg(unix)]
+    #[test]
+    fn a_process_that_exits_without_a_verdict_fails_as_in_a_graded_test() {
+        let runner = super::Runner::new("true".into(), "");
+        assert_eq!(runner.check("a.scenario".as_ref(), false).unwrap(), super::FAILED);
+        let report = runner.run("a.scenario", "").unwrap_err().to_string();
+        assert!(report.starts_with("FAIL a.scenario") && report.contains("without a verdict"), "{report}");
     }
 }

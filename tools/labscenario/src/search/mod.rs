@@ -13,14 +13,14 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use labgrading::Class;
+use labgrading::{Class, IS_HASH_ORDER_FIXED};
 use labtrace::Verdict;
 use parking_lot::Mutex;
 
 use self::report::FAULTS;
 use self::space::{BOUNDS, COMMANDS, Candidate, Stage};
-use self::worker::Worker;
 pub use self::worker::serve_search;
+use self::worker::{NoReply, Worker};
 use crate::runner::Bounds;
 use crate::support::Support;
 
@@ -64,7 +64,7 @@ pub enum Ending {
     OutOfTime,
     /// The code does not implement the stage yet.
     Unfinished,
-    /// This scenario file fails, but passes without any one of its faults.
+    /// This scenario file fails. Unless it ends the process, it passes without any one of its faults.
     Found(String),
 }
 
@@ -73,10 +73,18 @@ impl Search {
     ///
     /// # Errors
     ///
-    /// If a worker dies without a result, or a failure cannot be reproduced.
+    /// If a worker cannot be started, or a failure cannot be reproduced.
     pub fn run(&self, support: Support, progress: &(dyn Fn(String) + Sync)) -> Result<Conclusion, String> {
         let deadline = Instant::now() + Duration::from_secs(self.seconds.into());
-        let explore = |stage| Explorer { search: self, stage, support, deadline, progress }.explore();
+        let explore = |stage| {
+            let explorer = Explorer { search: self, stage, support, deadline, progress };
+            explorer.explore().or_else(|why| match why {
+                NoReply::Died { report, scenario } => {
+                    Ok(Conclusion { report: report.trim_end().into(), ending: Ending::Found(scenario) })
+                }
+                NoReply::Error(error) => Err(error),
+            })
+        };
         match self.stage {
             Some(stage) => explore(stage),
             None if !support.submit => explore(Stage::Elections),
@@ -111,11 +119,11 @@ struct Explorer<'a> {
 enum Stop {
     Failed(Box<(Candidate, Verdict)>),
     Unfinished(String),
-    Error(String),
+    Error(NoReply),
 }
 
 impl Explorer<'_> {
-    fn explore(&self) -> Result<Conclusion, String> {
+    fn explore(&self) -> Result<Conclusion, NoReply> {
         let jobs = self.search.jobs.or(thread::available_parallelism().ok()).map_or(1, NonZero::get);
         let mut levels = Mutex::new(Levels::default());
         levels.get_mut()[0].total = self.search.seeds as usize;
@@ -148,7 +156,7 @@ impl Explorer<'_> {
     }
 
     /// The candidates with this many faults. There can be millions, so their predecessors are rerun on demand.
-    fn candidates(&self, faults: usize) -> Box<dyn Iterator<Item = Result<Candidate, String>> + Send + '_> {
+    fn candidates(&self, faults: usize) -> Box<dyn Iterator<Item = Result<Candidate, NoReply>> + Send + '_> {
         if faults == 0 {
             let fault_free = |seed| Ok(Candidate::fault_free(self.stage, self.search.servers, seed));
             return Box::new((1..=self.search.seeds).map(fault_free));
@@ -171,7 +179,7 @@ impl Explorer<'_> {
         if let Some((failure, _)) = reply.failure {
             return Err(match &failure.class {
                 class if *class == Class::NotStarted.to_string() => Stop::Unfinished(failure.summary),
-                class if *class == Class::KitFault.to_string() => Stop::Error(failure.report),
+                class if *class == Class::KitFault.to_string() => Stop::Error(NoReply::Error(failure.report)),
                 _ => Stop::Failed(Box::new((candidate, failure))),
             });
         }
@@ -216,15 +224,16 @@ impl Explorer<'_> {
         mut candidate: Candidate,
         failure: &Verdict,
         levels: &[Level],
-    ) -> Result<Conclusion, String> {
+    ) -> Result<Conclusion, NoReply> {
         (self.progress)("confirming a failure".into());
         candidate.baseline.duration = Duration::from_secs(failure.at_us.div_ceil(1_000_000) + 1);
         let run = |candidate: &Candidate| Worker::default().run(candidate, self.support, Bounds::NONE);
         let (mut failure, mut outcomes) = run(&candidate)?.failure.ok_or_else(|| {
-            format!(
-                "a run failed, but not when repeated; does a `static` keep state between runs?\n  {}",
-                failure.summary
-            )
+            let question = match IS_HASH_ORDER_FIXED {
+                true => "does a `static` keep state between runs?",
+                false => "does your code iterate over a `HashMap` or `HashSet`, or use a `static`?",
+            };
+            NoReply::Error(format!("a run failed, but not when repeated; {question}\n  {}", failure.summary))
         })?;
         let mut needed = 0;
         while needed < candidate.faults.len() {
@@ -235,8 +244,12 @@ impl Explorer<'_> {
                 None => needed += 1,
             }
         }
-        let report =
+        let mut report =
             format!("{}\n{}", report::describe(&candidate, &outcomes, &failure), self.coverage(levels));
+        let (at_first, now) = (FAULTS[levels.len() - 1], FAULTS[needed]);
+        if at_first != now {
+            report.push_str(&format!("\n  shrunk    found with {at_first}, but it also fails with {now}"));
+        }
         Ok(Conclusion { report, ending: Ending::Found(candidate.to_string()) })
     }
 

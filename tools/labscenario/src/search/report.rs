@@ -5,7 +5,7 @@ use std::time::Duration;
 use labtrace::Verdict;
 
 use super::space::Candidate;
-use crate::runner::Outcome;
+use crate::outcome::Outcome;
 use crate::scenario::{Action, MessageId, Point, Trigger};
 
 /// A number of faults, in words.

@@ -4,6 +4,7 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::Duration;
 
+use labgrading::early_exit;
 use labrpc::Recording;
 use labtrace::Verdict;
 use parking_lot::Mutex;
@@ -11,7 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use super::space::Candidate;
 use crate::events::Site;
-use crate::runner::{Bounds, Execution, Outcome, Runner};
+use crate::outcome::Outcome;
+use crate::runner::{Bounds, Execution, Runner};
 use crate::support::Support;
 
 /// Distinguishes a reply from the output of the student's code.
@@ -56,6 +58,16 @@ fn reply(Execution { failure, outcomes, sites, reached_bound, .. }: Execution) {
     let _ = io::stdout().write_all(line.as_bytes());
 }
 
+/// Why a run has no result.
+pub(super) enum NoReply {
+    /// The code under test ended the process in this scenario.
+    Died {
+        report: String,
+        scenario: String,
+    },
+    Error(String),
+}
+
 /// Starts a worker process on demand, and replaces it when necessary.
 #[derive(Default)]
 pub(super) struct Worker(Option<Process>);
@@ -66,12 +78,16 @@ impl Worker {
         candidate: &Candidate,
         support: Support,
         bounds: Bounds,
-    ) -> Result<Reply, String> {
+    ) -> Result<Reply, NoReply> {
         let process = self.0.take().map_or_else(Process::start, Ok);
-        let mut process = process.map_err(|error| format!("cannot start a worker process: {error}"))?;
-        let reply = process.call(&Request { scenario: candidate.to_string(), support, bounds });
-        let reply = reply
-            .ok_or_else(|| format!("a worker process died while it ran this scenario:\n\n{candidate}"))?;
+        let cannot_run = |error| NoReply::Error(format!("cannot run a worker process: {error}"));
+        let mut process = process.map_err(cannot_run)?;
+        let request = Request { scenario: candidate.to_string(), support, bounds };
+        let Some(reply) = process.call(&request) else {
+            let status = process.child.wait().map_err(cannot_run)?;
+            let report = early_exit::report("search", Some(candidate.baseline.seed), status, "").report;
+            return Err(NoReply::Died { report, scenario: request.scenario });
+        };
         self.0 = (reply.failure.is_none() && process.runs < RUNS_PER_PROCESS).then_some(process);
         Ok(reply)
     }

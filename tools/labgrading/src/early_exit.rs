@@ -1,23 +1,17 @@
-//! Explains a test process that exited without a verdict.
+//! Explains a process that ran a test or a scenario, and exited without a verdict.
 //!
 //! On Linux, the simulator catches a stack overflow and reports it itself. Elsewhere, the operating system kills the
 //! process, and the cause is inferred here.
 
 use std::process::ExitStatus;
 
-use labgrading::{Class, Evidence, FailureReport, Test};
+use crate::{Class, Evidence, FailureReport};
 
 /// The number of lines of standard error that the report shows.
 const LINES_SHOWN: usize = 5;
 
-/// The failure report for a process that exited while running `seed`; `None` if all seeds had finished.
-pub(super) fn report(
-    test: &Test,
-    seed: Option<u64>,
-    status: ExitStatus,
-    errors: &str,
-    replay_suffix: &str,
-) -> FailureReport {
+/// The failure report for a process that exited while running `name`. `errors` is its standard error.
+pub fn report(name: &str, seed: Option<u64>, status: ExitStatus, errors: &str) -> FailureReport {
     let (summary, expected) = match is_stack_overflow(status, errors) {
         true => (
             "a thread overflowed its stack".to_owned(),
@@ -30,13 +24,10 @@ pub(super) fn report(
     };
     let of_seed = seed.map(|seed| format!("  seed {seed}")).unwrap_or_default();
     let mut report =
-        format!("FAIL {}{of_seed}  ({})\n  {summary}\n  expected  {expected}\n", test.id, Class::Safety);
+        format!("FAIL {name}{of_seed}  ({})\n  {summary}\n  expected  {expected}\n", Class::Safety);
     let lines = Vec::from_iter(errors.lines().filter(|line| !line.trim().is_empty()));
     for line in &lines[lines.len().saturating_sub(LINES_SHOWN)..] {
         report.push_str(&format!("  output    {line}\n"));
-    }
-    if let Some(seed) = seed {
-        report.push_str(&format!("  replay    cargo lab replay {} --seed {seed}{replay_suffix}\n", test.id));
     }
     FailureReport { class: Class::Safety, cause: summary.clone(), evidence: Evidence::Act, summary, report }
 }
@@ -48,8 +39,9 @@ fn is_stack_overflow(status: ExitStatus, errors: &str) -> bool {
     // On macOS, Rust's runtime does not recognize a coroutine's guard page. Safe code cannot otherwise segfault.
     #[cfg(target_os = "macos")]
     if let Some(signal) = std::os::unix::process::ExitStatusExt::signal(&status) {
-        use rustix::process::Signal;
-        if [Signal::SEGV, Signal::BUS].iter().any(|fault| fault.as_raw() == signal) {
+        const SIGBUS: i32 = 10;
+        const SIGSEGV: i32 = 11;
+        if [SIGBUS, SIGSEGV].contains(&signal) {
             return true;
         }
     }
@@ -59,16 +51,14 @@ fn is_stack_overflow(status: ExitStatus, errors: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::students::sample_catalog;
 
     #[test]
     fn a_stack_overflow_is_not_blamed_on_exit() {
-        let test = &sample_catalog().tests[0];
-        let of = |errors| report(test, Some(7), ExitStatus::default(), errors, "");
+        let of = |errors| report("2a::x", Some(7), ExitStatus::default(), errors);
         let overflow = of("\nthread 'main' has overflowed its stack\n");
         assert_eq!(overflow.summary, "a thread overflowed its stack");
         assert!(
-            !overflow.report.contains("`exit`") && overflow.report.ends_with(" --seed 7\n"),
+            !overflow.report.contains("`exit`") && overflow.report.starts_with("FAIL 2a::x  seed 7"),
             "{}",
             overflow.report
         );

@@ -1,0 +1,102 @@
+//! What became of a scenario's steps.
+
+use std::fmt::{self, Display, Formatter};
+use std::time::Duration;
+
+use labraft::{EntryId, ServerId};
+use serde::{Deserialize, Serialize};
+
+/// What became of a step.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Outcome {
+    /// When its action fired, or why it was skipped.
+    pub fired: Result<Duration, String>,
+    /// The servers that its action names; empty if they were never resolved.
+    pub servers: Vec<ServerId>,
+    /// Why it was skipped, for programs.
+    pub skip: Option<Skip>,
+    /// The server that `leader` meant, if the step uses that word.
+    pub leader: Option<ServerId>,
+    /// The entry that `start` returned for its command.
+    pub accepted: Option<EntryId>,
+    /// The clocks that its action set.
+    pub clocks: Vec<ClockReading>,
+}
+
+impl Outcome {
+    /// The outcome of a step that is not due yet.
+    pub(crate) fn pending() -> Outcome {
+        Outcome {
+            fired: Err(Skip::RunEnded.to_string()),
+            servers: Vec::new(),
+            skip: Some(Skip::RunEnded),
+            leader: None,
+            accepted: None,
+            clocks: Vec::new(),
+        }
+    }
+
+    pub(crate) fn set(&mut self, fired: Result<Duration, Skip>) {
+        (self.fired, self.skip) = (fired.map_err(|skip| skip.to_string()), fired.err());
+    }
+}
+
+/// A server's clock, just after an action has stopped, started or advanced it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ClockReading {
+    /// The server.
+    pub server: ServerId,
+    /// The time of the reading, in microseconds.
+    pub at_us: u64,
+    /// The time on the server's clock.
+    pub local_us: u64,
+    /// True if the clock is stopped.
+    pub held: bool,
+}
+
+/// Why an action was skipped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "reason", content = "server", rename_all = "snake_case")]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "`Display` describes each variant")]
+pub enum Skip {
+    RunEnded,
+    NoLeader,
+    Down(ServerId),
+    Paused(ServerId),
+    NotPaused(ServerId),
+    NotLeader(ServerId),
+    IsLeader(ServerId),
+    NotSent,
+    NotInFlight,
+    DidNotSave(ServerId),
+    DidNotSend(ServerId),
+    NoElection(ServerId),
+    #[serde(rename = "needs_2b")]
+    NeedsCommands,
+    #[serde(rename = "needs_2c")]
+    NeedsPersistence,
+}
+
+impl Display for Skip {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        match self {
+            Skip::RunEnded => write!(f, "the run ended first"),
+            Skip::NoLeader => write!(f, "there is no leader"),
+            Skip::Down(server) => write!(f, "S{server} is down"),
+            Skip::Paused(server) => write!(f, "S{server} is paused"),
+            Skip::NotPaused(server) => write!(f, "S{server} is not paused"),
+            Skip::NotLeader(server) => write!(f, "S{server} is not the leader"),
+            Skip::IsLeader(server) => write!(f, "S{server} is itself the leader"),
+            Skip::NotSent => write!(f, "the message has not been sent"),
+            Skip::NotInFlight => write!(f, "the message is no longer in flight"),
+            Skip::DidNotSave(server) => write!(f, "S{server} did not save"),
+            Skip::DidNotSend(server) => write!(f, "S{server} did not send"),
+            Skip::NoElection(server) => write!(f, "no timer made S{server} request votes"),
+            Skip::NeedsCommands => write!(f, "commands need stage 2B"),
+            Skip::NeedsPersistence => write!(f, "restarts need stage 2C"),
+        }
+    }
+}
