@@ -232,6 +232,14 @@ fn figure_8_has_the_same_leaders_on_every_seed() {
 }
 
 #[test]
+fn after_the_power_failure_nothing_is_applied_until_the_next_command() {
+    let scenario = include_str!("../handouts/scenarios/power-failure.scenario").parse().unwrap();
+    let execution = run(&scenario, Recording::Details);
+    let applied = rows(&execution).into_iter().filter(|row| row.kind == Kind::Applied);
+    assert_eq!(Vec::from_iter(applied.map(|row| row.at.as_secs())), [0, 0, 0, 2, 2, 2, 2, 2, 2]);
+}
+
+#[test]
 fn an_impossible_action_is_skipped_with_its_reason() {
     let (lines, expected): (Vec<&str>, Vec<&str>) = [
         ("at 3s heal", "the run ended first"),

@@ -20,7 +20,7 @@ const STEPS = {
   "2b-log/log-repair": ["l1A f1A f1A", "l1Abc f1A f1A", "l1Abc f2A l2A", "l1Abc f2AD l2AD", "l1Abc f2AD l2AD", "f2AD f2AD l2AD"],
   "2b-log/figure-8": [
     "l1 f1 f1 f1 f1", "l1x f1x f1 f1 f1", "d1x f2x f2 f2 l2", "d1x f2x f2 f2 l2y",
-    "l4x f4x f4 f4 d2y", "l4x f4x f4x f4x d2y", "d4x f6x f6x f6x l6y", "d4x f6y f6y f6y l6y",
+    "l3x f3x f3 f3 d2y", "l3x f3x f3x f3x d2y", "d3x f4x f4x f4x l4y", "d3x f4y f4y f4y l4y",
   ],
 };
 
