@@ -28,12 +28,12 @@ pub struct KvServer {
     persister: Persister,
     /// The log size, in bytes, at which to take a snapshot; `None` disables snapshots. From 3B on.
     limit: Option<usize>,
-    /// All mutable state.
+    /// All mutable state. Reports show its changes, because the mutex is watched.
     state: Mutex<State>,
 }
 
 /// The state machine. It is identical on all servers that have applied the same log prefix.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Debug, Default, Serialize, Deserialize)]
 struct State {
     /// The store.
     data: BTreeMap<String, String>,
@@ -59,7 +59,7 @@ impl KvService for KvServer {
         limit: Option<usize>,
     ) -> Arc<KvServer> {
         let state = State::default(); // 3B: restore the saved snapshot
-        let server = Arc::new(KvServer { raft, persister, limit, state: Mutex::new(state) });
+        let server = Arc::new(KvServer { raft, persister, limit, state: Mutex::watched(state) });
         todo!("3A: start a thread that runs `apply_all`, then return `server`")
     }
 

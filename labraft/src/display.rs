@@ -3,10 +3,14 @@
 //! `5@2` is the log entry with index 5 and term 2.
 
 use std::fmt::{Debug, Display, Formatter, Result};
+use std::ops::Range;
+
+use labrpc::watching::{self, WatchedLog};
 
 use crate::{
-    AppendEntriesArgs, AppendEntriesReply, ApplyMsg, Command, Configuration, ConflictHint, Entry, EntryId,
-    InstallSnapshotArgs, InstallSnapshotReply, PersistentState, RequestVoteArgs, RequestVoteReply,
+    AppendEntriesArgs, AppendEntriesReply, ApplyMsg, Bytes, Command, Configuration, ConflictHint, Entry,
+    EntryId, Index, InstallSnapshotArgs, InstallSnapshotReply, PersistentState, Persister, RequestVoteArgs,
+    RequestVoteReply, Term,
 };
 
 /// The minimum length of an embedded string that is shown without the surrounding bytes.
@@ -39,6 +43,10 @@ impl Debug for Configuration {
 impl Debug for ApplyMsg {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
         match self {
+            // In a list, a comma would end the element.
+            ApplyMsg::Command { index, command } if watching::is_formatting() => {
+                write!(f, "entry {index} {command:?}")
+            }
             ApplyMsg::Command { index, command } => write!(f, "entry {index}, {command:?}"),
             ApplyMsg::Snapshot { index, term, .. } => write!(f, "a snapshot up to {index}@{term}"),
         }
@@ -83,6 +91,15 @@ impl Debug for Entry {
 
 impl Debug for PersistentState {
     fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        if watching::is_formatting() {
+            return f
+                .debug_struct("PersistentState")
+                .field("current_term", &self.current_term)
+                .field("voted_for", &self.voted_for)
+                .field("last_included", &format_args!("{}", self.last_included))
+                .field("log", &format_args!("{}", watching::log_placeholder(&Log(self))))
+                .finish();
+        }
         write!(f, "term {}, ", self.current_term)?;
         match self.voted_for {
             Some(candidate) => write!(f, "voted for S{candidate}, ")?,
@@ -93,6 +110,31 @@ impl Debug for PersistentState {
         }
         f.write_str("log ")?;
         write_entries(f, self.last_included.index + 1, &self.log)
+    }
+}
+
+/// The log of a watched state.
+struct Log<'a>(&'a PersistentState);
+
+impl WatchedLog for Log<'_> {
+    fn indexes(&self) -> Range<Index> {
+        let first = self.0.last_included.index.saturating_add(1);
+        first..first.saturating_add(self.0.log.len())
+    }
+
+    fn entry(&self, index: Index) -> (Term, &Bytes) {
+        let entry = &self.0.log[index - self.indexes().start];
+        (entry.term, &entry.command.0)
+    }
+
+    fn describe(&self, index: Index) -> String {
+        format!("{index}{:?}", self.0.log[index - self.indexes().start])
+    }
+}
+
+impl Debug for Persister {
+    fn fmt(&self, f: &mut Formatter<'_>) -> Result {
+        f.write_str("Persister { .. }")
     }
 }
 

@@ -15,14 +15,14 @@ use crate::{Configuration, Entry, EntryId, Index, PersistentState, ServerId, Ter
 
 /// Saves and loads a server's [`PersistentState`] and its service's snapshot. A clone is another handle to
 /// the same disk.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Persister {
     disk: Disk,
     /// The log that the disk's records encode.
     saved: Arc<Mutex<Saved>>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Default)]
 struct Saved {
     log: Vec<Entry>,
     last_included: Index,

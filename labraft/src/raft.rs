@@ -31,11 +31,12 @@ pub struct Raft {
     persister: Persister,
     /// Delivers committed commands to the service. From 2B on.
     apply: Sender<ApplyMsg>,
-    /// All mutable state.
+    /// All mutable state. Reports show its changes, because the mutex is watched.
     state: Mutex<State>,
 }
 
 /// Figure 2, "State".
+#[derive(Debug)]
 struct State {
     /// `current_term`, `voted_for` and `log`. From 2C on, persist each change before sending any message.
     persistent: PersistentState,
@@ -72,7 +73,7 @@ impl RaftServer for Raft {
             next_index: vec![1; peers.len()],
             match_index: vec![0; peers.len()],
         };
-        let raft = Arc::new(Raft { me, peers, persister, apply, state: Mutex::new(state) });
+        let raft = Arc::new(Raft { me, peers, persister, apply, state: Mutex::watched(state) });
         todo!("2A: start a thread that runs `election_timer`, then return `raft`")
     }
 

@@ -10,7 +10,7 @@ pub use std::time::Duration;
 
 pub use crate::timer::Timer;
 use crate::units::nanos;
-use crate::{kernel, real_clock};
+use crate::{kernel, real_clock, watching};
 
 /// A point in time on one node's clock. Do not compare instants from different nodes or different runs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -74,6 +74,10 @@ impl Sub for Instant {
 
 impl Debug for Instant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if watching::is_formatting() {
+            // Unlike the usual text, this cannot be mistaken for a duration.
+            return write!(f, "t={}ns", self.nanos);
+        }
         write!(f, "{:.6}s", Duration::from_nanos(self.nanos).as_secs_f64())
     }
 }

@@ -1,5 +1,6 @@
 //! A resettable timer, built from the facade's own lock and condition variable.
 
+use std::fmt::{self, Debug};
 use std::time::Duration;
 
 use crate::sync::{Condvar, Mutex};
@@ -8,7 +9,7 @@ use crate::time::Instant;
 /// A one-shot timer that any thread can reset or stop while another waits for it, like Go's `time.Timer`.
 ///
 /// It has no channel, so a reset never leaves a stale tick behind. It follows the clock of the node that uses it.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub struct Timer {
     /// `None` while the timer is stopped.
     deadline: Mutex<Option<Instant>>,
@@ -54,5 +55,11 @@ impl Timer {
             }
         }
         *deadline = None;
+    }
+}
+
+impl Debug for Timer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Timer { .. }")
     }
 }

@@ -38,6 +38,15 @@ struct Message<T> {
     value: T,
     /// On a rendezvous channel, the offer's ID if its sender is waiting.
     offer: Option<u64>,
+    /// The sender's line and cause, which become the receiver's provenance.
+    at: CallSite,
+    cause: Option<u32>,
+}
+
+impl<T> Message<T> {
+    fn new(kernel: &Kernel, value: T, offer: Option<u64>, at: CallSite) -> Message<T> {
+        Message { value, offer, at, cause: kernel.provenance().cause }
+    }
 }
 
 impl<T> State<T> {
@@ -98,7 +107,7 @@ impl<T> SimChannel<T> {
                     return Err(SendTimeoutError::Disconnected(value));
                 }
                 if state.has_room() {
-                    state.messages.push_back(Message { value, offer: None });
+                    state.messages.push_back(Message::new(kernel, value, None, at));
                     break;
                 }
             }
@@ -127,7 +136,7 @@ impl<T> SimChannel<T> {
             }
             state.offers_made += 1;
             let number = state.offers_made;
-            state.messages.push_back(Message { value, offer: Some(number) });
+            state.messages.push_back(Message::new(kernel, value, Some(number), at));
             number
         };
         // If the sender crashes, dropping this withdraws the message, so it is never received.
@@ -157,7 +166,7 @@ impl<T> SimChannel<T> {
                 kernel.fall_behind();
                 return Err(TrySendError::Full(value));
             }
-            state.messages.push_back(Message { value, offer: None });
+            state.messages.push_back(Message::new(kernel, value, None, at));
         }
         self.receivers.wake_all(kernel);
         Ok(())
@@ -205,6 +214,7 @@ impl<T> SimChannel<T> {
             }
         };
         self.senders.wake_all(kernel);
+        kernel.update_provenance(|own| (own.sender, own.cause) = (Some(message.at), message.cause));
         Ok(message.value)
     }
 

@@ -40,6 +40,7 @@ impl Describer<'_> {
         let (reason, waiting_for, holder) = match waiting {
             Waiting::Lock { holder } => (WaitReason::Lock, "a lock".into(), holder),
             Waiting::FullChannel => (WaitReason::FullChannel, "room in a channel".into(), None),
+            Waiting::Disk => (WaitReason::Other, "its disk write to finish".into(), None),
             Waiting::Event(event) => (WaitReason::Other, event.into(), None),
             Waiting::Reply { request, from } => {
                 let reply = format!("the reply to its {request} call to {}", self.nodes.name(from));

@@ -33,7 +33,7 @@ impl Kernel {
         for is_meant in [|node| node != NodeId::TESTER, |_| true] {
             let (spared, others) = self.kill(|thread| is_meant(thread.node));
             self.unwind(others);
-            if !self.leave_behind(&spared) {
+            if self.watcher().is_some_and(|watcher| watcher.awaits_release()) || !self.leave_behind(&spared) {
                 self.unwind(spared);
             }
         }

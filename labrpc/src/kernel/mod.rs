@@ -24,6 +24,7 @@ mod termination;
 mod threads;
 mod timers;
 mod wait_queue;
+mod watching;
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeMap;
@@ -43,6 +44,7 @@ use crate::hash::RunHash;
 use crate::ids::NodeId;
 use crate::streams::{Purpose, Stream};
 use crate::units::Nanos;
+use crate::watcher::Watcher;
 
 pub(crate) use self::failures::install_panic_hook;
 pub(crate) use self::node_model::{NodeModel, StallPoint};
@@ -90,6 +92,7 @@ pub(crate) struct Kernel {
     /// True if threads run in the order in which they became ready. This overrides `priorities`.
     is_fifo: Cell<bool>,
     node_model: OnceCell<Weak<dyn NodeModel>>,
+    watcher: OnceCell<Rc<dyn Watcher>>,
     /// True while any node is paused or slow, in which case threads that become ready may have to wait.
     may_delay: Cell<bool>,
     /// True while a running thread can stall.
@@ -158,6 +161,7 @@ impl Kernel {
             priorities: settings.by_priorities.then(|| Priorities::new(settings.seed)),
             is_fifo: Cell::new(false),
             node_model: OnceCell::new(),
+            watcher: OnceCell::new(),
             may_delay: Cell::new(false),
             may_stall: Cell::new(false),
             may_drift: Cell::new(false),

@@ -7,6 +7,7 @@ use super::context::{Door, Gate, Resume};
 use super::threads::ThreadId;
 use crate::ids::NodeId;
 use crate::location::CallSite;
+use crate::watcher::Provenance;
 
 /// Whether the running thread may wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,6 +32,7 @@ pub(super) struct Running {
     pub(super) swallowed: Cell<u32>,
     /// The call site of the last operation.
     pub(super) at: Cell<CallSite>,
+    pub(super) provenance: Cell<Provenance>,
     /// The lowest address of the thread's stack, where its guard page is.
     pub(super) stack_limit: Cell<usize>,
 }
@@ -57,6 +59,7 @@ impl Running {
             killed: Cell::new(false),
             swallowed: Cell::new(0),
             at: Cell::new(Location::caller()),
+            provenance: Cell::default(),
             stack_limit: Cell::new(0),
         }
     }

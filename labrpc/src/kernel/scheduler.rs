@@ -183,6 +183,9 @@ impl Kernel {
             deadline => deadline,
         };
         let woken = self.wait(waiting, at, deadline);
+        if matches!(waiting, Waiting::Event(_)) {
+            self.update_provenance(|provenance| provenance.cause = None);
+        }
         if woken == Woken::TimedOut && self.may_stall.get() {
             self.node_model().timed_out(self.now() - since);
         }
@@ -318,8 +321,12 @@ impl Kernel {
 
     /// Gives up control. Returns when the thread is resumed, or unwinds the thread if it has been killed.
     pub(super) fn suspend(&self, why: Yielded) {
+        let (at, provenance) = (self.running.at.get(), self.provenance());
         match self.running.gate.suspend(why) {
-            Resume::Run => {}
+            Resume::Run => {
+                self.running.at.set(at);
+                self.running.provenance.set(provenance);
+            }
             Resume::Kill => self.raise_kill(),
         }
     }
@@ -465,6 +472,7 @@ impl Kernel {
 fn run_thread(door: Door, first: Resume, body: impl FnOnce()) {
     let kernel = current().expect("a simulated thread runs inside its simulation");
     kernel.running.gate.open(door);
+    kernel.running.provenance.take();
     if first == Resume::Kill {
         // The thread was killed before it ever ran, so there is nothing to unwind. Just drop the closure and its
         // captures.

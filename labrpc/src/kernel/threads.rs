@@ -45,6 +45,8 @@ pub(crate) enum Waiting {
     Lock { holder: Option<Holder> },
     /// Space in a full channel.
     FullChannel,
+    /// A write to its disk.
+    Disk,
     /// A reply from another node to a request of this kind.
     Reply { request: &'static str, from: NodeId },
     /// Anything else, worded to follow "waiting for" in a report, such as `its sleep to end`.

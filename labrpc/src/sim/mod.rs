@@ -5,6 +5,7 @@
 
 mod log;
 mod run;
+mod watching;
 mod world;
 
 use std::cell::RefCell;

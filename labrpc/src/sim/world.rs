@@ -40,7 +40,7 @@ impl World {
         World { _private: () }
     }
 
-    fn sim(&self) -> Current<Sim> {
+    pub(super) fn sim(&self) -> Current<Sim> {
         here().expect("a World can only be used inside its simulation")
     }
 

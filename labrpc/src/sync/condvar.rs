@@ -1,5 +1,6 @@
 //! Condition variables.
 
+use std::fmt::{self, Debug};
 use std::panic::Location;
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use crate::units::Nanos;
 ///
 /// Always test the condition in a loop, or use [`Condvar::wait_while`]. Between the notification and the
 /// moment the thread reacquires the lock, other threads may have changed the value back.
-#[derive(Debug, Default)]
+#[derive(Default)]
 pub struct Condvar {
     waiters: WaitQueue,
     real: parking_lot::Condvar,
@@ -153,5 +154,11 @@ impl Condvar {
             drop(place);
         });
         WaitTimeoutResult(woken == Woken::TimedOut)
+    }
+}
+
+impl Debug for Condvar {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Condvar { .. }")
     }
 }

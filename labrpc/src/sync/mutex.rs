@@ -3,12 +3,13 @@
 use std::fmt::{self, Debug};
 use std::ops::{Deref, DerefMut};
 use std::panic::Location;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 
 use crossbeam_utils::atomic::AtomicCell;
 
 use crate::kernel::{self, Holder, Kernel, Mode, StallPoint, ThreadId, WaitQueue, Waiting};
 use crate::location::CallSite;
+use crate::watcher::{AccessKind, ValueId};
 
 /// After a thread releases a lock. Most races between a server's threads begin here.
 pub(super) const AFTER_UNLOCK: StallPoint =
@@ -24,6 +25,8 @@ const AFTER_WAKE_UP: StallPoint = StallPoint { words: "after it woke up at", wei
 pub struct Mutex<T: ?Sized> {
     waiters: WaitQueue,
     holder: HolderCell,
+    /// Set only by [`Mutex::watched`], in a run that has a watcher.
+    watch: Option<Watch>,
     inner: parking_lot::Mutex<T>,
 }
 
@@ -33,6 +36,15 @@ pub struct MutexGuard<'a, T: ?Sized> {
     mutex: &'a Mutex<T>,
     /// `None` only while the lock is released during a wait on a condition variable.
     inner: Option<parking_lot::MutexGuard<'a, T>>,
+}
+
+/// How to format the value of a watched mutex. It does not mention the value's type, because that would prevent unsized
+/// coercion.
+#[derive(Clone, Copy)]
+struct Watch {
+    id: u32,
+    /// Casts a pointer to the value back to the type with which the mutex was created.
+    as_debug: fn(*const ()) -> *const dyn Debug,
 }
 
 /// The last thread to acquire a lock, and the line at which it did so. Meaningless while the lock is free.
@@ -61,7 +73,31 @@ impl HolderCell {
 impl<T> Mutex<T> {
     /// Creates an unlocked mutex containing `value`.
     pub const fn new(value: T) -> Mutex<T> {
-        Mutex { waiters: WaitQueue::new(), holder: HolderCell::new(), inner: parking_lot::Mutex::new(value) }
+        Mutex {
+            waiters: WaitQueue::new(),
+            holder: HolderCell::new(),
+            watch: None,
+            inner: parking_lot::Mutex::new(value),
+        }
+    }
+
+    /// Like [`Mutex::new`], but reports and traces show each change to a field of `value`, with the line that made it.
+    ///
+    /// A change inside a method of `T` is attributed to the line that calls the method through the guard. `Debug` runs
+    /// only when a run is repeated for diagnosis, never in a graded run or outside a simulation.
+    #[track_caller]
+    pub fn watched(value: T) -> Mutex<T>
+    where
+        T: Debug + 'static,
+    {
+        // Unique within the process, because a mutex in a static outlives its run.
+        static CREATED: AtomicU32 = AtomicU32::new(0);
+        let Some(kernel) = kernel::current().filter(|kernel| kernel.watcher().is_some()) else {
+            return Mutex::new(value);
+        };
+        let id = CREATED.fetch_add(1, Ordering::Relaxed);
+        kernel.access(ValueId::Mutex(id), AccessKind::Sample, Location::caller(), &value);
+        Mutex { watch: Some(Watch { id, as_debug: |value| value.cast::<T>() }), ..Mutex::new(value) }
     }
 
     /// Consumes the mutex and returns the value.
@@ -80,6 +116,7 @@ impl<T: ?Sized> Mutex<T> {
             None => self.inner.lock(),
             Some(kernel) => {
                 let mode = kernel.step(at);
+                kernel.update_provenance(|own| own.last_access = own.last_access.or(Some(at)));
                 match self.inner.try_lock() {
                     Some(inner) => {
                         self.holder.set(kernel.me(), at);
@@ -154,11 +191,40 @@ impl<'a, T: ?Sized> MutexGuard<'a, T> {
     /// Releases the lock during `wait`, which blocks the running simulated thread.
     #[inline]
     pub(super) fn released(&mut self, kernel: &Kernel, at: CallSite, wait: impl FnOnce()) {
+        self.access(AccessKind::Release, at);
         self.inner = None;
         self.mutex.wake_waiters();
         wait();
         kernel.stall_point(AFTER_WAKE_UP, at);
         self.inner = Some(self.mutex.lock_contended(kernel, Mode::Normal, at));
+    }
+
+    /// Shows the value to the run's watcher. Only the guard can do so: at any other time, such as during a call into
+    /// labrpc, a mutable reference to the value may exist.
+    #[inline]
+    fn access(&self, kind: AccessKind, at: CallSite) {
+        if self.mutex.watch.is_some() {
+            self.access_watched(kind, at);
+        }
+    }
+
+    #[cold]
+    #[expect(unsafe_code)]
+    fn access_watched(&self, kind: AccessKind, at: CallSite) {
+        let (Some(watch), Some(inner), Some(kernel)) = (self.mutex.watch, &self.inner, kernel::current())
+        else {
+            return;
+        };
+        // SAFETY: the pointer comes from a shared reference that outlives `value`. `as_debug` restores the type with
+        // which this mutex was created. The value still has that type: a mutex is invariant in `T`, and unsized
+        // coercion changes neither the value nor its address.
+        let value = unsafe { &*(watch.as_debug)(std::ptr::from_ref::<T>(inner).cast()) };
+        // An access from another file than the lock's is in a wrapper around the guard, which serves every caller.
+        let is_callers = self.mutex.holder.at.load().is_some_and(|locked| locked.file() == at.file());
+        if is_callers {
+            kernel.update_provenance(|own| own.last_access = Some(at));
+        }
+        kernel.access(ValueId::Mutex(watch.id), kind, at, value);
     }
 
     /// Returns parking_lot's guard, for waiting on its condition variable.
@@ -170,6 +236,7 @@ impl<'a, T: ?Sized> MutexGuard<'a, T> {
 impl<T: ?Sized> Drop for MutexGuard<'_, T> {
     #[inline]
     fn drop(&mut self) {
+        self.access(AccessKind::Release, Location::caller());
         let stalling = kernel::current().filter(|kernel| kernel.may_stall());
         // The next holder overwrites this location, so read it before releasing the lock.
         let taken_at = stalling.and_then(|_| self.mutex.holder.at.load());
@@ -185,14 +252,18 @@ impl<T: ?Sized> Deref for MutexGuard<'_, T> {
     type Target = T;
 
     #[inline]
+    #[track_caller]
     fn deref(&self) -> &T {
+        self.access(AccessKind::Read, Location::caller());
         self.inner.as_ref().expect("the lock is held while its guard is in use")
     }
 }
 
 impl<T: ?Sized> DerefMut for MutexGuard<'_, T> {
     #[inline]
+    #[track_caller]
     fn deref_mut(&mut self) -> &mut T {
+        self.access(AccessKind::Write, Location::caller());
         self.inner.as_mut().expect("the lock is held while its guard is in use")
     }
 }

@@ -154,3 +154,15 @@ impl<T: Debug + ?Sized> Debug for RwLock<T> {
         self.inner.fmt(f)
     }
 }
+
+impl<T: Debug + ?Sized> Debug for RwLockReadGuard<'_, T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        (**self).fmt(f)
+    }
+}
+
+impl<T: Debug + ?Sized> Debug for RwLockWriteGuard<'_, T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        (**self).fmt(f)
+    }
+}

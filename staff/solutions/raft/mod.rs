@@ -75,6 +75,7 @@ pub struct Raft {
 }
 
 /// The state of Figure 2, plus this implementation's own.
+#[derive(Debug)]
 struct State {
     /// `current_term`, `voted_for` and `log`.
     persistent: PersistentState,
@@ -114,6 +115,7 @@ enum Role {
 }
 
 /// The state of `membership.rs`. Skip it until stage 2F.
+#[derive(Debug)]
 struct Membership {
     /// The configuration until the log or the snapshot has another.
     initial: Configuration,

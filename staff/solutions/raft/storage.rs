@@ -25,7 +25,7 @@ pub(super) struct StateGuard<'a> {
 
 /// Identifies a version of the persistent state. The last entry identifies the whole log: if two logs agree in one
 /// entry, they agree in all entries before it (5.3, Log Matching Property).
-#[derive(PartialEq, Eq)]
+#[derive(Debug, PartialEq, Eq)]
 pub(super) struct Version {
     pub(super) current_term: Term,
     pub(super) voted_for: Option<ServerId>,
@@ -34,8 +34,9 @@ pub(super) struct Version {
 }
 
 impl SharedState {
+    #[track_caller]
     pub(super) fn new(state: State, persister: Persister) -> SharedState {
-        SharedState { state: Mutex::new(state), persister }
+        SharedState { state: Mutex::watched(state), persister }
     }
 
     #[track_caller]
@@ -86,12 +87,14 @@ impl Drop for StateGuard<'_> {
 impl Deref for StateGuard<'_> {
     type Target = State;
 
+    #[track_caller]
     fn deref(&self) -> &State {
         &self.state
     }
 }
 
 impl DerefMut for StateGuard<'_> {
+    #[track_caller]
     fn deref_mut(&mut self) -> &mut State {
         &mut self.state
     }

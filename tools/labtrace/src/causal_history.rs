@@ -25,7 +25,7 @@ const LINES_MIN: usize = 6;
 const CHAIN_MAX: usize = 12;
 
 /// A message delayed by more than this is shown when it is received rather than when it is sent.
-const LATE: Duration = Duration::from_millis(40);
+pub(crate) const LATE: Duration = Duration::from_millis(40);
 
 /// When and where a failure occurred.
 #[derive(Clone, Copy, Debug)]
@@ -59,6 +59,14 @@ impl CausalHistory {
     pub fn has_marks(&self) -> bool {
         self.lines.iter().any(|line| line.starts_with('>'))
     }
+}
+
+/// An event that a report can show.
+pub(crate) struct RankedEvent {
+    pub(crate) place: usize,
+    pub(crate) line: Line,
+    /// True if a report shows it however little room there is.
+    pub(crate) is_essential: bool,
 }
 
 /// How relevant an event is to a report.
@@ -99,6 +107,19 @@ impl Trace {
     /// Like [`Trace::events_before`], but restricted to the events that concern `group`, if given. Each group's terms
     /// and logs are independent of the other groups'.
     pub fn events_in(&self, group: Option<Group>, moment: FailurePoint) -> CausalHistory {
+        let (mut events, chain) = self.ranked_events(group, moment);
+        events.sort_by_key(|event| event.place);
+        let told = events.iter().map(|event| (event.place, event.line.without_time())).collect();
+        let lines: Vec<Line> = events.into_iter().map(|event| event.line).collect();
+        CausalHistory { lines: in_columns(&lines), told, chain }
+    }
+
+    /// The events of [`Trace::events_in`], least relevant first, and the causal chain.
+    pub(crate) fn ranked_events(
+        &self,
+        group: Option<Group>,
+        moment: FailurePoint,
+    ) -> (Vec<RankedEvent>, Vec<usize>) {
         let is_foreign = |place: usize| group.is_some_and(|group| !self.concerns(group, place));
         let end = self.events.partition_point(|event| event.at <= moment.at);
         let is_meant = |event: &Event| match moment.node.filter(|_| !moment.is_silence) {
@@ -114,7 +135,7 @@ impl Trace {
             _ => is_meant(event),
         };
         let Some(last) = self.events[..end].iter().rposition(is_meant) else {
-            return CausalHistory::default();
+            return Default::default();
         };
         let culprit = (!moment.is_silence).then_some(last);
         let causes = self.causes();
@@ -135,13 +156,12 @@ impl Trace {
         let notable_events = told.iter().filter(|told| told.weight >= Weight::News).count();
         let shown = notable_events.clamp(LINES_MIN, LINES).min(told.len());
         told.drain(..told.len() - shown);
-        told.sort_by_key(|told| told.place);
-        let lines: Vec<Line> = told.iter().map(|told| builder.line(told)).collect();
-        CausalHistory {
-            lines: in_columns(&lines),
-            told: told.iter().zip(&lines).map(|(told, line)| (told.place, line.without_time())).collect(),
-            chain: builder.chain,
-        }
+        let ranked = |told: &ReportedEvent| RankedEvent {
+            place: told.place,
+            line: builder.line(told),
+            is_essential: told.weight >= Weight::Pinned,
+        };
+        (told.iter().map(ranked).collect(), builder.chain)
     }
 
     /// The events up to `end` that may change a server's behaviour, excluding the test's own actions. Only the

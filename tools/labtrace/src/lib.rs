@@ -13,16 +13,19 @@
 //!
 //! ```text
 //! file/                            the trace file
+//! explanation/                     the changes to variables that a report shows
 //! divergence                       where two runs diverge
 //! anomalies                        unusual behaviour that the events prove
 //! commands                         which operation a log command contains
 //! causal_history  stalls           what led to an event
 //! focus                            the events that a failure concerns
 //! row  state_table  group_table    one event, and the servers' state at one moment, as text
+//! memory  watching                 Raft's state among the watched variables, and how they are recorded
 //! causes  server_state  describe   each event's cause, its effect on the servers, and its description
 //! trace                            all events in order, and how they are recorded
 //! evidence                         what the events prove about a server, and what they leave open
 //! groups  shards                   which servers form a group, and which shards they own
+//! variables                        the changes to watched variables
 //! event  outline  setup            the events, and what was unusual about the run
 //! ```
 
@@ -35,10 +38,12 @@ mod describe;
 mod divergence;
 mod event;
 mod evidence;
+mod explanation;
 mod file;
 mod focus;
 mod group_table;
 mod groups;
+mod memory;
 mod outline;
 mod row;
 mod server_state;
@@ -49,6 +54,9 @@ mod state_table;
 #[cfg(test)]
 mod tests;
 mod trace;
+#[doc(hidden)]
+pub mod variables;
+mod watching;
 
 pub use self::causal_history::{CausalHistory, FailurePoint};
 pub use self::describe::{Line, cut, in_columns, seconds};
@@ -66,3 +74,5 @@ pub use self::trace::{Linearization, Trace, Writer};
 #[doc(hidden)]
 pub use self::commands::has_marks;
 pub use self::compat::*;
+#[doc(hidden)]
+pub use self::explanation::{Explanation, Question};

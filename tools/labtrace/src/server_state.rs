@@ -43,7 +43,8 @@ pub(crate) struct ServerState {
     pub(crate) known: Known,
     pub(crate) log: Log,
     pub(crate) evidence: Evidence,
-    disk: (Term, Option<usize>),
+    /// The term and the vote that it saved last.
+    pub(crate) disk: (Term, Option<usize>),
 }
 
 /// The state of all servers after an event.
@@ -241,9 +242,28 @@ impl Log {
     /// The change made by the last event: an index, and the terms of the entries from that index on. An unknown term
     /// is 0.
     pub(crate) fn change(&self) -> Option<(Index, Vec<Term>)> {
-        let from = self.changed_from?;
+        let from = self.changed_from?.max(self.covered.saturating_add(1));
         let end = self.terms.last_key_value().map_or(0, |(&last, _)| last);
         Some((from, (from..=end).map(|index| self.terms.get(&index).copied().unwrap_or(0)).collect()))
+    }
+
+    /// Like [`Log::change`], but since the previous call.
+    pub(crate) fn take_change(&mut self) -> Option<(Index, Vec<Term>)> {
+        self.change().inspect(|_| self.changed_from = None)
+    }
+
+    /// Sets or removes one entry.
+    pub(crate) fn set(&mut self, index: Index, term: Option<Term>) {
+        self.terms.remove(&index);
+        if index > self.covered {
+            self.terms.extend(term.map(|term| (index, term)));
+            self.touch(index);
+        }
+    }
+
+    pub(crate) fn clear(&mut self) {
+        self.terms.clear();
+        self.touch(self.covered.saturating_add(1));
     }
 
     /// The last index.

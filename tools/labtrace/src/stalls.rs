@@ -9,9 +9,8 @@ use crate::focus::Exchange;
 use crate::groups::Group;
 use crate::trace::{Act, Trace};
 
-/// The maximum number of stalls that a report shows, in total and per server.
-const STALLS_MAX: usize = 3;
-const STALLS_OF_SERVER_MAX: usize = 2;
+/// The maximum number of stalls that a report shows.
+const STALLS_MAX: usize = 2;
 
 /// The maximum number of events that a report shows per stall.
 const MEANWHILE_MAX: usize = 2;
@@ -32,8 +31,8 @@ impl Trace {
     /// Each shows where the thread stalled, what happened in the meantime, and what the thread did next. Stalls at
     /// source locations under the folder `except` are ignored.
     ///
-    /// Stale state is harmful only when a thread acts on it. Stalls therefore rank first if the thread then caused
-    /// one of the events in `told` (by index), and second if it immediately sent or saved anything.
+    /// Stale state is harmful only when a thread acts on it. If `told` lists events (by index), a stall is therefore
+    /// shown only if it has a part in one of them. Those whose thread immediately sent or saved anything rank first.
     pub fn stalls_behind(&self, end: Duration, except: &str, told: &[usize]) -> Vec<String> {
         self.stalls_in(None, end, except, told)
     }
@@ -68,6 +67,8 @@ impl Trace {
         }
         if let Some(exchange) = told.last().and_then(|&last| self.failed_exchange(last, end)) {
             self.narrow_to_request(&mut stalls, exchange);
+        } else if !told.is_empty() {
+            stalls.retain(|(event, stall)| told.iter().any(|&place| self.is_affected(place, event, stall)));
         }
         stalls.sort_by_cached_key(|(event, stall)| {
             let act = self.act(event.node, stall).filter(|&act| self.events[act].at <= end);
@@ -80,9 +81,8 @@ impl Trace {
         let changes = self.changes_by_node();
         let mut shown: Vec<(&Event, Vec<String>)> = Vec::new();
         for (event, stall) in stalls.into_iter().rev() {
-            let of_node = shown.iter().filter(|(other, _)| other.node == event.node).count();
-            if shown.len() == STALLS_MAX || of_node == STALLS_OF_SERVER_MAX {
-                continue;
+            if shown.len() == STALLS_MAX {
+                break;
             }
             let meanwhile =
                 changes.get(&event.node).map(|all| self.meanwhile(all, event, stall)).unwrap_or_default();
@@ -92,6 +92,21 @@ impl Trace {
         }
         shown.sort_by_key(|(event, _)| event.at);
         shown.into_iter().flat_map(|(_, lines)| lines).collect()
+    }
+
+    /// True if the stall at `event` has a part in the event at `place`: it is that event, its thread went on to cause
+    /// it, or it delayed the handling of it.
+    fn is_affected(&self, place: usize, event: &Event, stall: &Stall) -> bool {
+        let resumed = &self.updates[self.updates.partition_point(|update| update.at < stall.until)..];
+        let mut changes = resumed.iter().take_while(|update| update.at <= stall.until + ACTS_WITHIN);
+        std::ptr::eq(&self.events[place], event)
+            || self.act(event.node, stall) == Some(self.send_event(place))
+            || changes.any(|update| {
+                update.cause == Some(place)
+                    && self.events[place].at <= event.at
+                    && update.node == event.node
+                    && update.thread == stall.thread.trim_matches('\'')
+            })
     }
 
     /// Keeps the stalls of the request's handler or, failing that, those on its server while the request was pending.

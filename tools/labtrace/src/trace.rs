@@ -12,6 +12,7 @@ use crate::outline::Outline;
 use crate::server_state::ServerStates;
 use crate::setup::Setup;
 use crate::shards::ShardEvent;
+use crate::variables::{Source, Update, Watching, link};
 
 /// The maximum number of events in a trace. A correct implementation produces about a tenth of this.
 pub(crate) const EVENTS_MAX: usize = 1 << 18;
@@ -43,6 +44,11 @@ pub struct Trace {
     pub(crate) is_reconfigurable: bool,
     /// True if all servers but the first are scripted.
     pub(crate) is_scripted: bool,
+    /// One for each recorded event.
+    pub(crate) sources: Vec<Source>,
+    /// The changes to watched variables since the start of the run, in order.
+    pub(crate) updates: Vec<Update>,
+    pub(crate) watching: Watching,
 }
 
 /// The first time that a thread sent or saved something after a stall.
@@ -66,7 +72,7 @@ pub struct Linearization {
 /// Writes a trace.
 #[derive(Clone, Debug, Default)]
 pub struct Writer {
-    trace: Trace,
+    pub(crate) trace: Trace,
     /// The send event of each request, by call ID.
     requests: EventIndex,
     /// The receive event of each request, by delivery number.
@@ -193,6 +199,8 @@ impl Trace {
             places[place] = Some(self.events.len());
             self.events.push(event);
         }
+        let mut kept = places.iter();
+        self.sources.retain(|_| kept.next().is_some_and(Option::is_some));
         places
     }
 }
@@ -209,7 +217,15 @@ impl Writer {
     }
 
     /// Completes the trace of a run with these nodes.
-    pub fn finish(self, names: Vec<String>) -> Trace {
+    pub fn finish(mut self, names: Vec<String>) -> Trace {
+        let Trace { updates, sources, .. } = &mut self.trace;
+        updates.sort_by_key(|update| (update.after, update.at));
+        for update in updates.iter_mut() {
+            let find = |serial| sources.binary_search_by_key(&serial, |source| source.serial);
+            update.after = find(update.after).unwrap_or_else(|next| next);
+            update.cause = update.cause.and_then(|cause| find(cause).ok());
+        }
+        link(updates);
         // A run may fail before all its groups have been created.
         let servers = self.trace.servers.min(names.len().saturating_sub(1));
         Trace { names, servers, ..self.trace }
@@ -228,6 +244,7 @@ impl Writer {
             None => text.into(),
         };
         self.trace.events.push(Event { at, node, text, deed });
+        self.trace.sources.push(Source { serial: self.added(), line: None });
         place
     }
 

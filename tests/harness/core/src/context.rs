@@ -18,6 +18,7 @@ use crate::nodes::Nodes;
 use crate::probes::Probes;
 use crate::recorder::{Decoder, OpenTrace, Recorder};
 use crate::rule::Rule;
+use crate::variables::Budget;
 use crate::violation::Violation;
 use crate::warnings::Warnings;
 
@@ -30,6 +31,8 @@ pub(crate) struct Outputs {
     pub(crate) probes: Probes,
     pub(crate) faults: FaultSelection,
     pub(crate) trace: OpenTrace,
+    /// Set in a diagnostic rerun, whose trace also has the watched variables.
+    pub(crate) watching: Option<Budget>,
 }
 
 impl Outputs {
@@ -42,6 +45,7 @@ impl Outputs {
             probes: Probes::from_environment(),
             faults,
             trace,
+            watching: None,
         }
     }
 }
@@ -103,7 +107,13 @@ impl Context {
     /// If called twice in a run. [`Observers`](crate::Observers) combines several observers.
     pub fn observe(&self, observer: Rc<dyn Observer>) {
         if self.world.is_recording() {
-            let recorder = Recorder::new(self.world.clone(), self.trace().clone(), self.decoder, observer);
+            let recorder = Recorder::new(
+                self.world.clone(),
+                self.trace().clone(),
+                self.decoder,
+                self.outputs.watching,
+                observer,
+            );
             self.world.observe(Rc::new(recorder));
         } else {
             self.world.observe(observer);

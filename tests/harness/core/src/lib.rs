@@ -25,6 +25,7 @@ mod probes;
 mod profile;
 mod recorder;
 mod task;
+mod variables;
 mod workload;
 
 // Fault injection.

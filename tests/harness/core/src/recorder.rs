@@ -12,6 +12,7 @@ use parking_lot::Mutex;
 
 use crate::abbreviation::abbreviated;
 use crate::fact::Fact;
+use crate::variables::{Budget, VariableRecorder};
 
 /// A trace that is being written. It outlives the run.
 pub type OpenTrace = Arc<Mutex<Writer>>;
@@ -51,6 +52,7 @@ pub(crate) struct Recorder {
     world: World,
     trace: OpenTrace,
     decoder: &'static Decoder,
+    variables: Rc<VariableRecorder>,
     next: Rc<dyn Observer>,
     /// The text of the current event. The buffer is reused.
     text: RefCell<String>,
@@ -61,9 +63,12 @@ impl Recorder {
         world: World,
         trace: OpenTrace,
         decoder: &'static Decoder,
+        watching: Option<Budget>,
         next: Rc<dyn Observer>,
     ) -> Recorder {
-        Recorder { world, trace, decoder, next, text: RefCell::default() }
+        let variables = Rc::new(VariableRecorder::new(world.clone(), trace.clone(), watching));
+        world.set_watcher(variables.clone());
+        Recorder { world, trace, decoder, variables, next, text: RefCell::default() }
     }
 }
 
@@ -75,7 +80,12 @@ impl Observer for Recorder {
         {
             let mut text = self.text.borrow_mut();
             text.clear();
-            enter(&mut self.trace.lock(), self.decoder, event, &mut text);
+            let mut trace = self.trace.lock();
+            let before = trace.added();
+            enter(&mut trace, self.decoder, event, &mut text);
+            if trace.added() > before {
+                self.variables.event(&mut trace, event.what);
+            }
         }
         // A check may end the run, in which case this never returns.
         self.next.observe(event);

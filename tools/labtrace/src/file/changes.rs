@@ -1,14 +1,23 @@
 //! The `changes` section of a trace file: each change to a server's state, and the reason for it.
 
+use std::collections::BTreeSet;
+use std::mem;
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use crate::event::{Event, EventKind, Index, Payload, Term};
-use crate::server_state::{Known, Role, ServerState};
+use crate::memory::{Memories, Memory};
+use crate::server_state::{Role, ServerState, ServerStates};
 use crate::trace::Trace;
+use crate::variables::Update;
 
 /// The maximum number of entries in one change to a log. The page expands each `term*count`, so a few bytes could
 /// otherwise exhaust a browser's memory.
 const ENTRIES_MAX: u64 = 1 << 22;
+
+/// The time that a thread takes to handle an event, unless it has to wait.
+const IMMEDIATELY: Duration = Duration::from_micros(50);
 
 /// See the table in `mod.rs`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -83,47 +92,58 @@ enum Rule {
 }
 
 impl Changes {
-    pub(super) fn of(trace: &Trace) -> Changes {
-        let mut changes = Changes::default();
-        let mut now = trace.earlier.clone();
-        let mut last = 0;
+    /// The changes in `trace`, and the numbers of the parts whose values are real rather than inferred.
+    pub(super) fn of(trace: &Trace) -> (Changes, Vec<u8>) {
+        let mut replay = Replay {
+            trace,
+            changes: Changes::default(),
+            last: 0,
+            seen: trace.earlier.clone(),
+            real: Memories::new(trace),
+            shown: vec![Brief::of(None, &Memory::default(), true); trace.servers + 1],
+        };
         // A trace whose oldest events were dropped still records the servers' state before its first event.
         for node in 1..=trace.servers {
-            if let Some(state) = trace.earlier.get(node) {
-                let new = brief(Some(state));
-                changes.add_known(0, node, brief(None), new, |_| Rule::Unknown);
-                let terms = state.log.terms.values().copied().collect();
-                let first = state.log.covered + 1;
-                changes.add_log(0, node, first, terms, Rule::Unknown);
+            if let Some(ServerState { log, .. }) = trace.earlier.get(node) {
+                replay.show(0, node, None);
+                replay.changes.add_log(
+                    0,
+                    node,
+                    log.covered + 1,
+                    log.terms.values().copied().collect(),
+                    Rule::Unknown,
+                );
             }
         }
+        let mut updates = trace.updates.iter().filter(|update| trace.is_server(update.node)).peekable();
         for (place, event) in trace.events.iter().enumerate() {
-            if !trace.is_server(event.node) {
-                continue;
-            }
-            let before = brief(now.get(event.node));
-            now.see(event, &trace.events, trace.first_peer(event.node));
-            let Some(state) = now.get(event.node) else { continue };
-            let after = brief(Some(state));
-            let distance = (place - last) as u32;
-            let count = changes.event.len();
-            let rule = |what| match rule_of(what, event, trace.number_of(event.node), &before.0, &after.0) {
-                Rule::Stored if after.1 > before.1 => Rule::Snapshot,
-                rule => rule,
+            // An update belongs to the event that it immediately follows, or else to the next one.
+            let is_due = |update: &&Update| {
+                let follows = update.node == event.node && update.at <= event.at + IMMEDIATELY;
+                update.after <= place + usize::from(follows || place + 1 == trace.events.len())
             };
-            if before != after {
-                changes.add_known(distance, event.node, before, after, rule);
+            let mut others = BTreeSet::new();
+            while let Some(update) = updates.next_if(is_due) {
+                replay.real.apply(update);
+                others.extend(Some(update.node).filter(|&node| node != event.node));
             }
-            if let Some((first, terms)) = state.log.change() {
-                changes.add_log(distance, event.node, first, terms, rule(Part::Log));
-            }
-            if changes.event.len() > count {
-                // Only an event's first change can have a nonzero delta.
-                changes.event[count + 1..].fill(0);
-                last = place;
+            others.into_iter().for_each(|node| replay.show(place, node, None));
+            if trace.is_server(event.node) {
+                replay.seen.see(event, &trace.events, trace.first_peer(event.node));
+                replay.show(place, event.node, Some(event));
             }
         }
-        changes
+        let Memory { term, role, vote, commit, applied, log } = replay.real.of(1);
+        let parts = [
+            (Part::Term, term.is_some()),
+            (Part::Role, role.is_some()),
+            (Part::Vote, vote.is_some()),
+            (Part::Commit, commit.is_some()),
+            (Part::Applied, applied.is_some() || trace.earlier.sees_applied),
+            (Part::Covered, log.is_some()),
+            (Part::Log, log.is_some()),
+        ];
+        (replay.changes, parts.iter().filter(|(_, is_real)| *is_real).map(|(part, _)| *part as u8).collect())
     }
 
     fn add(&mut self, distance: u32, node: usize, what: Part, value: i64, rule: Rule) {
@@ -145,35 +165,6 @@ impl Changes {
         }
         self.add(distance, node, Part::Log, 0, rule);
         self.logs.push(text);
-    }
-
-    /// Records the differences between `before` and `after`.
-    fn add_known(
-        &mut self,
-        distance: u32,
-        node: usize,
-        before: (Known, Index),
-        after: (Known, Index),
-        rule: impl Fn(Part) -> Rule,
-    ) {
-        let number = |index: Option<usize>| index.map_or(-1, |index| index as i64);
-        let values = |(known, covered): (Known, Index)| {
-            [
-                (Part::Up, i64::from(known.is_up)),
-                (Part::Term, known.term.unwrap_or(0) as i64),
-                (Part::Role, known.role as i64),
-                (Part::Vote, number(known.vote)),
-                (Part::Commit, number(known.commit())),
-                (Part::Applied, known.applied as i64),
-                (Part::Covered, covered as i64),
-                (Part::CutOffFrom, i64::from(known.cut_off_from)),
-            ]
-        };
-        for ((what, value), (_, old)) in values(after).into_iter().zip(values(before)) {
-            if value != old {
-                self.add(distance, node, what, value - old, rule(what));
-            }
-        }
     }
 
     /// The spans of a server's lane, each with its first event.
@@ -223,13 +214,92 @@ fn entries_in(change: &str) -> Option<u64> {
     change.split(' ').skip(1).map(|run| count(run).map(u64::from)).sum()
 }
 
-/// A server's known state apart from its entries, and the last index covered by its snapshot.
-fn brief(state: Option<&ServerState>) -> (Known, Index) {
-    state.map_or_else(|| (ServerState::default().known, 0), |state| (state.known, state.log.covered))
+/// Follows the servers through a run.
+struct Replay<'a> {
+    trace: &'a Trace,
+    changes: Changes,
+    /// The event of the last change.
+    last: usize,
+    seen: ServerStates,
+    real: Memories,
+    /// By node, the state that the changes so far add up to.
+    shown: Vec<Brief>,
+}
+
+impl Replay<'_> {
+    /// Records how a server has changed by the event at `place`. `own` is that event, if it is the server's.
+    fn show(&mut self, place: usize, node: usize, own: Option<&Event>) {
+        let (seen, real) = (self.seen.get(node), self.real.of(node));
+        let after = Brief::of(seen, real, self.seen.sees_applied);
+        let before = mem::replace(&mut self.shown[node], after);
+        let me = self.trace.number_of(node);
+        let rule = |what| own.map_or(Rule::Unknown, |event| rule_of(what, event, me, &before, &after));
+        let mut distance = || (place - mem::replace(&mut self.last, place)) as u32;
+        if before != after {
+            for ((what, new), (_, old)) in after.parts().into_iter().zip(before.parts()) {
+                if new != old {
+                    self.changes.add(distance(), node, what, new - old, rule(what));
+                }
+            }
+        }
+        let change = match &mut real.log {
+            Some(log) => log.take_change(),
+            None => own.and(seen).and_then(|seen| seen.log.change()),
+        };
+        if let Some((first, terms)) = change {
+            self.changes.add_log(distance(), node, first, terms, rule(Part::Log));
+        }
+    }
+}
+
+/// A server's state apart from its entries: real where it is watched, and otherwise inferred.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Brief {
+    is_up: bool,
+    term: Term,
+    role: Role,
+    vote: Option<usize>,
+    commit: Option<Index>,
+    applied: Index,
+    covered: Index,
+    cut_off_from: u32,
+}
+
+impl Brief {
+    fn of(seen: Option<&ServerState>, real: &Memory, sees_applied: bool) -> Brief {
+        let known = seen.map_or_else(|| ServerState::default().known, |seen| seen.known);
+        Brief {
+            is_up: known.is_up,
+            term: real.term.or(known.term).unwrap_or(0),
+            role: real.role.unwrap_or(known.role),
+            vote: real.vote.unwrap_or(known.vote),
+            commit: real.commit.or(known.commit()),
+            // Pages mark the entries that the service has received, and `last_applied` can run ahead of that.
+            applied: real.applied.filter(|_| !sees_applied).unwrap_or(known.applied),
+            covered: real.log.as_ref().or(seen.map(|seen| &seen.log)).map_or(0, |log| log.covered),
+            cut_off_from: known.cut_off_from,
+        }
+    }
+
+    fn parts(self) -> [(Part, i64); 8] {
+        // A buggy server can hold any number, but JavaScript's integers have 53 bits.
+        let number = |value: u64| value.min(1 << 52) as i64;
+        let index = |index: Option<usize>| index.map_or(-1, |index| number(index as u64));
+        [
+            (Part::Up, i64::from(self.is_up)),
+            (Part::Term, number(self.term)),
+            (Part::Role, self.role as i64),
+            (Part::Vote, index(self.vote)),
+            (Part::Commit, index(self.commit)),
+            (Part::Applied, index(Some(self.applied))),
+            (Part::Covered, index(Some(self.covered))),
+            (Part::CutOffFrom, i64::from(self.cut_off_from)),
+        ]
+    }
 }
 
 /// `me` is the server's index within its group.
-fn rule_of(what: Part, event: &Event, me: Option<usize>, before: &Known, after: &Known) -> Rule {
+fn rule_of(what: Part, event: &Event, me: Option<usize>, before: &Brief, after: &Brief) -> Rule {
     let votes_for_itself = after.vote == me;
     match (&event.deed, what) {
         (EventKind::Crashed, _) => Rule::Crash,
@@ -239,10 +309,13 @@ fn rule_of(what: Part, event: &Event, me: Option<usize>, before: &Known, after: 
         (_, Part::Applied) => Rule::Applied,
         (_, Part::Covered) => Rule::Snapshot,
         // This is merely the first time that the new leader's commit index is visible.
-        (_, Part::Commit) if before.commit().is_none() => Rule::Unknown,
+        (_, Part::Commit) if before.commit.is_none() => Rule::Unknown,
         (_, Part::Commit) if after.role == Role::Leader => Rule::Committed,
+        (_, Part::Commit) if after.commit.is_some() => Rule::Unknown,
         (_, Part::Role) if after.role == Role::Leader => Rule::Elected,
-        (_, Part::Term | Part::Role | Part::Vote) if votes_for_itself && before.vote != after.vote => {
+        (_, Part::Term | Part::Role | Part::Vote)
+            if votes_for_itself && (before.term, before.vote) != (after.term, after.vote) =>
+        {
             Rule::Timeout
         }
         (_, Part::Vote) if after.vote.is_some() => Rule::Vote,
@@ -251,6 +324,7 @@ fn rule_of(what: Part, event: &Event, me: Option<usize>, before: &Known, after: 
         (EventKind::Took(_), Part::Log) => Rule::Command,
         (EventKind::Sent(message), Part::Log) if matches!(message.said, Payload::Request(_)) => Rule::Command,
         (_, Part::Log) if after.role == Role::Leader => Rule::Command,
+        (_, Part::Log) if after.covered > before.covered => Rule::Snapshot,
         (_, Part::Log) => Rule::Stored,
     }
 }

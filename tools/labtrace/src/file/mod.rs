@@ -21,7 +21,7 @@
 //! Each request starts a call; calls are numbered from 1 in file order. The optional list `events.rejections` has the
 //! indices of the replies that reject an `AppendEntries` request, in ascending order.
 //!
-//! `changes` contains the servers' state, to the extent that the run revealed it. Initially, each server is a running
+//! `changes` contains the servers' state, real where watched and otherwise inferred. Initially, each server is a running
 //! follower with an empty log. Element `n` of every list belongs to change `n`:
 //!
 //! | list | value |
@@ -38,6 +38,8 @@
 //! Only a run with groups has `groups`, `stays` and `shard_story`. In such a run, votes and partition bits (`what` 7)
 //! identify servers by their index within the group.
 //!
+//! `variables.rs` describes the optional `sources` and `variables`.
+//!
 //! A reader must reject an unknown `version`.
 
 mod changes;
@@ -45,6 +47,7 @@ mod columns;
 mod operations;
 mod shard_timeline;
 mod string_table;
+mod variables;
 
 use std::fmt::{self, Display, Formatter};
 
@@ -55,10 +58,12 @@ pub use self::changes::StateSpan;
 use self::columns::Columns;
 pub use self::shard_timeline::ShardTimeline;
 use self::string_table::StringTable;
+use self::variables::{Sources, Variables};
 use crate::groups::Group;
 use crate::row::Row;
 use crate::shards::ShardOwnership;
 use crate::trace::{Linearization, Trace};
+use crate::variables::{Update, Watching};
 
 /// The first field of every trace file.
 const FORMAT: &str = "raftlab trace";
@@ -95,6 +100,10 @@ pub struct TraceFile {
     texts: Vec<String>,
     events: Columns,
     changes: Changes,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    sources: Option<Sources>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    variables: Option<Variables>,
 }
 
 /// Identifies a run.
@@ -184,7 +193,8 @@ impl TraceFile {
     pub fn new(run: Run, trace: &Trace, verdict: Option<Verdict>) -> TraceFile {
         let mut texts = StringTable::default();
         let events = Columns::of(trace, &mut texts);
-        let changes = Changes::of(trace);
+        let (changes, exact) = Changes::of(trace);
+        let (sources, variables) = variables::of(trace, exact);
         let operations = operations::of(trace);
         let stays = ShardOwnership::all(&trace.shards);
         let shard_story =
@@ -204,6 +214,8 @@ impl TraceFile {
             texts: texts.into_list(),
             events,
             changes,
+            sources,
+            variables,
         }
     }
 
@@ -262,6 +274,25 @@ impl TraceFile {
         self.events.rows(&self.texts)
     }
 
+    /// The changes to watched variables, in order.
+    #[doc(hidden)]
+    pub fn updates(&self) -> Vec<Update> {
+        let both = self.variables.as_ref().zip(self.sources.as_ref());
+        both.map(|(variables, sources)| variables.updates(sources)).unwrap_or_default()
+    }
+
+    /// How much of the servers' variables was recorded.
+    #[doc(hidden)]
+    pub fn watching(&self) -> Watching {
+        self.variables.as_ref().map_or(Watching::Off, |variables| variables.watching)
+    }
+
+    /// Each event that has a source line, with that line.
+    #[doc(hidden)]
+    pub fn source_lines(&self) -> impl Iterator<Item = (usize, &str)> {
+        self.sources.iter().flat_map(Sources::by_event)
+    }
+
     /// The periods during which a server's lane is drawn the same way, each with its first event.
     pub fn stretches(&self, node: usize) -> Vec<(usize, StateSpan)> {
         self.changes.stretches(node)
@@ -284,6 +315,8 @@ impl TraceFile {
             && self.changes.is_whole(events, self.servers)
             && self.operations.iter().all(has_order)
             && verdict.chain(operations).all(|event| event < events)
+            && self.sources.iter().all(|sources| sources.is_whole(events))
+            && self.variables.iter().all(|variables| variables.is_whole(self.sources.as_ref(), events, nodes))
             && self.are_groups_whole()
     }
 

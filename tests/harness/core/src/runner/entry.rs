@@ -12,10 +12,10 @@ use labrpc::{Fatal, on_fatal};
 use labtrace::TraceFile;
 use parking_lot::Mutex;
 
-use super::grader::{Grader, Judged, Traces, keep_option};
+use super::grader::{Decided, Grader, Judged, Traces, keep_option};
 use super::kit_panics;
 use super::report::{RunDetails, report};
-use super::run::{RunSpec, SeedRun, run_seed};
+use super::run::{RunSpec, SeedRun, interrupted_rerun, run_seed};
 use super::scenario::Scenario;
 
 /// Set by `cargo lab` for the processes it starts.
@@ -60,7 +60,9 @@ impl Entry {
         }
         let chosen = SeedRange::from_environment().unwrap_or_else(|why| fail_quietly(&format!("{why}\n")));
         let seeds = chosen.unwrap_or(DEFAULT_SEEDS);
-        let grader = Grader { run, replay_suffix: self.replay_suffix, traces: Traces::None };
+        // Other tests share this process, so no `Debug` code may run in it.
+        let grader =
+            Grader { run, replay_suffix: self.replay_suffix, traces: Traces::None, before_watching: None };
         let mut warn = |warning: Warning| eprintln!("warning: seed {}: {}", warning.seed, warning.seen);
         if let Outcome::Failed(failure) = grader.grade(seeds, &mut |_, _| {}, &mut warn).outcome {
             fail_quietly(&failure.report);
@@ -77,7 +79,7 @@ pub fn repeat_report(test: &Test, scenario: &Scenario) -> Option<String> {
     let run = RunSpec { test, scenario, keep: None };
     let first = run_seed(run, 1);
     assert!(first.outcome.is_ok(), "the script fails: {:?}", first.outcome);
-    let grader = Grader { run, replay_suffix: "", traces: Traces::None };
+    let grader = Grader { run, replay_suffix: "", traces: Traces::None, before_watching: None };
     match grader.check_repeatable(&first).outcome {
         Outcome::Passed => None,
         Outcome::Failed(failure) => Some(failure.report),
@@ -93,6 +95,9 @@ fn read_request() -> RunRequest {
 /// The most recently started test, with its request from `cargo lab`. Under `cargo lab`, a process runs only one
 /// test.
 static RUNNING: Mutex<Option<(Entry, Option<RunRequest>)>> = Mutex::new(None);
+
+/// The result of the seed whose variables are being recorded.
+static DECIDED: Mutex<Option<Decided>> = Mutex::new(None);
 
 /// Reports a failure after which the process cannot continue.
 fn end_with_report(fatal: &Fatal) {
@@ -111,8 +116,16 @@ fn end_with_report(fatal: &Fatal) {
         return;
     };
     let run = RunSpec { test: &entry.test, scenario: &entry.scenario, keep: None };
-    let grader = Grader { run, replay_suffix: &request.replay_suffix, traces: Traces::Failures };
-    let Judged { outcome, trace } = grader.fatal(&ended, &violation);
+    let grader = Grader {
+        run,
+        replay_suffix: &request.replay_suffix,
+        traces: Traces::Failures,
+        before_watching: None,
+    };
+    let (Judged { outcome, trace }, ended) = match interrupted_rerun().zip(DECIDED.lock().clone()) {
+        Some((recorded, decided)) => (grader.without_variables(&recorded, &decided), recorded),
+        None => (grader.fatal(&ended, &violation), ended),
+    };
     send_trace(&request, trace);
     send(&request, &seed_record(&ended, outcome.clone()));
     send(&request, &Record::Finished { outcome, source: entry.source });
@@ -147,7 +160,15 @@ fn answer(run: RunSpec<'_>, request: &RunRequest, source: &str) {
         false => Traces::Failures,
     };
     let replay_suffix = format!("{}{}", keep_option(request.keep.as_deref()), request.replay_suffix);
-    let grader = Grader { run, replay_suffix: &replay_suffix, traces };
+    let before_watching = |decided: Decided| {
+        // `cargo lab` uses the last verdict. This one remains if the rerun aborts, which no hook can intercept.
+        if decided.outcome != Outcome::Passed {
+            send(request, &Record::Finished { outcome: decided.outcome.clone(), source: source.into() });
+        }
+        *DECIDED.lock() = Some(decided);
+    };
+    let grader =
+        Grader { run, replay_suffix: &replay_suffix, traces, before_watching: Some(&before_watching) };
     let graded = kit_panics::caught(|| {
         let mut after_seed = |seed_run: &SeedRun, judged: Judged| {
             send_trace(request, judged.trace);

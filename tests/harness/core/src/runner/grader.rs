@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::iter;
 
 use labgrading::{FailureReport, IS_HASH_ORDER_FIXED, Outcome, SeedRange, Warning};
-use labtrace::{CausalHistory, TraceFile, Verdict};
+use labrpc::Config;
+use labtrace::{Explanation, TraceFile, Verdict};
 
 use super::kit_panics;
 use super::medians::exceeded;
 use super::passing_run::{PassingRun, passing_run};
 use super::report::{RunDetails, causal_history, report, verdict};
-use super::run::{RunSpec, SeedRun, record_seed, run_seed, try_variation};
+use super::run::{RunSpec, SeedRun, record_seed, run_seed, try_variation, with_variables};
 use super::shrink::{Attempt, Budget, shrink};
 use crate::rule;
 use crate::violation::Violation;
@@ -40,6 +41,17 @@ pub(super) struct Grader<'a> {
     /// Appended to replay commands, so that they run the same code.
     pub(super) replay_suffix: &'a str,
     pub(super) traces: Traces,
+    /// Called before a rerun that records variables. Without it, there is no such rerun.
+    pub(super) before_watching: Option<&'a dyn Fn(Decided)>,
+}
+
+/// The result of a seed, which must stand even if the rerun for its variables terminates the process.
+#[derive(Clone)]
+pub(super) struct Decided {
+    /// A failure's report has no events yet.
+    pub(super) outcome: Outcome,
+    violation: Option<Violation>,
+    replay_suffix: String,
 }
 
 /// An outcome, with the corresponding run's trace if traces were requested.
@@ -92,7 +104,13 @@ impl Grader<'_> {
                 Err(violation) if self.traces == Traces::VerdictOnly => self.verdict(&seed_run, violation),
                 Err(violation) => self.explain(&seed_run, violation),
             };
-            let trace = trace.or_else(|| self.trace_of(&seed_run, self.replay_suffix, None));
+            let trace = trace.or_else(|| {
+                let suffix = self.replay_suffix;
+                // `Debug` code could affect later seeds through a static.
+                let is_last = outcome == Outcome::Passed && seed == seeds.last;
+                let watched = is_last.then(|| self.watched(&seed_run, None, suffix)).flatten();
+                self.trace_of(watched.as_ref().unwrap_or(&seed_run), suffix, None)
+            });
             after_seed(&seed_run, Judged { outcome: outcome.clone(), trace });
             if outcome != Outcome::Passed {
                 return Judged { outcome, trace: None };
@@ -219,9 +237,13 @@ impl Grader<'_> {
     /// report with a note.
     fn failed(self, recorded: &SeedRun, violation: &Violation, suffix: &str) -> Judged {
         let in_full = || {
+            let watched = self.watched(recorded, Some(violation), suffix);
+            let recorded = watched.as_ref().unwrap_or(recorded);
             let history = self.history(recorded, violation);
+            // Variables say more than a comparison, and no run may follow one that has called `Debug`.
+            let unwatched = history.as_ref().filter(|_| watched.is_none());
             let passing_run =
-                history.as_ref().and_then(|history| passing_run(self.run, recorded, violation, history));
+                unwatched.and_then(|it| passing_run(self.run, recorded, violation, &it.history));
             self.describe(recorded, violation, history, passing_run, suffix)
         };
         kit_panics::caught(in_full).unwrap_or_else(|fault| {
@@ -231,12 +253,33 @@ impl Grader<'_> {
         })
     }
 
+    /// A recorded run with its variables, if the code watches any.
+    fn watched(self, recorded: &SeedRun, violation: Option<&Violation>, suffix: &str) -> Option<SeedRun> {
+        let is_repeatable = violation.is_none_or(|violation| violation.rule != rule::REPEATABLE);
+        let before_watching = self.before_watching.filter(|_| is_repeatable && recorded.is_watchable())?;
+        let outcome = violation.map_or(Outcome::Passed, |violation| {
+            failure(violation, report(self.run.test, recorded.seed, violation, RunDetails::default(), suffix))
+        });
+        before_watching(Decided { outcome, violation: violation.cloned(), replay_suffix: suffix.into() });
+        let focus = violation.map_or(recorded.virtual_time, |violation| violation.at);
+        Some(with_variables(self.run, Config::new(recorded.seed), recorded.clone(), focus))
+    }
+
+    /// The result of a recorded run whose rerun terminates this process.
+    pub(super) fn without_variables(self, recorded: &SeedRun, decided: &Decided) -> Judged {
+        let replay_suffix = &decided.replay_suffix;
+        match &decided.violation {
+            Some(violation) => Grader { replay_suffix, ..self }.fatal(recorded, violation),
+            None => Judged { outcome: Outcome::Passed, trace: self.trace_of(recorded, replay_suffix, None) },
+        }
+    }
+
     /// The report of a recorded run that terminates this process, and so cannot be compared with another run.
     pub(super) fn fatal(self, recorded: &SeedRun, violation: &Violation) -> Judged {
         self.describe(recorded, violation, self.history(recorded, violation), None, self.replay_suffix)
     }
 
-    fn history(self, recorded: &SeedRun, violation: &Violation) -> Option<CausalHistory> {
+    fn history(self, recorded: &SeedRun, violation: &Violation) -> Option<Explanation> {
         let trace = recorded.trace.as_ref()?;
         Some(causal_history(violation, trace, self.run.scenario.style.is_script()))
     }
@@ -245,7 +288,7 @@ impl Grader<'_> {
         self,
         recorded: &SeedRun,
         violation: &Violation,
-        history: Option<CausalHistory>,
+        history: Option<Explanation>,
         passing_run: Option<PassingRun>,
         suffix: &str,
     ) -> Judged {
@@ -327,7 +370,7 @@ mod tests {
         };
         let catalog = Catalog::load().unwrap();
         let run = RunSpec { test: &catalog.tests[0], scenario: &scenario, keep: None };
-        let grader = Grader { run, replay_suffix: "", traces: Traces::None };
+        let grader = Grader { run, replay_suffix: "", traces: Traces::None, before_watching: None };
         let first = run_seed(run, 1);
         match grader.unreplayable(&first, first.outcome.as_ref().unwrap_err(), record_seed(run, 1)).outcome {
             Outcome::Failed(failure) => failure.report,

@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use labgrading::{Class, Test};
-use labtrace::{CausalHistory, FailurePoint, Group, Trace, Verdict, seconds};
+use labtrace::{Explanation, FailurePoint, Group, Question, Trace, Verdict, seconds};
 
 use super::kit_panics;
 use super::passing_run::PassingRun;
@@ -20,7 +20,10 @@ const HARNESS: &str = "tests/harness";
 /// The width at which sentences wrap.
 const WIDTH: usize = 80;
 
-/// A list with more faults than this is printed after the events, so that it does not push them off the screen.
+/// The number of source lines that a report aims to name.
+const SOURCE_LINES: usize = 5;
+
+/// The number of a storm's faults that are shown. A longer list of steps is printed after the events.
 const FEW_FAULTS: usize = 3;
 
 /// The usual cluster size, which reports do not mention.
@@ -41,7 +44,7 @@ pub(super) struct RunDetails<'a> {
     /// The tolerated violations that preceded the failure.
     pub(super) warnings: &'a [Violation],
     /// The events that led to the failure.
-    pub(super) history: Option<&'a CausalHistory>,
+    pub(super) history: Option<&'a Explanation>,
     /// The closest passing run.
     pub(super) passing_run: Option<&'a PassingRun>,
 }
@@ -64,7 +67,11 @@ pub(super) fn report(
 }
 
 /// A violation and its report, as a trace file stores them.
-pub(super) fn verdict(violation: &Violation, report: String, history: CausalHistory) -> Verdict {
+pub(super) fn verdict(
+    violation: &Violation,
+    report: String,
+    Explanation { history, .. }: Explanation,
+) -> Verdict {
     Verdict {
         at_us: labtrace::micros(violation.at),
         class: violation.rule.class.to_string(),
@@ -164,15 +171,21 @@ type Section = (String, Vec<String>);
 fn faults(faults: &[(usize, String)], is_scripted: bool) -> Section {
     let (title, width) =
         if is_scripted { ("steps     taken by the test", 4) } else { ("faults    injected by the storm", 2) };
-    let described = faults.iter().filter(|(_, fault)| !fault.is_empty());
+    let omitted = if is_scripted { 0 } else { faults.len().saturating_sub(FEW_FAULTS) };
+    let title = if omitted > 0 {
+        format!("{title}; the last {FEW_FAULTS} of {}", faults.len())
+    } else {
+        title.into()
+    };
+    let described = faults[omitted..].iter().filter(|(_, fault)| !fault.is_empty());
     // Wrap each line with the indentation that the report will add.
     let lines =
         described.flat_map(|(number, fault)| wrap(&format!("    {number:>width$}  {fault}"), width + 6));
-    (title.into(), lines.map(|line| line[4..].to_owned()).collect())
+    (title, lines.map(|line| line[4..].to_owned()).collect())
 }
 
-/// The events that led to a violation.
-pub(super) fn causal_history(violation: &Violation, trace: &Trace, is_scripted: bool) -> CausalHistory {
+/// The events and the changes that led to a violation.
+pub(super) fn causal_history(violation: &Violation, trace: &Trace, is_scripted: bool) -> Explanation {
     let group = group_concerned(violation, trace);
     let is_between_groups = has_groups(trace) && group.is_none();
     let node = failed_node(violation, trace);
@@ -188,11 +201,25 @@ pub(super) fn causal_history(violation: &Violation, trace: &Trace, is_scripted: 
         is_about_clients: is_between_groups || (is_scripted && trace.names.len() > trace.servers + 1),
         rival: violation.details.rival.map(|(server, term)| (node_of(server).0 as usize, term)),
     };
-    let mut history = trace.events_in(group, moment);
-    if !violation.details.timeline.told.is_empty() {
-        history.told.clone_from(&violation.details.timeline.told);
+    let told = &violation.details.timeline.told;
+    let mut explanation = trace.explain(Question {
+        group,
+        moment,
+        rule: &violation.rule.to_string(),
+        seen: &violation.seen,
+        timeline: has_timeline(violation).then_some(told),
+        source_lines: SOURCE_LINES.saturating_sub(violation.seen.matches(".rs:").count()),
+    });
+    if !told.is_empty() {
+        explanation.history.told.clone_from(told);
     }
-    history
+    explanation
+}
+
+/// True if the test has selected the events to show.
+fn has_timeline(violation: &Violation) -> bool {
+    let timeline = &violation.details.timeline;
+    timeline.title.is_some() || !timeline.lines.is_empty()
 }
 
 fn has_groups(trace: &Trace) -> bool {
@@ -222,13 +249,13 @@ fn group_concerned(violation: &Violation, trace: &Trace) -> Option<Group> {
 fn sections(
     violation: &Violation,
     trace: &Trace,
-    history: &CausalHistory,
+    Explanation { history, has_changes, is_about_service }: &Explanation,
     details: RunDetails<'_>,
 ) -> Vec<Section> {
     let told: Vec<usize> =
         history.told.iter().map(|(place, _)| *place).chain(history.chain.clone()).collect();
     let timeline = &violation.details.timeline;
-    let (title, events) = if timeline.title.is_some() || !timeline.lines.is_empty() {
+    let (title, events) = if has_timeline(violation) {
         (timeline.title.as_deref().unwrap_or("during these operations"), timeline.lines.clone())
     } else if history.has_marks() {
         ("leading to the failure; each marked event caused the next", history.lines.clone())
@@ -238,11 +265,14 @@ fn sections(
         ("leading to the failure", history.lines.clone())
     };
     let group = group_concerned(violation, trace);
-    let servers = match group {
-        Some(group) => trace.state_table_in(group, violation.at),
-        None if has_groups(trace) => Vec::new(),
-        None => trace.state_table(violation.at, if details.is_scripted { 1 } else { trace.servers }),
-    };
+    let changes = if has_timeline(violation) && *has_changes { history.lines.clone() } else { Vec::new() };
+    let all = Group { letter: 'S', first: 1, servers: if details.is_scripted { 1 } else { trace.servers } };
+    // A service's own variables say more about its failure than Raft's do.
+    let shown =
+        group.or((!has_groups(trace)).then_some(all)).filter(|_| !(*is_about_service && *has_changes));
+    let (source, mut servers) =
+        shown.map(|group| trace.titled_table(group, violation.at)).unwrap_or_default();
+    servers.extend(trace.watching().advice().filter(|_| !servers.is_empty()).map(String::from));
     let passing_run =
         details.passing_run.map(|passing_run| (passing_run.title(), passing_run.lines.to_vec()));
     let (few_faults, many_faults) =
@@ -254,10 +284,11 @@ fn sections(
             trace.stalls_in(group, violation.at, HARNESS, &told),
         ),
         (format!("events    {title}"), events),
+        ("changes   to variables, each below the event that caused it".into(), changes),
         passing_run.unwrap_or_default(),
         faults(many_faults, details.is_scripted),
         ("groups    and their shards at the time of the failure".into(), trace.groups_at(violation.at)),
-        ("servers   at the time of the failure".into(), servers),
+        (format!("servers   at the failure, {source}"), servers),
     ]
 }
 
@@ -293,7 +324,8 @@ mod tests {
         let catalog = Catalog::load().unwrap();
         let violation = Violation::new(rule::LEADER_ELECTED, "a leader", "none");
         let trace = Trace::new(servers, false, true);
-        let history = CausalHistory { lines: vec!["an event".into()], ..CausalHistory::default() };
+        let mut history = Explanation::default();
+        history.history.lines.push("an event".into());
         let faults: Vec<_> = (1..=faults).map(|number| (number, "a fault".to_owned())).collect();
         let (trace, history) = (Some(&trace), Some(&history));
         let details = RunDetails { trace, history, faults: &faults, ..RunDetails::default() };

@@ -5,9 +5,10 @@ use std::mem;
 use std::panic::{self, AssertUnwindSafe};
 use std::time::Duration;
 
-use labgrading::{Scope, Test};
+use labgrading::{IS_HASH_ORDER_FIXED, Scope, Test};
 use labrpc::constants::{UNREACHABLE_LAB2, UNREACHABLE_LAB3};
 use labrpc::{Config, Fatal, Recording, Report, ThreadInfo, Turn};
+use labtrace::variables::Watching;
 use labtrace::{Run, Trace, TraceFile, Verdict};
 use parking_lot::Mutex;
 
@@ -18,6 +19,7 @@ use crate::context::{Context, Outputs};
 use crate::fault_selection::FaultSelection;
 use crate::recorder::OpenTrace;
 use crate::rule::{self, Rule};
+use crate::variables::Budget;
 use crate::violation::Violation;
 use crate::warnings::Warnings;
 
@@ -51,6 +53,8 @@ pub(super) struct SeedRun {
     pub(super) trace: Option<Trace>,
     /// The storm's faults, each with its number.
     pub(super) faults: Vec<(usize, String)>,
+    /// The rule that the run did not tolerate, although it has an owner.
+    enforced: Option<Rule>,
 }
 
 impl SeedRun {
@@ -66,8 +70,15 @@ impl SeedRun {
             steps: 0,
             trace: recorded_so_far(),
             faults: Vec::new(),
+            enforced: None,
         };
         (ended, violation)
+    }
+
+    /// True if a rerun could add variables to the trace. Code that is not written yet has none worth showing.
+    pub(super) fn is_watchable(&self) -> bool {
+        self.trace.as_ref().is_some_and(|trace| trace.watching() == Watching::Available)
+            && !is_unwritten(&self.outcome)
     }
 
     /// The trace file, if the run was recorded. `options` are those that replay it.
@@ -117,15 +128,54 @@ pub(super) fn record_diverging(run: RunSpec<'_>, seed: u64, turn: Turn) -> SeedR
 /// Runs a seed to its end. If the only violations were tolerated, but the test owns one of their rules, the result is a
 /// second run that ends at that violation.
 pub(super) fn run_with(run: RunSpec<'_>, config: Config) -> SeedRun {
-    let whole = simulate(run, config.clone(), None);
+    let whole = simulate(run, config.clone(), None, None);
     let owned = whole.warnings.iter().map(|warning| warning.rule).find(|rule| rule.is_owned_by(run.test));
     match owned {
-        Some(rule) if whole.outcome.is_ok() => simulate(run, config, Some(rule)),
+        Some(rule) if whole.outcome.is_ok() => simulate(run, config, Some(rule), None),
         _ => whole,
     }
 }
 
-fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>) -> SeedRun {
+/// Repeats a `recorded` run, and adds the watched variables to its trace. They are most detailed just before `focus`.
+///
+/// Nothing else runs the student's `Debug` code, and nothing but the variables is taken from the rerun. If that code
+/// never returns, the hook for fatal failures finds the recorded run through [`interrupted_rerun`].
+pub(super) fn with_variables(
+    run: RunSpec<'_>,
+    config: Config,
+    recorded: SeedRun,
+    focus: Duration,
+) -> SeedRun {
+    /// Formatting the largest state that is watched takes a fraction of this CPU time.
+    const STUCK_AFTER: Duration = Duration::from_secs(2);
+    let Some(trace) = recorded.trace.as_ref().filter(|_| recorded.is_watchable()) else { return recorded };
+    let (budget, enforced) = (Budget::new(recorded.steps, trace.added_by(focus)), recorded.enforced);
+    let _alone = ONE_RERUN.lock();
+    *REPEATED.lock() = Some(recorded);
+    let config =
+        Config { record: Recording::Details, stuck_after: config.stuck_after.min(STUCK_AFTER), ..config };
+    let rerun = simulate(run, config, enforced, Some(budget));
+    let mut recorded = REPEATED.lock().take().expect("only a fatal failure takes it");
+    let is_same = (rerun.trace_hash, rerun.virtual_time) == (recorded.trace_hash, recorded.virtual_time);
+    // Where a hash map's order is random, runs also diverge without a fault in `Debug`.
+    if let Some(trace) = recorded.trace.as_mut().filter(|_| is_same || IS_HASH_ORDER_FIXED) {
+        trace.add_variables(rerun.trace.filter(|_| is_same));
+    }
+    recorded
+}
+
+/// The run that [`with_variables`] is repeating, and the lock that admits one such rerun at a time.
+static REPEATED: Mutex<Option<SeedRun>> = Mutex::new(None);
+static ONE_RERUN: Mutex<()> = Mutex::new(());
+
+/// The recorded run, if a fatal failure has occurred only in its rerun.
+pub(super) fn interrupted_rerun() -> Option<SeedRun> {
+    let mut recorded = REPEATED.lock().clone()?;
+    recorded.trace.as_mut()?.add_variables(None);
+    Some(recorded)
+}
+
+fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>, watching: Option<Budget>) -> SeedRun {
     let seed = config.seed;
     let Scenario { servers, style, scope, decoder, missing, body } = run.scenario.clone();
     let config = Config {
@@ -140,7 +190,8 @@ fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>) -> SeedRun
     let servers = servers.on(run.test, seed);
     let selection = FaultSelection { numbers: run.keep.map(<[usize]>::to_vec), ..FaultSelection::default() };
     let trace = Trace::new(servers, scope >= Scope::Disk, style != Style::ServiceScript);
-    let outputs = Outputs { warnings: Warnings::new(run.test, enforced), ..Outputs::new(trace, selection) };
+    let outputs =
+        Outputs { warnings: Warnings::new(run.test, enforced), watching, ..Outputs::new(trace, selection) };
     *RECORDED.lock() = (config.record != Recording::Off).then(|| outputs.trace.clone());
     let shared = outputs.clone();
     let report = panic::catch_unwind(AssertUnwindSafe(|| {
@@ -167,7 +218,7 @@ fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>) -> SeedRun
                 Some(missing) => Err(Violation { at: virtual_time, ..missing }),
                 None => outcome,
             };
-            SeedRun { seed, outcome, warnings, trace_hash, virtual_time, steps, trace, faults }
+            SeedRun { seed, outcome, warnings, trace_hash, virtual_time, steps, trace, faults, enforced }
         }
         Err(_) => SeedRun {
             seed,
@@ -178,6 +229,7 @@ fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>) -> SeedRun
             steps: 0,
             trace: None,
             faults,
+            enforced,
         },
     }
 }

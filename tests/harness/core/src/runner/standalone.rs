@@ -8,7 +8,7 @@ use labtrace::{TraceFile, Verdict};
 
 use super::kit_panics;
 use super::report::{RunDetails, causal_history, findings, verdict};
-use super::run::{RunSpec, SeedRun, run_with};
+use super::run::{RunSpec, SeedRun, interrupted_rerun, run_with, with_variables};
 use super::scenario::{Scenario, Servers, Style};
 use crate::context::Context;
 use crate::recorder::Decoder;
@@ -59,14 +59,29 @@ impl Standalone {
 
     /// Runs the body.
     pub fn run(&self) -> Finished {
+        self.finish(&self.simulate())
+    }
+
+    /// Like [`Standalone::run`], but a recorded run also gets its watched variables. They come from running `twin`, which
+    /// must do the same without touching this run's results.
+    pub fn run_watched(&self, twin: &Standalone) -> Finished {
+        let run = self.simulate();
+        let focus = run.outcome.as_ref().err().map_or(run.virtual_time, |violation| violation.at);
+        self.finish(&with_variables(twin.spec(), twin.config.clone(), run, focus))
+    }
+
+    fn simulate(&self) -> SeedRun {
         kit_panics::install_hook();
-        let run = RunSpec { test: &self.test, scenario: &self.scenario, keep: None };
-        self.finish(&run_with(run, self.config.clone()))
+        run_with(self.spec(), self.config.clone())
+    }
+
+    fn spec(&self) -> RunSpec<'_> {
+        RunSpec { test: &self.test, scenario: &self.scenario, keep: None }
     }
 
     /// The result of a run that cannot return. Call this from the hook of [`labrpc::on_fatal`].
     pub fn after_fatal(&self, fatal: &Fatal) -> Finished {
-        self.finish(&SeedRun::of_fatal(fatal).0)
+        self.finish(&interrupted_rerun().unwrap_or_else(|| SeedRun::of_fatal(fatal).0))
     }
 
     fn finish(&self, run: &SeedRun) -> Finished {

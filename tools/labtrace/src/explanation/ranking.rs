@@ -1,0 +1,247 @@
+//! Ranks the source lines that a report could name, and selects the best few.
+//!
+//! A line scores for changing a variable that the rule concerns, for doing so last, for running on the causal chain, and
+//! for a change that Raft never makes. A missing write has no line, so the lines at which the failed server last handled
+//! or sent a message compete as well.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::subject::Subject;
+use crate::event::{EventKind, Payload, Term};
+use crate::trace::Trace;
+use crate::variables::{Update, Write};
+
+/// The score of a change to the rule's first subject. Each further subject scores one less.
+const RELEVANT: i32 = 10;
+/// The scores of other changes: under a rule without subjects, to the student's own fields, and to the rest.
+const GENERAL: i32 = 6;
+const OWN: i32 = 4;
+const UNRELATED: i32 = 3;
+/// Added if the change was made while handling an event that led to the failure.
+const ON_CHAIN: i32 = 3;
+/// Added if an index or a term decreases, a vote is replaced, or a message from an old term has an effect.
+const UNUSUAL: i32 = 8;
+/// Added if entries are removed from the end of the log.
+const TRUNCATION: i32 = 3;
+/// Subtracted for each other line that has changed the same subject since.
+const SUPERSEDED: i32 = 3;
+/// Subtracted on any server but the one that failed.
+const ELSEWHERE: i32 = 3;
+/// Subtracted for each selected line within [`NEAR`] lines, which leads to the same code.
+const REDUNDANT: i32 = 3;
+const NEAR: u32 = 10;
+/// Lines with a lower score are not shown.
+const THRESHOLD: i32 = 6;
+
+/// The number of updates before the failure that are ranked.
+const UPDATES_MAX: usize = 5_000;
+
+/// The number of fields shown for one line.
+const FIELDS_MAX: usize = 2;
+
+/// A fact with a source line.
+pub(super) enum Fact<'a> {
+    /// An update, by index, and its relevant writes by field.
+    Update(usize, Vec<&'a [Write]>),
+    /// The event at this index.
+    Event(usize),
+}
+
+pub(super) struct Candidate<'a> {
+    pub(super) line: &'a str,
+    pub(super) fact: Fact<'a>,
+    score: i32,
+}
+
+/// What a failure concerns.
+pub(super) struct Ranking<'a> {
+    pub(super) trace: &'a Trace,
+    pub(super) subjects: &'static [Subject],
+    /// The server that failed.
+    pub(super) node: usize,
+    /// The send events of the messages that led to the failure, and the other events that did.
+    pub(super) chain: BTreeSet<usize>,
+    /// The numbers of events and of updates up to the failure.
+    pub(super) events: usize,
+    pub(super) updates: usize,
+    pub(super) is_silence: bool,
+}
+
+impl<'a> Ranking<'a> {
+    /// At most `count` facts, each with a different line.
+    pub(super) fn best(&self, count: usize) -> Vec<Candidate<'a>> {
+        let mut rest = self.changes();
+        rest.extend(self.actions());
+        let mut best = Vec::new();
+        while best.len() < count {
+            // The first of equals is the most recent.
+            let top = (0..rest.len()).rev().max_by_key(|&place| rest[place].score);
+            let Some(top) = top.filter(|&top| rest[top].score >= THRESHOLD) else { break };
+            let top = rest.remove(top);
+            rest.retain(|other| other.line != top.line);
+            rest.iter_mut()
+                .filter(|other| are_near(other.line, top.line))
+                .for_each(|other| other.score -= REDUNDANT);
+            best.push(top);
+        }
+        best
+    }
+
+    /// The candidates among the updates, most recent first.
+    fn changes(&self) -> Vec<Candidate<'a>> {
+        let trace = self.trace;
+        let first = self.updates.saturating_sub(UPDATES_MAX);
+        let mut subjects = BTreeMap::new();
+        let mut subject =
+            |write: &'a Write| *subjects.entry(&write.field).or_insert_with(|| Subject::of(write));
+        let mut histories: BTreeMap<usize, History> = BTreeMap::new();
+        let mut scored = Vec::new();
+        for (place, update) in trace.updates[..self.updates].iter().enumerate().skip(first) {
+            let history = histories.entry(update.node).or_default();
+            let fields = Vec::from_iter(update.by_field().map(|writes| (subject(&writes[0]), writes)));
+            history.see(update, &fields);
+            let score = |(subject, writes)| {
+                (
+                    self.score(update, subject) + history.surprise(trace, update, subject, writes),
+                    subject,
+                    writes,
+                )
+            };
+            if trace.group_of(update.node) == trace.group_of(self.node) {
+                scored.push((place, update, Vec::from_iter(fields.into_iter().map(score))));
+            }
+        }
+        let mut later: BTreeMap<(usize, Subject, &str), BTreeSet<&str>> = BTreeMap::new();
+        let mut best: BTreeMap<&str, i32> = BTreeMap::new();
+        let mut candidates = Vec::new();
+        for (place, update, mut fields) in scored.into_iter().rev() {
+            let Some(line) = update.line.as_deref() else { continue };
+            for (score, subject, writes) in &mut fields {
+                let name = if *subject >= Subject::Service { writes[0].field.name.as_str() } else { "" };
+                let lines = later.entry((update.node, *subject, name)).or_default();
+                lines.insert(line);
+                *score -= SUPERSEDED * (lines.len() as i32 - 1);
+            }
+            fields.sort_by_key(|(score, ..)| -score);
+            let score = fields[0].0;
+            if best.get(line).is_none_or(|&best| best < score) {
+                best.insert(line, score);
+                let shown = fields
+                    .iter()
+                    .take(FIELDS_MAX)
+                    .filter(|(other, ..)| *other >= THRESHOLD.max(score - SUPERSEDED));
+                let fact = Fact::Update(place, shown.map(|(.., writes)| *writes).collect());
+                candidates.push(Candidate { line, fact, score });
+            }
+        }
+        candidates
+    }
+
+    fn score(&self, update: &Update, subject: Subject) -> i32 {
+        let relevance = match self.subjects.iter().position(|&other| other == subject) {
+            Some(rank) => RELEVANT - rank as i32,
+            None if self.subjects.is_empty() => GENERAL,
+            None if self.subjects == [Subject::Service] => 0,
+            None if subject >= Subject::Service => OWN,
+            None => UNRELATED,
+        };
+        // That a variable has never changed matters only if something failed to happen.
+        if update.is_initial
+            && !self.is_silence
+            && self.trace.last_outage(update.after, |node| node == update.node).is_empty()
+        {
+            return 0;
+        }
+        let is_on_chain =
+            update.cause.is_some_and(|cause| self.chain.contains(&self.trace.send_event(cause)));
+        relevance + i32::from(is_on_chain) * ON_CHAIN - i32::from(update.node != self.node) * ELSEWHERE
+    }
+
+    /// The failed server's last action of each kind, most recent first, and then the lines along the causal chain.
+    fn actions(&self) -> Vec<Candidate<'a>> {
+        let (trace, mut kinds) = (self.trace, BTreeSet::new());
+        let is_service = self.subjects == [Subject::Service];
+        let mut candidates = Vec::new();
+        for place in (self.events.saturating_sub(UPDATES_MAX)..self.events).rev() {
+            let (Some(line), event) = (trace.line_of(place), &trace.events[place]) else { continue };
+            let sent = trace.send_event(place);
+            let message = trace.events[sent].message();
+            let is_relevant = match (message, &event.deed) {
+                (Some(message), _) => {
+                    is_service == (trace.is_client(message.to) || trace.is_client(trace.events[sent].node))
+                }
+                (_, EventKind::Saved(_)) => !is_service && self.chain.contains(&place),
+                _ => self.subjects.contains(&Subject::Applied),
+            };
+            let is_last = is_relevant && event.node == self.node && kinds.insert(line);
+            let score = match (is_last, is_relevant && self.chain.contains(&sent)) {
+                (true, true) => (RELEVANT + 1 - kinds.len() as i32).max(THRESHOLD),
+                (true, false) if self.is_silence => RELEVANT - 1 - kinds.len() as i32,
+                (false, true) => THRESHOLD,
+                _ => continue,
+            };
+            candidates.push(Candidate { line, fact: Fact::Event(place), score });
+        }
+        candidates
+    }
+}
+
+/// What is needed to recognize an unusual change on one server.
+#[derive(Default)]
+struct History {
+    term: Term,
+    /// The term in which it last voted.
+    voted_in: Option<Term>,
+    /// True if the current update changes the snapshot.
+    is_compacting: bool,
+}
+
+impl History {
+    fn see(&mut self, update: &Update, fields: &[(Subject, &[Write])]) {
+        self.is_compacting = fields.iter().any(|(subject, _)| *subject == Subject::Snapshot);
+        let is_term = |write: &&Write| {
+            ["current_term", "persistent.current_term", "term"].contains(&write.field.name.as_str())
+        };
+        if let Some(write) = update.writes.iter().find(is_term) {
+            self.term = number(&write.new).unwrap_or_default();
+        }
+    }
+
+    fn surprise(&mut self, trace: &Trace, update: &Update, subject: Subject, writes: &[Write]) -> i32 {
+        let last = &writes[writes.len() - 1];
+        let falls = number(&last.new).zip(number(&last.old)).is_some_and(|(new, old)| new < old);
+        let message = update.cause.and_then(|cause| trace.events[trace.send_event(cause)].message());
+        let is_stale = message.is_some_and(|message| match &message.said {
+            Payload::Request(request) => request.term() < self.term,
+            // A reply with a higher term rightly makes a server step down.
+            Payload::Reply { to, term, .. } => to.term() < self.term && *term < self.term,
+            Payload::Other => false,
+        });
+        let is_unusual = match subject {
+            Subject::Service | Subject::Other => return 0,
+            Subject::Term | Subject::Commit | Subject::Applied | Subject::Snapshot => falls,
+            Subject::Match => falls && number(&last.new) != Some(0),
+            Subject::Vote if last.field.short_name() == "voted_for" => {
+                let voted_in = (last.new.as_deref() != Some("None")).then_some(self.term);
+                std::mem::replace(&mut self.voted_in, voted_in) == Some(self.term)
+                    && self.term > 0
+                    && !update.is_initial
+            }
+            _ => false,
+        };
+        let truncates =
+            subject == Subject::Log && !self.is_compacting && writes.iter().any(|write| write.old.is_some());
+        i32::from(is_unusual || is_stale) * UNUSUAL + i32::from(truncates) * TRUNCATION
+    }
+}
+
+/// The number in `7`, or the index in `7@2`.
+fn number(value: &Option<std::sync::Arc<str>>) -> Option<u64> {
+    value.as_ref()?.split('@').next()?.parse().ok()
+}
+
+fn are_near(one: &str, other: &str) -> bool {
+    let [one, other] = [one, other]
+        .map(|line| line.rsplit_once(':').and_then(|(file, n)| Some((file, n.parse::<u32>().ok()?))));
+    one.zip(other).is_some_and(|(one, other)| one.0 == other.0 && one.1.abs_diff(other.1) <= NEAR)
+}

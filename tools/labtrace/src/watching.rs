@@ -1,0 +1,72 @@
+//! The methods with which the harness adds source lines and watched variables to a trace.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::trace::{Trace, Writer};
+use crate::variables::{Update, Watching};
+
+#[doc(hidden)]
+impl Writer {
+    /// The number of events added so far, including dropped ones. It is the next event's serial number.
+    pub fn added(&self) -> usize {
+        self.trace.sources.last().map_or(0, |last| last.serial + 1)
+    }
+
+    /// Sets the source line of the last event.
+    pub fn set_line(&mut self, line: Option<Arc<str>>) {
+        if let Some(last) = self.trace.sources.last_mut() {
+            last.line = line;
+        }
+    }
+
+    /// Records how far the handling of a received message has come.
+    pub fn set_handler_line(&mut self, serial: usize, line: Option<Arc<str>>) {
+        let Trace { sources, events, .. } = &mut self.trace;
+        // Only old events are missing, and this one is almost always recent.
+        let back = sources.last().map_or(0, |last| last.serial + 1 - serial);
+        let place = sources.len().checked_sub(back).filter(|&place| sources[place].serial == serial);
+        if let Some(place) = place.filter(|&place| events[place].sending().is_some()) {
+            sources[place].line = line;
+        }
+    }
+
+    pub fn update(&mut self, update: Update) {
+        self.trace.updates.push(update);
+    }
+
+    pub fn set_watching(&mut self, watching: Watching) {
+        self.trace.watching = self.trace.watching.max(watching);
+    }
+}
+
+#[doc(hidden)]
+impl Trace {
+    pub fn watching(&self) -> Watching {
+        self.watching
+    }
+
+    /// The number of events added up to time `at`, including dropped ones.
+    pub fn added_by(&self, at: Duration) -> usize {
+        let last = self.events.partition_point(|event| event.at <= at).checked_sub(1);
+        last.and_then(|last| self.sources.get(last)).map_or(0, |source| source.serial + 1)
+    }
+
+    /// Takes the variables from a watched rerun with the same hash. `None` means that the rerun went wrong.
+    pub fn add_variables(&mut self, rerun: Option<Trace>) {
+        // The hash leaves out printed lines, which `Debug` may have added.
+        match rerun
+            .filter(|rerun| rerun.watching != Watching::Failed && rerun.events.len() == self.events.len())
+        {
+            Some(Trace { sources, updates, watching, .. }) => {
+                (self.sources, self.updates, self.watching) = (sources, updates, watching);
+            }
+            None => self.watching = Watching::Failed,
+        }
+    }
+
+    /// The source line of an event.
+    pub(crate) fn line_of(&self, place: usize) -> Option<&str> {
+        self.sources.get(place)?.line.as_deref()
+    }
+}
