@@ -32,6 +32,7 @@ pub struct Raft {
     core: Mutex<Core>,
 }
 
+#[derive(Debug)]
 struct Core {
     term: Term,
     voted_for: Option<ServerId>,
@@ -51,7 +52,7 @@ struct Core {
     snapshot_sent: Vec<Option<Instant>>,
 }
 
-#[derive(PartialEq)]
+#[derive(Debug, PartialEq)]
 enum Role {
     Follower,
     Candidate,
@@ -121,7 +122,7 @@ impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let PersistentState { current_term, voted_for, mut log, last_included } = persister.load();
         log.insert(0, sentinel(last_included.term));
-        let core = Mutex::new(Core {
+        let core = Mutex::watched(Core {
             term: current_term,
             voted_for,
             log,

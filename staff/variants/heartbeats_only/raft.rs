@@ -30,6 +30,7 @@ pub struct Raft {
     deliverable: Condvar,
 }
 
+#[derive(Debug)]
 struct Server {
     durable: PersistentState,
     /// A snapshot that `update` has yet to save.
@@ -148,7 +149,7 @@ impl Server {
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let durable = persister.load();
-        let server = Mutex::new(Server {
+        let server = Mutex::watched(Server {
             new_snapshot: None,
             is_leader: false,
             votes: None,

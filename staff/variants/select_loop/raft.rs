@@ -58,6 +58,7 @@ fn select(signals: &[&Signal], timeout: Duration) {
     let _ = select.ready_timeout(timeout);
 }
 
+#[derive(Debug)]
 struct State {
     stable: PersistentState,
     role: Role,
@@ -66,14 +67,14 @@ struct State {
     progress: Vec<Progress>,
 }
 
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 enum Role {
     Follower,
     Candidate,
     Leader,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 struct Progress {
     next: Index,
     matched: Index,
@@ -115,7 +116,7 @@ impl RaftServer for Raft {
             me,
             peers,
             persister,
-            state: Mutex::new(State {
+            state: Mutex::watched(State {
                 stable,
                 role: Role::Follower,
                 commit_index,

@@ -28,6 +28,7 @@ pub struct Raft {
     started: Condvar,
 }
 
+#[derive(Debug)]
 struct Inner {
     saved: PersistentState,
     role: Role,
@@ -42,7 +43,7 @@ struct Inner {
     match_index: Vec<Index>,
 }
 
-#[derive(PartialEq)]
+#[derive(Debug, PartialEq)]
 enum Role {
     Follower,
     Candidate,
@@ -81,7 +82,7 @@ impl Inner {
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let saved = persister.load();
-        let inner = Mutex::new(Inner {
+        let inner = Mutex::watched(Inner {
             role: Role::Follower,
             heard: false,
             has_news: false,

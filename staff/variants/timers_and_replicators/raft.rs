@@ -33,6 +33,7 @@ pub struct Raft {
     wake_replicator: Vec<Condvar>,
 }
 
+#[derive(Debug)]
 struct State {
     disk: PersistentState,
     role: Role,
@@ -43,7 +44,7 @@ struct State {
     pending_snapshot: Option<ApplyMsg>,
 }
 
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 enum Role {
     Follower,
     Candidate { votes: usize },
@@ -105,7 +106,7 @@ impl RaftServer for Raft {
         let raft = Arc::new(Raft {
             me,
             persister,
-            state: Mutex::new(state),
+            state: Mutex::watched(state),
             election_timer: Timer::new(election_timeout()),
             heartbeat_timer: Timer::default(),
             wake_applier: Condvar::new(),

@@ -38,6 +38,8 @@ const STEP_LIMIT: u64 = 30_000_000;
 #[derive(Clone)]
 pub struct Runner {
     run: Standalone,
+    /// The same run with results of its own, which supplies the watched variables.
+    twin: Option<Standalone>,
     outcomes: Outcomes,
     sites: Sites,
     reached_bound: Arc<AtomicBool>,
@@ -80,7 +82,8 @@ type Outcomes = Arc<Mutex<Vec<Outcome>>>;
 impl Runner {
     /// Prepares a run, which reports will call `name`.
     pub fn new(name: &str, scenario: &Scenario, support: Support, record: Recording) -> Runner {
-        Runner::bounded(name, scenario, support, record, Bounds::NONE)
+        let runner = || Runner::bounded(name, scenario, support, record, Bounds::NONE);
+        Runner { twin: Some(runner().run), ..runner() }
     }
 
     pub(crate) fn bounded(
@@ -105,12 +108,12 @@ impl Runner {
                 reached_bound.store(tester.leadership >= bounds.end, Ordering::Relaxed);
             }
         });
-        Runner { run, outcomes, sites, reached_bound }
+        Runner { run, twin: None, outcomes, sites, reached_bound }
     }
 
     /// Runs the scenario.
     pub fn run(self) -> Execution {
-        self.execution(self.run.run())
+        self.execution(self.twin.as_ref().map_or_else(|| self.run.run(), |twin| self.run.run_watched(twin)))
     }
 
     /// The result of a run that cannot return. Call this on a clone, from the hook of [`labrpc::on_fatal`].

@@ -43,7 +43,7 @@ impl Watching {
         match self {
             Watching::Off => Some("To see your variables, derive `Debug` and use `Mutex::watched(state)`."),
             Watching::Failed => {
-                Some("No variables: your `Debug` code panicked, took a lock, or ran too long.")
+                Some("Watching failed: `Debug` panicked, printed, took a lock or ran too long.")
             }
             _ => None,
         }

@@ -4,7 +4,7 @@ use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
 use lab::commands::{
     ClusterArguments, DrawArguments, PlayArguments, RunArguments, SearchArguments, TestArguments,
-    TraceArguments, ViewArguments, command_line, with_grouped_help,
+    TraceArguments, TraceFields, ViewArguments, command_line, with_grouped_help,
 };
 use lablauncher::WhichCode;
 
@@ -28,7 +28,7 @@ pub(crate) enum Invocation {
     Status,
     Test(TestArguments, WhichCode),
     Replay(RunArguments, WhichRun),
-    Trace(TraceArguments, WhichRun),
+    Trace(TraceArguments, TraceFields, WhichRun),
     View(ViewArguments, WhichRun),
     Draw(DrawArguments, WhichRun),
     Play(PlayArguments, WhichRun),
@@ -53,9 +53,11 @@ impl Invocation {
             Some(("replay", run)) => {
                 Invocation::Replay(RunArguments::from_arg_matches(run)?, WhichRun::from_arg_matches(run)?)
             }
-            Some(("trace", run)) => {
-                Invocation::Trace(TraceArguments::from_arg_matches(run)?, WhichRun::from_arg_matches(run)?)
-            }
+            Some(("trace", run)) => Invocation::Trace(
+                TraceArguments::from_arg_matches(run)?,
+                TraceFields::from_arg_matches(run)?,
+                WhichRun::from_arg_matches(run)?,
+            ),
             Some(("view", run)) => {
                 Invocation::View(ViewArguments::from_arg_matches(run)?, WhichRun::from_arg_matches(run)?)
             }

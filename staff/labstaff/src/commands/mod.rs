@@ -40,10 +40,17 @@ pub(crate) fn run(asked: &Invocation) -> Result<u8, Error> {
         Invocation::Replay(arguments, which) => {
             commands::replay(catalog, &Kit::find()?, arguments, |kit, test| build(which, kit, test))
         }
-        Invocation::Trace(arguments, which) => {
+        Invocation::Trace(arguments, fields, which) => {
             let kit = Kit::find()?;
             let runner = runner_for(catalog, &kit, &arguments.run.run, which)?;
-            commands::trace_with(catalog, &kit, arguments, |kit, test| build(which, kit, test), runner)
+            commands::trace_with(
+                catalog,
+                &kit,
+                arguments,
+                fields,
+                |kit, test| build(which, kit, test),
+                runner,
+            )
         }
         Invocation::View(arguments, which) => {
             commands::view(catalog, &Kit::find()?, arguments, |kit, test| build(which, kit, test))

@@ -13,7 +13,7 @@ use super::play::{self, PlayArguments};
 use super::search::{self, SearchArguments};
 use super::select_run::RunArguments;
 use super::test::TestArguments;
-use super::trace::TraceArguments;
+use super::trace::{TraceArguments, TraceFields};
 use super::view::ViewArguments;
 use super::{check_history, experiment, torture};
 use crate::error::Error;
@@ -48,7 +48,7 @@ impl Arguments {
 
 /// The whole command line of a student kit.
 pub fn command_line() -> clap::Command {
-    AddedCommand::augment_subcommands(Arguments::command())
+    AddedCommand::augment_subcommands(Arguments::command()).mut_subcommands(TraceFields::add_to)
 }
 
 /// Parses this process's arguments. If they are invalid or request help, clap prints a message and exits.

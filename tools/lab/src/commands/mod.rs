@@ -56,7 +56,7 @@ pub use self::status::status;
 #[doc(hidden)]
 pub use self::status::status as stand;
 pub use self::test::{TestArguments, test};
-pub use self::trace::{TraceArguments, trace, trace_with};
+pub use self::trace::{TraceArguments, TraceFields, trace, trace_with};
 pub use self::view::{ViewArguments, view};
 
 /// Prints a command's error, if any, and returns the process's exit code.
@@ -88,6 +88,16 @@ pub fn watch_for_interrupts() -> Result<(), Error> {
 ///
 /// As for [`run`].
 pub fn dispatch(catalog: &Catalog, matches: &ArgMatches) -> Result<u8, Error> {
+    if let Some(("trace", matches)) = matches.subcommand() {
+        return trace_with(
+            catalog,
+            &Kit::find()?,
+            &parsed(matches),
+            &parsed(matches),
+            students_code(catalog),
+            None,
+        );
+    }
     if !matches.subcommand_name().is_some_and(AddedCommand::has_subcommand) {
         return run(catalog, &parsed(matches));
     }
@@ -97,13 +107,18 @@ pub fn dispatch(catalog: &Catalog, matches: &ArgMatches) -> Result<u8, Error> {
     }
 }
 
+/// Builds a test with the student's code.
+fn students_code(catalog: &Catalog) -> impl Fn(&Kit, &Test) -> Result<build::Binaries, Error> {
+    move |kit, test| build::stages(catalog, kit, &[test], Code::STUDENT, None)
+}
+
 /// Runs a [`Command`] on the student's code, and returns the exit code.
 ///
 /// # Errors
 ///
 /// If the command cannot be run. A failing test is not an error.
 pub fn run(catalog: &Catalog, arguments: &Arguments) -> Result<u8, Error> {
-    let students_code = |kit: &Kit, test: &Test| build::stages(catalog, kit, &[test], Code::STUDENT, None);
+    let students_code = students_code(catalog);
     match &arguments.command {
         Some(Command::CheckHistory { file, view, no_open, first }) => {
             check_history::check(&Kit::find()?, file, view.then_some(!no_open), first.as_deref())

@@ -42,6 +42,23 @@ pub struct TraceArguments {
     pub shiviz: Option<PathBuf>,
 }
 
+/// The variables to show. [`TraceArguments`] is released, so it cannot have this option.
+#[derive(Args, Debug, Default)]
+pub struct TraceFields {
+    /// Show the changes to these watched variables instead, with their source lines: commit_index,log. Use `all` for all.
+    #[arg(long, value_name = "NAME,...", value_delimiter = ',', num_args = 1, display_order = 5)]
+    #[arg(conflicts_with_all = ["kind", "index", "save", "shiviz"])]
+    field: Vec<String>,
+}
+
+impl TraceFields {
+    /// Adds the option to the `trace` subcommand, and leaves any other as it is.
+    pub(super) fn add_to(command: clap::Command) -> clap::Command {
+        let options = TraceFields::augment_args(clap::Command::default());
+        if command.get_name() == "trace" { command.args(options.get_arguments()) } else { command }
+    }
+}
+
 impl TraceArguments {
     fn filter(&self) -> Filter {
         Filter {
@@ -65,10 +82,10 @@ pub fn trace(
     arguments: &TraceArguments,
     build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
 ) -> Result<u8, Error> {
-    trace_with(catalog, kit, arguments, build, None)
+    trace_with(catalog, kit, arguments, &TraceFields::default(), build, None)
 }
 
-/// Like [`trace()`], but a scenario runs on `runner`, if given, instead of the student's code.
+/// Like [`trace()`], but can show variables. A scenario runs on `runner`, if given, instead of the student's code.
 ///
 /// # Errors
 ///
@@ -77,6 +94,7 @@ pub fn trace_with(
     catalog: &Catalog,
     kit: &Kit,
     arguments: &TraceArguments,
+    fields: &TraceFields,
     build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
     runner: Option<Runner>,
 ) -> Result<u8, Error> {
@@ -87,6 +105,8 @@ pub fn trace_with(
     } else if let Some(file) = &arguments.shiviz {
         disk::write(file, picture::shiviz(&trace))?;
         put(format_args!("wrote the ShiViz log to {}\n", file.display()));
+    } else if !fields.field.is_empty() {
+        put(show::fields(&trace, &fields.field, &arguments.filter(), terminal::width())?);
     } else {
         put(show::trace(&trace, &arguments.filter(), terminal::width())?);
     }

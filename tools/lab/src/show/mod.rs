@@ -2,6 +2,7 @@
 //!
 //! Each screen is rendered as text for a terminal of a given width, and printed by the caller.
 
+mod fields;
 mod grades;
 mod json;
 pub(crate) mod libtest;
@@ -15,6 +16,7 @@ pub mod xml;
 #[cfg(test)]
 mod screens;
 
+pub(crate) use self::fields::fields;
 pub(crate) use self::grades::{changes, early_failure, results};
 pub use self::grades::{grade_line, telling};
 pub use self::json::tests_json;

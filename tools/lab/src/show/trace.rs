@@ -51,13 +51,33 @@ pub(crate) struct Filter {
 }
 
 impl Filter {
-    fn matches(&self, trace: &TraceFile, row: &Row<'_>) -> bool {
-        let is_named = |only: &String| stands_for(trace, only, row.node);
-        let kind = row.word().to_lowercase();
-        self.from.is_none_or(|from| row.at >= from)
-            && self.to.is_none_or(|to| row.at <= to)
+    /// Fails if the filter names a server that is not part of the run.
+    pub(super) fn check_names(&self, trace: &TraceFile) -> Result<(), Error> {
+        let is_known = |name: &&String| {
+            name.eq_ignore_ascii_case(CLIENTS)
+                || (1..trace.names.len()).any(|node| stands_for(trace, name, node))
+        };
+        if let Some(unknown) = self.only.iter().find(|name| !is_known(name)) {
+            let groups = trace.groups.iter().map(|group| group.letter.to_string());
+            let names = groups.chain(trace.names.iter().skip(1).cloned()).collect::<Vec<_>>().join(", ");
+            return Err(Error::Usage(format!(
+                "there is no server '{unknown}' in this run; choose from {names}"
+            )));
+        }
+        Ok(())
+    }
+
+    /// True if the filter includes this time and node.
+    pub(super) fn covers(&self, trace: &TraceFile, at: Duration, node: usize) -> bool {
+        self.from.is_none_or(|from| at >= from)
+            && self.to.is_none_or(|to| at <= to)
             // The test's own actions are relevant to every server.
-            && (self.only.is_empty() || row.node == 0 || self.only.iter().any(is_named))
+            && (self.only.is_empty() || node == 0 || self.only.iter().any(|only| stands_for(trace, only, node)))
+    }
+
+    fn matches(&self, trace: &TraceFile, row: &Row<'_>) -> bool {
+        let kind = row.word().to_lowercase();
+        self.covers(trace, row.at, row.node)
             && (self.kinds.is_empty() || self.kinds.iter().any(|part| kind.contains(&part.to_lowercase())))
             && self.index.is_none_or(|index| mentions(row.text, index))
     }
@@ -95,22 +115,19 @@ fn mentions(text: &str, index: usize) -> bool {
 ///
 /// If `filter` names a server that is not part of the run.
 pub(crate) fn trace(trace: &TraceFile, filter: &Filter, width: usize) -> Result<String, Error> {
-    let is_known = |name: &&String| {
-        name.eq_ignore_ascii_case(CLIENTS) || (1..trace.names.len()).any(|node| stands_for(trace, name, node))
-    };
-    if let Some(unknown) = filter.only.iter().find(|name| !is_known(name)) {
-        let groups = trace.groups.iter().map(|group| group.letter.to_string());
-        let names = groups.chain(trace.names.iter().skip(1).cloned()).collect::<Vec<_>>().join(", ");
-        return Err(Error::Usage(format!("there is no server '{unknown}' in this run; choose from {names}")));
-    }
+    filter.check_names(trace)?;
     let rows: Vec<Row<'_>> = events(trace).filter(|row| filter.matches(trace, row)).collect();
     if rows.is_empty() {
         return Ok(format!("none of the {} events matches your filters\n", events(trace).count()));
     }
-    let verdict = trace.verdict.as_ref().map_or(String::new(), |verdict| {
+    Ok(table(trace, &rows, width) + &verdict(trace, width))
+}
+
+/// The lines that end the trace of a failed run.
+pub(super) fn verdict(trace: &TraceFile, width: usize) -> String {
+    trace.verdict.as_ref().map_or(String::new(), |verdict| {
         format!("\n{}", labelled(BAD, "FAIL", &format!("  {}", verdict.summary), width))
-    });
-    Ok(table(trace, &rows, width) + &verdict)
+    })
 }
 
 /// The events to show. Metrics are the test's bookkeeping, and say nothing about the servers.

@@ -287,12 +287,6 @@ impl TraceFile {
         self.variables.as_ref().map_or(Watching::Off, |variables| variables.watching)
     }
 
-    /// Each event that has a source line, with that line.
-    #[doc(hidden)]
-    pub fn source_lines(&self) -> impl Iterator<Item = (usize, &str)> {
-        self.sources.iter().flat_map(Sources::by_event)
-    }
-
     /// The periods during which a server's lane is drawn the same way, each with its first event.
     pub fn stretches(&self, node: usize) -> Vec<(usize, StateSpan)> {
         self.changes.stretches(node)

@@ -128,11 +128,6 @@ impl Sources {
             && are_below(&self.line, self.lines.len())
             && running_sums(&self.event).all(|event| event < events)
     }
-
-    /// Each event that has a line, with that line.
-    pub(super) fn by_event(&self) -> impl Iterator<Item = (usize, &str)> {
-        running_sums(&self.event).zip(self.line.iter().map(|&line| self.lines[line as usize].as_str()))
-    }
 }
 
 impl Variables {

@@ -62,7 +62,7 @@ pub(super) fn report(
     match violation.rule.class {
         Class::NotStarted => text,
         Class::KitFault => format!("{text}  replay    cargo lab replay {run}\n"),
-        _ => format!("{text}  replay    cargo lab replay {run}\n  diagram   cargo lab view {run}\n"),
+        _ => format!("{text}  replay    cargo lab replay {run}\n  debug     cargo lab play {run}\n"),
     }
 }
 
