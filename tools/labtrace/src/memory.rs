@@ -75,6 +75,11 @@ impl Memories {
         }
     }
 
+    /// True if the field holds one of the values of a [`Memory`].
+    pub(crate) fn interprets(&self, field: &Field) -> bool {
+        self.meanings.contains_key(field)
+    }
+
     pub(crate) fn of(&mut self, node: usize) -> &mut Memory {
         self.servers.entry(node).or_default()
     }

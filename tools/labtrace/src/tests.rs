@@ -4,6 +4,7 @@ mod anomalies;
 mod commands;
 mod focus;
 mod groups;
+mod variables;
 
 use std::sync::Arc;
 use std::time::Duration;

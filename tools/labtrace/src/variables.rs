@@ -139,6 +139,9 @@ impl Write {
         let [key, old, new] =
             [&self.key, &self.old, &self.new].map(|text| Some(abridged(text.as_ref()?, width)));
         let place = key.as_ref().map_or(name.into(), |key| format!("{name}[{key}]"));
+        if let Some(fields) = self.changed_fields(width) {
+            return format!("{place}{fields}");
+        }
         // A set's member has no value, and a log entry shows its own index.
         let member = |value: &Option<String>| match (value.as_deref()?, &key) {
             ("", _) => key.clone(),
@@ -152,6 +155,29 @@ impl Write {
             (.., None, Some(new)) => format!("{place} = {new}"),
             (.., None) => format!("{place}: removed"),
         }
+    }
+
+    /// Such as `.next: 4 -> 5`, if both values are structs with the same simple fields.
+    fn changed_fields(&self, width: usize) -> Option<String> {
+        fn fields(text: &Option<Arc<str>>) -> Option<(&str, Vec<(&str, &str)>)> {
+            let (name, body) = text.as_ref()?.strip_suffix(" }")?.split_once(" { ")?;
+            let is_whole =
+                |field: &&str| !field.contains('{') && field.matches('"').count().is_multiple_of(2);
+            Some((
+                name,
+                body.split(", ")
+                    .map(|field| Some(field).filter(is_whole)?.split_once(": "))
+                    .collect::<Option<_>>()?,
+            ))
+        }
+        let ((old_name, old), (name, new)) = (fields(&self.old)?, fields(&self.new)?);
+        let is_alike =
+            old_name == name && old.iter().map(|field| field.0).eq(new.iter().map(|field| field.0));
+        let changed = old.iter().zip(&new).filter(|(old, new)| old != new);
+        let texts = changed.map(|(old, new)| {
+            format!(".{}: {} -> {}", new.0, abridged(old.1, width), abridged(new.1, width))
+        });
+        Some(Vec::from_iter(texts).join(", ")).filter(|text| is_alike && !text.is_empty())
     }
 
     fn name(&self) -> &str {
@@ -186,8 +212,10 @@ pub(crate) fn summarize(writes: &[Write], width: usize) -> String {
         let elements = Vec::from_iter(writes[1..].iter().filter_map(|write| write.new.as_deref()));
         return format!("{name} = [{}]", abridged(&elements.join(", "), width));
     }
-    format!("{}, and {} more", last.describe(width), writes.len() - 1 - usize::from(first.key.is_none()))
-        .replace(", and 0 more", "")
+    match writes.len() - 1 - usize::from(first.key.is_none()) {
+        0 => last.describe(width),
+        more => format!("{}, and {more} more", last.describe(width)),
+    }
 }
 
 /// Shortens `text` to `width` characters on one line, keeping its start and its end.

@@ -79,9 +79,9 @@ impl Trace {
         facts.sort_by_key(|candidate| self.position(&candidate.fact));
         let mut blocks = BTreeMap::new();
         facts.iter().for_each(|candidate| self.add_fact(candidate, &mut blocks));
-        if question.timeline.is_some() {
-            events.clear();
-        }
+        events.retain(|event| {
+            question.timeline.is_none() && (event.is_essential || !ranking.is_incidental(event.place))
+        });
         self.add_context(events, &mut blocks);
 
         let headings = in_columns(&Vec::from_iter(blocks.values().map(|block| block.heading.clone())));
@@ -115,7 +115,7 @@ impl Trace {
             .chain(leader.map(|event| event.node));
         Ranking {
             trace: self,
-            subjects: Subject::of_rule(question.rule),
+            subjects: Subject::of_violation(question.rule, question.seen),
             node: suspects.find(|&node| self.is_server(node) && !self.is_scripted).unwrap_or(1),
             chain: chain.iter().map(|&place| self.send_event(place)).collect(),
             events,

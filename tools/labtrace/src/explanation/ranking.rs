@@ -5,9 +5,11 @@
 //! or sent a message compete as well.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use super::subject::Subject;
 use crate::event::{EventKind, Payload, Term};
+use crate::memory::Memories;
 use crate::trace::Trace;
 use crate::variables::{Update, Write};
 
@@ -17,6 +19,8 @@ const RELEVANT: i32 = 10;
 const GENERAL: i32 = 6;
 const OWN: i32 = 4;
 const UNRELATED: i32 = 3;
+/// Added, if something failed to happen, for one of the student's own flags, which may have been left set.
+const FLAG: i32 = 3;
 /// Added if the change was made while handling an event that led to the failure.
 const ON_CHAIN: i32 = 3;
 /// Added if an index or a term decreases, a vote is replaced, or a message from an old term has an effect.
@@ -35,6 +39,9 @@ const THRESHOLD: i32 = 6;
 
 /// The number of updates before the failure that are ranked.
 const UPDATES_MAX: usize = 5_000;
+
+/// A change without a cause, such as one after a timeout, belongs to an event that follows within this time.
+const AT_ONCE: Duration = Duration::from_micros(100);
 
 /// The number of fields shown for one line.
 const FIELDS_MAX: usize = 2;
@@ -78,7 +85,7 @@ impl<'a> Ranking<'a> {
             let top = (0..rest.len()).rev().max_by_key(|&place| rest[place].score);
             let Some(top) = top.filter(|&top| rest[top].score >= THRESHOLD) else { break };
             let top = rest.remove(top);
-            rest.retain(|other| other.line != top.line);
+            rest.retain(|other| other.line != top.line && !self.is_implied(&other.fact, &top.fact));
             rest.iter_mut()
                 .filter(|other| are_near(other.line, top.line))
                 .for_each(|other| other.score -= REDUNDANT);
@@ -87,22 +94,37 @@ impl<'a> Ranking<'a> {
         best
     }
 
+    /// True if `fact` says only that a message was handled, which the change `shown` already does.
+    fn is_implied(&self, fact: &Fact<'_>, shown: &Fact<'_>) -> bool {
+        matches!((fact, shown), (Fact::Event(event), Fact::Update(update, _)) if self.trace.updates[*update].cause == Some(*event))
+    }
+
+    /// True for the elections that a server starts while a script waits for something else.
+    pub(super) fn is_incidental(&self, place: usize) -> bool {
+        let message = self.trace.events[self.trace.send_event(place)].message();
+        self.trace.is_scripted
+            && self.is_silence
+            && self.subjects.first().is_some_and(|&first| first > Subject::Timer)
+            && message.is_some_and(|message| message.kind == "RequestVote")
+    }
+
     /// The candidates among the updates, most recent first.
     fn changes(&self) -> Vec<Candidate<'a>> {
         let trace = self.trace;
         let first = self.updates.saturating_sub(UPDATES_MAX);
-        let mut subjects = BTreeMap::new();
-        let mut subject =
-            |write: &'a Write| *subjects.entry(&write.field).or_insert_with(|| Subject::of(write));
+        let (mut subjects, memories) = (BTreeMap::new(), Memories::new(trace));
+        let mut subject = |write: &'a Write| {
+            *subjects.entry(&write.field).or_insert_with(|| Subject::of(&write.field, &memories))
+        };
         let mut histories: BTreeMap<usize, History> = BTreeMap::new();
         let mut scored = Vec::new();
         for (place, update) in trace.updates[..self.updates].iter().enumerate().skip(first) {
             let history = histories.entry(update.node).or_default();
             let fields = Vec::from_iter(update.by_field().map(|writes| (subject(&writes[0]), writes)));
-            history.see(update, &fields);
+            history.see(&fields);
             let score = |(subject, writes)| {
                 (
-                    self.score(update, subject) + history.surprise(trace, update, subject, writes),
+                    self.score(update, subject, writes) + history.surprise(trace, update, subject, writes),
                     subject,
                     writes,
                 )
@@ -116,11 +138,17 @@ impl<'a> Ranking<'a> {
         let mut candidates = Vec::new();
         for (place, update, mut fields) in scored.into_iter().rev() {
             let Some(line) = update.line.as_deref() else { continue };
+            let is_first_start =
+                update.is_initial && trace.last_outage(update.after, |node| node == update.node).is_empty();
             for (score, subject, writes) in &mut fields {
                 let name = if *subject >= Subject::Service { writes[0].field.name.as_str() } else { "" };
                 let lines = later.entry((update.node, *subject, name)).or_default();
                 lines.insert(line);
                 *score -= SUPERSEDED * (lines.len() as i32 - 1);
+                // A first value matters only if it has never changed, and something failed to happen.
+                if is_first_start && (lines.len() > 1 || !self.is_silence) {
+                    *score = 0;
+                }
             }
             fields.sort_by_key(|(score, ..)| -score);
             let score = fields[0].0;
@@ -137,23 +165,25 @@ impl<'a> Ranking<'a> {
         candidates
     }
 
-    fn score(&self, update: &Update, subject: Subject) -> i32 {
+    fn score(&self, update: &Update, subject: Subject, writes: &[Write]) -> i32 {
+        let last = &writes[writes.len() - 1];
+        let is_flag = last.new.as_ref().is_some_and(|value| value.contains("true"));
         let relevance = match self.subjects.iter().position(|&other| other == subject) {
+            // Such a field has gone with the enum variant that held it.
+            _ if last.key.is_none() && last.new.is_none() => return 0,
             Some(rank) => RELEVANT - rank as i32,
+            None if self.subjects == [Subject::Service] || subject == Subject::Bookkeeping => 0,
             None if self.subjects.is_empty() => GENERAL,
-            None if self.subjects == [Subject::Service] => 0,
-            None if subject >= Subject::Service => OWN,
+            None if subject == Subject::Other => OWN + i32::from(self.is_silence && is_flag) * FLAG,
             None => UNRELATED,
         };
-        // That a variable has never changed matters only if something failed to happen.
-        if update.is_initial
-            && !self.is_silence
-            && self.trace.last_outage(update.after, |node| node == update.node).is_empty()
-        {
-            return 0;
-        }
-        let is_on_chain =
-            update.cause.is_some_and(|cause| self.chain.contains(&self.trace.send_event(cause)));
+        let is_on_chain = match update.cause {
+            Some(cause) => self.chain.contains(&self.trace.send_event(cause)),
+            None => self.chain.range(update.after..).next().is_some_and(|&next| {
+                let next = &self.trace.events[next];
+                next.node == update.node && next.at <= update.at + AT_ONCE
+            }),
+        };
         relevance + i32::from(is_on_chain) * ON_CHAIN - i32::from(update.node != self.node) * ELSEWHERE
     }
 
@@ -173,7 +203,8 @@ impl<'a> Ranking<'a> {
                 (_, EventKind::Saved(_)) => !is_service && self.chain.contains(&place),
                 _ => self.subjects.contains(&Subject::Applied),
             };
-            let is_last = is_relevant && event.node == self.node && kinds.insert(line);
+            let is_last =
+                is_relevant && !self.is_incidental(place) && event.node == self.node && kinds.insert(line);
             let score = match (is_last, is_relevant && self.chain.contains(&sent)) {
                 (true, true) => (RELEVANT + 1 - kinds.len() as i32).max(THRESHOLD),
                 (true, false) if self.is_silence => RELEVANT - 1 - kinds.len() as i32,
@@ -197,12 +228,12 @@ struct History {
 }
 
 impl History {
-    fn see(&mut self, update: &Update, fields: &[(Subject, &[Write])]) {
+    fn see(&mut self, fields: &[(Subject, &[Write])]) {
         self.is_compacting = fields.iter().any(|(subject, _)| *subject == Subject::Snapshot);
-        let is_term = |write: &&Write| {
-            ["current_term", "persistent.current_term", "term"].contains(&write.field.name.as_str())
-        };
-        if let Some(write) = update.writes.iter().find(is_term) {
+        let mut terms =
+            fields.iter().filter(|(subject, _)| *subject == Subject::Term).map(|(_, writes)| &writes[0]);
+        if let Some(write) = terms.find(|write| ["current_term", "term"].contains(&write.field.short_name()))
+        {
             self.term = number(&write.new).unwrap_or_default();
         }
     }
@@ -218,7 +249,7 @@ impl History {
             Payload::Other => false,
         });
         let is_unusual = match subject {
-            Subject::Service | Subject::Other => return 0,
+            Subject::Service | Subject::Bookkeeping | Subject::Other => return 0,
             Subject::Term | Subject::Commit | Subject::Applied | Subject::Snapshot => falls,
             Subject::Match => falls && number(&last.new) != Some(0),
             Subject::Vote if last.field.short_name() == "voted_for" => {

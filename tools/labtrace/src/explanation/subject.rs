@@ -3,7 +3,8 @@
 //! Both are classified by their words, so that this also works for a course's own rules and a student's own fields. A
 //! wrong match only changes which true facts a report shows.
 
-use crate::variables::{RAFT, Write};
+use crate::memory::Memories;
+use crate::variables::{Field, RAFT};
 
 /// What a variable is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -20,14 +21,17 @@ pub(super) enum Subject {
     Snapshot,
     /// Any variable outside Raft.
     Service,
+    /// A copy of another variable, such as the last value that was saved.
+    Bookkeeping,
     Other,
 }
 
-use Subject::{Applied, Commit, Log, Match, Next, Other, Role, Service, Snapshot, Term, Timer, Vote};
+use Subject::{
+    Applied, Bookkeeping, Commit, Log, Match, Next, Other, Role, Service, Snapshot, Term, Timer, Vote,
+};
 
 /// Parts of field names. The first match applies.
 const FIELDS: [(&[&str], Subject); 11] = [
-    (&["saved", "persisted", "dirty"], Other),
     (&["snapshot", "included"], Snapshot),
     (&["next"], Next),
     (&["match"], Match),
@@ -36,7 +40,8 @@ const FIELDS: [(&[&str], Subject); 11] = [
     (&["vote"], Vote),
     (&["log", "entries"], Log),
     (&["term"], Term),
-    (&["role", "state"], Role),
+    (&["progress", "follower"], Next),
+    (&["role", "state", "is_leader"], Role),
     (&["election", "deadline", "time", "heartbeat", "heard", "contact"], Timer),
 ];
 
@@ -69,18 +74,22 @@ const RULES: [(&[&str], &[Subject]); 15] = [
 ];
 
 impl Subject {
-    pub(super) fn of(write: &Write) -> Subject {
-        if !write.field.owner.starts_with(RAFT) {
-            return Service;
+    pub(super) fn of(field: &Field, memories: &Memories) -> Subject {
+        let is_copy = field.name.contains("saved") && !memories.interprets(field);
+        let find = |name: &str| FIELDS.iter().find(|(parts, _)| parts.iter().any(|part| name.contains(part)));
+        match find(field.short_name()).or_else(|| find(&field.name)) {
+            _ if !field.owner.starts_with(RAFT) => Service,
+            _ if is_copy => Bookkeeping,
+            found => found.map_or(Other, |(_, subject)| *subject),
         }
-        let found = FIELDS.iter().find(|(parts, _)| parts.iter().any(|part| write.field.name.contains(part)));
-        found.map_or(Other, |(_, subject)| *subject)
     }
 
-    /// The subjects of a rule, most relevant first; empty for a general rule, such as "no thread panics".
-    pub(super) fn of_rule(rule: &str) -> &'static [Subject] {
-        let is_general = rule.contains("thread");
+    /// The subjects of a violation, most relevant first; empty if it could concern any part of Raft, as a panic does.
+    pub(super) fn of_violation(rule: &str, seen: &str) -> &'static [Subject] {
+        if rule.contains("thread") {
+            return if seen.contains("/server") { &[Service] } else { &[] };
+        }
         let found = RULES.iter().find(|(phrases, _)| phrases.iter().any(|phrase| rule.contains(phrase)));
-        found.filter(|_| !is_general).map_or(&[], |(_, subjects)| subjects)
+        found.map_or(&[], |(_, subjects)| subjects)
     }
 }

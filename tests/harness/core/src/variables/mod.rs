@@ -82,7 +82,10 @@ impl VariableRecorder {
         });
         let line = match what {
             What::Sent(message) if message.leg == Leg::Reply => {
-                self.line(provenance.last_access).or_else(|| self.line(provenance.sender))
+                // A service's handler also calls into Raft, but does not reply from there.
+                let is_to_client = message.to.0 as usize > trace.trace().servers;
+                let own = provenance.last_access.filter(|at| !is_to_client || owner(at) != RAFT);
+                self.line(own).or_else(|| self.line(provenance.sender))
             }
             What::Sent(_) | What::Saved { .. } => self.line(Some(self.world.last_operation())),
             _ => self.line(provenance.sender.filter(|_| is_apply)),

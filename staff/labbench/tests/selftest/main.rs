@@ -1,5 +1,7 @@
 //! Tests of the harness itself, run against the reference. They need the `solution` feature.
 
+mod variables;
+
 use std::time::Duration;
 
 use harness::{Script, repeat_report};

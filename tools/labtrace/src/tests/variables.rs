@@ -1,0 +1,89 @@
+//! Watched variables in tables, reports and trace files.
+
+use super::*;
+use crate::variables::{Field, RAFT, Update, Watching, Write};
+use crate::{Group, Question};
+
+impl Script {
+    /// Records an update of S1, caused by the last receipt. A write is `field=value` or `field=key=value`.
+    fn write(&mut self, ms: u64, line: u32, writes: &[&str]) {
+        let mut fields = std::collections::BTreeMap::new();
+        let write = |text: &&str| {
+            let parts = Vec::from_iter(text.split('='));
+            let field = Field { owner: RAFT.into(), name: parts[0].into() };
+            let field = fields.entry(field.clone()).or_insert(Arc::new(field)).clone();
+            let key = (parts.len() == 3).then(|| parts[1].into());
+            Write { field, key, old: None, new: parts.last().map(|&value| value.into()) }
+        };
+        self.writer.set_watching(Watching::On);
+        self.writer.update(Update {
+            after: self.writer.added(),
+            at: Duration::from_millis(ms),
+            node: 2,
+            line: Some(format!("raft.rs:{line}").into()),
+            cause: self.writer.trace().events.iter().rposition(|event| event.sending().is_some()),
+            is_initial: ms == 0,
+            writes: writes.iter().map(write).collect(),
+            ..Update::default()
+        });
+    }
+}
+
+/// S1 acknowledges the log `1 2`, but makes these `writes`.
+fn follower(initial: &[&str], writes: &[&str]) -> Trace {
+    let mut script = Script::new();
+    if !initial.is_empty() {
+        script.write(0, 1, &[&["current_term=2", "role=Follower", "voted_for=None"], initial].concat());
+    }
+    script.store(10, 2, 0, 1, &[1, 2]);
+    (1..).zip(writes).for_each(|(line, write)| script.write(11, line * 100, &[write]));
+    script.told()
+}
+
+/// The table's title, and S1's row.
+fn table(trace: &Trace) -> String {
+    let (title, rows) = trace.titled_table(Group { letter: 'S', first: 1, servers: 3 }, Duration::MAX);
+    format!("{title}: {}", Vec::from_iter(rows[2].split_whitespace()).join(" "))
+}
+
+#[test]
+fn a_table_has_the_real_log_or_says_that_it_is_inferred() {
+    let real = "from their variables: S1 2 follower - 0 0 1 1 2";
+    let kits = follower(&["commit_index=0", "log={}"], &["log=1=1@1 a", "log=2=2@1 b", "log=3=3@2 c"]);
+    let own = follower(&["commit_index=0", "log=[]"], &["log=0=@1 a", "log=1=@1 b", "log=2=E { term: 2 }"]);
+    let sentinel = follower(&["commit_index=0", "log=[]", "log=0=@0"], &["log=1=@1", "log=2=@1", "log=3=@2"]);
+    assert_eq!([kits, own, sentinel].map(|trace| table(&trace)), [real; 3]);
+
+    let renamed = table(&follower(&["commit_index=0", "journal=[]"], &["journal=0=@7"]));
+    assert_eq!(renamed, "from their variables; inferred: log: S1 2 follower - 0 0 1 2");
+    assert!(table(&follower(&[], &[])).starts_with("inferred from their output"));
+}
+
+#[test]
+fn a_report_shows_the_changes_that_concern_the_rule_below_their_cause() {
+    let trace = follower(&["commit_index=0", "election_due=1"], &["commit_index=2", "election_due=5"]);
+    let lines = |rule| {
+        let question =
+            Question { group: None, moment: moment(11), rule, seen: "", timeline: None, source_lines: 1 };
+        let text = trace.explain(question).history.lines.join(" ");
+        Vec::from_iter(text.split_whitespace()).join(" ")
+    };
+    assert!(lines("a follower commits").contains("[1@1 2@2], commit 1 commit_index: 0 -> 2 raft.rs:100 >"));
+    assert!(lines("a vote resets the timer").contains("commit 1 election_due: 1 -> 5 raft.rs:200 >"));
+}
+
+#[test]
+fn a_file_keeps_the_changes_and_is_refused_if_they_are_damaged() {
+    let trace = follower(&["log={}"], &["log=1=1@1 a", "log=1=1@2 b"]);
+    let text = TraceFile::new(Run::default(), &trace, None).write();
+    assert_eq!(TraceFile::read(&text).unwrap().updates(), trace.updates);
+    let (start, writes) = text.split_once("\"writes\"").unwrap();
+    for list in ["after", "node", "field", "thread", "line", "cause", "key", "value"] {
+        let damaged = writes.replace(&format!("\"{list}\":["), &format!("\"{list}\":[99"));
+        assert_eq!(
+            TraceFile::read(&format!("{start}\"writes\"{damaged}")),
+            Err(Unreadable::Damaged),
+            "{list}"
+        );
+    }
+}
