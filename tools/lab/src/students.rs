@@ -85,6 +85,13 @@ pub fn is_students(path: &str) -> bool {
     modules().any(|module| is_of_module(path, module))
 }
 
+/// True if the file at `path`, which is relative to the kit, is a student's work: Rust source in one of the
+/// [`modules`]. `test` checks these files, `submit` packs them, and the grader uses no others.
+pub fn is_graded(path: &str) -> bool {
+    // Editors keep their backups in hidden files and folders.
+    is_students(path) && path.ends_with(".rs") && !path.contains("/.")
+}
+
 /// True if students write the file at `path` as part of `lab`. The path is relative to the kit.
 pub(crate) fn is_of_lab(path: &str, lab: &Lab) -> bool {
     lab.modules.iter().any(|module| is_of_module(path, module))

@@ -49,7 +49,7 @@ pub(crate) fn run(kit: &Kit, arguments: &SimilarArguments) -> Result<(), Error> 
     }
     let mut count = 0;
     for (name, place) in discover::submissions_in(folder)? {
-        let submission = Submission::read(kit, &place)?;
+        let submission = Submission::read(kit, &place, &students::modules().collect())?;
         for file in &submission.files {
             disk::write(&out.join("submissions").join(&name).join(flat(&file.path)), &file.content)?;
         }

@@ -1,230 +1,168 @@
 //! Chooses the files to grade from the contents of a submission.
 //!
-//! Every copy of a module is a candidate, wherever it is. A skeleton yields to any other candidate, and so does a file
-//! that the manifest of `cargo lab submit` does not list. If the remaining candidates differ, nothing is chosen.
+//! In a copy of the kit, a module at the kit's own path is what the student compiled, so it hides the copy's backups,
+//! drafts and old archives. Other places are searched only for a module that the tests need, and that is missing or still
+//! a skeleton. If the remaining candidates for such a module differ, nothing is chosen.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::path::Path;
+use std::collections::BTreeSet;
 
-use lab::commands::submit::{File, MANIFEST};
 use lab::kit::Kit;
-use lab::kit::identity::IDENTITY;
-use lab::kit::pristine::MOVED;
-use lab::students::{is_students, is_students_crate, labs, modules};
-use labgrading::bytes_hash;
+use lab::students::modules;
 use labgrading::text::Encoding;
-use labrelease::student_kit::{for_students, without_tests};
-use serde::Deserialize;
 
-use super::files::{GradedFile, Ignored, KIT_FILE, NOT_GRADED, TOO_LARGE, UNOPENED, may_be_work, split};
+use super::candidates::{self, Candidate, Sources, by_name};
+use super::files::{
+    GradedFile, Ignored, KIT_FILE, NOT_GRADED, TOO_LARGE, UNOPENED, folders_of, may_be_work, split,
+};
+use super::kit_copies::KitCopies;
 use super::unpack::Contents;
 use crate::folder::stem;
 use crate::roster::csv::text_of;
 use crate::stderr::shortened;
 
-/// The maximum number of source files, and of ignored files to list.
-const FILES_MAX: usize = 500;
-
-/// The maximum length of a path inside a module's folder.
-const PATH_MAX: usize = 255;
-
-/// Files and folders that a student kit does not share with this one.
-const UNREMARKABLE: [&str; 6] = ["Cargo.lock", "README.md", "kit-files.txt", "licenses", IDENTITY, MANIFEST];
-
-/// The skeletons of earlier releases, one on each line.
-const SKELETONS: &str = include_str!("skeletons.txt");
-
-/// The student's Rust files, by path.
-type Sources<'a> = BTreeMap<&'a str, Source<'a>>;
-
-struct Source<'a> {
-    content: &'a [u8],
-    /// See [`text_hash`].
-    hash: String,
-}
-
-/// One copy of a module.
-struct Candidate<'a> {
-    module: &'static str,
-    /// The path of its main file, in the submission and in the kit.
-    root: &'a str,
-    destination: String,
-    /// The paths of its other files in the submission, keyed by their paths in the kit.
-    parts: BTreeMap<String, &'a str>,
-    is_skeleton: bool,
-}
+/// The maximum number of ignored files to list.
+const IGNORED_MAX: usize = 500;
 
 /// Returns the files to grade, or what the instructor must settle first; and the ignored files.
-pub(super) fn choose(kit: &Kit, mut contents: Contents) -> (Result<Vec<GradedFile>, String>, Vec<Ignored>) {
-    let manifests = manifests(&contents);
-    set_aside_kit_files(kit, &mut contents);
-    let mut sources = Sources::new();
-    // Editors keep their backups in hidden folders.
-    for (path, content) in contents.iter().filter(|(path, _)| !path.starts_with('.') && !path.contains("/."))
-    {
-        if let (Ok(content), true) = (content, path.to_lowercase().ends_with(".rs")) {
-            sources.insert(path, Source { content, hash: text_hash(content) });
-        }
-    }
-    if sources.len() > FILES_MAX {
-        return (
-            Err(format!("it has more than {FILES_MAX} source files; remove all but the work")),
-            Vec::new(),
-        );
-    }
-    let candidates = candidates(kit, &sources);
-    let is_intact = |(base, files): (&String, &BTreeMap<String, String>)| {
-        files.iter().all(|(path, hash)| {
-            let source = sources.get(&*format!("{base}{path}"));
-            source.is_some_and(|source| source.hash == *hash || bytes_hash(source.content) == *hash)
-        })
+pub(super) fn choose(
+    kit: &Kit,
+    mut contents: Contents,
+    needed: &BTreeSet<&str>,
+) -> (Result<Vec<GradedFile>, String>, Vec<Ignored>) {
+    let copies = KitCopies::take_from(kit, &mut contents);
+    let sources = candidates::sources(&contents);
+    let candidates = match candidates::find(kit, &sources) {
+        Ok(candidates) => candidates,
+        Err(doubt) => return (Err(doubt), Vec::new()),
     };
-    // `submit` runs in a working copy, so one that contains the archive may be newer, and does not yield to it.
-    let are_intact = manifests.iter().all(is_intact);
-    let is_submitted = |candidate: &Candidate| {
-        let base = candidate.root.strip_suffix(&candidate.destination).filter(|_| are_intact);
-        base.is_some_and(|base| manifests.keys().any(|manifest| manifest.starts_with(base)))
-    };
-    let chosen = match manifests.values().collect::<BTreeSet<_>>().len() {
-        0 | 1 => one_of_each(&candidates, &sources, is_submitted),
-        _ => Err(conflict("the submission", manifests.keys().map(|base| format!("{base}{MANIFEST}")))),
-    };
+    let selection = Selection { copies, sources: &sources, candidates: &candidates, needed };
+    let chosen = selection.one_of_each();
     let covered = candidates.iter().filter(|one| one.is_skeleton || chosen.is_err());
-    let covered = covered.chain(chosen.iter().flatten().copied()).flat_map(Candidate::files);
-    let covered: BTreeSet<&String> = covered.map(|(_, path)| &sources[path].hash).collect();
-    let ignored =
+    let covered = covered.chain(chosen.iter().flatten().copied()).flat_map(|one| one.files.values());
+    let covered: BTreeSet<&String> = covered.map(|path| &sources[path].hash).collect();
+    let mut ignored =
         ignored(&contents, |path| sources.get(path).is_some_and(|file| covered.contains(&file.hash)));
     let files = chosen.and_then(|chosen| {
-        let work = || chosen.iter().filter(|candidate| !candidate.is_skeleton);
-        if !work().any(|candidate| is_submitted(candidate)) {
-            check_ignored(&contents, &ignored, work().next().is_some())?;
-        }
-        let files: BTreeMap<&str, &str> = chosen.into_iter().flat_map(Candidate::files).collect();
-        Ok(files.into_iter().map(|(path, source)| graded(path, sources[source].content)).collect())
+        selection.check_ignored(&chosen, &contents, &ignored)?;
+        Ok(selection.files(&chosen))
     });
+    ignored.truncate(IGNORED_MAX);
     (files, ignored)
 }
 
-/// The hash of each file that each manifest lists, keyed by the manifest's folder.
-fn manifests(contents: &Contents) -> BTreeMap<String, BTreeMap<String, String>> {
-    #[derive(Deserialize)]
-    struct Manifest {
-        files: Vec<File>,
-    }
-    let found =
-        contents.iter().filter(|(path, _)| split(path).1 == MANIFEST).filter_map(|(path, content)| {
-            let Manifest { files } = serde_json::from_slice(content.as_ref().ok()?).ok()?;
-            Some((split(path).0.into(), files.into_iter().map(|file| (file.path, file.hash)).collect()))
-        });
-    found.collect()
+/// What the choice depends on.
+struct Selection<'a> {
+    copies: KitCopies,
+    sources: &'a Sources<'a>,
+    candidates: &'a [Candidate<'a>],
+    /// The modules that the tests need.
+    needed: &'a BTreeSet<&'a str>,
 }
 
-/// In each copy of the kit, removes the kit's own files, or marks them if they differ. Some are named like a module.
-fn set_aside_kit_files(kit: &Kit, contents: &mut Contents) {
-    let folders: Vec<String> = labs().iter().map(|lab| format!("{}/", lab.source())).collect();
-    let root_of =
-        |path: &String| folders.iter().find_map(|folder| Some(path[..path.rfind(folder)?].to_owned()));
-    let roots: BTreeSet<String> = contents.keys().filter_map(root_of).collect();
-    contents.retain(|path, content| {
-        let mut starts = path.rmatch_indices('/').map(|(slash, _)| slash + 1).chain([0]);
-        let Some(start) = starts.find(|&start| roots.contains(&path[..start])) else { return true };
-        let path = &path[start..];
-        let top = path.split('/').next().unwrap_or(path);
-        let (Ok(bytes), false) = (&*content, is_students(path)) else { return true };
-        // Earlier student kits included the kit's own tests.
-        let is_unchanged = |own: Vec<u8>| {
-            *bytes == own
-                || for_students(&own)
-                    .is_ok_and(|own| *bytes == own || *bytes == without_tests(Path::new(path), &own))
-        };
-        if UNREMARKABLE.contains(&top) || fs::read(kit.root().join(path)).is_ok_and(is_unchanged) {
+impl<'a> Selection<'a> {
+    /// The best candidate of each module. It must include all that are equally good.
+    fn one_of_each(&self) -> Result<Vec<&'a Candidate<'a>>, String> {
+        let hashes =
+            |one: &Candidate| BTreeSet::from_iter(one.files.values().map(|path| &self.sources[*path].hash));
+        let (mut chosen, mut conflicts) = (Vec::new(), Vec::new());
+        for module in modules() {
+            let all = Vec::from_iter(
+                self.candidates.iter().filter(|one| one.module == module && self.is_eligible(one)),
+            );
+            let rank = |one: &&Candidate| (!one.is_skeleton, one.files.len(), self.is_in_place(one));
+            let Some(best) = all.iter().copied().max_by_key(rank) else { continue };
+            let rivals = || all.iter().filter(|one| !one.is_skeleton);
+            if rivals().all(|rival| hashes(rival).is_subset(&hashes(best))) {
+                chosen.push(best);
+            } else if self.needed.contains(module) {
+                let paths = Vec::from_iter(rivals().map(|one| one.main)).join(" and ");
+                conflicts.push(format!("{paths} are different versions of {}.rs", split(module).1));
+            }
+        }
+        if conflicts.is_empty() {
+            return Ok(chosen);
+        }
+        Err(format!("{}; delete all but the one to grade (unpack any archive first)", conflicts.join("; ")))
+    }
+
+    fn is_eligible(&self, candidate: &Candidate) -> bool {
+        let is_stray = candidate.is_namesake && self.outermost_copy(candidate.main).is_some();
+        (self.is_in_place(candidate) || (self.needed.contains(candidate.module) && !is_stray))
+            && !self.candidates.iter().any(|other| self.hides(other, candidate))
+    }
+
+    /// True if a candidate is at the kit's own path, and not in a backup or an archive inside a working copy.
+    fn is_in_place(&self, candidate: &Candidate) -> bool {
+        candidate.root.is_some_and(|root| self.outermost_copy(root).is_none_or(|copy| copy == root))
+    }
+
+    fn outermost_copy<'p>(&self, path: &'p str) -> Option<&'p str> {
+        folders_of(path).filter(|folder| self.copies.working.contains(*folder)).last()
+    }
+
+    /// True if `work` is at the kit's own path, and `other` is elsewhere in the same working copy or crate.
+    fn hides(&self, work: &Candidate, other: &Candidate) -> bool {
+        let Some(root) = work.root.filter(|_| work.module == other.module && !work.is_skeleton) else {
             return false;
-        }
-        if !is_students_crate(top) && (MOVED.contains(&top) || kit.root().join(top).is_dir()) {
-            *content = Err(KIT_FILE);
-        }
-        true
-    });
-}
-
-/// Finds the copies of all modules. A module's main file has the name of its skeleton, or else its public structs.
-fn candidates<'a>(kit: &Kit, sources: &Sources<'a>) -> Vec<Candidate<'a>> {
-    let skeleton = |module| (module, fs::read(kit.root().join(format!("{module}.rs"))).unwrap_or_default());
-    let skeletons: BTreeMap<&str, Vec<u8>> = modules().map(skeleton).collect();
-    let by_content = |source: &Source| {
-        let own = structs(source.content);
-        let declared = modules().map(|module| (module, structs(&skeletons[module])));
-        let mut fitting = declared.filter(|(_, all)| !all.is_empty() && all.is_subset(&own));
-        fitting.next().filter(|_| fitting.next().is_none()).map(|(module, _)| module)
-    };
-    // Outer modules come first, so that `raft/lock.rs` belongs to Raft.
-    let mut roots: Vec<&str> = sources.keys().copied().collect();
-    roots.sort_by_key(|root| root.trim_end_matches("/mod.rs").matches('/').count());
-    let (mut candidates, mut taken) = (Vec::new(), BTreeSet::new());
-    for root in roots {
-        let (source, (parent, name)) = (&sources[root], split(root));
-        let module = by_name(root).or_else(|| by_content(source).filter(|_| name != "mod.rs"));
-        let Some(module) = module.filter(|_| !taken.contains(root) && !source.content.is_empty()) else {
-            continue;
         };
-        let short = split(module).1;
-        let (folder, destination) = match name {
-            "mod.rs" => (parent.to_owned(), format!("{module}/mod.rs")),
-            _ => (format!("{parent}{short}/"), format!("{module}.rs")),
-        };
-        let is_skeleton = SKELETONS.contains(&source.hash) || source.hash == text_hash(&skeletons[module]);
-        let inside = sources.keys().filter_map(|path| Some((path.strip_prefix(&folder)?, *path)));
-        // The parts are written to disk, where a path cannot be both a file and a folder.
-        let is_part = |inner: &str| inner != "mod.rs" && !inner.contains(".rs/") && inner.len() <= PATH_MAX;
-        let mut parts: BTreeMap<String, &str> = inside
-            .filter(|(inner, _)| is_part(inner))
-            .map(|(inner, path)| (format!("{module}/{inner}"), path))
-            .collect();
-        // A folder `raft` may just wrap another copy, to which no `mod` declaration leads.
-        let is_wrapper = parts.values().filter(|path| by_name(path) == Some(module)).any(|path| {
-            let child = path[folder.len()..].split(['/', '.']).next().unwrap_or_default();
-            !text_of(source.content).0.contains(&format!("mod {child};"))
-        });
-        if is_skeleton || is_wrapper {
-            parts.clear();
+        let is_in_crate = |path: &str| path.split('/').next() == work.module.split('/').next();
+        other.root != work.root
+            && other
+                .main
+                .strip_prefix(root)
+                .is_some_and(|path| self.copies.working.contains(root) || is_in_crate(path))
+    }
+
+    /// Fails if the work may be in an ignored file: one that could not be read, or any source if no work was found.
+    fn check_ignored(
+        &self,
+        chosen: &[&Candidate],
+        contents: &Contents,
+        ignored: &[Ignored],
+    ) -> Result<(), String> {
+        let work = || chosen.iter().filter(|one| !one.is_skeleton && self.needed.contains(one.module));
+        let roots = || work().filter(|one| self.is_in_place(one)).filter_map(|one| one.root);
+        let is_submitted = roots().any(|root| self.copies.submitted.contains(root));
+        let is_complete = |copy: &str| roots().filter(|root| *root == copy).count() == self.needed.len();
+        for Ignored { path, why } in
+            ignored.iter().filter(|file| file.why == TOO_LARGE || UNOPENED.contains(&file.why))
+        {
+            if self.outermost_copy(path).is_some_and(is_complete) {
+                continue;
+            }
+            let folder = format!("{}{}/", split(path).0, stem(split(path).1));
+            let is_unpacked =
+                contents.range(folder.clone()..).next().is_some_and(|(path, _)| path.starts_with(&folder));
+            if UNOPENED.contains(why) && !is_submitted && !is_unpacked {
+                return Err(format!("{path} cannot be opened here ({why}); replace it with the files in it"));
+            } else if *why == TOO_LARGE && by_name(path).is_some_and(|module| self.needed.contains(module)) {
+                return Err(format!("{path} is {why}; shorten or remove it"));
+            }
         }
-        taken.extend(parts.values().copied());
-        candidates.push(Candidate { module, root, destination, parts, is_skeleton });
-    }
-    candidates
-}
-
-impl<'a> Candidate<'a> {
-    /// The path of each file, in the kit and in the submission.
-    fn files(&self) -> impl Iterator<Item = (&str, &'a str)> {
-        self.parts.iter().map(|(path, source)| (&**path, *source)).chain([(&*self.destination, self.root)])
-    }
-}
-
-/// The best candidate of each module. It must include all that are equally good.
-fn one_of_each<'a, 'b>(
-    candidates: &'a [Candidate<'b>],
-    sources: &Sources,
-    is_submitted: impl Fn(&Candidate) -> bool,
-) -> Result<Vec<&'a Candidate<'b>>, String> {
-    let hashes = |one: &Candidate| one.files().map(|(_, path)| &sources[path].hash).collect::<BTreeSet<_>>();
-    let rank = |one: &Candidate| (!one.is_skeleton, is_submitted(one));
-    let (mut chosen, mut conflicts) = (Vec::new(), Vec::new());
-    for module in modules() {
-        let all = || candidates.iter().filter(|one| one.module == module);
-        let Some(best) = all().max_by_key(|one| (rank(one), one.parts.len())) else { continue };
-        let rivals = || all().filter(|one| rank(one) == rank(best) && !one.is_skeleton);
-        if rivals().any(|rival| !hashes(rival).is_subset(&hashes(best))) {
-            conflicts.push(conflict(&format!("{}.rs", split(module).1), rivals().map(|one| one.root.into())));
+        let paths: Vec<&str> =
+            ignored.iter().map(|file| &*file.path).filter(|path| may_be_work(path, "")).collect();
+        if work().next().is_some() || paths.is_empty() {
+            return Ok(());
         }
-        chosen.push(best);
+        Err(format!(
+            "no work was found, unless it is in {}; name it as in the kit, or remove it",
+            shortened(&paths)
+        ))
     }
-    if conflicts.is_empty() { Ok(chosen) } else { Err(conflicts.join("; ")) }
-}
 
-fn conflict(what: &str, paths: impl Iterator<Item = String>) -> String {
-    format!("{} are different versions of {what}; keep only one", Vec::from_iter(paths).join(" and "))
+    /// The files of the chosen candidates, sorted by path.
+    fn files(&self, chosen: &[&Candidate]) -> Vec<GradedFile> {
+        let mut files = Vec::new();
+        for candidate in chosen {
+            files.extend(candidate.files.iter().map(|(path, &origin)| GradedFile {
+                path: path.clone(),
+                content: as_utf8(self.sources[origin].content),
+                origin: (!self.is_in_place(candidate)).then(|| origin.into()),
+            }));
+        }
+        files.sort_by(|one, other| one.path.cmp(&other.path));
+        files
+    }
 }
 
 /// The files that are not covered, with possible work first.
@@ -239,61 +177,13 @@ fn ignored(contents: &Contents, is_covered: impl Fn(&str) -> bool) -> Vec<Ignore
     });
     let mut ignored: Vec<Ignored> = others.collect();
     ignored.sort_by_key(|file| (!may_be_work(&file.path, file.why), file.why == KIT_FILE));
-    ignored.truncate(FILES_MAX);
     ignored
 }
 
-/// Fails if the work may be in an ignored file: one that could not be read, or any source if no work was found.
-fn check_ignored(contents: &Contents, ignored: &[Ignored], has_work: bool) -> Result<(), String> {
-    for Ignored { path, why } in ignored {
-        let folder = format!("{}{}/", split(path).0, stem(split(path).1));
-        if UNOPENED.contains(why) && !contents.keys().any(|path| path.starts_with(&folder)) {
-            return Err(format!("{path} cannot be opened here ({why}); replace it with the files in it"));
-        } else if *why == TOO_LARGE && by_name(path).is_some() {
-            return Err(format!("{path} is {why}; shorten or remove it"));
-        }
-    }
-    let paths: Vec<&str> =
-        ignored.iter().map(|file| &*file.path).filter(|path| may_be_work(path, "")).collect();
-    if has_work || paths.is_empty() {
-        return Ok(());
-    }
-    Err(format!(
-        "no work was found, unless it is in {}; name it as in the kit, or remove it",
-        shortened(&paths)
-    ))
-}
-
-/// The module that a file is named after, even if a user or a browser has altered the name, as in `Raft (1).rs`.
-fn by_name(path: &str) -> Option<&'static str> {
-    let path = path.to_lowercase();
-    let name = split(path.strip_suffix("/mod.rs").or_else(|| path.strip_suffix(".rs"))?).1;
-    let name =
-        ["copy", "kopie", "final"].iter().fold(name.to_owned(), |name, word| name.replacen(word, "", 1));
-    modules().find(|module| {
-        name.strip_prefix(split(module).1).is_some_and(|rest| !rest.contains(char::is_alphabetic))
-    })
-}
-
-/// The names of a file's public structs.
-fn structs(content: &[u8]) -> BTreeSet<String> {
-    let name =
-        |line: &str| Some(line.strip_prefix("pub struct ")?.split([' ', '<', '(', '{', ';']).next()?.into());
-    text_of(content).0.lines().filter_map(name).collect()
-}
-
-/// A hash that ignores the encoding, line endings and trailing whitespace.
-fn text_hash(content: &[u8]) -> String {
-    let text: String =
-        text_of(content).0.trim_end().lines().flat_map(|line| [line.trim_end(), "\n"]).collect();
-    bytes_hash(text.as_bytes())
-}
-
-fn graded(path: &str, content: &[u8]) -> GradedFile {
-    // The compiler accepts only UTF-8. An umlaut in a comment should not cost any points.
-    let content = match text_of(content) {
+/// The compiler accepts only UTF-8. An umlaut in a comment should not cost any points.
+fn as_utf8(content: &[u8]) -> Vec<u8> {
+    match text_of(content) {
         (_, Some(Encoding::Utf8 { .. })) => content.to_vec(),
         (text, _) => text.into_bytes(),
-    };
-    GradedFile { path: path.into(), content }
+    }
 }

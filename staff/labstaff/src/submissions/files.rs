@@ -1,11 +1,22 @@
 //! The graded and ignored files of a submission.
 
+use lab::students::modules;
+use serde::{Deserialize, Serialize};
+
 /// Metadata files that operating systems leave in folders and archives.
 const JUNK: [&str; 4] = ["__macosx", ".ds_store", "thumbs.db", "desktop.ini"];
 
 /// True for a file or folder created by an operating system.
 pub(crate) fn is_junk(name: &str) -> bool {
     name.starts_with("._") || JUNK.contains(&name.to_lowercase().as_str())
+}
+
+/// True for a path in build output, Git data, a cluster's data, or junk.
+pub(super) fn is_skipped(path: &str) -> bool {
+    // A submodule may be called `target` too.
+    let module = modules().filter_map(|module| path.find(&format!("{module}/"))).min();
+    path[..module.unwrap_or(path.len())].split('/').any(|name| name == "target")
+        || path.split('/').any(|name| [".git", ".raftlab"].contains(&name) || is_junk(name))
 }
 
 // Reasons for ignoring a file. They are stored with the results.
@@ -27,12 +38,39 @@ pub(super) fn split(path: &str) -> (&str, &str) {
     path.split_at(path.rfind('/').map_or(0, |slash| slash + 1))
 }
 
+/// The folders that contain a path, with trailing slashes, from the innermost to the empty one.
+pub(super) fn folders_of(path: &str) -> impl Iterator<Item = &str> {
+    path.rmatch_indices('/').map(|(slash, _)| &path[..=slash]).chain([""])
+}
+
 /// A file that is graded.
 #[derive(Debug)]
 pub(crate) struct GradedFile {
     /// Its path within the kit.
     pub(crate) path: String,
     pub(crate) content: Vec<u8>,
+    /// Its path within the submission, unless it was found at the kit's own path.
+    pub(crate) origin: Option<String>,
+}
+
+/// A report's entry for a graded file that was not at the kit's own path.
+#[derive(Debug, Deserialize, Serialize)]
+pub(crate) struct Moved {
+    /// Its paths within the kit and within the submission.
+    pub(crate) path: String,
+    pub(crate) from: String,
+}
+
+impl Moved {
+    pub(crate) fn of(file: &GradedFile) -> Option<Moved> {
+        Some(Moved { path: file.path.clone(), from: file.origin.clone()? })
+    }
+
+    /// The remark for the class's table. A plain `raft.rs` needs none.
+    pub(crate) fn remark(&self) -> Option<String> {
+        let Moved { path, from } = self;
+        (!path.ends_with(&format!("/{from}"))).then(|| format!("{from} as {path}"))
+    }
 }
 
 /// A file or link that is not graded.

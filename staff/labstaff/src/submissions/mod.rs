@@ -4,6 +4,8 @@
 //! builds and runs them. `report.rs` summarizes one result, `results.rs` writes it, and `summary.rs` prints the table.
 //! `plan.rs`, `hidden_seeds.rs` and `late_days.rs` hold the data shared by all shards of a class.
 
+mod archives;
+mod candidates;
 pub(crate) mod discover;
 mod extract;
 mod feedback;
@@ -11,6 +13,7 @@ pub(crate) mod files;
 pub(crate) mod grader;
 mod gradescope;
 pub(crate) mod hidden_seeds;
+mod kit_copies;
 pub(crate) mod late_days;
 pub(crate) mod outcome;
 pub(crate) mod plan;
@@ -23,6 +26,8 @@ pub(crate) mod submission;
 pub(crate) mod summary;
 mod unpack;
 pub(crate) mod unstarted;
+#[cfg(test)]
+mod working_copies;
 
 pub(crate) use self::plan::Shard;
 pub(crate) use self::rebuild::build;

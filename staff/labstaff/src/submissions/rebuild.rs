@@ -27,7 +27,8 @@ pub(crate) fn build(
     if !path.exists() {
         return Err(Error::Usage(format!("there is no submission '{}'", path.display())));
     }
-    let submission = Submission::read(kit, &discover::submission_at(path)?)?;
+    let submission =
+        Submission::read(kit, &discover::submission_at(path)?, &code.needed_modules(catalog, &tests))?;
     if submission.files.is_empty() {
         let why = submission.doubt.unwrap_or_else(|| "it has nothing to grade".into());
         return Err(Error::Usage(format!("'{}': {why}", path.display())));

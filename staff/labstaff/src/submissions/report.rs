@@ -7,7 +7,7 @@ use lab::students::SourceFile;
 use labgrading::{Catalog, Class, Policy, Test, Unwritten};
 use serde::{Deserialize, Serialize};
 
-use super::files::NOT_GRADED;
+use super::files::{Moved, NOT_GRADED};
 use super::late_days::HandedIn;
 use super::outcome::{NotBuilt, Status, SubmissionOutcome};
 use super::submission::Submission;
@@ -40,6 +40,8 @@ pub(crate) struct Report {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) input: String,
     pub(crate) files: Vec<File>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) moved: Vec<Moved>,
     pub(crate) ignored: Vec<Left>,
     pub(crate) look_at: Vec<Line>,
     pub(crate) stages: Vec<Score>,
@@ -140,6 +142,7 @@ impl Report {
             graded_as: String::new(),
             input: String::new(),
             files: submission.files.iter().map(|file| File::of(&file.path, &file.content)).collect(),
+            moved: submission.files.iter().filter_map(Moved::of).collect(),
             ignored: submission
                 .ignored
                 .iter()
@@ -204,6 +207,10 @@ impl Report {
                 .map(|look| format!("{}:{} ({})", look.path, look.line, look.what))
                 .collect();
             remarks.push_str(&format!("; look at {}", shortened(&lines)));
+        }
+        let moved: Vec<String> = self.moved.iter().filter_map(Moved::remark).collect();
+        if !moved.is_empty() {
+            remarks.push_str(&format!("; used {}", shortened(&moved)));
         }
         if !self.ignored.is_empty() {
             let names: Vec<String> = self.ignored.iter().map(Left::describe).collect();

@@ -283,6 +283,9 @@ fn text(report: &Report, outcome: &SubmissionOutcome) -> String {
     for file in &report.files {
         put(format_args!("graded   {}  {} bytes, hash {}\n", file.path, file.bytes, file.hash));
     }
+    for moved in &report.moved {
+        put(format_args!("moved    {} to {}\n", moved.from, moved.path));
+    }
     for look in &report.look_at {
         put(format_args!("look at  {}:{}: {}\n", look.path, look.line, look.what));
     }

@@ -1,5 +1,6 @@
 //! A submission: the files that are graded, wherever a course system has put them, and those that are ignored.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use lab::Error;
@@ -22,19 +23,18 @@ pub(crate) struct Submission {
 }
 
 impl Submission {
-    /// Reads the submission that consists of these folders and files.
-    pub(crate) fn read(kit: &Kit, places: &[PathBuf]) -> Result<Submission, Error> {
-        Ok(match extract::choose(kit, unpack::contents(places)?) {
+    /// Reads the submission that consists of these folders and files, for tests that need the modules `needed`.
+    pub(crate) fn read(kit: &Kit, places: &[PathBuf], needed: &BTreeSet<&str>) -> Result<Submission, Error> {
+        Ok(match extract::choose(kit, unpack::contents(places)?, needed) {
             (Ok(files), ignored) => Submission { files, ignored, doubt: None },
             (Err(doubt), ignored) => Submission { files: Vec::new(), ignored, doubt: Some(doubt) },
         })
     }
 
-    /// A hash of the graded files and of the list of ignored ones.
+    /// A hash of the graded files, or of the reason why there are none.
     pub(crate) fn hash(&self) -> String {
         let files = self.files.iter().map(|file| format!("{}  {}\n", bytes_hash(&file.content), file.path));
-        let ignored = self.ignored.iter().map(|ignored| format!("{}: {}\n", ignored.path, ignored.why));
-        bytes_hash(files.chain(ignored).chain(self.doubt.clone()).collect::<String>().as_bytes())
+        bytes_hash(files.chain(self.doubt.clone()).collect::<String>().as_bytes())
     }
 
     /// True if it contains a service but no Raft.
@@ -82,7 +82,7 @@ mod tests {
     }
 
     fn shape(folder: &Path) -> (Vec<String>, Vec<(String, &'static str)>) {
-        let submission = Submission::read(&kit(), &[folder.into()]).unwrap();
+        let submission = Submission::read(&kit(), &[folder.into()], &modules().collect()).unwrap();
         let ignored = submission.ignored.into_iter().map(|ignored| (ignored.path, ignored.why));
         (submission.files.into_iter().map(|file| file.path).collect(), ignored.collect())
     }
@@ -115,7 +115,7 @@ mod tests {
         for bytes in saved {
             let folder = tempfile::tempdir().unwrap();
             fs::write(folder.path().join("raft.rs"), bytes).unwrap();
-            let submission = Submission::read(&kit(), &[folder.path().into()]).unwrap();
+            let submission = Submission::read(&kit(), &[folder.path().into()], &modules().collect()).unwrap();
             assert_eq!(submission.files[0].content, source.as_bytes());
         }
     }
@@ -197,7 +197,8 @@ mod tests {
     fn chosen(files: Files) -> String {
         let folder = tempfile::tempdir().unwrap();
         write(folder.path(), files);
-        let Submission { files, doubt, .. } = Submission::read(&kit(), &[folder.path().into()]).unwrap();
+        let Submission { files, doubt, .. } =
+            Submission::read(&kit(), &[folder.path().into()], &modules().collect()).unwrap();
         doubt.unwrap_or_else(|| files.iter().map(|file| String::from_utf8_lossy(&file.content)).collect())
     }
 
@@ -207,7 +208,8 @@ mod tests {
             "hw/Raft.7Z cannot be opened here (damaged or unsupported); replace it with the files in it";
         assert_eq!(chosen(&[("hw/Raft.7Z", b"x"), ("raft.rs", b"draft")]), unpack);
         assert_eq!(chosen(&[("code.7z", b"x"), ("code/raft.rs", b"work")]), "work");
-        let keep = "raft (1).rs and raft.rs are different versions of raft.rs; keep only one";
+        let keep = "raft (1).rs and raft.rs are different versions of raft.rs; delete all but the one to grade \
+                    (unpack any archive first)";
         assert_eq!(chosen(&[("raft (1).rs", b"a"), ("raft.rs", b"b")]), keep);
         assert!(
             chosen(&[(RAFT, &kit_file(RAFT)), ("raft.rs.txt", b"work")]).contains("it is in raft.rs.txt")
@@ -245,13 +247,14 @@ mod tests {
     }
 
     #[test]
-    fn a_manifest_decides_unless_it_may_be_out_of_date() {
+    fn an_archive_from_submit_is_graded_unless_another_file_contradicts_it() {
         let work: Files = &[(RAFT, b"work")];
         let (archive, list) = (submitted(work), manifest(work));
         let beside = |files: Files| chosen(&[files, &[("a.tgz", &archive)]].concat());
-        assert_eq!(beside(&[("raft.rs", b"draft"), ("copy.tgz", &archive), ("report.7z", b"x")]), "work");
+        assert_eq!(beside(&[("raft.rs", b"work"), ("copy.tgz", &archive), ("report.7z", b"x")]), "work");
         let more = submitted(&[work[0], ("labkv/src/server.rs", b"more")]);
-        assert!(beside(&[("b.tgz", &more)]).contains("different versions of the submission"));
+        assert_eq!(beside(&[("b.tgz", &more)]), "morework");
+        assert!(beside(&[("b.tgz", &submitted(&[(RAFT, b"newer")]))]).contains("different"));
         assert!(beside(&[(RAFT, b"newer")]).contains("different"));
         let edited: Files = &[("b/submission.json", &list), ("b/labraft/src/raft.rs", b"edited")];
         assert_eq!(chosen(edited), "edited");
@@ -264,7 +267,7 @@ mod tests {
 
     #[test]
     fn a_module_is_the_submissions_or_the_kits() {
-        let file = |path: &str| GradedFile { path: path.into(), content: Vec::new() };
+        let file = |path: &str| GradedFile { path: path.into(), content: Vec::new(), origin: None };
         let submission = Submission { files: vec![file("labraft/src/raft/mod.rs")], ..Submission::default() };
         let replaced = ["labraft/src/raft.rs", "labraft/src/raft"].map(PathBuf::from);
         assert_eq!(submission.replaces(), replaced);

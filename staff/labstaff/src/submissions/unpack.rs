@@ -4,30 +4,23 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{self, Cursor, ErrorKind, Read};
+use std::io::{self, BufReader, Cursor, ErrorKind, Read, Seek};
 use std::path::{Path, PathBuf};
 
 use lab::Error;
 use lab::kit::pristine::ORIGINAL;
-use lab::os::archive::{Entry, SIZE_MAX, gunzip, read_within, stays_inside, untar};
-use zip::ZipArchive;
+use lab::os::archive::{SIZE_MAX, read_within, stays_inside};
 
-use super::files::{NOT_GRADED, TOO_LARGE, UNOPENED, is_junk, may_be_work};
-use crate::folder::{below, file_name, name_of, readable};
+use super::archives::{ARCHIVES_MAX, Budget, GZIP, ZIP};
+use super::files::{NOT_GRADED, TOO_LARGE, UNOPENED, is_skipped, may_be_work, split};
+use crate::folder::{below, file_name, readable};
 use crate::roster::systems;
 
 /// The maximum size of a graded file, in bytes: no Raft implementation needs a megabyte.
 pub(super) const FILE_MAX: usize = 1 << 20;
 
-/// The maximum number of entries in an archive, and the maximum length of their paths.
-const ENTRIES_MAX: usize = 50_000;
+/// The maximum length of a path.
 const PATH_MAX: usize = 500;
-
-/// The maximum depth of archives. Together, a submission's archives may hold this many times the limits of one.
-const ARCHIVES_MAX: usize = 4;
-
-const ZIP: &[u8] = b"PK\x03\x04";
-const GZIP: &[u8] = b"\x1f\x8b";
 
 /// The magic numbers of zip and gzip, and of the unsupported 7z, RAR, xz, bzip2 and Zstandard.
 const MAGIC: [&[u8]; 7] = [ZIP, GZIP, b"7z\xbc\xaf", b"Rar!\x1a", b"\xfd7zXZ", b"BZh", b"\x28\xb5\x2f\xfd"];
@@ -40,21 +33,23 @@ pub(super) type Contents = BTreeMap<String, Result<Vec<u8>, &'static str>>;
 
 /// Reads the folders and files that make up one submission.
 pub(super) fn contents(places: &[PathBuf]) -> Result<Contents, Error> {
-    let mut budget = Budget { bytes: SIZE_MAX * ARCHIVES_MAX as u64, entries: ENTRIES_MAX * ARCHIVES_MAX };
+    let mut budget = Budget::FULL;
     let mut contents = Contents::new();
     for place in places {
         let name = file_name(place);
         if !place.is_dir() {
             let name = systems::parse_file(&name).map_or(&*name, |download| download.file);
-            contents.extend(budget.unpack(normalized(name), read(place)?, 0));
+            contents.extend(read(place, normalized(name), &mut budget)?);
             continue;
         }
         let root = place.parent().filter(|_| places.len() > 1).unwrap_or(place);
-        for entry in below(place).into_iter().filter_entry(|entry| !is_skipped(&file_name(entry.path()))) {
+        let path_of =
+            |file: &Path| normalized(&file.strip_prefix(root).expect("it is inside").to_string_lossy());
+        for entry in below(place).into_iter().filter_entry(|entry| !is_skipped(&path_of(entry.path()))) {
             let entry = readable(entry)?;
-            let path = normalized(&entry.path().strip_prefix(root).expect("it is inside").to_string_lossy());
+            let path = path_of(entry.path());
             if entry.file_type().is_file() {
-                contents.extend(budget.unpack(path, read(entry.path())?, 0));
+                contents.extend(read(entry.path(), path, &mut budget)?);
             } else if !entry.file_type().is_dir() {
                 contents
                     .insert(path, Err(if entry.path_is_symlink() { "a link" } else { "not a regular file" }));
@@ -73,16 +68,10 @@ pub(super) fn has_archive_extension(name: &str) -> bool {
     name.rsplit_once('.').is_some_and(|(_, extension)| EXTENSIONS.contains(&&*extension.to_lowercase()))
 }
 
-/// Reads a file, up to one byte past the limit.
-fn read(file: &Path) -> Result<Vec<u8>, Error> {
-    let mut content = Vec::new();
-    let read = File::open(file).and_then(|file| file.take(SIZE_MAX + 1).read_to_end(&mut content));
-    read.map(|_| content).map_err(|error| Error::file("read", file, &error))
-}
-
-/// True for build output, Git data, a cluster's data, a student kit's pristine copy, and junk.
-fn is_skipped(name: &str) -> bool {
-    ["target", ".git", ".raftlab", ORIGINAL].contains(&name) || is_junk(name)
+/// Reads a file or an archive, whose path in the submission is `path`.
+fn read(file: &Path, path: String, budget: &mut Budget) -> Result<Contents, Error> {
+    let read = File::open(file).and_then(|file| unpack(path, BufReader::new(file), 0, budget));
+    read.map_err(|error| Error::file("read", file, &error))
 }
 
 /// A printable path, with single forward slashes.
@@ -99,95 +88,50 @@ fn normalized(path: &str) -> String {
 fn is_archive(path: &str, content: &[u8]) -> bool {
     let is_tar = matches!(content.get(257..265), Some(b"ustar\x0000" | b"ustar  \0"));
     // A trace file is gzipped, and may exceed the limit for archives.
-    let has_magic = MAGIC.iter().any(|magic| content.starts_with(magic)) && !path.ends_with(".lab");
+    let has_magic = MAGIC.iter().any(|magic| content.starts_with(magic))
+        && !path.ends_with(".lab")
+        && !path.ends_with(".trace");
     is_tar || has_magic || has_archive_extension(path)
 }
 
-/// What a submission's archives may still unpack to.
-struct Budget {
-    bytes: u64,
-    entries: usize,
-}
-
-impl Budget {
-    /// The files in an archive, or else the file itself. It is inside `depth` archives.
-    fn unpack(&mut self, path: String, content: Vec<u8>, depth: usize) -> Contents {
-        let [too_large, too_many, too_deep, damaged] = UNOPENED;
-        let only = |content| Contents::from([(path.clone(), content)]);
-        if !is_archive(&path, &content) {
-            return only(if content.len() > FILE_MAX { Err(TOO_LARGE) } else { Ok(content) });
-        } else if depth == ARCHIVES_MAX {
-            return only(Err(too_deep));
-        }
-        let entries = match self.open(&path, content).map_err(|error| error.kind()) {
-            Ok(entries) => entries,
-            Err(ErrorKind::FileTooLarge) => return only(Err(too_large)),
-            Err(ErrorKind::QuotaExceeded) => return only(Err(too_many)),
-            Err(_) => return only(Err(damaged)),
-        };
-        let mut files = Contents::new();
-        for entry in entries.into_iter().filter(|entry| !entry.path.split('/').any(is_skipped)) {
-            let path = format!("{path}/{}", normalized(&entry.path));
-            files.extend(match entry.content {
-                None => [(path, Err("a link"))].into(),
-                Some(_) if !stays_inside(&entry.path) => [(path, Err("points outside the archive"))].into(),
-                Some(content) => self.unpack(path, content, depth + 1),
-            });
-        }
-        // Office documents are archives too, and their parts are not worth listing.
-        if has_work(&files) { files } else { only(Err(NOT_GRADED)) }
+/// The files in an archive, or else the file itself. It is inside `depth` archives.
+fn unpack(
+    path: String,
+    mut file: impl Read + Seek,
+    depth: usize,
+    budget: &mut Budget,
+) -> io::Result<Contents> {
+    let [too_large, too_many, too_deep, damaged] = UNOPENED;
+    let only = |content| Ok(Contents::from([(path.clone(), content)]));
+    // A student kit's pristine copy holds no work, but shows which files are the kit's.
+    if split(&path).1 == ORIGINAL {
+        let content = read_within(file, budget.bytes.min(SIZE_MAX)).map_err(|_| NOT_GRADED);
+        return only(content.inspect(|content| budget.bytes -= content.len() as u64));
     }
-
-    /// The entries of an archive. A gzipped file that is not a tar archive is a single entry.
-    fn open(&mut self, path: &str, packed: Vec<u8>) -> io::Result<Vec<Entry>> {
-        let mut room = self.bytes.min(SIZE_MAX);
-        if packed.len() as u64 > room {
-            return Err(ErrorKind::FileTooLarge.into());
-        }
-        // Unused room is refunded only on success, because a failure may come after as much work.
-        self.bytes -= room;
-        let entries = if packed.starts_with(ZIP) {
-            unzip(&packed, &mut room)?
-        } else if packed.starts_with(GZIP) {
-            let content = gunzip(&packed, room)?;
-            room -= content.len() as u64;
-            untar(&content)
-                .unwrap_or_else(|_| vec![Entry { path: name_of(Path::new(path)), content: Some(content) }])
-        } else {
-            room -= packed.len() as u64;
-            untar(&packed)?
-        };
-        if entries.is_empty() {
-            return Err(ErrorKind::InvalidData.into());
-        } else if entries.len() > self.entries.min(ENTRIES_MAX) {
-            return Err(ErrorKind::QuotaExceeded.into());
-        }
-        self.bytes += room;
-        self.entries -= entries.len();
-        Ok(entries)
+    let mut start = Vec::new();
+    file.by_ref().take(FILE_MAX as u64 + 1).read_to_end(&mut start)?;
+    if !is_archive(&path, &start) {
+        return only(if start.len() > FILE_MAX { Err(TOO_LARGE) } else { Ok(start) });
+    } else if depth == ARCHIVES_MAX {
+        return only(Err(too_deep));
     }
-}
-
-/// The entries of a zip archive. Their sizes are subtracted from `room`.
-fn unzip(packed: &[u8], room: &mut u64) -> io::Result<Vec<Entry>> {
-    let mut archive = ZipArchive::new(Cursor::new(packed))?;
-    if archive.len() > ENTRIES_MAX {
-        return Err(ErrorKind::QuotaExceeded.into());
+    let entries = match budget.open(&path, &start, file).map_err(|error| error.kind()) {
+        Ok(entries) => entries,
+        Err(ErrorKind::FileTooLarge) => return only(Err(too_large)),
+        Err(ErrorKind::QuotaExceeded) => return only(Err(too_many)),
+        Err(_) => return only(Err(damaged)),
+    };
+    let mut files = Contents::new();
+    for entry in entries {
+        let path = format!("{path}/{}", normalized(&entry.path));
+        files.extend(match entry.content {
+            None => [(path, Err("a link"))].into(),
+            Some(_) if !stays_inside(&entry.path) => [(path, Err("points outside the archive"))].into(),
+            Some(content) => unpack(path, Cursor::new(content), depth + 1, budget)?,
+        });
     }
-    let mut entries = Vec::new();
-    for place in 0..archive.len() {
-        let entry = archive.by_index(place)?;
-        if entry.is_dir() {
-            continue;
-        }
-        // Some Windows programs use backslashes as path separators.
-        let path = String::from_utf8_lossy(entry.name_raw()).replace('\\', "/");
-        let is_link = entry.is_symlink();
-        let content = read_within(entry, *room)?;
-        *room -= content.len() as u64;
-        entries.push(Entry { path, content: (!is_link).then_some(content) });
-    }
-    Ok(entries)
+    // Office documents are archives too, and their parts are not worth listing.
+    if has_work(&files) { Ok(files) } else { only(Err(NOT_GRADED)) }
 }
 
 #[cfg(test)]
@@ -198,6 +142,7 @@ mod tests {
     use lab::os::archive::gzip;
 
     use super::*;
+    use crate::submissions::archives::ENTRIES_MAX;
     use crate::submissions::samples::{tar, tar_gz, zip};
 
     fn describe(contents: Contents) -> Vec<String> {
@@ -211,6 +156,34 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join(name), content).unwrap();
         describe(contents(&[folder.path().into()]).unwrap())
+    }
+
+    fn unpacked_within(archive: &[u8], mut budget: Budget) -> Vec<String> {
+        describe(unpack("x".into(), Cursor::new(archive), 0, &mut budget).unwrap())
+    }
+
+    #[test]
+    fn build_output_does_not_count_towards_the_limits() {
+        let large = &[7; 50_000][..];
+        let files = [("kit/.git/pack", large), ("kit/target/a.rs", large), ("kit/z/raft.rs", b"x")];
+        let budget = |skipped_bytes| Budget { bytes: 10_000, entries: 1, skipped_bytes };
+        for archive in [zip(&files), tar(&files), tar_gz(&files)] {
+            assert_eq!(unpacked_within(&archive, budget(110_000)), ["x/kit/z/raft.rs: read"]);
+        }
+        assert_eq!(unpacked_within(&tar_gz(&files), budget(90_000)), ["x: too large to unpack"]);
+        assert_eq!(unpacked_within(&tar_gz(&[("a.rs", large)]), budget(90_000)), ["x: too large to unpack"]);
+    }
+
+    #[test]
+    fn a_zipped_folder_may_be_larger_than_the_limit_because_of_its_build_output() {
+        let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
+        let options =
+            zip::write::SimpleFileOptions::default().compression_method(zip::CompressionMethod::Stored);
+        zip.start_file("target/0", options).unwrap();
+        zip.write_all(&vec![b' '; 1 << 20]).unwrap();
+        (1..=64).for_each(|number| zip.deep_copy_file("target/0", &format!("target/{number}")).unwrap());
+        zip.start_file("raft.rs", options).unwrap();
+        assert_eq!(unpacked("ann", zip.finish().unwrap().get_ref()), ["ann/raft.rs: read"]);
     }
 
     #[test]
@@ -267,8 +240,7 @@ mod tests {
     fn nested_archives_share_their_limits() {
         let inner = zip(&[("raft.rs", &[b' '; 6000])]);
         let outer = zip(&[("a", &inner), ("b", &inner)]);
-        let within =
-            |bytes, entries| describe(Budget { bytes, entries }.unpack("x".into(), outer.clone(), 0));
+        let within = |bytes, entries| unpacked_within(&outer, Budget { bytes, entries, ..Budget::FULL });
         assert_eq!(within(10_000, 9), ["x/a/raft.rs: read", "x/b: too large to unpack"]);
         assert_eq!(within(20_000, 3), ["x/a/raft.rs: read", "x/b: too many files to unpack"]);
         let nested = |depth| (0..depth).fold(inner.clone(), |inner, _| tar_gz(&[("x", &inner)]));

@@ -184,7 +184,7 @@ fn read_own(errors: ChildStderr, what: &'static str, progress: Arc<Progress>) ->
             let mut words = line.split_whitespace();
             match words.next() {
                 _ if !said.is_empty() || line.starts_with("error") => said.push_str(&format!("{line}\n")),
-                Some("Compiling") => {
+                Some("Compiling" | "Checking") => {
                     crates += 1;
                     let name = words.next().unwrap_or_default();
                     progress.say(format!("building {what}: crate {crates}, {name}"));

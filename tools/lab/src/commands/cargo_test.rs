@@ -15,7 +15,7 @@ use labgrading::{Catalog, Class, SeedRange, Test};
 use super::test::{Format, grade_and_save, verdict};
 use crate::error::Error;
 use crate::exit::PASSED;
-use crate::kit::{Code, Kit};
+use crate::kit::{Code, Kit, ungraded};
 use crate::run::runner;
 use crate::terminal::{self, put};
 use crate::{build, show, students};
@@ -164,6 +164,7 @@ fn run_for_nextest(
     seeds: SeedRange,
     run_id: &str,
 ) -> Result<u8, Error> {
+    ungraded::warn(kit);
     let binaries = build::once_per_run(catalog, kit, test, run_id)?;
     let grades = runner::all(&[test], &binaries, |_| seeds, |_| {})?;
     for grade in &grades.0 {

@@ -3,12 +3,12 @@
 //! After a deliberate change to a student kit, regenerate its checksums with `cargo lab doctor --write-list`.
 
 use crate::error::Error;
-use crate::kit::Kit;
 use crate::kit::checksums::{self, Change};
 use crate::kit::identity::{IDENTITY, Identity};
 use crate::kit::pristine::{self, ORIGINAL};
+use crate::kit::{Kit, ungraded};
 use crate::os;
-use crate::terminal::{BAD, GOOD, painted, put};
+use crate::terminal::{self, BAD, GOOD, fitted, painted, put};
 
 /// The oldest compiler version that can build the kit, as (major, minor).
 const OLDEST_RUST: (u32, u32) = (1, 89);
@@ -24,9 +24,11 @@ const STAFF: &str = "staff/labstaff";
 pub(crate) fn examine(kit: &Kit) -> Result<bool, Error> {
     let mut all_ok = true;
     let files = if is_staff_kit(kit) { None } else { Some(files(kit)?) };
+    // This fails only if files are missing or unreadable, which the previous check reports.
+    let remedies = remedies(kit).unwrap_or_default();
     let identity = pristine::released(kit, IDENTITY).and_then(|text| Identity::parse(text.as_bytes()));
     let identity = identity.map(|identity| Diagnosis { is_ok: true, text: identity.to_string() });
-    for finding in [rust()?, space(kit)].into_iter().chain(identity).chain(files) {
+    for finding in [rust()?, space(kit)].into_iter().chain(identity).chain(files).chain(remedies) {
         let word = if finding.is_ok { painted(GOOD, "ok  ") } else { painted(BAD, "FAIL") };
         put(format_args!("{word}  {}\n", finding.text));
         all_ok &= finding.is_ok;
@@ -91,6 +93,13 @@ fn space(kit: &Kit) -> Diagnosis {
 #[cfg(not(unix))]
 fn space(_kit: &Kit) -> Diagnosis {
     Diagnosis { is_ok: true, text: "free disk space: not checked on this platform".into() }
+}
+
+/// Says what to do about the changes that can affect the build, if there are any.
+fn remedies(kit: &Kit) -> Result<Option<Diagnosis>, Error> {
+    let changes = ungraded::changes(kit)?;
+    let text = fitted(&ungraded::describe(&changes).replace('\n', "\n    "), terminal::width());
+    Ok((!changes.is_empty()).then(|| Diagnosis { is_ok: false, text: text.trim_end().into() }))
 }
 
 /// Compares the kit's files with their checksums.

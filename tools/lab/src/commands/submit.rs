@@ -3,19 +3,19 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use labgrading::{Catalog, bytes_hash};
+use labgrading::{Catalog, Lab, bytes_hash};
 use serde::{Deserialize, Serialize};
 
-use crate::build::syntax;
+use crate::build::{submission, syntax};
 use crate::error::Error;
-use crate::kit::{Code, Kit, pristine};
+use crate::kit::{Code, Kit, pristine, ungraded};
 use crate::lint;
 use crate::os::archive::{gzip, tar};
 use crate::os::disk;
 use crate::run::next_step::Work;
 use crate::run::saved_grades::{self, SavedGrades};
 use crate::students::{self, SourceFile};
-use crate::terminal::{self, DULL, labelled, put, say};
+use crate::terminal::{self, BAD, DULL, fitted, labelled, put, say};
 
 /// The file in an archive that lists its contents.
 pub const MANIFEST: &str = "submission.json";
@@ -67,7 +67,8 @@ impl Points {
     }
 }
 
-/// Writes the archive, and prints its contents and the latest score.
+/// Writes the archive, and prints its contents and the latest score. A deadline may be near, so the archive is
+/// written before any slow check, and no such check makes the command fail.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Error> {
     let sources = sources(kit)?;
     let last = saved_grades::read(kit)?;
@@ -85,22 +86,66 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
         sources.iter().map(|source| (source.path.clone(), source.text.clone().into_bytes())).collect();
     files.insert(MANIFEST.into(), list);
     disk::write(archive, gzip(&tar(&files)))?;
-    put(format_args!("{} contains\n{}", archive.display(), describe(&manifest)));
-    warn_about_syntax(&sources);
+    put(format_args!("{} contains\n", archive.display()));
+    for File { path, bytes, .. } in &manifest.files {
+        put(format_args!("  {path:<32}  {bytes:>7} bytes\n"));
+    }
+    put("\n");
+    let changes = ungraded::changes(kit).unwrap_or_else(|error| {
+        warn(&format!("cannot compare your kit with the grader's: {error}"));
+        Vec::new()
+    });
+    if changes.is_empty() {
+        put(score(&manifest));
+        warn_about_syntax(&sources);
+        return Ok(());
+    }
+    warn(&ungraded::describe(&changes));
+    say("\nThe archive is written. Checking that it compiles without those changes.");
+    match submission::first_broken_lab(catalog, kit, &sources) {
+        Ok(None) => {
+            say("It compiles, but its score may differ without them.\n");
+            put(score(&manifest));
+        }
+        Ok(Some((lab, errors))) => report_broken(lab, &errors),
+        Err(Error::Interrupted(_)) => warn("the check was interrupted, so the archive may not compile"),
+        Err(error) => {
+            warn(&format!("cannot tell whether the archive compiles: {error}"));
+            warn_about_syntax(&sources);
+        }
+    }
     Ok(())
+}
+
+fn warn(text: &str) {
+    say(labelled(DULL, "warning: ", text, terminal::width()).trim_end());
+}
+
+/// Shows the first of the compiler's errors, and what it costs.
+fn report_broken(lab: &Lab, errors: &str) {
+    // The compiler's suggestions are left out, because it would recommend `cargo add`.
+    let first: Vec<&str> = errors.lines().take(2).collect();
+    say(format_args!("\n{}", fitted(&first.join("\n"), terminal::width())));
+    let earlier = if students::builds_on_another(&lab.id) { " Earlier labs are still graded." } else { "" };
+    let text = format!(
+        "lab {} does not compile in the grader's kit\n  \
+         It will get no points, nor will the labs that build on it.{earlier}\n  \
+         Follow the advice above, run `cargo lab test`, and submit again.",
+        lab.id
+    );
+    say(labelled(BAD, "warning: ", &text, terminal::width()).trim_end());
 }
 
 /// Warns about each file that does not parse. It is still submitted, because the labs below it are graded anyway.
 fn warn_about_syntax(sources: &[SourceFile]) {
-    let warn = |text: String| say(labelled(DULL, "warning: ", &text, terminal::width()).trim_end());
     for SourceFile { path, text } in sources {
         match syntax::first_error(text) {
             Ok(None) => {}
-            Ok(Some((line, message))) => warn(format!(
+            Ok(Some((line, message))) => warn(&format!(
                 "{path} does not parse\n  line {line}: {message}\n  \
                  A lab that does not compile gets no points. Fix the file and submit again."
             )),
-            Err(error) => return warn(format!("cannot run rustc to check your files' syntax: {error}")),
+            Err(error) => return warn(&format!("cannot run rustc to check your files' syntax: {error}")),
         }
     }
 }
@@ -130,14 +175,10 @@ fn sources(kit: &Kit) -> Result<Vec<SourceFile>, Error> {
     if refusals.is_empty() { Ok(sources) } else { Err(Error::Refused(refusals)) }
 }
 
-fn describe(manifest: &Manifest) -> String {
-    let mut text = String::new();
-    for File { path, bytes, .. } in &manifest.files {
-        text.push_str(&format!("  {path:<32}  {bytes:>7} bytes\n"));
-    }
+fn score(manifest: &Manifest) -> String {
     let (points, possible) =
         manifest.stages.iter().fold((0, 0), |sum, stage| (sum.0 + stage.points, sum.1 + stage.max_points));
-    text.push_str("\nYour latest score:");
+    let mut text = "Your latest score:".to_owned();
     for Points { id, points, max_points } in &manifest.stages {
         text.push_str(&format!("  {} {points}/{max_points}", id.to_uppercase()));
     }

@@ -9,7 +9,7 @@ use labgrading::{Catalog, Class, SeedRange, Test};
 use super::parse::{parse_count, parse_seed};
 use crate::error::Error;
 use crate::exit::{FAILED, PASSED};
-use crate::kit::{Code, Kit};
+use crate::kit::{Code, Kit, ungraded};
 use crate::run::grade::{Grade, Grades, is_reportable};
 use crate::run::next_step::Work;
 use crate::run::{runner, saved_grades};
@@ -80,7 +80,7 @@ pub(super) fn grade_and_save(
     format: Format,
     max_parallel: Option<NonZero<usize>>,
 ) -> Result<u8, Error> {
-    let binaries = build::working_stages(catalog, kit, tests, code)?;
+    let binaries = build::working_stages(catalog, kit, tests, code).inspect_err(|_| ungraded::warn(kit))?;
     let start = Instant::now();
     if format == Format::Libtest {
         put(libtest::suite_started(tests.len()));
@@ -120,6 +120,8 @@ pub(super) fn grade_and_save(
             put(format_args!("\n{}{}", show::changes(&changes, CHANGES_SHOWN, width), fitted(&next, width)));
         }
     }
+    // This comes last, so that it does not scroll out of view.
+    ungraded::warn(kit);
     verdict(&grades)
 }
 

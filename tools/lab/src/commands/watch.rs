@@ -10,7 +10,7 @@ use labgrading::{Catalog, SeedRange, Test};
 
 use crate::error::Error;
 use crate::exit::PASSED;
-use crate::kit::{Code, Kit, todos};
+use crate::kit::{Code, Kit, todos, ungraded};
 use crate::run::grade::Grades;
 use crate::run::next_step::Work;
 use crate::run::runner;
@@ -63,7 +63,8 @@ fn next_version(kit: &Kit, version: &str) -> Option<String> {
 fn look(catalog: &Catalog, kit: &Kit, tests: &[&Test], version: &str) -> Result<(), Error> {
     let code = Code::STUDENT;
     let modules = tests.iter().flat_map(|test| code.students_modules(test.lab())).collect();
-    let warnings = lint::warnings(&kit.files_of(&modules)?);
+    let mut warnings = lint::warnings(&kit.files_of(&modules)?);
+    warnings.extend(ungraded::warning(kit));
     let seeds = |test: &Test| SeedRange { first: 1, last: test.seeds };
     let last = saved_grades::read(kit)?;
     let mut grades = Grades(Vec::new());

@@ -58,11 +58,12 @@ fn list(hashes: &BTreeMap<String, String>) -> String {
     text
 }
 
-/// Reads the checksum file: the hash of each shipped file, keyed by name.
-fn read_list(kit: &Kit) -> Result<BTreeMap<String, String>, Error> {
+/// Reads the checksum file: the hash of each shipped file except the student's, keyed by name.
+pub(crate) fn shipped(kit: &Kit) -> Result<BTreeMap<String, String>, Error> {
     let path = kit.root().join(LIST);
     let list = fs::read_to_string(&path).map_err(|error| Error::file("read", &path, &error))?;
-    let entries = list.lines().filter_map(|line| line.split_once(' '));
+    let entries =
+        list.lines().filter_map(|line| line.split_once(' ')).filter(|(_, name)| !name.starts_with(SKELETON));
     Ok(entries.map(|(hash, name)| (name.to_owned(), hash.to_owned())).collect())
 }
 
@@ -75,8 +76,7 @@ pub(crate) struct Change {
 
 /// Finds the kit's files that do not match their checksums.
 pub(crate) fn changes(kit: &Kit) -> Result<Vec<Change>, Error> {
-    let mut shipped = read_list(kit)?;
-    shipped.retain(|name, _| !name.starts_with(SKELETON));
+    let shipped = shipped(kit)?;
     let mut present = hashes(kit)?;
     present.retain(|file, _| !is_students(file));
     let mut changes = Vec::new();
@@ -84,7 +84,9 @@ pub(crate) fn changes(kit: &Kit) -> Result<Vec<Change>, Error> {
     for (file, hash) in &shipped {
         match present.get(file) {
             None => note("missing", file),
-            Some(now) if now != hash => note("changed", file),
+            Some(now) if now != hash && hash_with_lf(kit, file).as_ref() != Some(hash) => {
+                note("changed", file)
+            }
             Some(_) => {}
         }
     }
@@ -92,6 +94,11 @@ pub(crate) fn changes(kit: &Kit) -> Result<Vec<Change>, Error> {
     let is_added = |file: &&String| !shipped.contains_key(*file) && !is_in_students_crate(file);
     present.keys().filter(is_added).for_each(|file| note("added", file));
     Ok(changes)
+}
+
+/// The hash of a text file with Unix line endings. An editor on Windows may have converted them, which is harmless.
+fn hash_with_lf(kit: &Kit, file: &str) -> Option<String> {
+    Some(bytes_hash(fs::read_to_string(kit.root().join(file)).ok()?.replace("\r\n", "\n").as_bytes()))
 }
 
 /// True if a file affects grading and therefore has a checksum.

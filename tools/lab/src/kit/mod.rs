@@ -7,6 +7,7 @@ mod plan;
 pub mod pristine;
 mod succession;
 pub(crate) mod todos;
+pub mod ungraded;
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -15,11 +16,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use labgrading::text::{Encoding, decode};
-use labgrading::{Lab, source_hash, sources_under};
+use labgrading::{Catalog, Lab, Test, source_hash, sources_under};
 
 use crate::error::Error;
 use crate::os::sandbox::Sandbox;
-use crate::students::{SourceFile, is_of_module, up_to_lab};
+use crate::students::{SourceFile, is_graded, is_of_module, up_to_lab};
 
 /// The book's first page, relative to the kit.
 pub(crate) const FIRST_PAGE: &str = "handouts/src/about.md";
@@ -72,6 +73,21 @@ impl Code {
     pub(crate) fn students_modules(&self, lab: &str) -> impl Iterator<Item = &'static str> {
         let written = up_to_lab(lab).into_iter().filter(|lab| self.given_for(lab).is_none());
         written.flat_map(|lab| &lab.modules).map(String::as_str)
+    }
+
+    /// The student's modules that `tests` need. A module that a later stage adds to its lab, such as the lock of 3E,
+    /// is needed only by the stages that name it.
+    pub fn needed_modules(&self, catalog: &Catalog, tests: &[&Test]) -> BTreeSet<&'static str> {
+        let is_needed = |module: &&str| {
+            let naming = || catalog.stages.iter().filter(|stage| is_of_module(&stage.file, module));
+            let Some(first) = naming().next() else { return true };
+            let opening = catalog.stages.iter().find(|stage| stage.lab() == first.lab());
+            opening.is_some_and(|stage| stage.id == first.id)
+                || catalog.labs.iter().any(|lab| lab.modules.first().is_some_and(|main| main == module))
+                || naming().any(|stage| tests.iter().any(|test| test.stage() == stage.id))
+        };
+        let built: BTreeSet<_> = tests.iter().flat_map(|test| self.students_modules(test.lab())).collect();
+        built.into_iter().filter(is_needed).collect()
     }
 
     /// True if any of this code is written by the student.
@@ -175,7 +191,20 @@ impl Kit {
     ///
     /// If a file cannot be read.
     pub fn files_of(&self, modules: &BTreeSet<&str>) -> Result<Vec<SourceFile>, Error> {
-        let mut files = Vec::new();
+        let read = |path: String| {
+            let file = self.root.join(&path);
+            let bytes = std::fs::read(&file).map_err(|error| Error::file("read", &file, &error))?;
+            match decode(&bytes) {
+                Some((text, Encoding::Utf8 { .. })) => Ok(SourceFile { path, text }),
+                found => Err(not_utf8(&path, found.is_some())),
+            }
+        };
+        self.paths_of(modules)?.into_iter().map(read).collect()
+    }
+
+    /// The paths of the graded files of `modules`.
+    fn paths_of(&self, modules: &BTreeSet<&str>) -> Result<Vec<String>, Error> {
+        let mut paths = Vec::new();
         for module in modules {
             let (folder, _) = module.rsplit_once('/').expect("every module is in a folder");
             let folder = self.root.join(folder);
@@ -184,16 +213,12 @@ impl Kit {
             for file in all {
                 let path =
                     file.strip_prefix(&self.root).unwrap_or(&file).to_string_lossy().replace('\\', "/");
-                if is_of_module(&path, module) && path.ends_with(".rs") {
-                    let bytes = std::fs::read(&file).map_err(|error| Error::file("read", &file, &error))?;
-                    match decode(&bytes) {
-                        Some((text, Encoding::Utf8 { .. })) => files.push(SourceFile { path, text }),
-                        found => return Err(not_utf8(&path, found.is_some())),
-                    }
+                if is_of_module(&path, module) && is_graded(&path) {
+                    paths.push(path);
                 }
             }
         }
-        Ok(files)
+        Ok(paths)
     }
 
     /// A cargo command that runs on this copy.

@@ -8,7 +8,7 @@ use std::fs;
 use std::io::Read;
 use std::path::Path;
 
-use labgrading::files_under;
+use labgrading::{bytes_hash, files_under};
 
 use crate::error::Error;
 use crate::kit::identity::Identity;
@@ -71,6 +71,16 @@ pub(crate) fn unpacked(copy: &[u8], place: &Path) -> Result<Files, Error> {
 /// If it is not a student kit, or if its pristine copy is damaged.
 pub fn read(root: &Path) -> Result<Files, Error> {
     unpacked(&read_copy(root)?, root)
+}
+
+/// Like [`read`], but includes the changes that the course has recorded with `cargo lab doctor --write-list`.
+pub(crate) fn as_listed(kit: &Kit) -> Result<Files, Error> {
+    let mut files = read(kit.root())?;
+    for (path, hash) in checksums::shipped(kit)?.into_iter().filter(|(path, _)| stays_inside(path)) {
+        let content = fs::read(kit.root().join(&path)).ok().filter(|content| bytes_hash(content) == hash);
+        files.extend(content.map(|content| (path, content)));
+    }
+    Ok(files)
 }
 
 /// The content of a file as released in this student kit. `None` if the release had no such file, or if this is not a

@@ -11,6 +11,7 @@
 //! then gives it away. Warnings and notes assume honest code: they resolve imports (`names.rs`) and skip tests.
 
 mod names;
+mod references;
 mod refused;
 mod rules;
 mod tokens;
@@ -18,6 +19,7 @@ mod tokens;
 use std::fmt::{self, Display, Write as _};
 
 use self::names::Names;
+pub(crate) use self::references::references;
 use self::rules::{HASH_ORDER, OnFinding, RULES, Reason, Verdict, verdict_on};
 use self::tokens::tokens_of;
 use crate::students::SourceFile;

@@ -162,7 +162,8 @@ impl<'a> Class<'a> {
     /// Grades a submission, unless an earlier run graded the same files.
     fn grade_one(&self, grader: &mut impl Grading, name: &str, pace: &mut Eta) -> Result<(), Error> {
         let Class { catalog, out, .. } = self;
-        let read = Submission::read(self.kit, &self.submissions[name]);
+        let needed = self.arguments.code().needed_modules(catalog, &self.tests);
+        let read = Submission::read(self.kit, &self.submissions[name], &needed);
         let hash = read.as_ref().map(|submission| grader.hash(submission)).unwrap_or_default();
         let input =
             self.plan.assignment.as_ref().map(|tests| tests.hash(read.as_ref().ok())).unwrap_or_default();
@@ -220,9 +221,12 @@ fn assignment(
         tests_hash: bytes_hash(settings.to_string().as_bytes()),
         ..Assignment::default()
     };
+    let needed = arguments.code().needed_modules(catalog, tests);
     let mut since = Instant::now();
     for (name, places) in submissions {
-        assignment.inputs.insert(name.clone(), assignment.hash(Submission::read(kit, places).ok().as_ref()));
+        assignment
+            .inputs
+            .insert(name.clone(), assignment.hash(Submission::read(kit, places, &needed).ok().as_ref()));
         assignment.merged.extend(discover::is_merged(places).then(|| name.clone()));
         if since.elapsed() > Duration::from_secs(2) {
             say(&format!("read {} of {} submissions", assignment.inputs.len(), submissions.len()));

@@ -91,15 +91,23 @@ fn a_stray_file_does_not_hide_an_archive() {
 }
 
 #[test]
-fn a_draft_yields_only_to_a_manifest() {
+fn reports_name_the_origin_of_a_moved_file() {
+    let course = graded(&[("ann/code/raft-2.rs", PERFECT)]);
+    let read = |file| std::fs::read_to_string(course.path(file)).unwrap();
+    assert!(read("out/ann.txt").contains("moved    code/raft-2.rs to labraft/src/raft.rs\n"));
+    assert!(read("out/ann/index.html").contains("used code/raft-2.rs as labraft/src/raft.rs"));
+}
+
+#[test]
+fn an_archive_beside_a_differing_file_is_skipped() {
     let course = graded(&[
         ("ann/a.tgz", &submitted(WORK)),
         ("ann/raft.rs", b"1"),
         ("bob/b.tgz", &tar_gz(WORK)),
         ("bob/raft.rs", b"1"),
     ]);
-    assert_filled(&course, "", "100||", "ignored: ann: raft.rs\n");
-    assert_filled(&course, "", "100||", "skipped: bob: raft.rs and b.tgz/labraft/src/raft.rs are different");
+    assert_filled(&course, "", "||", "skipped: ann: raft.rs and a.tgz/labraft/src/raft.rs are different");
+    assert_filled(&course, "", "||", "skipped: bob: raft.rs and b.tgz/labraft/src/raft.rs are different");
 }
 
 #[test]

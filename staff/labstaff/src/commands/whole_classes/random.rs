@@ -55,15 +55,10 @@ enum Habit {
 }
 
 impl Habit {
-    const CLEAR: [Habit; 6] = [
-        Habit::Submit,
-        Habit::Loose,
-        Habit::Nested,
-        Habit::BesideSkeleton,
-        Habit::BesideService,
-        Habit::SubmitBesideDraft,
-    ];
-    const UNCLEAR: [Habit; 3] = [Habit::BesideDraft, Habit::SubmitTwice, Habit::DamagedBesideDraft];
+    const CLEAR: [Habit; 5] =
+        [Habit::Submit, Habit::Loose, Habit::Nested, Habit::BesideSkeleton, Habit::BesideService];
+    const UNCLEAR: [Habit; 4] =
+        [Habit::SubmitBesideDraft, Habit::BesideDraft, Habit::SubmitTwice, Habit::DamagedBesideDraft];
 
     fn files(self, raft: &[u8]) -> Vec<(&'static str, Vec<u8>)> {
         let work: Files = &[(RAFT, raft)];
