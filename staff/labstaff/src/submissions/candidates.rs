@@ -1,5 +1,6 @@
 //! Finds every copy of a student's module among a submission's files.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
@@ -64,7 +65,8 @@ pub(super) fn sources(contents: &Contents) -> Sources<'_> {
 pub(super) fn find<'a>(kit: &Kit, sources: &Sources<'a>) -> Result<Vec<Candidate<'a>>, String> {
     let read = |module| fs::read(kit.root().join(format!("{module}.rs"))).unwrap_or_default();
     let texts: Vec<Vec<u8>> = modules().map(read).collect();
-    let skeletons: Sources = modules().zip(texts.iter().map(|text| Source::new(text))).collect();
+    let skeletons: BTreeMap<_, _> =
+        modules().zip(texts.iter().map(|text| LazyCell::new(|| Source::new(text)))).collect();
     let by_content = |source: &Source| {
         let declared = modules().map(|module| (module, &skeletons[module].structs));
         let mut fitting = declared.filter(|(_, all)| !all.is_empty() && all.is_subset(&source.structs));

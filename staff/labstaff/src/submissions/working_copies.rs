@@ -64,7 +64,7 @@ fn other_files_in_a_copy_change_neither_the_graded_files_nor_the_hash() {
     let [server, lock] =
         ["labkv/src/server.rs", LOCK].map(|path| [kit_file(path), b"// draft".into()].concat());
     let cases: [(&str, Files); 10] = [
-        ("2a", &[("labraft/src/raft_old.rs", DRAFT)]),
+        ("2a", &[("labraft/src/raft_old.rs", DRAFT), ("my-raft/raft.rs", DRAFT)]),
         ("2a", &[("labraft/tests/raft.rs", b"#[test] fn smoke() {}")]),
         ("2a", &[("labkv/src/server2.rs", &server), ("server.rs", b"x")]),
         ("2a", &[("lab2a.tar.gz", &submitted(&[(RAFT, DRAFT)])), ("old.7z", b"x")]),

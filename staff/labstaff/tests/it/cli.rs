@@ -187,6 +187,24 @@ fn lab_4_is_handed_in_once_it_is_touched_and_does_not_hold_the_others_back() {
 }
 
 #[test]
+fn an_ungraded_change_is_named_and_the_archive_is_written_even_if_cargo_fails() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be created");
+    let kit = folder.path();
+    assert_eq!(code(&lab(&["release", path(kit)])), 0);
+    fs::write(kit.join("labraft/src/lib.rs"), "mod raft;\n").expect("it can be written");
+    let run = |name| {
+        let mut command = lab_in(kit, &[name]);
+        let output = command.env_remove("CARGO_TARGET_DIR").env("CARGO", kit.join("no-cargo")).output();
+        let output = output.expect("the command can be run");
+        (code(&output), String::from_utf8_lossy(&output.stderr).into_owned())
+    };
+    assert!(run("test").1.starts_with("warning: the grader will not use your labraft/src/lib.rs;"));
+    let (exit, said) = run("submit");
+    assert!(said.contains("labraft/src/lib.rs") && said.contains("cannot tell whether"), "{said}");
+    assert!(exit == 0 && kit.join("submission.tar.gz").is_file());
+}
+
+#[test]
 fn a_student_kit_is_not_written_over_anything_nor_from_a_kit_with_answers_in_it() {
     let folder = tempfile::tempdir().expect("a temporary folder can be created");
     let refused = |kit: &Path, place: &Path, expected: i32, words: &str| {

@@ -5,6 +5,7 @@ mod building;
 mod copy;
 mod grading;
 mod labs;
+mod submitting;
 
 #[path = "../../../../tools/lab/tests/support/mod.rs"]
 mod support;

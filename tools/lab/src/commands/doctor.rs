@@ -24,11 +24,11 @@ const STAFF: &str = "staff/labstaff";
 pub(crate) fn examine(kit: &Kit) -> Result<bool, Error> {
     let mut all_ok = true;
     let files = if is_staff_kit(kit) { None } else { Some(files(kit)?) };
-    // This fails only if files are missing or unreadable, which the previous check reports.
+    // This fails only if files are missing or unreadable, which `files` reports.
     let remedies = remedies(kit).unwrap_or_default();
     let identity = pristine::released(kit, IDENTITY).and_then(|text| Identity::parse(text.as_bytes()));
     let identity = identity.map(|identity| Diagnosis { is_ok: true, text: identity.to_string() });
-    for finding in [rust()?, space(kit)].into_iter().chain(identity).chain(files).chain(remedies) {
+    for finding in [rust()?, space(kit)].into_iter().chain(identity).chain(remedies).chain(files) {
         let word = if finding.is_ok { painted(GOOD, "ok  ") } else { painted(BAD, "FAIL") };
         put(format_args!("{word}  {}\n", finding.text));
         all_ok &= finding.is_ok;
