@@ -22,9 +22,9 @@ gzip file is opened, whatever its name. The grader takes
   labkv/src/client.rs and labkv/src/client/**/*.rs
   labkv/src/lock.rs and labkv/src/lock/**/*.rs
   the same for shards, replica, remote, controller and shard_client in labshard/src
-from anywhere in the submission, even if renamed, as in `raft (1).rs`. Untouched skeletons yield to other files. If \
-different versions of a module remain, and no archive from `cargo lab submit` decides between them, the submission is \
-skipped and they are listed. Missing modules \
+from these paths in a copy of the kit. If the tests need a module that is missing or still a skeleton, it is taken from \
+elsewhere in the submission, even if renamed, as in `raft (1).rs`. If different versions of it remain, such as an \
+archive and a loose file, the submission is skipped and they are listed. Missing modules \
 come from this kit. Everything else is ignored: other files, links, and files larger than 1 \
 MiB. The results list the ignored files, except unmodified parts of the kit.
 
