@@ -5,7 +5,7 @@ use std::process::Command;
 
 use super::{check_statically, force_rebuild, message_format, with_recovery};
 use crate::error::Error;
-use crate::kit::{Code, Kit};
+use crate::kit::{Code, Kit, ungraded};
 
 const PACKAGE: &str = "labscenario";
 
@@ -28,6 +28,9 @@ pub fn source(kit: &Kit, code: Code) -> Result<String, Error> {
 ///
 /// As for [`super::stages`].
 pub fn build(kit: &Kit, code: Code, mut log: Option<&mut String>) -> Result<PathBuf, Error> {
+    if code.is_students() {
+        ungraded::warn(kit);
+    }
     check_statically(kit, &code.students_modules(LAB).collect(), true)?;
     let program = compile(kit, code, log.as_deref_mut())?;
     let built_from = Command::new(&program).arg("source").output();
