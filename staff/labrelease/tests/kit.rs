@@ -43,6 +43,15 @@ fn the_kits_own_tests_are_left_out() {
     }
 }
 
+#[test]
+fn the_readme_links_to_files_of_the_kit() {
+    let files = kit();
+    for rest in String::from_utf8_lossy(&files["README.md"]).split("](").skip(1) {
+        let target = rest.split([')', '#']).next().unwrap_or_default();
+        assert!(files.contains_key(target), "{target}");
+    }
+}
+
 /// Cargo must not need to change the lock file: `--locked` forbids that, and `cargo lab doctor` reports it.
 #[test]
 fn cargo_accepts_the_lock_file() {

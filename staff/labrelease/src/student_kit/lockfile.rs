@@ -2,8 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::manifest;
-
 /// The separator between two packages in the file.
 const BETWEEN: &str = "\n[[package]]\n";
 
@@ -72,18 +70,14 @@ pub(super) fn split(lock: &str, old: &str, new: &str) -> String {
 }
 
 /// The subset of `lock` that the workspace `members` depend on, directly or transitively. `members` maps each name to
-/// its manifest.
-pub(super) fn reduced(lock: &str, members: &BTreeMap<&str, &str>) -> String {
+/// the packages that its manifest depends on.
+pub(super) fn reduced(lock: &str, members: &BTreeMap<&str, BTreeSet<&str>>) -> String {
     let mut parts = lock.split(BETWEEN);
     let start = parts.next().unwrap_or_default();
     let mut packages: Vec<Package> = parts.map(Package::read).collect();
     for package in packages.iter_mut().filter(|package| package.is_local) {
-        let manifest = members.get(package.name).unwrap_or(&"");
-        package.dependencies.retain(|dependency| {
-            let name = name_of(dependency);
-            let aliases = members.values().filter_map(|member| manifest::alias(member, name));
-            aliases.chain([name]).any(|name| manifest::depends_on(manifest, name))
-        });
+        let declared = members.get(package.name);
+        package.dependencies.retain(|entry| declared.is_some_and(|names| names.contains(name_of(entry))));
     }
     let is_member = |package: &Package| package.is_local && members.contains_key(package.name);
     let find = |dependency: &str| packages.iter().position(|package| package.is(dependency));
@@ -146,10 +140,10 @@ mod tests {
             &package("syn", "2.0.0", false, &["ident"]),
             &package("ident", "1.0.0", false, &[]),
         ];
-        let all = "[dependencies]\ngrader = {}\nlabs = {}\nsyn = {}\n";
+        let all = || ["grader", "labs", "syn"].into();
         let alone = [start, &package("labs", "0.1.0", true, &[])];
-        assert_eq!(reduced(&lock.concat(), &[("labs", "")].into()), alone.concat());
-        assert_eq!(reduced(&lock.concat(), &[("labs", all)].into()), expected.concat());
-        assert_eq!(reduced(&lock.concat(), &[("labs", all), ("grader", all)].into()), lock.concat());
+        assert_eq!(reduced(&lock.concat(), &[("labs", [].into())].into()), alone.concat());
+        assert_eq!(reduced(&lock.concat(), &[("labs", all())].into()), expected.concat());
+        assert_eq!(reduced(&lock.concat(), &[("labs", all()), ("grader", all())].into()), lock.concat());
     }
 }

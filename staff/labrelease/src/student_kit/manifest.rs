@@ -1,46 +1,66 @@
-//! Reads and edits a `Cargo.toml` line by line, which preserves its comments.
+//! Reads and edits a `Cargo.toml`, preserving its comments.
+
+use std::collections::BTreeSet;
+
+use toml_edit::{Array, DocumentMut, Item, TableLike, Value};
+
+/// The path of the workspace's manifest.
+pub(super) const ROOT: &str = "Cargo.toml";
+
+/// Parses the manifest at `path`.
+pub(super) fn parse(path: &str, content: &[u8]) -> Result<DocumentMut, String> {
+    String::from_utf8_lossy(content).parse().map_err(|error| format!("{path}, as students get it: {error}"))
+}
 
 /// The name of the package.
-pub(super) fn name(manifest: &str) -> Option<&str> {
-    Some(manifest.lines().find_map(|line| line.strip_prefix("name = "))?.trim_matches('"'))
+pub(super) fn name(manifest: &DocumentMut) -> Option<&str> {
+    manifest.get("package")?.get("name")?.as_str()
 }
 
-/// True if one of the package's dependency tables names `dependency`.
-pub(super) fn depends_on(manifest: &str, dependency: &str) -> bool {
-    let is_of_name = |letter: char| letter.is_alphanumeric() || matches!(letter, '-' | '_');
-    lines(manifest)
-        .filter(|(table, _)| table.contains("dependencies") && !table.starts_with("[workspace"))
-        .filter(|(_, line)| !line.starts_with('#'))
-        .any(|(_, line)| line.split(|letter| !is_of_name(letter)).any(|word| word == dependency))
+/// The workspace's list of members.
+pub(super) fn members(root: &mut DocumentMut) -> Result<&mut Array, String> {
+    let members = table(root, "workspace")?.get_mut("members").and_then(Item::as_array_mut);
+    members.ok_or(format!("{ROOT} has no list `workspace.members`"))
 }
 
-/// The name under which the workspace's members depend on `package`, if the workspace's manifest renames it.
-pub(super) fn alias<'a>(manifest: &'a str, package: &str) -> Option<&'a str> {
-    let renaming = format!(" = {{ package = \"{package}\"");
-    manifest.lines().find_map(|line| Some(line.split_once(&renaming)?.0))
+/// An array element on its own line.
+pub(super) fn line(text: &str) -> Value {
+    Value::from(text).decorated("\n    ", "")
 }
 
-/// Removes the tables that only tests and benchmarks need.
-pub(super) fn without_tests(manifest: &str) -> String {
-    let is_for_tests =
-        |table: &str| table.contains("dev-dependencies") || matches!(table, "[[test]]" | "[[bench]]");
-    tables(manifest, |table| !is_for_tests(table))
+/// The table of the root manifest with this dotted name.
+pub(super) fn table<'a>(root: &'a mut DocumentMut, name: &str) -> Result<&'a mut dyn TableLike, String> {
+    let item = name.split('.').try_fold(root.as_item_mut(), |item, key| item.get_mut(key));
+    item.and_then(Item::as_table_like_mut).ok_or(format!("{ROOT} has no table `{name}`"))
 }
 
-/// The tables with a header that `is_wanted` accepts.
-pub(super) fn tables(manifest: &str, is_wanted: impl Fn(&str) -> bool) -> String {
-    lines(manifest).filter(|(table, _)| is_wanted(table)).map(|(_, line)| line).collect()
+/// The packages that a member of the workspace `root` depends on, for any purpose and platform.
+pub(super) fn dependencies<'a>(manifest: &'a DocumentMut, root: &'a DocumentMut) -> BTreeSet<&'a str> {
+    let entries = |item: &'a Item| item.as_table_like().into_iter().flat_map(TableLike::iter);
+    let platforms = manifest.get("target").into_iter().flat_map(entries).map(|(_, platform)| platform);
+    let tables = platforms.chain([manifest.as_item()]).flat_map(entries);
+    let package = |(name, entry): (&'a str, &'a Item)| {
+        let inherited =
+            entry.get("workspace").and_then(|_| root.get("workspace")?.get("dependencies")?.get(name));
+        inherited.unwrap_or(entry).get("package").and_then(Item::as_str).unwrap_or(name)
+    };
+    tables
+        .filter(|(key, _)| key.ends_with("dependencies"))
+        .flat_map(|(_, table)| entries(table))
+        .map(package)
+        .collect()
 }
 
-/// Each line, preceded by the header of its table. A comment belongs to the line below it.
-pub(super) fn lines(manifest: &str) -> impl Iterator<Item = (&str, &str)> {
-    let (mut table, mut rest) = ("", manifest);
-    manifest.split_inclusive('\n').map(move |line| {
-        let subject = rest.lines().find(|line| !line.starts_with('#'));
-        table = subject.filter(|line| line.starts_with('[')).unwrap_or(table);
-        rest = &rest[line.len()..];
-        (table, line)
-    })
+/// The manifest at `path` without the tables that only tests and benchmarks need.
+pub(super) fn without_tests(path: &str, content: &[u8]) -> Result<Vec<u8>, String> {
+    let mut manifest = parse(path, content)?;
+    manifest.retain(|key, _| !matches!(key, "dev-dependencies" | "test" | "bench"));
+    if let Some(platforms) = manifest.get_mut("target").and_then(Item::as_table_like_mut) {
+        for platform in platforms.iter_mut().filter_map(|(_, platform)| platform.as_table_like_mut()) {
+            platform.remove("dev-dependencies");
+        }
+    }
+    Ok(manifest.to_string().into_bytes())
 }
 
 #[cfg(test)]
@@ -52,8 +72,15 @@ mod tests {
         let (before, after) = ("[dependencies]\n# Unlike tar.\nzip = \"6\"\n\n", "# Shared.\n[lints]\n");
         let tests = "# Slow.\n[[bench]]\nname = \"a\"\n\n[target.'cfg(unix)'.dev-dependencies]\ntar.workspace = true\n\n";
         let full = [before, tests, after].concat();
-        let reduced = without_tests(&full);
-        assert_eq!(reduced, [before, after].concat());
-        assert!(depends_on(&full, "tar") && depends_on(&reduced, "zip") && !depends_on(&reduced, "tar"));
+        assert_eq!(without_tests("", full.as_bytes()).unwrap(), [before, after].concat().as_bytes());
+    }
+
+    #[test]
+    fn dependencies_are_found_in_any_notation() {
+        let text = "[dependencies] # not tar\nown.workspace = true\nzip = { features = ['flate2'] }\n\
+                    [target.'cfg(unix)'.dev-dependencies.c]\npackage = 'libc'\n\
+                    [workspace.dependencies]\nown = {package='renamed'}\nunused = '1'\n";
+        let manifest = parse("", text.as_bytes()).unwrap();
+        assert_eq!(dependencies(&manifest, &manifest), ["libc", "renamed", "zip"].into());
     }
 }

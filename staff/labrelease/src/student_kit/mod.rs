@@ -1,7 +1,7 @@
 //! The files of a student kit: the staff kit minus `staff/`, staff documents, marked regions (`marks.rs`) and the
 //! kit's own tests (`own_tests.rs`), plus a student README (`texts/`).
 //!
-//! The build script of `raftlab` includes this module, so it uses only std.
+//! The build script of `raftlab` includes this module, so it uses only std and `toml_edit`.
 
 mod harness_library;
 mod leaks;
@@ -16,6 +16,10 @@ pub mod version;
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
+
+use toml_edit::{Array, Value};
+
+use self::manifest::ROOT;
 
 /// File contents, keyed by path within the kit.
 pub type Files = BTreeMap<String, Vec<u8>>;
@@ -78,7 +82,7 @@ pub fn files(root: &Path) -> Result<Files, String> {
     // The strings that matter here are ASCII, so this is enough to read UTF-16.
     let catalog = catalog.replace('\0', "");
     for package in parts.iter().filter(|part| !PARTS.contains(&part.as_str())) {
-        own_tests::remove(&mut files, package, &catalog);
+        own_tests::remove(&mut files, package, &catalog)?;
     }
     for (path, content) in &files {
         check_leaks(path, content)?;
@@ -86,7 +90,7 @@ pub fn files(root: &Path) -> Result<Files, String> {
     name_members(root, &mut files)?;
     stage_tests::exclude(&mut files);
     harness_library::split_off(&mut files)?;
-    prune_lockfile(&mut files);
+    prune_lockfile(&mut files)?;
     files.extend(OF_STUDENT_KITS.map(|(path, text)| (path.into(), text.into())));
     begin_with(include_str!("texts/start.md"), &mut files);
     Ok(files.into_iter().map(|(path, content)| (student_path(path), content)).collect())
@@ -164,24 +168,17 @@ fn with_required_stages(catalog: &str, stages: &[&str]) -> String {
 ///
 /// If the workspace manifest cannot be read.
 pub fn parts(root: &Path) -> Result<Vec<String>, String> {
-    let mut manifest = Files::new();
-    read(root, "Cargo.toml", &mut manifest)?;
-    let manifest = String::from_utf8_lossy(&manifest["Cargo.toml"]).into_owned();
-    let mut parts = members(root, listed(&manifest)?)?;
+    let mut files = Files::new();
+    read(root, ROOT, &mut files)?;
+    let mut parts = members(root, manifest::members(&mut manifest::parse(ROOT, &files[ROOT])?)?)?;
     parts.extend(PARTS.map(str::to_owned));
     Ok(parts)
 }
 
-/// The `members` list in a workspace manifest.
-fn listed(manifest: &str) -> Result<&str, String> {
-    let rest = manifest.split_once("\nmembers = [").and_then(|(_, rest)| rest.split_once(']'));
-    Ok(rest.ok_or("Cargo.toml has no line `members = [`")?.0)
-}
-
 /// Expands a `members` list into folders. A trailing `*` matches any suffix.
-fn members(root: &Path, list: &str) -> Result<Vec<String>, String> {
+fn members(root: &Path, list: &Array) -> Result<Vec<String>, String> {
     let mut members = Vec::new();
-    for member in list.split('"').skip(1).step_by(2) {
+    for member in list.iter().filter_map(Value::as_str) {
         let Some(start) = member.strip_suffix('*') else {
             members.push(member.to_owned());
             continue;
@@ -201,10 +198,12 @@ fn members(root: &Path, list: &str) -> Result<Vec<String>, String> {
 
 /// Lists each workspace member explicitly. With a glob, cargo would mistake a student's own folder for a member.
 fn name_members(root: &Path, files: &mut Files) -> Result<(), String> {
-    let manifest = String::from_utf8_lossy(&files["Cargo.toml"]).into_owned();
-    let list = listed(&manifest)?;
-    let named: String = members(root, list)?.iter().map(|member| format!("    \"{member}\",\n")).collect();
-    files.insert("Cargo.toml".into(), manifest.replacen(list, &format!("\n{named}"), 1).into_bytes());
+    let mut workspace = manifest::parse(ROOT, &files[ROOT])?;
+    let list = manifest::members(&mut workspace)?;
+    *list = members(root, list)?.iter().map(|member| manifest::line(member)).collect();
+    list.set_trailing_comma(true);
+    list.set_trailing("\n");
+    files.insert(ROOT.into(), workspace.to_string().into_bytes());
     Ok(())
 }
 
@@ -223,10 +222,9 @@ pub fn for_students(content: &[u8]) -> Result<Vec<u8>, String> {
 /// Removes the tests from a Rust file or a manifest, as [`files`] does after [`for_students`].
 #[doc(hidden)]
 pub fn without_tests(path: &Path, content: &[u8]) -> Vec<u8> {
-    let text = String::from_utf8_lossy(content);
     match path.ends_with("Cargo.toml") {
-        true => manifest::without_tests(&text).into_bytes(),
-        false => test_items::remove(&text).0.into_bytes(),
+        true => manifest::without_tests("", content).unwrap_or_else(|_| content.to_owned()),
+        false => test_items::remove(&String::from_utf8_lossy(content)).0.into_bytes(),
     }
 }
 
@@ -266,13 +264,16 @@ fn check_leaks(path: &str, content: &[u8]) -> Result<(), String> {
 }
 
 /// Removes the crates that only the staff's kit needs from `Cargo.lock`.
-fn prune_lockfile(files: &mut Files) {
-    let text = |path: &str| String::from_utf8_lossy(&files[path]).into_owned();
-    let manifests: Vec<String> =
-        files.keys().filter(|path| path.ends_with("Cargo.toml")).map(|path| text(path)).collect();
-    let members = manifests.iter().filter_map(|text| Some((manifest::name(text)?, text.as_str()))).collect();
-    let lock = lockfile::reduced(&text("Cargo.lock"), &members);
+fn prune_lockfile(files: &mut Files) -> Result<(), String> {
+    let mut manifests = BTreeMap::new();
+    for (path, content) in files.iter().filter(|(path, _)| Path::new(path).ends_with("Cargo.toml")) {
+        manifests.insert(path.as_str(), manifest::parse(path, content)?);
+    }
+    let member = |own| Some((manifest::name(own)?, manifest::dependencies(own, &manifests[ROOT])));
+    let members = manifests.values().filter_map(member).collect();
+    let lock = lockfile::reduced(&String::from_utf8_lossy(&files["Cargo.lock"]), &members);
     files.insert("Cargo.lock".into(), lock.into_bytes());
+    Ok(())
 }
 
 /// Fills in the README's first steps with `start`.

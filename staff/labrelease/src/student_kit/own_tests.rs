@@ -5,11 +5,15 @@ use std::collections::BTreeMap;
 use super::{manifest, test_items};
 
 /// Removes the tests of the package in the folder `package`, except for graded tests and those in students' files.
-pub(super) fn remove(files: &mut BTreeMap<String, Vec<u8>>, package: &str, catalog: &str) {
+pub(super) fn remove(
+    files: &mut BTreeMap<String, Vec<u8>>,
+    package: &str,
+    catalog: &str,
+) -> Result<(), String> {
     let source = format!("{package}/src/");
     // A package without sources, such as `labtest`, exists to test the students' code.
     if !files.keys().any(|path| path.starts_with(&source)) {
-        return;
+        return Ok(());
     }
     let mut removed = Vec::new();
     for (path, content) in files.iter_mut() {
@@ -23,11 +27,13 @@ pub(super) fn remove(files: &mut BTreeMap<String, Vec<u8>>, package: &str, catal
     if !names(catalog, package) {
         removed.extend(["tests", "benches"].map(|folder| format!("{package}/{folder}")));
         removed.extend(examples_that_need_tests(files, package));
-        if let Some(content) = files.get_mut(&format!("{package}/Cargo.toml")) {
-            *content = manifest::without_tests(&String::from_utf8_lossy(content)).into_bytes();
+        let path = format!("{package}/Cargo.toml");
+        if let Some(content) = files.get_mut(&path) {
+            *content = manifest::without_tests(&path, content)?;
         }
     }
     files.retain(|path, _| !removed.iter().any(|module| is_in_module(path, module)));
+    Ok(())
 }
 
 /// True if `value` is one of the catalogue's strings.
@@ -86,7 +92,7 @@ mod tests {
         ];
         let mut files = kept.iter().chain(&removed).map(|&(path, text)| (path.into(), text.into())).collect();
         for package in ["grader", "labx", "tool"] {
-            remove(&mut files, package, "crate = \"labx\"\nfiles = [\"labx/src/x.rs\"]");
+            remove(&mut files, package, "crate = \"labx\"\nfiles = [\"labx/src/x.rs\"]").unwrap();
         }
         assert_eq!(Vec::from_iter(files.keys()), kept.map(|(path, _)| path));
     }
