@@ -81,6 +81,8 @@ fn without_a_majority_the_outcome_is_unknown() {
     cluster.obeyed(&["pause", "2"]);
     assert_eq!(client.ask("SET a two"), "-ERR timed out waiting for a majority; the outcome is unknown");
     assert!(cluster.obeyed(&["status"]).contains("paused"));
+    let refusal = said(&cluster.order(&["start", "2"]));
+    assert!(refusal.contains("server 2 is paused") && refusal.contains(" resume 2"), "{refusal}");
     cluster.obeyed(&["heal"]);
     cluster.obeyed(&["resume", "2"]);
     wait_until("the cluster responds again", || client.ask("GET a").starts_with('"'));

@@ -94,17 +94,26 @@ impl ClusterArguments {
 ///
 /// If the student has not finished both labs, if the code does not compile, or if the platform is not Unix.
 pub fn build(kit: &Kit, code: Code) -> Result<PathBuf, Error> {
-    if !cfg!(unix) {
-        return Err(Error::Usage(
-            "a real cluster needs Unix: Linux, macOS, or the Windows Subsystem for Linux".into(),
-        ));
-    }
+    require_unix()?;
     if let Some(todo) = todos::first_todo(kit, code, LAB)? {
         return Err(Error::Usage(format!(
             "a real cluster needs labs 2 and 3 to be complete, but this is not implemented yet:\n  {todo}\n\
              run `cargo lab` to see the next step"
         )));
     }
+    compile(kit, code)
+}
+
+fn require_unix() -> Result<(), Error> {
+    if !cfg!(unix) {
+        return Err(Error::Usage(
+            "a real cluster needs Unix: Linux, macOS, or the Windows Subsystem for Linux".into(),
+        ));
+    }
+    Ok(())
+}
+
+fn compile(kit: &Kit, code: Code) -> Result<PathBuf, Error> {
     let progress = "building a real cluster; the first build takes a minute or two";
     on_demand::build(kit, PACKAGE, code.feature, "the cluster", progress)
 }
@@ -130,10 +139,14 @@ pub fn run(kit: &Kit, code: Code, command: &str, arguments: &ClusterArguments) -
     let program = on_demand::place(kit, PACKAGE);
     let is_control_command = command == "cluster" && arguments.is_control_command();
     // A control command goes to the running servers, so the current state of the student's files is irrelevant.
-    if is_control_command && program.is_file() {
+    if is_control_command {
+        require_unix()?;
+        if !program.is_file() {
+            compile(kit, code)?;
+        }
         return Err(become_program(kit, &program, command, arguments));
     }
-    let starts = command == "cluster" && !is_control_command && !arguments.asks_for_help();
+    let starts = command == "cluster" && !arguments.asks_for_help();
     let ports = if starts { Some(ReservedPorts::take(&arguments.words)?) } else { None };
     build(kit, code)?;
     let port = ports.and_then(ReservedPorts::release).into_iter().flatten();
@@ -159,5 +172,19 @@ mod tests {
             let words = words.split_whitespace().map(Into::into).collect();
             assert_eq!(ClusterArguments { words }.is_control_command(), is_control_command);
         }
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn only_starting_a_cluster_needs_finished_labs() {
+        let folder = tempfile::tempdir().unwrap();
+        let kit = Kit::at(folder.path().into(), folder.path().join("target"));
+        for module in crate::students::modules() {
+            os::disk::write(&kit.root().join(format!("{module}.rs")), "todo!(\"2A: vote\")").unwrap();
+        }
+        assert!(build(&kit, Code::STUDENT).unwrap_err().to_string().contains("to be complete"));
+        // This kit has no manifest, so the command gets as far as cargo.
+        let status = run(&kit, Code::STUDENT, "cluster", &ClusterArguments { words: vec!["status".into()] });
+        assert!(status.unwrap_err().to_string().contains("cargo could not build"));
     }
 }

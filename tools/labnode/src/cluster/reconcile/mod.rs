@@ -108,9 +108,14 @@ impl View {
         match *action {
             Action::Status | Action::Stop | Action::Heal => Ok(()),
             _ if self.is_stopping => Err("the cluster is stopping".into()),
-            Action::Start { server } => {
-                refuse_if(self.member(server)? != State::Down, &format!("server {server} is running"))
-            }
+            Action::Start { server } => match self.member(server)? {
+                State::Down => Ok(()),
+                State::Paused => Err(format!(
+                    "server {server} is paused\nTo resume it:\n  {}",
+                    command(&format!("resume {server}"))
+                )),
+                _ => Err(format!("server {server} is running")),
+            },
             Action::Kill { server } => {
                 refuse_if(!self.member(server)?.is_alive(), &format!("server {server} is already down"))
             }
