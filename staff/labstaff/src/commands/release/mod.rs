@@ -1,6 +1,7 @@
 //! `cargo lab release`: writes student kits, using `labrelease`.
 
 mod prerequisites;
+mod solutions;
 mod test_functions;
 
 use std::collections::BTreeMap;
@@ -19,6 +20,8 @@ use labrelease::Files;
 use labrelease::student_kit::{self, CATALOG, version};
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
+
+use crate::stderr::say;
 
 /// The text of `cargo lab release --help`.
 pub(super) const HELP: &str = "\
@@ -41,7 +44,8 @@ on. If all stages of LAB are optional, they become required in this kit.
 
 A kit records its course (--course) and its version, which is the time of your last commit. `cargo lab update` refuses \
 a kit that is older or belongs to another course. To publish an update into the folder that students clone, repeat the \
-command with --update.
+command with --update. If that would add a solution, the command asks first. Without a terminal, or with --force, it \
+proceeds, and ends with a warning and the command that undoes it.
 
 Nothing is written if the catalogue lists a test that has no function. A warning names each stage that is left out \
 although a required stage builds on it.";
@@ -95,8 +99,17 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
     };
     let identity = Identity { course, version: version_of(kit) };
     let files = pristine::complete(identity.stamp(files));
-    if published.is_some() {
-        return publish(&place, &files, &identity, arguments.force);
+    if let Some(old) = &published {
+        // Without these options, `files` has checked that the kit has only skeletons.
+        let solved =
+            if start.is_some() || arguments.as_it_is { solutions::added(old, &files) } else { Vec::new() };
+        let is_intended = solved.is_empty() || (!arguments.force && solutions::confirm(&solved)?);
+        publish(&place, &files, &identity, arguments.force)?;
+        match is_intended {
+            true => terminal::put("Commit and push that folder, so that students can pull the update.\n"),
+            false => say(&solutions::warning(&solved, old, named, arguments.as_it_is)),
+        }
+        return Ok(());
     }
     match pack {
         Some(pack) => disk::write(&place, pack(&files))?,
@@ -126,12 +139,10 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
 fn publish(place: &Path, files: &Files, identity: &Identity, force: bool) -> Result<(), Error> {
     let published = Kit::at(place.to_owned(), place.join("target"));
     pristine::update(&published, files, &files[pristine::ORIGINAL], force).map_err(|error| match error {
-        Error::Usage(why) => Error::Usage(format!("{why}\nDid you omit an option of the first release?")),
+        Error::Usage(why) => Error::Usage(format!("{why}\nDid you omit an option of the last release?\nTo withdraw a solution that you added by mistake, use --force.")),
         other => other,
     })?;
-    terminal::put(format_args!(
-        "It now belongs to {identity}.\nCommit and push that folder, so that students can pull the update.\n"
-    ));
+    terminal::put(format_args!("It now belongs to {identity}.\n"));
     Ok(())
 }
 
