@@ -6,7 +6,7 @@ on: workflow_dispatch
 env:
   # Stages and options for `cargo lab grade`, such as "3a 3b --raft reference".
   GRADE_ARGUMENTS: ""
-  # The path of the table of late days in the repository, such as "late.csv".
+  # The path of the table of late days in the repository, such as "late.csv". Add it with `git add --force`.
   LATE_DAYS: ""
 permissions:
   contents: read

@@ -35,9 +35,31 @@ pub(crate) fn shortened(names: &[impl AsRef<str>]) -> String {
     }
 }
 
-/// Quotes a path for the shell.
+/// Quotes a path for this platform's shell.
 pub(crate) fn quoted(path: &Path) -> String {
-    let path = path.display().to_string();
-    let is_plain = |letter: char| letter.is_alphanumeric() || "/._-~".contains(letter);
-    if path.chars().all(is_plain) { path } else { format!("'{}'", path.replace('\'', "'\\''")) }
+    quoted_for(cfg!(windows), &path.to_string_lossy())
+}
+
+fn quoted_for(is_windows: bool, path: &str) -> String {
+    let is_plain =
+        |letter: char| letter.is_alphanumeric() || "/._-:".contains(letter) || (is_windows && letter == '\\');
+    match path {
+        _ if path.starts_with('-') => quoted_for(is_windows, &format!("./{path}")),
+        _ if path.chars().all(is_plain) => path.into(),
+        // A final backslash would escape the quote.
+        _ if is_windows => format!("\"{}\"", path.trim_end_matches('\\')),
+        _ => format!("'{}'", path.replace('\'', r"'\''")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_is_quoted_for_the_platforms_shell() {
+        let paths = [r"C:\out", r"O'Neil 2\", "-x"];
+        assert_eq!(paths.map(|path| quoted_for(true, path)), [r"C:\out", "\"O'Neil 2\"", "./-x"]);
+        assert_eq!(paths.map(|path| quoted_for(false, path)), [r"'C:\out'", r"'O'\''Neil 2\'", "./-x"]);
+    }
 }

@@ -101,25 +101,6 @@ impl WorkTree {
         &self.original
     }
 
-    /// A hash of the kit, excluding the late policy, which is applied to existing results.
-    pub(crate) fn hash(&self) -> String {
-        const LATE: [&str; 4] =
-            ["free_late_days", "percent_per_late_day", "free_attempts", "percent_per_attempt"];
-        let is_of_late_work = |line: &&str| LATE.iter().any(|rule| line.starts_with(rule));
-        let line = |(path, content): (&PathBuf, &Vec<u8>)| {
-            let hash = match path.ends_with("tests/catalog.toml") {
-                false => bytes_hash(content),
-                true => {
-                    let text = String::from_utf8_lossy(content);
-                    let kept: Vec<&str> = text.lines().filter(|line| !is_of_late_work(line)).collect();
-                    bytes_hash(kept.join("\n").as_bytes())
-                }
-            };
-            format!("{hash}  {}\n", path.display())
-        };
-        bytes_hash(self.original.iter().map(line).collect::<String>().as_bytes())
-    }
-
     /// The copy, ready to be built.
     pub(crate) fn kit(&self) -> &Kit {
         &self.copy

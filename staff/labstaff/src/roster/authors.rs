@@ -3,9 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::csv::heading;
-use super::identity::{Identity, Submitters};
+use super::identity::{Identity, Kind, Submitters};
 use super::names::{is_number, letters, plain};
 use super::systems::{self, classroom};
+
+/// The columns of a table of names.
+const PAIR: [&str; 2] = ["submission", "student"];
 
 /// An author of a submission. A group's submission may have several.
 #[derive(Clone, Debug)]
@@ -52,6 +55,12 @@ pub(crate) fn authors(submissions: &[String], submitters: &Submitters) -> Vec<Au
 /// If it is unclear which column is which, or if the table separates files that were graded together.
 pub(crate) fn assign(authors: &mut Vec<Author>, rows: &[Vec<String>]) -> Result<Vec<String>, String> {
     let submissions: BTreeSet<String> = authors.iter().map(|author| author.submission.clone()).collect();
+    if columns(rows, PAIR).is_none()
+        && let Some(roster) = columns(rows, ["username", "firstname", "lastname", "email"])
+    {
+        identify(authors, &submissions, roster);
+        return Ok(Vec::new());
+    }
     let (known, unknown): (Vec<_>, Vec<_>) =
         pairs(rows, &submissions)?.into_iter().partition(|(submission, _)| submissions.contains(submission));
     let is_listed = |author: &Author| known.iter().any(|(submission, _)| *submission == author.submission);
@@ -77,27 +86,48 @@ pub(crate) fn assign(authors: &mut Vec<Author>, rows: &[Vec<String>]) -> Result<
     Ok(unknown.into_iter().map(|(submission, _)| submission).filter(|name| !name.is_empty()).collect())
 }
 
+/// Gives the author of each repository the name and the email address from Classroom 50's roster. Either may be empty.
+fn identify(authors: &mut [Author], submissions: &BTreeSet<String>, roster: Vec<[String; 4]>) {
+    let mut students: BTreeMap<String, Identity> = BTreeMap::new();
+    for [user, given, family, email] in roster {
+        let ids = [(Kind::GitHub, &*user), (Kind::Email, &*email)];
+        let identity = Identity::new(format!("{given} {family}").trim(), &ids);
+        // A username with conflicting rows identifies nobody.
+        let known = students.entry(plain(&user)).or_insert_with(|| identity.clone());
+        if *known != identity {
+            *known = Identity::default();
+        }
+    }
+    let repositories: Vec<&str> = submissions.iter().map(String::as_str).collect();
+    let users = classroom::usernames(&repositories, &students.keys().cloned().collect());
+    for author in authors {
+        if let Some(user) = users.get(&*author.submission) {
+            author.identity = students[user].clone();
+        }
+    }
+}
+
+/// The cells below these titles, row by row; `None` if a title is missing.
+fn columns<const N: usize>(rows: &[Vec<String>], titles: [&str; N]) -> Option<Vec<[String; N]>> {
+    let places = |row: &[String]| titles.map(|title| row.iter().position(|cell| letters(cell) == title));
+    let heading = heading(rows, |row| !places(row).contains(&None))?;
+    let places = places(&rows[heading]).map(Option::unwrap_or_default);
+    Some(rows[heading + 1..].iter().map(|row| cells(row, places)).collect())
+}
+
+fn cells<const N: usize>(row: &[String], places: [usize; N]) -> [String; N] {
+    places.map(|place| row.get(place).map_or("", |cell| cell.trim()).to_owned())
+}
+
 /// The pairs of submission and student in a table of names.
 fn pairs(rows: &[Vec<String>], submissions: &BTreeSet<String>) -> Result<BTreeSet<(String, String)>, String> {
-    let cell = |row: &[String], place: usize| row.get(place).map_or("", |cell| cell.trim()).to_owned();
-    let pairs_in = |rows: &[Vec<String>], [left, right]: [usize; 2]| -> BTreeSet<(String, String)> {
-        rows.iter().map(|row| (cell(row, left), cell(row, right))).collect()
-    };
-    let titled = |titles: [&str; 2]| {
-        let places = |row: &[String]| {
-            let [left, right] = titles.map(|title| row.iter().position(|cell| letters(cell) == title));
-            Some([left?, right?])
-        };
-        let heading = heading(rows, |row| places(row).is_some())?;
-        Some(pairs_in(&rows[heading + 1..], places(&rows[heading])?))
-    };
-    if let Some(pairs) = titled(["submission", "student"]) {
-        return Ok(pairs);
+    if let Some(pairs) = columns(rows, PAIR) {
+        return Ok(pairs.into_iter().map(Into::into).collect());
     }
-    if let Some(roster) = titled(["githubusername", "identifier"]) {
-        let linked = roster.into_iter().filter(|(user, student)| !user.is_empty() && !student.is_empty());
+    if let Some(roster) = columns(rows, ["githubusername", "identifier"]) {
+        let linked = roster.into_iter().filter(|[user, student]| !user.is_empty() && !student.is_empty());
         let students: BTreeMap<String, String> =
-            linked.map(|(user, student)| (plain(&user), student)).collect();
+            linked.map(|[user, student]| (plain(&user), student)).collect();
         let repositories: Vec<&str> = submissions.iter().map(String::as_str).collect();
         let found = classroom::usernames(&repositories, &students.keys().cloned().collect());
         return Ok(found
@@ -106,7 +136,7 @@ fn pairs(rows: &[Vec<String>], submissions: &BTreeSet<String>) -> Result<BTreeSe
             .collect());
     }
     // Without titles, the first column must be the only one that names submissions.
-    let pairs = pairs_in(rows, [0, 1]);
+    let pairs: BTreeSet<(String, String)> = rows.iter().map(|row| cells(row, [0, 1]).into()).collect();
     let is_clear = pairs.iter().any(|(left, _)| submissions.contains(left))
         && pairs.iter().all(|(left, right)| submissions.contains(left) || !submissions.contains(right));
     is_clear.then_some(pairs).ok_or_else(|| "it needs the columns 'submission' and 'student'".into())

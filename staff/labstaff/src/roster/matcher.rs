@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::authors::Author;
 use super::identity::{Identity, Kind};
-use super::names::{full_name, is_number, letters, plain, sortable_names, without_accents};
-use super::systems::classroom;
+use super::names::{full_name, is_number, letters, plain, sortable_names, without_accents, words};
+use super::systems::{canvas, classroom};
 
 /// What a column says about a student.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +42,12 @@ const TITLES: [(Role, &[&str]); 10] = [
     (Role::Given, &["firstname", "givenname", "forename", "vorname"]),
     (Role::Family, &["lastname", "surname", "familyname", "nachname"]),
     (Role::Other, &["submission", "integrationid"]),
+];
+
+/// The titles that mark a table as Canvas's or Classroom 50's, and the column that then has a certain kind of ID.
+const DIALECTS: [(&[&str], Role, Kind); 2] = [
+    (&["student", "section"], Role::SomeId, Kind::Canvas),
+    (&["username", "firstname", "githubid"], Role::Id(Kind::Login), Kind::GitHub),
 ];
 
 /// A normalized value under which a row can be found.
@@ -114,10 +120,14 @@ impl Roster {
         let titles: Vec<String> = titles.iter().map(|title| letters(title)).collect();
         let role = |title: &String| TITLES.iter().find(|(_, known)| known.contains(&title.as_str()));
         let mut roles: Vec<Option<Role>> = titles.iter().map(|title| Some(role(title)?.0)).collect();
-        if ["student", "section"].iter().all(|canvas| titles.iter().any(|title| title == canvas)) {
-            roles.iter_mut().flatten().filter(|role| **role == Role::SomeId).for_each(|role| {
-                *role = Role::Id(Kind::Canvas);
-            });
+        for (signature, general, kind) in DIALECTS {
+            if signature.iter().all(|known| titles.iter().any(|title| title == known)) {
+                roles
+                    .iter_mut()
+                    .flatten()
+                    .filter(|role| **role == general)
+                    .for_each(|role| *role = Role::Id(kind));
+            }
         }
         if let Some(only) = only {
             let has_names = roles.contains(&Some(Role::Name)) || roles.contains(&Some(Role::Family));
@@ -155,6 +165,10 @@ impl Roster {
     /// The indexes of the rows that identify a student.
     pub(crate) fn rows(&self) -> impl Iterator<Item = usize> {
         self.people.keys().copied()
+    }
+
+    pub(crate) fn has_name(&self, row: usize) -> bool {
+        !self.people[&row].identity.name.is_empty()
     }
 
     /// Names the student in a row, for a message.
@@ -240,10 +254,31 @@ impl Roster {
                 fits.values_mut().for_each(|fit| *fit = fit.or(Some(Evidence::Number)));
             }
         }
+        for row in self.spelled_out(author) {
+            let evidence = if self.trusts_numbers { Evidence::Number } else { Evidence::Name };
+            fits.insert(row, fits.get(&row).copied().flatten().max(Some(evidence)));
+        }
         // A name that a course system has generated contains an ID.
         let evidence = if author.identity == Identity::default() { Evidence::Name } else { Evidence::Id };
         fits.extend(rows(Key::Label(full_name(&author.submission))).map(|row| (row, Some(evidence))));
         fits
+    }
+
+    /// The rows whose number and name both occur in a name that was made by hand, such as `Berg_Bo_5002`.
+    fn spelled_out(&self, Author { submission, identity, is_merged, .. }: &Author) -> Vec<usize> {
+        let only_resembles_canvas =
+            identity.ids.contains_key(&Kind::Canvas) && !is_merged && canvas::generated(submission).is_none();
+        if *identity != Identity::default() && !only_resembles_canvas {
+            return Vec::new();
+        }
+        let words = words(submission);
+        // A student number may have letters, as in `s5002`.
+        let parts = submission
+            .split(|letter: char| !letter.is_alphanumeric())
+            .chain(words.iter().map(String::as_str));
+        let numbers = parts.filter(|part| part.contains(|letter: char| letter.is_ascii_digit()));
+        let rows = numbers.filter_map(|number| self.rows.get(&Key::Label(plain(number)))).flatten();
+        rows.copied().filter(|row| self.people[row].is_named_in(&words)).collect()
     }
 
     /// Explains why a submission has no row.
@@ -311,6 +346,15 @@ impl Person {
             .chain((!name.is_empty()).then(|| Key::Name(full_name(name))))
             .chain(sortable_names(name).into_iter().map(Key::Sortable))
             .collect()
+    }
+
+    /// True if consecutive words spell this student's whole name, with the given or the family name first.
+    fn is_named_in(&self, words: &[String]) -> bool {
+        let own = &self.identity.name;
+        let spellings = sortable_names(own).into_iter().chain([letters(&full_name(own))]);
+        let spellings: Vec<String> = spellings.map(|name| without_accents(&name)).collect();
+        let mut runs = (1..=words.len()).flat_map(|length| words.windows(length));
+        runs.any(|run| spellings.contains(&without_accents(&run.concat())))
     }
 
     /// True if `name`, from a file name, is this student's. Moodle may put a group's name before it.

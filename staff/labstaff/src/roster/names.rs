@@ -26,6 +26,15 @@ pub(crate) fn letters(text: &str) -> String {
     plain(text).chars().filter(|letter| letter.is_alphanumeric()).collect()
 }
 
+/// The runs of letters and the runs of digits in a file name: `5005张伟_v2` has `5005`, `张伟`, `v` and `2`.
+pub(super) fn words(text: &str) -> Vec<String> {
+    let text: Vec<char> = plain(text).chars().collect();
+    let parts = text.split(|letter| !letter.is_alphanumeric());
+    let runs =
+        parts.flat_map(|part| part.chunk_by(|one, next| one.is_ascii_digit() == next.is_ascii_digit()));
+    runs.map(String::from_iter).collect()
+}
+
 /// A name without its accents. That is enough to confirm an ID, but not to identify a student.
 pub(super) fn without_accents(name: &str) -> String {
     name.nfd().filter(|letter| !is_combining_mark(*letter)).collect()

@@ -1,12 +1,13 @@
-//! The feedback page for a student: points, failure reports, and links to diagrams of the runs.
+//! Renders a result for its student, as a page and as text: points, failure reports, and links to diagrams.
 
-use lab::run::grade::Grade;
-use lab::show;
+use std::fmt::Write as _;
+
 use lab::show::xml::escaped;
+use labgrading::{Class, SeedRange};
 
+use super::details::{Details, TestDetails};
 use super::hidden_seeds::FIRST as FIRST_HIDDEN;
-use super::outcome::{NotBuilt, SubmissionOutcome};
-use super::report::{Report, Score, out_of};
+use super::report::{Report, out_of};
 
 /// The page's file name within the submission's folder.
 pub(crate) const FEEDBACK: &str = "index.html";
@@ -14,8 +15,8 @@ pub(crate) const FEEDBACK: &str = "index.html";
 /// Explains a failure that the student could not have seen locally.
 const ON_HIDDEN_SEEDS: &str = "\
 Some failures occurred on hidden seeds. A seed determines one execution: which messages are lost, and which servers crash. \
-Locally you ran seeds 1 to 20; the grader also runs a few seeds that were not known in advance. A correct implementation \
-passes on every seed. The command at the end of each report reproduces the failure on your own machine.";
+Besides the seeds that you can run locally, the grader runs a few that were not known in advance. A correct implementation \
+passes on every seed. If a report ends with a command, that command reproduces the failure on your own machine.";
 
 const STYLE: &str = "\
 :root { color-scheme: light dark; }
@@ -25,13 +26,8 @@ td, th { text-align: left; padding: 2px 24px 2px 0; }
 td:nth-child(2) { text-align: right; }
 ";
 
-/// Renders the page. `pictures` are the file names of the diagrams next to it, and `before` is the previous report.
-pub(crate) fn page(
-    report: &Report,
-    outcome: &SubmissionOutcome,
-    pictures: &[String],
-    before: Option<&Report>,
-) -> String {
+/// Renders the page.
+pub(super) fn page(report: &Report, details: &Details) -> String {
     let mut page = Page(String::new());
     page.put("h1", &format!("{}: {} points", report.name, report.out_of()));
     page.put("p", &report.describe());
@@ -41,37 +37,25 @@ pub(crate) fn page(
         page.raw(&format!("<tr><td>{}</td><td>{points}</td></tr>\n", escape(&stage.id.to_uppercase())));
     }
     page.raw("</table>\n");
-    let lost = before.map(|before| lost_since(before, report)).unwrap_or_default();
-    if !lost.is_empty() {
+    if !details.regressions.is_empty() {
         page.put("h2", "Tests that passed last time");
-        page.put("p", &lost.join(", "));
+        page.put("p", &details.regressions.join(", "));
     }
-    match outcome {
-        SubmissionOutcome::Graded { grades, not_built, .. } => {
-            let is_hidden = |grade: &&Grade| grade.failed_seed().is_some_and(|seed| seed >= FIRST_HIDDEN);
-            if grades.0.iter().any(|grade| is_hidden(&grade)) {
-                page.put("p", ON_HIDDEN_SEEDS);
-            }
-            for grade in show::telling(grades) {
-                let Some(failure) = grade.failure() else { continue };
-                page.put("h2", &format!("{}: {}", grade.test.id, grade.test.title));
-                page.put("pre", &failure.report);
-                let picture = lab::picture::page_name(&grade.test.id, grade.failed_seed());
-                if pictures.contains(&picture) {
-                    page.raw(&format!(
-                        "<p><a href=\"{}\">View a diagram of this run</a></p>\n",
-                        escape(&picture)
-                    ));
-                }
-            }
-            if let Some(NotBuilt { lab, errors }) = not_built {
-                page.put("h2", &format!("Lab {lab} was not built"));
-                page.put("pre", errors);
-            }
+    if details.tests.iter().any(|test| test.failed_seed >= Some(FIRST_HIDDEN)) {
+        page.put("p", ON_HIDDEN_SEEDS);
+    }
+    for test in details.featured() {
+        page.put("h2", &format!("{}: {}", test.id, test.title));
+        page.put("pre", test.report.as_deref().unwrap_or_default());
+        if let Some(diagram) = details.diagram(test) {
+            page.raw(&format!("<p><a href=\"{}\">View a diagram of this run</a></p>\n", escape(&diagram)));
         }
-        SubmissionOutcome::Refused(refused) => page.put("pre", &refused.errors),
-        SubmissionOutcome::KitTrouble(error) => page.put("pre", error),
-        SubmissionOutcome::NothingToGrade => {}
+    }
+    if let Some(lab) = &details.unbuilt_lab {
+        page.put("h2", &format!("Lab {lab} was not built"));
+    }
+    if !details.errors.is_empty() {
+        page.put("pre", &details.errors);
     }
     let title = escape(&report.name);
     format!(
@@ -81,16 +65,58 @@ pub(crate) fn page(
     )
 }
 
-/// The tests that score fewer points than before.
-fn lost_since(before: &Report, now: &Report) -> Vec<String> {
-    let points =
-        |tests: &[Score], id: &str| tests.iter().find(|test| test.id == id).and_then(|test| test.points);
-    let is_lost = |test: &&Score| points(&before.tests, &test.id) > test.points && test.points.is_some();
-    now.tests.iter().filter(is_lost).map(|test| test.id.clone()).collect()
+/// A submission's results as text, for students and teaching assistants.
+pub(super) fn text(report: &Report, details: &Details) -> String {
+    let mut text = format!("{}\n\nstatus   {}\n", report.name, report.describe());
+    let mut put =
+        |line: std::fmt::Arguments<'_>| text.write_fmt(line).expect("writing to a String cannot fail");
+    put(format_args!("points   {}\n", report.out_of()));
+    for stage in &report.stages {
+        let points = out_of(stage.points, stage.max_points);
+        put(format_args!("{:<7}  {points}\n", format!("  {}", stage.id.to_uppercase())));
+    }
+    for file in &report.files {
+        put(format_args!("graded   {}  {} bytes, hash {}\n", file.path, file.bytes, file.hash));
+    }
+    for moved in &report.moved {
+        put(format_args!("moved    {} to {}\n", moved.from, moved.path));
+    }
+    for look in &report.look_at {
+        put(format_args!("look at  {}:{}: {}\n", look.path, look.line, look.what));
+    }
+    for left in &report.ignored {
+        put(format_args!("ignored  {}: {}\n", left.path, left.why));
+    }
+    let rows: String = details.tests.iter().filter(|test| test.passed.is_some()).map(row).collect();
+    let failures = details.tests.iter().filter_map(|test| test.report.as_ref());
+    let unbuilt = details.unbuilt_lab.as_ref().map(|lab| format!("Lab {lab} was not built."));
+    let parts = [&rows].into_iter().chain(failures).chain(&unbuilt).chain([&details.errors]);
+    parts.filter(|part| !part.is_empty()).for_each(|part| put(format_args!("\n{}\n", part.trim_end())));
+    text
+}
+
+/// A test's row, in the layout of `cargo lab test`.
+fn row(test: &TestDetails) -> String {
+    let points = out_of(test.points, test.max_points);
+    let (word, points, detail) = match test.class {
+        None => {
+            let ranges = test.seeds.chunk_by(|run, next| next.seed.checked_sub(run.seed) == Some(1));
+            let ranges =
+                ranges.map(|runs| SeedRange { first: runs[0].seed, last: runs[runs.len() - 1].seed });
+            ("ok", points, Vec::from_iter(ranges.map(|range| range.to_string())).join(", "))
+        }
+        Some(Class::NotStarted) => ("not started", points, String::new()),
+        Some(Class::NotJudged) => ("not checked", "-".into(), "the servers use their own messages".into()),
+        Some(_) => {
+            let seed = test.failed_seed.map(|seed| format!("seed {seed}: ")).unwrap_or_default();
+            ("FAIL", points, seed + test.summary.as_deref().unwrap_or_default())
+        }
+    };
+    format!("{word:<11}  {points:>5}  {:<30}  {detail}", test.id).trim_end().to_owned() + "\n"
 }
 
 /// Escapes text for HTML.
-pub(crate) fn escape(text: &str) -> String {
+fn escape(text: &str) -> String {
     escaped(text, |letter| if letter == '\n' { "\n" } else { " " })
 }
 
@@ -105,5 +131,25 @@ impl Page {
 
     fn raw(&mut self, html: &str) {
         self.0.push_str(html);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::samples::kit_file;
+    use super::*;
+
+    #[test]
+    fn a_released_result_file_gives_the_feedback_of_its_release() {
+        for name in ["grades/ann", "grades/bob", "grades-late/ann", "grades-assignment/ann"] {
+            let read =
+                |end: &str| String::from_utf8(kit_file(&format!("staff/released/{name}{end}"))).unwrap();
+            let json = read(".json");
+            let (report, details) =
+                (serde_json::from_str(&json).unwrap(), serde_json::from_str(&json).unwrap());
+            assert_eq!(page(&report, &details), read("/index.html"));
+            // The first release had a narrower column of IDs.
+            assert_eq!(text(&report, &details).replace(' ', ""), read(".txt").replace(' ', ""));
+        }
     }
 }

@@ -22,7 +22,7 @@ use super::outcome::{NotBuilt, Refused, Status, SubmissionOutcome};
 use super::plan::Plan;
 use super::report::{Protection, Report};
 use super::submission::Submission;
-use super::summary;
+use super::{kit_hash, summary};
 use crate::stderr::say;
 use crate::work_tree::{Overlay, WorkTree};
 
@@ -81,8 +81,8 @@ fn overlay(submission: &Submission) -> Overlay {
 
 /// What grading a class needs from a [`Grader`]. Tests substitute one that compiles nothing.
 pub(crate) trait Grading {
-    /// A hash of everything that determines a submission's result. It cannot be computed without the secret.
-    fn hash(&self, submission: &Submission) -> String;
+    /// A hash of a result's `inputs` and of the kit that is built. It cannot be computed without the secret.
+    fn hash(&self, inputs: &str) -> String;
 
     /// Builds the unmodified kit once. After that, any compile error is the submission's fault.
     ///
@@ -100,15 +100,8 @@ pub(crate) trait Grading {
 }
 
 impl Grading for Grader<'_> {
-    fn hash(&self, submission: &Submission) -> String {
-        let tests: Vec<&str> = self.tests.iter().map(|test| &*test.id).collect();
-        let (seeds, hidden) = (self.plan.seeds, self.plan.hidden_seeds);
-        self.secret.hash(&format!(
-            "{} {} {tests:?} {seeds:?} {hidden} {}",
-            self.kit_hash,
-            self.code.name,
-            submission.hash()
-        ))
+    fn hash(&self, inputs: &str) -> String {
+        self.secret.hash(&format!("{} {inputs}", self.kit_hash))
     }
 
     fn prepare(&mut self) -> Result<(), Error> {
@@ -116,15 +109,17 @@ impl Grading for Grader<'_> {
             return Ok(());
         }
         let kit = self.tree.kit().clone();
-        let note = kit.target().join("kit-was-built");
-        let what = self.what_is_built();
-        let was_built = fs::read_to_string(&note).is_ok_and(|noted| noted == what);
-        if !was_built {
+        let marker = BuildMarker { file: kit.target().join("kit-was-built"), what: self.what_is_built() };
+        if !marker.is_set() {
             say("building the kit; the first time this takes a few minutes");
             self.tree.lay_over(&Overlay::default())?;
         }
         let place = match self.sandbox_of(&kit) {
-            Ok(inside) if was_built || self.build(&inside, &self.tests, &mut String::new()).is_ok() => inside,
+            Ok(inside)
+                if marker.check(|| self.build(&inside, &self.tests, &mut String::new()).is_ok())? =>
+            {
+                inside
+            }
             other => {
                 // If the errors also occur outside the sandbox, the kit is at fault.
                 self.tree.lay_over(&Overlay::default())?;
@@ -135,7 +130,7 @@ impl Grading for Grader<'_> {
             }
         };
         self.place = Some(place);
-        disk::write(&note, what)
+        Ok(())
     }
 
     fn grade(&mut self, name: &str, submission: &Submission) -> Result<(Report, SubmissionOutcome), Error> {
@@ -156,7 +151,17 @@ impl<'a> Grader<'a> {
         secret: Secret,
         without: &'a [Layer],
     ) -> Grader<'a> {
-        Grader { catalog, kit_hash: tree.hash(), tree, tests, code, plan, secret, without, place: None }
+        Grader {
+            catalog,
+            kit_hash: kit_hash::of(tree.files()),
+            tree,
+            tests,
+            code,
+            plan,
+            secret,
+            without,
+            place: None,
+        }
     }
 
     fn outcome(&self, submission: &Submission) -> Result<SubmissionOutcome, Error> {
@@ -347,6 +352,26 @@ impl<'a> Grader<'a> {
     }
 }
 
+/// A file that records that the kit builds inside the sandbox, so that later runs need not try again.
+struct BuildMarker {
+    file: PathBuf,
+    what: String,
+}
+
+impl BuildMarker {
+    fn is_set(&self) -> bool {
+        fs::read_to_string(&self.file).is_ok_and(|noted| noted == self.what)
+    }
+
+    /// True if `build` has succeeded, now or in an earlier run.
+    fn check(&self, build: impl FnOnce() -> bool) -> Result<bool, Error> {
+        if !self.is_set() && build() {
+            disk::write(&self.file, &self.what)?;
+        }
+        Ok(self.is_set())
+    }
+}
+
 /// Grades as many labs as can be built: after each failed build, the highest lab is dropped.
 fn as_far_as_built(
     mut tests: Vec<&Test>,
@@ -448,5 +473,18 @@ mod tests {
             }
         };
         assert_eq!(["2", "3", "4", "5"].map(not_built), ["all", "3", "4", "none"]);
+    }
+
+    #[test]
+    fn a_sandbox_is_used_only_after_the_kit_has_been_built_in_it() {
+        let folder = tempfile::tempdir().unwrap();
+        let check = |what: &str, builds| {
+            BuildMarker { file: folder.path().join("marker"), what: what.into() }.check(|| builds).unwrap()
+        };
+        assert_eq!(
+            [false, false, true, false].map(|builds| check("kit", builds)),
+            [false, false, true, true]
+        );
+        assert!(!check("another kit", false));
     }
 }

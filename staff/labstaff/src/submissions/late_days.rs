@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::roster::authors::Author;
 use crate::roster::csv::{Table, heading};
-use crate::roster::matcher::Roster;
-use crate::roster::names::plain;
+use crate::roster::matcher::{Mismatch, Roster};
+use crate::roster::names::{is_number, plain};
+use crate::roster::systems::canvas;
 use crate::stderr::{folded, say, shortened};
 
 /// The numeric columns. The first is required.
@@ -34,6 +35,17 @@ pub(crate) struct HandedIn {
     pub(crate) attempts: u32,
 }
 
+/// What a table says about a class.
+#[derive(Debug, Default)]
+pub(crate) struct Matches {
+    /// The numbers of each submission whose row is not blank.
+    pub(crate) handed_in: BTreeMap<String, HandedIn>,
+    /// A line on each unused row and column.
+    pub(crate) unused: Vec<String>,
+    /// A line on each match that no name confirms.
+    pub(crate) by_id: Vec<String>,
+}
+
 impl LateDays {
     /// Reads the table in `file`. Also returns a warning for the user, if there is one.
     pub(crate) fn read(file: &Path) -> Result<(LateDays, Option<String>), Error> {
@@ -52,12 +64,12 @@ impl LateDays {
         self.0.is_empty()
     }
 
-    /// Looks up the submissions of these authors in the table. Also returns a line on each unused row and column.
+    /// Looks up the submissions of these authors in the table.
     ///
     /// # Errors
     ///
     /// If it is uncertain whether a row with late days or attempts applies to a submission.
-    pub(crate) fn of(&self, authors: &[Author]) -> Result<(BTreeMap<String, HandedIn>, Vec<String>), Error> {
+    pub(crate) fn of(&self, authors: &[Author]) -> Result<Matches, Error> {
         if self.is_empty() {
             return Ok(Default::default());
         }
@@ -67,14 +79,27 @@ impl LateDays {
             )))
         })?;
         let mut unused: BTreeSet<usize> = people.rows().collect();
-        let (mut found, mut doubts) = (BTreeMap::new(), Vec::new());
+        let (mut found, mut doubts, mut by_id) = (BTreeMap::new(), Vec::new(), Vec::new());
+        let downloaded = canvas::with_certain_user(authors.iter().map(|author| &*author.submission));
         for (Author { submission, .. }, row) in authors.iter().zip(people.find(authors)) {
+            let is_by_id =
+                |row| !people.has_name(row) && (downloaded.contains(&**submission) || is_number(submission));
+            let row = match row {
+                Ok(row) | Err(Mismatch::Unconfirmed(row)) if is_by_id(row) => {
+                    by_id.push(format!(
+                        "the late days of {} apply to {submission}, by ID alone",
+                        people.show(row)
+                    ));
+                    Ok(row)
+                }
+                other => other,
+            };
             match row {
                 Ok(row) => {
                     unused.remove(&row);
                     if found
                         .insert(submission.clone(), handed_in[&row])
-                        .is_some_and(|other| other != handed_in[&row])
+                        .is_some_and(|other| other.unwrap_or_default() != handed_in[&row].unwrap_or_default())
                     {
                         doubts.push(format!("the authors of {submission} have different numbers"));
                     }
@@ -83,7 +108,7 @@ impl LateDays {
                 Err(mismatch) => {
                     let rows = mismatch.candidates();
                     unused.retain(|row| !rows.contains(row));
-                    if rows.iter().any(|row| handed_in[row] != HandedIn::default()) {
+                    if rows.iter().any(|row| handed_in[row].unwrap_or_default() != HandedIn::default()) {
                         doubts.push(people.explain(submission, &mismatch));
                     }
                 }
@@ -97,7 +122,8 @@ impl LateDays {
         }
         let rows = unused.into_iter().map(|row| format!("the late days of {} {NO_MATCH}", people.show(row)));
         let columns = columns.iter().map(|title| format!("the column '{title}' in the table of late days"));
-        Ok((found, rows.chain(columns).collect()))
+        let handed_in = found.into_iter().filter_map(|(name, numbers)| Some((name, numbers?))).collect();
+        Ok(Matches { handed_in, unused: rows.chain(columns).collect(), by_id })
     }
 }
 
@@ -113,7 +139,7 @@ pub(crate) fn late_days(
         if !earlier.is_empty() {
             say("using the late days and attempts from the earlier run; pass --metadata to change them");
         }
-        let (handed_in, _) = earlier.of(authors)?;
+        let handed_in = earlier.of(authors)?.handed_in;
         return Ok((earlier, handed_in));
     };
     let (late, note) = match file.extension().is_some_and(|extension| extension == "json") {
@@ -125,13 +151,14 @@ pub(crate) fn late_days(
         false => LateDays::read(file)?,
     };
     note.iter().for_each(|note| say(note));
-    let (handed_in, others) = late.of(authors)?;
-    others.iter().for_each(|unused| say(&folded(&format!("unused: {unused}"))));
-    if others.iter().any(|unused| unused.ends_with(NO_MATCH)) {
+    let Matches { handed_in, unused, by_id } = late.of(authors)?;
+    by_id.iter().for_each(|line| say(&folded(&format!("note: {line}"))));
+    unused.iter().for_each(|unused| say(&folded(&format!("unused: {unused}"))));
+    if unused.iter().any(|unused| unused.ends_with(NO_MATCH)) {
         say(&folded(ADVICE));
     }
     // The earlier run would already have rejected an ambiguous name.
-    let (before, _) = earlier.of(authors).unwrap_or_default();
+    let before = earlier.of(authors).unwrap_or_default().handed_in;
     let lost: Vec<&String> = before.keys().filter(|name| !handed_in.contains_key(*name)).collect();
     if !lost.is_empty() {
         say(&format!(
@@ -142,8 +169,8 @@ pub(crate) fn late_days(
     Ok((late, handed_in))
 }
 
-/// The people in a table, the data in each row, and the titles of the unused columns.
-type Parsed = (Roster, BTreeMap<usize, HandedIn>, Vec<String>);
+/// The people in a table, the numbers in each row unless they are blank, and the titles of the unused columns.
+type Parsed = (Roster, BTreeMap<usize, Option<HandedIn>>, Vec<String>);
 
 fn people_in(rows: &[Vec<String>]) -> Result<Parsed, String> {
     let place = |row: &[String], column: &str| {
@@ -172,7 +199,8 @@ fn people_in(rows: &[Vec<String>]) -> Result<Parsed, String> {
             text => whole(text).ok_or_else(|| format!("line {}: '{text}' is not a whole number", row + 1)),
         };
         let counts = HandedIn { days_late: count(days_late)?, attempts: count(attempts)? };
-        handed_in.insert(row, counts);
+        let is_blank = cell(days_late).is_empty() && cell(attempts).is_empty();
+        handed_in.insert(row, (!is_blank).then_some(counts));
         if counts != HandedIn::default() && !named.contains(&row) {
             return Err(format!("line {} does not identify a student", row + 1));
         }
@@ -199,7 +227,8 @@ mod tests {
         let rows = Table::parse(text.as_bytes())?.rows;
         people_in(&rows)?;
         let found = LateDays(rows).of(&authors(&submissions, &BTreeMap::new()));
-        let (found, unused) = found.map_err(|error| error.to_string().replace("\n  ", " "))?;
+        let Matches { handed_in: found, unused, .. } =
+            found.map_err(|error| error.to_string().replace("\n  ", " "))?;
         Ok((
             submissions.iter().map(|name| found.get(name).map_or(0, |late| late.days_late)).collect(),
             unused,
@@ -219,7 +248,7 @@ mod tests {
         ];
         assert_eq!(read(table, &["Ann", "cal"]).unwrap(), (vec![2, 0], unused.map(String::from).into()));
         let (_, rows, _) = people_in(&Table::parse(table.as_bytes()).unwrap().rows).unwrap();
-        assert_eq!(rows[&2], HandedIn { days_late: 2, attempts: 3 });
+        assert_eq!(rows[&2], Some(HandedIn { days_late: 2, attempts: 3 }));
         assert_eq!(days("who,days_late\nann,1\n", &["ann"]), [1]);
         let refused = |text: &str| read(text, &["ann"]).unwrap_err();
         assert_eq!(refused("name,delay,attempts\nann,1,1\n"), "there is no column 'days_late'");
@@ -254,5 +283,22 @@ mod tests {
     fn both_parts_of_what_a_student_has_handed_in_are_late() {
         let parts = ["Ann_7_assignsubmission_file", "Ann_7_assignsubmission_onlinetext"];
         assert_eq!(days("Name,Days late\nann,2\n", &parts), [2, 2]);
+    }
+
+    #[test]
+    fn an_id_alone_is_enough_only_in_a_download_from_canvas() {
+        let table = "ID,days_late\n31,2\n";
+        assert_eq!(days(table, &["amesann_LATE_31_900", "张伟_32_9_submission"]), [2, 0]);
+        for class in [
+            ["moss_31_2", "bergbob_32_901"],
+            ["amesann_31_900", "bob"],
+            ["moss_31_2027", "berg_32_2027"],
+            ["lab_31_1001", "lab_31_1002"],
+            ["Moss_31_900", "Berg_32_901"],
+            ["team_31_127_4566", "bergbob_32_901"],
+        ] {
+            assert!(read(table, &class).unwrap_err().contains("but not the name"), "{class:?}");
+        }
+        assert!(read("ID,name,days_late\n31,Mia Moss,2\n", &["amesann_31_900"]).is_err());
     }
 }

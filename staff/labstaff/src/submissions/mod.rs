@@ -3,9 +3,11 @@
 //! `discover.rs` finds the submissions, `unpack.rs` reads one, `extract.rs` picks the files to grade, and `grader.rs`
 //! builds and runs them. `report.rs` summarizes one result, `results.rs` writes it, and `summary.rs` prints the table.
 //! `plan.rs`, `hidden_seeds.rs` and `late_days.rs` hold the data shared by all shards of a class.
+//! `feedback.rs` renders a result from its report and `details.rs`. `kit_hash.rs` decides which edits outdate it.
 
 mod archives;
 mod candidates;
+mod details;
 pub(crate) mod discover;
 mod extract;
 mod feedback;
@@ -13,7 +15,9 @@ pub(crate) mod files;
 pub(crate) mod grader;
 mod gradescope;
 pub(crate) mod hidden_seeds;
+pub(crate) mod hidden_tests;
 mod kit_copies;
+pub(crate) mod kit_hash;
 pub(crate) mod late_days;
 pub(crate) mod outcome;
 pub(crate) mod plan;

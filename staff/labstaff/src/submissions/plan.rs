@@ -18,6 +18,8 @@ use super::late_days::LateDays;
 use super::submission::Submission;
 use crate::roster::authors::{Author, authors};
 use crate::roster::identity::Submitters;
+use crate::roster::matcher::Roster;
+use crate::stderr::{folded, shortened};
 
 /// The name of the file, without its extension.
 pub(crate) const PLAN: &str = "class";
@@ -60,7 +62,7 @@ pub(crate) struct Assignment {
     pub(crate) folder: String,
     /// The IDs of the tests.
     pub(crate) tests: Vec<String>,
-    /// A hash of their source, their points and the options. It is the same on every machine.
+    /// A hash of the kit, the tests and the options. It is the same on every machine.
     pub(crate) tests_hash: String,
     /// The [`Assignment::hash`] of each submission.
     pub(crate) inputs: BTreeMap<String, String>,
@@ -107,6 +109,25 @@ impl Plan {
                 self.assignment.as_ref().is_none_or(|all| all.merged.contains(&author.submission));
         }
         authors
+    }
+
+    /// The submission that `name` refers to, which may be its author's name.
+    pub(crate) fn find_submission(&self, name: &str) -> Result<String, Error> {
+        if self.submissions.iter().any(|submission| submission == name) {
+            return Ok(name.to_owned());
+        }
+        let (row, authors) = (vec![name.to_owned()], self.authors());
+        let person = Roster::read(&["name".into()], [(0, &row)].into_iter(), None).unwrap_or_default();
+        let fits = |author: &&Author| person.find(std::slice::from_ref(author))[0].is_ok();
+        let fitting: Vec<&String> = authors.iter().filter(fits).map(|author| &author.submission).collect();
+        let why = match fitting[..] {
+            [submission] => return Ok(submission.clone()),
+            [] => {
+                format!("there is no submission called '{name}'; there are {}", shortened(&self.submissions))
+            }
+            ref several => format!("'{name}' could be {}", shortened(several)),
+        };
+        Err(Error::Usage(folded(&why)))
     }
 
     /// Reads the plan from the results folder `out`; `None` if there is none.

@@ -128,7 +128,7 @@ impl Report {
         };
         let tests: Vec<Score> = tests.iter().map(score).collect();
         let stages = catalog.stages.iter().filter_map(|stage| sum(&stage.id, &tests)).collect();
-        Report {
+        let mut report = Report {
             name: name.chars().map(|letter| if letter.is_control() { '?' } else { letter }).collect(),
             status,
             note: note(submission, outcome),
@@ -142,16 +142,21 @@ impl Report {
             graded_as: String::new(),
             input: String::new(),
             files: submission.files.iter().map(|file| File::of(&file.path, &file.content)).collect(),
-            moved: submission.files.iter().filter_map(Moved::of).collect(),
-            ignored: submission
-                .ignored
-                .iter()
-                .map(|ignored| Left { path: ignored.path.clone(), why: ignored.why.into() })
-                .collect(),
+            moved: Vec::new(),
+            ignored: Vec::new(),
             look_at: lines_to_look_at(submission),
             stages,
             tests,
-        }
+        };
+        report.annotate(submission);
+        report
+    }
+
+    /// Records the facts about a submission that can change without affecting its grade.
+    pub(crate) fn annotate(&mut self, submission: &Submission) {
+        self.moved = submission.files.iter().filter_map(Moved::of).collect();
+        let ignored = submission.ignored.iter();
+        self.ignored = ignored.map(|file| Left { path: file.path.clone(), why: file.why.into() }).collect();
     }
 
     /// Deducts points for late days and extra attempts, replacing any earlier deduction.

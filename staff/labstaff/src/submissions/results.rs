@@ -4,12 +4,10 @@
 //! last: once it exists, every file that it refers to is complete.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
 use std::fs;
 use std::io::ErrorKind;
 use std::path::Path;
 
-use anstream::adapter::strip_str;
 use lab::os::disk;
 use lab::picture::{page, page_name};
 use lab::terminal::put;
@@ -17,13 +15,13 @@ use lab::{Error, show};
 use labgrading::{Catalog, Policy};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
+use super::details::{self, Details, TestDetails};
 use super::feedback::{self, FEEDBACK};
-use super::late_days::HandedIn;
-use super::outcome::{NotBuilt, Status, SubmissionOutcome};
+use super::outcome::{Status, SubmissionOutcome};
 use super::plan::Plan;
-use super::report::{Report, out_of};
+use super::report::Report;
 use super::{hidden_seeds, summary, unstarted};
 use crate::stderr::{folded, say, shortened};
 
@@ -56,25 +54,11 @@ pub(crate) fn read(out: &Path, name: &str) -> Option<Report> {
 
 /// The hidden seed that each test of a graded submission ran first, by test ID.
 pub(crate) fn first_hidden_seeds(out: &Path, name: &str) -> BTreeMap<String, u64> {
-    #[derive(Default, Deserialize)]
-    struct File {
-        tests: Vec<Test>,
-    }
-    #[derive(Deserialize)]
-    struct Test {
-        id: String,
-        #[serde(default)]
-        seeds: Vec<Run>,
-    }
-    #[derive(Deserialize)]
-    struct Run {
-        seed: u64,
-    }
-    let first = |test: Test| {
+    let first = |test: TestDetails| {
         let hidden = test.seeds.iter().map(|run| run.seed).filter(|seed| *seed >= hidden_seeds::FIRST);
         Some((test.id, hidden.min()?))
     };
-    read_as::<File>(out, name).unwrap_or_default().tests.into_iter().filter_map(first).collect()
+    read_as::<Details>(out, name).unwrap_or_default().tests.into_iter().filter_map(first).collect()
 }
 
 fn read_as<T: DeserializeOwned>(out: &Path, name: &str) -> Option<T> {
@@ -106,7 +90,7 @@ pub(crate) fn read_all(out: &Path, plan: &Plan) -> Result<Vec<Report>, Error> {
         ),
     };
     Err(Error::Kit(folded(&format!(
-        "{} of {} submissions have no result yet: {}.\nResults for other files or other tests do not count.\n{advice}",
+        "{} of {} submissions have no result yet: {}.\nResults for other files, options or versions of the kit do not count.\n{advice}",
         missing.len(),
         plan.submissions.len(),
         shortened(&missing)
@@ -120,10 +104,11 @@ pub(crate) fn deduct_all(
     policy: &Policy,
     reports: &mut [Report],
 ) -> Result<(), Error> {
-    let (handed_in, _) = plan.late.of(&plan.authors())?;
+    let handed_in = plan.late.of(&plan.authors())?.handed_in;
     let mut all = plan.submissions.iter().zip(reports);
     all.try_for_each(|(name, report)| {
-        deduct(out, report, policy, handed_in.get(name).copied().unwrap_or_default())
+        let handed_in = handed_in.get(name).copied().unwrap_or_default();
+        amend(out, name, report, |report| report.deduct(policy, handed_in))
     })
 }
 
@@ -164,72 +149,61 @@ pub(crate) fn print(
 }
 
 /// Writes a submission's result files, its feedback page, and up to `pages` diagrams of its failures.
+/// `hidden` has the IDs of the hidden tests.
 pub(crate) fn write(
     out: &Path,
     name: &str,
     report: &Report,
     outcome: &SubmissionOutcome,
     pages: usize,
+    hidden: &BTreeSet<String>,
     before: Option<&Report>,
 ) -> Result<(), Error> {
-    let mut object = json!(report);
-    let folder = out.join(name);
-    let pictures = write_pages(&folder, outcome, pages)?;
-    disk::write(&folder.join(FEEDBACK), feedback::page(report, outcome, &pictures, before))?;
-    object["pages"] = pictures.into();
-    object["schema"] = "raftlab/submission/1".into();
-    object["kit_version"] = env!("CARGO_PKG_VERSION").into();
-    match outcome {
-        SubmissionOutcome::Graded { grades, not_built, .. } => {
-            object["tests"] = Value::Array(show::tests_json(grades));
-            if let Some(NotBuilt { errors, .. }) = not_built {
-                object["errors"] = errors.as_str().into();
-            }
-        }
-        SubmissionOutcome::Refused(refused) => object["errors"] = refused.errors.as_str().into(),
-        SubmissionOutcome::KitTrouble(text) => object["errors"] = text.as_str().into(),
-        SubmissionOutcome::NothingToGrade => {}
-    }
-    disk::write(&out.join(format!("{name}.txt")), text(report, outcome))?;
-    // This file is written last because it marks the submission as graded.
-    disk::write(&out.join(format!("{name}.json")), pretty(&object))
+    let pages = write_pages(&out.join(name), outcome, pages, hidden)?;
+    save(out, name, report, &details::to_json(report, outcome, pages, hidden, before))
 }
 
-/// Applies deductions to a submission that was graded earlier, and updates each of its files.
-pub(crate) fn deduct(
+/// Changes the report of a submission that was graded earlier, and renders its files again if that made a difference.
+pub(crate) fn amend(
     out: &Path,
+    name: &str,
     report: &mut Report,
-    policy: &Policy,
-    handed_in: HandedIn,
+    change: impl FnOnce(&mut Report),
 ) -> Result<(), Error> {
-    let old = [report.out_of(), report.describe()];
-    report.deduct(policy, handed_in);
-    let new = [report.out_of(), report.describe()];
+    let old = json!(report);
+    change(report);
+    let new = json!(report);
     if old == new {
         return Ok(());
     }
-    let name = &report.name;
-    let texts = [(out.join(format!("{name}.txt")), true), (out.join(name).join(FEEDBACK), false)];
-    for (file, is_plain) in texts {
-        let mut text = fs::read_to_string(&file).map_err(|error| Error::file("read", &file, &error))?;
-        for (old, new) in old.iter().zip(&new) {
-            let written = |text: &String| if is_plain { text.clone() } else { feedback::escape(text) };
-            text = text.replacen(&written(old), &written(new), 1);
-        }
-        disk::write(&file, text)?;
-    }
-    let file = out.join(format!("{name}.json"));
-    let text = fs::read(&file).map_err(|error| Error::file("read", &file, &error))?;
-    let mut object: Value = serde_json::from_slice(&text).expect("it was read a moment ago");
-    let report = json!(report);
-    for field in ["points", "percent_off", "taken_off"] {
-        object[field] = report[field].clone();
-    }
-    disk::write(&file, pretty(&object))
+    let mut object: Map<String, Value> = read_as(out, name).ok_or_else(|| damaged(name))?;
+    // The other fields stay as they are, because the file says more about each test than the report does.
+    let is_changed = |field: &String| old.get(field) != new.get(field);
+    object.retain(|field, _| !is_changed(field));
+    object.extend(new.as_object().cloned().into_iter().flatten().filter(|(field, _)| is_changed(field)));
+    save(out, name, report, &object.into())
+}
+
+/// Writes a result file, and the feedback that is rendered from it.
+fn save(out: &Path, name: &str, report: &Report, object: &Value) -> Result<(), Error> {
+    let details = Details::deserialize(object).map_err(|_| damaged(name))?;
+    disk::write(&out.join(name).join(FEEDBACK), feedback::page(report, &details))?;
+    disk::write(&out.join(format!("{name}.txt")), feedback::text(report, &details))?;
+    // This file is written last because it marks the submission as graded.
+    disk::write(&out.join(format!("{name}.json")), pretty(object))
+}
+
+fn damaged(name: &str) -> Error {
+    Error::Kit(format!("{name}.json in the results folder is damaged; delete it, and grade again"))
 }
 
 /// Writes the pages to a folder of their own, replacing those of an earlier run. Returns their names.
-fn write_pages(folder: &Path, outcome: &SubmissionOutcome, count: usize) -> Result<Vec<String>, Error> {
+fn write_pages(
+    folder: &Path,
+    outcome: &SubmissionOutcome,
+    count: usize,
+    hidden: &BTreeSet<String>,
+) -> Result<Vec<String>, Error> {
     for old in fs::read_dir(folder).into_iter().flatten().flatten() {
         let page = old.path();
         if page.extension().is_some_and(|kind| kind == "html") {
@@ -237,7 +211,9 @@ fn write_pages(folder: &Path, outcome: &SubmissionOutcome, count: usize) -> Resu
         }
     }
     let SubmissionOutcome::Graded { grades, .. } = outcome else { return Ok(Vec::new()) };
-    let telling = show::telling(grades);
+    let mut telling = show::telling(grades);
+    // A diagram would show a hidden test's whole run, and a command that students cannot use.
+    telling.retain(|grade| !hidden.contains(&grade.test.id));
     let traces = telling.iter().filter_map(|grade| Some((grade, grade.trace()?)));
     let mut names = Vec::new();
     for (grade, trace) in traces.take(count) {
@@ -268,44 +244,4 @@ fn summary(reports: &[Report], plan: &Plan) -> Value {
 
 fn pretty(value: &Value) -> String {
     format!("{value:#}\n")
-}
-
-/// A submission's results as text, for students and teaching assistants.
-fn text(report: &Report, outcome: &SubmissionOutcome) -> String {
-    let mut text = format!("{}\n\nstatus   {}\n", report.name, report.describe());
-    let mut put =
-        |line: std::fmt::Arguments<'_>| text.write_fmt(line).expect("writing to a String cannot fail");
-    put(format_args!("points   {}\n", report.out_of()));
-    for stage in &report.stages {
-        let points = out_of(stage.points, stage.max_points);
-        put(format_args!("{:<7}  {points}\n", format!("  {}", stage.id.to_uppercase())));
-    }
-    for file in &report.files {
-        put(format_args!("graded   {}  {} bytes, hash {}\n", file.path, file.bytes, file.hash));
-    }
-    for moved in &report.moved {
-        put(format_args!("moved    {} to {}\n", moved.from, moved.path));
-    }
-    for look in &report.look_at {
-        put(format_args!("look at  {}:{}: {}\n", look.path, look.line, look.what));
-    }
-    for left in &report.ignored {
-        put(format_args!("ignored  {}: {}\n", left.path, left.why));
-    }
-    match outcome {
-        SubmissionOutcome::Graded { grades, not_built, .. } => {
-            put(format_args!("\n"));
-            grades.0.iter().for_each(|grade| put(format_args!("{}", strip_str(&show::grade_line(grade)))));
-            for failure in grades.0.iter().filter_map(|grade| grade.failure()) {
-                put(format_args!("\n{}", failure.report));
-            }
-            if let Some(NotBuilt { lab, errors }) = not_built {
-                put(format_args!("\nLab {lab} was not built.\n\n{errors}"));
-            }
-        }
-        SubmissionOutcome::Refused(refused) => put(format_args!("\n{}", refused.errors)),
-        SubmissionOutcome::KitTrouble(error) => put(format_args!("\n{error}\n")),
-        SubmissionOutcome::NothingToGrade => {}
-    }
-    text
 }

@@ -19,25 +19,33 @@ use crate::submissions::plan::Plan;
 /// What course systems write into a cell that has no grade: Moodle a dash, and Blackboard a status.
 const EMPTY: [&str; 3] = ["", "-", "needs grading"];
 
+/// The aliases of the format `canvas`.
+pub(super) const OTHER_SYSTEMS: [&str; 3] = ["moodle", "blackboard", "brightspace"];
+
+/// The arguments that ask for a gradebook.
+fn formats() -> impl Iterator<Item = (&'static str, &'static str)> {
+    OTHER_SYSTEMS.into_iter().chain(["canvas"]).map(|name| ("format", name))
+}
+
 /// The gradebook, and the options for filling it in.
 #[derive(Args, Debug, Default)]
 pub(crate) struct GradebookArguments {
     /// For a gradebook: the exported file.
-    #[arg(long, value_name = "FILE", required_if_eq("format", "canvas"))]
+    #[arg(long, value_name = "FILE", required_if_eq_any(formats()))]
     gradebook: Option<PathBuf>,
     /// For a gradebook: the assignment's title.
-    #[arg(long, value_name = "TITLE", required_if_eq("format", "canvas"))]
+    #[arg(long, value_name = "TITLE", required_if_eq_any(formats()))]
     column: Option<String>,
     /// For a gradebook: the points that the column is worth, if the file does not say.
     #[arg(long, value_name = "POINTS", value_parser = parse_maximum)]
     out_of: Option<f64>,
     /// Has no effect: points are always scaled to the column.
     #[arg(long)]
-    scale: bool,
+    pub(super) scale: bool,
     /// For a gradebook: the column that the submissions are named after.
     #[arg(long = "match", value_name = "TITLE")]
     only: Option<String>,
-    /// For a gradebook: a CSV file with the columns submission and student, or GitHub Classroom's roster.
+    /// For a gradebook: a CSV file with the columns submission and student, or a roster of Classroom 50 or GitHub Classroom.
     #[arg(long, value_name = "FILE")]
     names: Option<PathBuf>,
 }

@@ -75,6 +75,10 @@ struct Named {
 /// Reads the results of the submission called `name`, or of all submissions.
 pub(super) fn read_all(out: &Path, plan: &Plan, name: Option<&str>) -> Result<Vec<Graded>, Error> {
     if let Some(name) = name {
+        // A result file can be exported without its plan.
+        let has_file = plan.assignment.is_none() && out.join(format!("{name}.json")).is_file();
+        let name =
+            &if has_file || plan.submissions.is_empty() { name.into() } else { plan.find_submission(name)? };
         let graded: Graded = read(out, name)?;
         if !plan.accepts(name, &graded.input) {
             let why = format!("the result of {name} is for other files or other tests; grade it again");

@@ -36,7 +36,7 @@ For one submission (NAME, or the only one in OUT):
 For the whole class, or only for NAME:
   junit         JUnit XML, with one suite per submission
   csv           a table with one row per submission
-  canvas        a gradebook of any course system, with one column filled in
+  canvas        a gradebook with one column filled in; also called moodle, blackboard or brightspace
 
 A submission with its own messages is scored out of fewer points; every format scales it to the full points.
 
@@ -58,7 +58,7 @@ pub(crate) struct ExportArguments {
     /// The folder with the results.
     #[arg(value_name = "OUT")]
     out: PathBuf,
-    /// The name of a submission.
+    /// The name of a submission, or of its author.
     #[arg(value_name = "NAME")]
     name: Option<String>,
     #[command(flatten)]
@@ -72,6 +72,7 @@ enum Format {
     Classroom50,
     Junit,
     Csv,
+    #[value(aliases = gradebook::OTHER_SYSTEMS)]
     Canvas,
 }
 
@@ -104,6 +105,12 @@ pub(super) fn export(arguments: &ExportArguments) -> Result<(Vec<u8>, String), E
         )));
     }
     let mut summary = Summary::of(&plan, &arguments.out, &graded);
+    if arguments.gradebook.scale {
+        summary.add(
+            Topic::Note,
+            "--scale has no effect: the whole points of each report are always scaled".into(),
+        );
+    }
     let text = match arguments.format {
         Format::Gradescope => pretty(&gradescope::results(&graded[0])),
         Format::Prairielearn => pretty(&prairielearn::results(&graded[0])),

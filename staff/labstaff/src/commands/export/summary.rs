@@ -5,15 +5,16 @@ use std::fmt;
 use std::path::Path;
 
 use super::input::Graded;
-use crate::roster::systems::is_marked_late;
+use crate::roster::systems::canvas::is_marked_late;
 use crate::stderr::{folded, shortened};
 use crate::submissions::files::{KIT_FILE, may_be_work};
+use crate::submissions::late_days::Matches;
 use crate::submissions::plan::Plan;
 use crate::submissions::{results, unstarted};
 
 pub(super) const ADVICE: &str = "To enter these, pass --names FILE, a CSV file with the columns submission and \
-    student (an ID, a login or an email address), or GitHub Classroom's roster. An empty student leaves a \
-    submission out. If the submissions are named after one column, pass --match TITLE.";
+    student (an ID, a login or an email address), or a roster of Classroom 50 or GitHub Classroom. An empty student \
+    leaves a submission out. If the submissions are named after one column, pass --match TITLE.";
 
 /// The kinds of lines, in the order in which they are printed. Each line starts with its kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -46,11 +47,12 @@ impl Summary {
             Summary { unstarted: unstarted::warning(plan, out, &reports), ..Summary::default() };
         summary.extend(Topic::Note, plan.notice().map(String::from));
         // An earlier release may have applied a table that is now considered unclear.
-        let (handed_in, unused) = plan.late.of(&plan.authors()).unwrap_or_else(|doubt| {
+        let Matches { handed_in, unused, by_id } = plan.late.of(&plan.authors()).unwrap_or_else(|doubt| {
             summary.add(Topic::Late, doubt.to_string());
             Default::default()
         });
         summary.extend(Topic::Unused, unused);
+        summary.extend(Topic::Note, by_id);
         for graded in class {
             let name = &graded.name;
             match graded.score() {
@@ -58,7 +60,7 @@ impl Summary {
                 Some(0.0) => summary.add(Topic::Zero, format!("{name}: {}", graded.outcome())),
                 Some(_) => {}
             }
-            if is_marked_late(name) && handed_in.get(name).is_none_or(|late| late.days_late == 0) {
+            if is_marked_late(name) && !handed_in.contains_key(name) {
                 let advice = "pass them to `cargo lab collect --metadata FILE`";
                 summary.add(Topic::Late, format!("{name} is marked late, but has no late days; {advice}"));
             }

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use lab::commands::parse_count;
 use lab::kit::Code;
 use lablauncher::code::{Whose, code};
@@ -48,7 +48,8 @@ about the remaining risk.
 
 Once three tests of a stage have hung or exited, its remaining tests are skipped and score no points.
 
-Rerunning the same command resumes an earlier run, however it ended. Only changed submissions are regraded. Late days \
+Rerunning the same command resumes an earlier run, however it ended. A submission is regraded if its graded files, \
+the options or the kit have changed; the book, and tables or logs in the kit's top folder, do not count. Late days \
 are kept until you supply another --metadata file, and changing the late penalty does not trigger regrading. Use one \
 results folder for each assignment: late days never carry over to other tests.
 
@@ -84,8 +85,8 @@ pub(crate) struct GradeArguments {
     /// Grade only one of N shards of the class, such as 3/16. `cargo lab collect` combines the results.
     #[arg(long, value_name = "K/N")]
     pub(crate) shard: Option<Shard>,
-    /// Regrade only this submission, and keep the results and the late days of the others.
-    #[arg(long, value_name = "NAME", conflicts_with_all = ["shard", "metadata"])]
+    /// Regrade only this submission, and keep the results of the others.
+    #[arg(long, value_name = "NAME", conflicts_with = "shard")]
     pub(crate) only: Option<String>,
     /// Regrade everything. Without --secret or --only, this also draws new hidden seeds.
     #[arg(long)]
@@ -117,7 +118,14 @@ impl GradeArguments {
         words.extend(self.seeds.map(|seeds| format!("--seeds {seeds}")));
         words.push(format!("--hidden-seeds {}", self.hidden_seeds));
         words.extend(self.raft.or(self.kv).map(|_| self.code().suffix.trim().to_owned()));
+        words.extend(self.disabled_layers().iter().map(|layer| format!("--without {layer}")));
         words.join(" ")
+    }
+
+    /// The names of the layers in `--without`, in a fixed order.
+    pub(crate) fn disabled_layers(&self) -> Vec<String> {
+        let layers = Layer::value_variants().iter().filter(|layer| self.without.contains(layer));
+        layers.filter_map(Layer::to_possible_value).map(|value| value.get_name().to_owned()).collect()
     }
 
     /// The code to grade: the whole submission, or only its higher labs on top of the reference.

@@ -4,20 +4,17 @@
 
 mod args;
 
-use std::collections::BTreeMap;
-use std::fs;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use lab::Error;
 use lab::kit::Kit;
-use labgrading::{Catalog, Test, bytes_hash, files_under};
+use labgrading::{Catalog, Test, bytes_hash};
 use lablauncher::code;
 
-use crate::roster::authors::Author;
-use crate::roster::matcher::Roster;
 use crate::roster::systems;
-use crate::stderr::{folded, say, shortened};
+use crate::stderr::{folded, say};
 use crate::submissions::discover::Submissions;
 use crate::submissions::grader::{Grader, Grading};
 use crate::submissions::hidden_seeds::Secret;
@@ -26,40 +23,22 @@ use crate::submissions::outcome::SubmissionOutcome;
 use crate::submissions::plan::{Assignment, Plan, Shard};
 use crate::submissions::report::Report;
 use crate::submissions::submission::Submission;
-use crate::submissions::{discover, results, summary};
-use crate::work_tree::WorkTree;
+use crate::submissions::{discover, hidden_tests, kit_hash, results, summary};
+use crate::work_tree::{WorkTree, read_kit};
 
 pub(crate) use self::args::{GradeArguments, HELP};
 
 /// Grades a class, or one shard of it.
 pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> Result<(), Error> {
-    let class = Class::open(catalog, kit, arguments, &hash_of_tests(catalog, kit)?)?;
+    let class = Class::open(catalog, kit, arguments, |left_out| Ok(kit_hash::of(&read_kit(kit, left_out)?)))?;
     let (code, Class { plan, out, .. }) = (arguments.code(), &class);
     let secret = Secret::of(out, arguments.secret.as_deref(), plan.seed_derivation)?;
-    let mut left_out = discover::left_out(kit, code, &class.folder, out);
-    left_out.extend(private_files(kit, arguments));
-    let tree = WorkTree::of(kit, &left_out)?;
+    let tree = WorkTree::of(kit, &class.left_out)?;
     let mut grader = Grader::new(catalog, tree, class.tests.clone(), code, plan, secret, &arguments.without);
     match class.grade(&mut grader)? {
         Some(reports) => results::print(catalog, out, &reports, plan, arguments.json),
         None => Ok(()),
     }
-}
-
-/// A hash of the source of the tests and the harness. Unlike the kit's hash, it ignores logs and exports.
-fn hash_of_tests(catalog: &Catalog, kit: &Kit) -> Result<String, Error> {
-    let packages = catalog.labs.iter().map(|lab| &*lab.package).chain([""]);
-    let mut hashes = Vec::new();
-    for folder in
-        packages.map(|package| kit.root().join(package).join("tests")).filter(|folder| folder.is_dir())
-    {
-        let files = files_under(&folder).map_err(|error| Error::file("read", &folder, &error))?;
-        for file in files.iter().filter(|file| file.extension().is_some_and(|extension| extension == "rs")) {
-            hashes.push(bytes_hash(&fs::read(file).map_err(|error| Error::file("read", file, &error))?));
-        }
-    }
-    hashes.sort();
-    Ok(bytes_hash(hashes.concat().as_bytes()))
 }
 
 /// The paths in the kit of the secret and the late days, if they are stored there. Submissions must not read them.
@@ -76,8 +55,11 @@ pub(super) struct Class<'a> {
     kit: &'a Kit,
     arguments: &'a GradeArguments,
     pub(super) tests: Vec<&'a Test>,
-    /// The folders of the submissions and of the results.
-    folder: PathBuf,
+    /// The IDs of the hidden tests among them.
+    hidden: BTreeSet<String>,
+    /// The parts of the kit that submissions are built without.
+    left_out: Vec<PathBuf>,
+    /// The results folder.
     out: PathBuf,
     submissions: Submissions,
     plan: Plan,
@@ -87,16 +69,18 @@ pub(super) struct Class<'a> {
 }
 
 impl<'a> Class<'a> {
-    /// Finds the submissions, and writes the plan. `source` is a hash of the source of the tests.
+    /// Finds the submissions, and writes the plan. `hash_kit` hashes the kit without the given parts.
     pub(super) fn open(
         catalog: &'a Catalog,
         kit: &'a Kit,
         arguments: &'a GradeArguments,
-        source: &str,
+        hash_kit: impl FnOnce(&[PathBuf]) -> Result<String, Error>,
     ) -> Result<Class<'a>, Error> {
         let tests = code::select(catalog, arguments.code(), &arguments.names)?;
         let (folder, out) = discover::places(kit, &arguments.submissions, arguments.out.as_deref())?;
         let submissions = discover::submissions_in(&folder)?;
+        let mut left_out = discover::left_out(kit, arguments.code(), &folder, &out);
+        left_out.extend(private_files(kit, arguments));
         let names: Vec<String> = submissions.keys().cloned().collect();
         // A single submission must run on the same seeds as the others.
         let (secret, fresh) = (arguments.secret.as_deref(), arguments.fresh && arguments.only.is_none());
@@ -108,11 +92,18 @@ impl<'a> Class<'a> {
             submitters: systems::submitters(&folder, &names),
             submissions: names,
             asked: arguments.describe(),
-            assignment: Some(assignment(catalog, kit, arguments, &tests, source, &submissions)),
+            assignment: Some(assignment(
+                catalog,
+                kit,
+                arguments,
+                &tests,
+                &hash_kit(&left_out)?,
+                &submissions,
+            )),
             ..Plan::default()
         };
         let authors = plan.authors();
-        let only = arguments.only.as_deref().map(|only| find_submission(only, &authors)).transpose()?;
+        let only = arguments.only.as_deref().map(|only| plan.find_submission(only)).transpose()?;
         let earlier = Plan::read(&out)?;
         if let Some(earlier) = &earlier {
             check_reuse(earlier, &plan, arguments)?;
@@ -125,7 +116,20 @@ impl<'a> Class<'a> {
         plan.late = late;
         results::prepare(&out, fresh && secret.is_none())?;
         plan.write(&out)?;
-        Ok(Class { catalog, kit, arguments, tests, folder, out, submissions, plan, only, handed_in })
+        let hidden = hidden_tests::among(kit, &tests);
+        Ok(Class {
+            catalog,
+            kit,
+            arguments,
+            tests,
+            hidden,
+            left_out,
+            out,
+            submissions,
+            plan,
+            only,
+            handed_in,
+        })
     }
 
     /// Grades this run's share of the class. If that completes it, writes the summary and returns all reports.
@@ -164,17 +168,22 @@ impl<'a> Class<'a> {
         let Class { catalog, out, .. } = self;
         let needed = self.arguments.code().needed_modules(catalog, &self.tests);
         let read = Submission::read(self.kit, &self.submissions[name], &needed);
-        let hash = read.as_ref().map(|submission| grader.hash(submission)).unwrap_or_default();
         let input =
             self.plan.assignment.as_ref().map(|tests| tests.hash(read.as_ref().ok())).unwrap_or_default();
+        // These two change the feedback, but no points, so shards may differ in them.
+        let hash = grader.hash(&format!("{input} {} {:?}", self.arguments.pages, self.hidden));
         let handed_in = self.handed_in.get(name).copied().unwrap_or_default();
         let mut before = results::read(out, name);
         if let Some(report) = before.as_mut().filter(|_| !self.arguments.fresh && self.only.is_none())
             && (&report.graded_as, &report.input) == (&hash, &input)
             && report.is_final()
+            && let Ok(submission) = &read
         {
             pace.find();
-            return results::deduct(out, report, &catalog.policy, handed_in);
+            return results::amend(out, name, report, |report| {
+                report.annotate(submission);
+                report.deduct(&catalog.policy, handed_in);
+            });
         }
         let (mut report, outcome) = match read {
             Ok(submission) => {
@@ -191,7 +200,7 @@ impl<'a> Class<'a> {
         };
         (report.graded_as, report.input) = (hash, input);
         report.deduct(&catalog.policy, handed_in);
-        results::write(out, name, &report, &outcome, self.arguments.pages, before.as_ref())?;
+        results::write(out, name, &report, &outcome, self.arguments.pages, &self.hidden, before.as_ref())?;
         pace.step(&report);
         Ok(())
     }
@@ -203,17 +212,17 @@ fn assignment(
     kit: &Kit,
     arguments: &GradeArguments,
     tests: &[&Test],
-    source: &str,
+    kit_hash: &str,
     submissions: &Submissions,
 ) -> Assignment {
     let runs: Vec<_> =
         tests.iter().map(|test| (&test.id, test.points, arguments.seeds.unwrap_or(test.seeds))).collect();
     let settings = serde_json::json!([
-        source,
+        kit_hash,
+        arguments.disabled_layers(),
         runs,
         arguments.hidden_seeds,
-        arguments.code().name,
-        catalog.policy.credit
+        arguments.code().name
     ]);
     let mut assignment = Assignment {
         folder: arguments.submissions.display().to_string(),
@@ -243,7 +252,7 @@ fn check_reuse(earlier: &Plan, plan: &Plan, arguments: &GradeArguments) -> Resul
     let has_changed = !before.is_empty() && before != asked;
     if has_changed && arguments.only.is_some() {
         return refuse(format!(
-            "--only must use the same tests and seeds as the other submissions: `{before}`"
+            "--only must use the same tests and options as the other submissions: `{before}`"
         ));
     }
     if !earlier.has_tests_of(plan) && !earlier.late.is_empty() && arguments.metadata.is_none() {
@@ -256,22 +265,6 @@ fn check_reuse(earlier: &Plan, plan: &Plan, arguments: &GradeArguments) -> Resul
         say(&folded(&format!("the results in this folder were for `{before}`; this run is for `{asked}`")));
     }
     Ok(())
-}
-
-/// The name of the submission that `only` refers to. `only` may be the author's name.
-fn find_submission(only: &str, authors: &[Author]) -> Result<String, Error> {
-    if authors.iter().any(|author| author.submission == only) {
-        return Ok(only.to_owned());
-    }
-    let row = vec![only.to_owned()];
-    let person = Roster::read(&["name".into()], [(0, &row)].into_iter(), None).unwrap_or_default();
-    let fits = |author: &&Author| person.find(std::slice::from_ref(author))[0].is_ok();
-    let fitting: Vec<&String> = authors.iter().filter(fits).map(|author| &author.submission).collect();
-    match fitting[..] {
-        [] => Err(Error::Usage(format!("there is no submission called '{only}'"))),
-        [name] => Ok(name.clone()),
-        ref several => Err(Error::Usage(format!("'{only}' could be {}", shortened(several)))),
-    }
 }
 
 /// Grading progress, and an estimate of the remaining time.

@@ -6,7 +6,7 @@ use super::course::Course;
 use crate::submissions::samples::{Files, RAFT, kit_file, submitted, tar, tar_gz, zip};
 
 /// A Raft that earns all points of lab 2.
-const PERFECT: &[u8] = b"1000";
+pub(super) const PERFECT: &[u8] = b"1000";
 const WORK: Files = &[(RAFT, PERFECT)];
 
 /// Berg's Canvas ID is Moss's student number, and Moss's is the number of the lab.
@@ -21,7 +21,7 @@ Points Possible,,,,,100
 const ONE_DAY: Option<&str> = Some("name,days_late\nann,1\n");
 
 /// A class that has been graded on stage 2A.
-fn graded(files: Files) -> Course {
+pub(super) fn graded(files: Files) -> Course {
     let course = Course::new();
     course.write("gradebook.csv", GRADEBOOK);
     course.hand_in(files);
@@ -29,20 +29,20 @@ fn graded(files: Files) -> Course {
     course
 }
 
-fn ann_and_bob() -> Course {
+pub(super) fn ann_and_bob() -> Course {
     graded(&[("ann/raft.rs", PERFECT), ("bob/raft.rs", PERFECT)])
 }
 
 /// Checks the cells of Ames, Berg and Moss, and a part of the summary.
 #[track_caller]
-fn assert_filled(course: &Course, options: &str, cells: &str, part: &str) {
+pub(super) fn assert_filled(course: &Course, options: &str, cells: &str, part: &str) {
     let (filled, summary) = course.fill(options).unwrap();
     assert_eq!(filled.join("|"), cells, "{summary}");
     assert!(summary.contains(part), "{summary}");
 }
 
 #[track_caller]
-fn assert_refused<T: std::fmt::Debug>(result: Result<T, Error>, part: &str) {
+pub(super) fn assert_refused<T: std::fmt::Debug>(result: Result<T, Error>, part: &str) {
     let error = result.unwrap_err().to_string().replace("\n  ", " ");
     assert!(error.contains(part), "{error}");
 }

@@ -54,7 +54,7 @@ impl Course {
     /// Like [`Course::grade`], but is interrupted after `limit` submissions.
     pub(super) fn grade_until(&self, limit: usize, options: &str) -> Result<usize, Error> {
         let (kit, arguments) = (samples::kit(), self.parse(&format!("@class --out @out {options}")));
-        let class = grade::Class::open(catalog()?, &kit, &arguments, "")?;
+        let class = grade::Class::open(catalog()?, &kit, &arguments, |_| Ok(String::new()))?;
         let mut grader = FakeGrader { tests: &class.tests, left: limit };
         class.grade(&mut grader)?;
         Ok(limit - grader.left)
@@ -89,8 +89,8 @@ struct FakeGrader<'a> {
 }
 
 impl Grading for FakeGrader<'_> {
-    fn hash(&self, submission: &Submission) -> String {
-        submission.hash()
+    fn hash(&self, inputs: &str) -> String {
+        inputs.into()
     }
 
     fn prepare(&mut self) -> Result<(), Error> {

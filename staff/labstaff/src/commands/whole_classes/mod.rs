@@ -4,4 +4,6 @@
 
 mod cases;
 mod course;
+mod matching;
 mod random;
+mod reuse;

@@ -1,7 +1,9 @@
-//! GitHub Classroom: a repository `ASSIGNMENT-USERNAME` for each student, and a roster that lists the usernames.
+//! GitHub Classroom and Classroom 50: a repository for each student, and a roster that lists the usernames.
 //!
-//! The roster has the columns `identifier`, `github_username`, `github_id` and `name` (abc-classroom.readthedocs.io,
-//! "Managing the classroom roster"). Both parts of a repository's name may contain hyphens.
+//! GitHub Classroom names a repository `ASSIGNMENT-USERNAME`. Its roster has the columns `identifier`, `github_username`,
+//! `github_id` and `name` (abc-classroom.readthedocs.io, "Managing the classroom roster"). Classroom 50 uses
+//! `CLASSROOM-ASSIGNMENT-USERNAME`, and the columns `username`, `first_name`, `last_name`, `email`, `section`,
+//! `github_id` and `role` (the teacher's guide of foundation50/classroom50). Every part of a name may contain hyphens.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,14 +2,13 @@
 
 mod blackboard;
 mod brightspace;
-mod canvas;
+pub(crate) mod canvas;
 pub(crate) mod classroom;
 mod gradescope;
 mod moodle;
 
 use std::path::Path;
 
-pub(crate) use self::canvas::is_marked_late;
 use super::identity::{Download, Submitters};
 use crate::stderr::say;
 

@@ -1,0 +1,131 @@
+//! What a submission's result file holds besides its [`Report`]. Together, they are all that its feedback shows.
+
+use std::collections::BTreeSet;
+
+use lab::picture::page_name;
+use lab::show;
+use labgrading::Class;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::hidden_tests;
+use super::outcome::{NotBuilt, SubmissionOutcome};
+use super::report::{Report, Score};
+
+/// The details of a result. Files from earlier releases lack some fields.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Details {
+    pub(super) tests: Vec<TestDetails>,
+    /// The compiler's errors, or another reason why tests did not run.
+    pub(super) errors: String,
+    /// The lab that `errors` belong to, if earlier labs were graded.
+    pub(super) unbuilt_lab: Option<String>,
+    /// The file names of the diagrams.
+    pages: Vec<String>,
+    /// The ID of one test for each cause of failure, most informative first.
+    featured: Option<Vec<String>>,
+    /// The IDs of the tests that scored more in the previous result.
+    pub(super) regressions: Vec<String>,
+}
+
+/// One test, as [`show::tests_json`] writes it.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct TestDetails {
+    pub(super) id: String,
+    pub(super) title: String,
+    pub(super) points: Option<u32>,
+    pub(super) max_points: u32,
+    /// `None` if the submission was not built.
+    pub(super) passed: Option<bool>,
+    pub(super) class: Option<Class>,
+    cause: Option<String>,
+    pub(super) summary: Option<String>,
+    pub(super) report: Option<String>,
+    pub(super) failed_seed: Option<u64>,
+    pub(super) seeds: Vec<Run>,
+}
+
+#[derive(Debug, Deserialize)]
+pub(super) struct Run {
+    pub(super) seed: u64,
+}
+
+impl Details {
+    /// The failures to show on the feedback page.
+    pub(super) fn featured(&self) -> Vec<&TestDetails> {
+        if let Some(ids) = &self.featured {
+            return ids.iter().filter_map(|id| self.tests.iter().find(|test| test.id == *id)).collect();
+        }
+        // An earlier release recorded its choice only by drawing diagrams.
+        let has_failed =
+            |test: &&TestDetails| !matches!(test.class, None | Some(Class::NotStarted | Class::NotJudged));
+        let (mut failed, mut causes) =
+            (Vec::from_iter(self.tests.iter().filter(has_failed)), BTreeSet::new());
+        failed.sort_by_key(|test| self.diagram(test).is_none());
+        failed.retain(|test| causes.insert(&test.cause));
+        failed
+    }
+
+    /// The file name of a test's diagram, if it has one.
+    pub(super) fn diagram(&self, test: &TestDetails) -> Option<String> {
+        Some(page_name(&test.id, test.failed_seed)).filter(|name| self.pages.contains(name))
+    }
+}
+
+/// The content of a result file. `hidden` has the IDs of the hidden tests, and `before` is the previous report.
+pub(super) fn to_json(
+    report: &Report,
+    outcome: &SubmissionOutcome,
+    pages: Vec<String>,
+    hidden: &BTreeSet<String>,
+    before: Option<&Report>,
+) -> Value {
+    let mut object = json!(report);
+    object["schema"] = "raftlab/submission/1".into();
+    object["kit_version"] = env!("CARGO_PKG_VERSION").into();
+    object["pages"] = pages.into();
+    object["regressions"] = before.map(|before| regressions(before, report)).unwrap_or_default().into();
+    match outcome {
+        SubmissionOutcome::Graded { grades, not_built, .. } => {
+            let mut tests = show::tests_json(grades);
+            for (test, grade) in tests.iter_mut().zip(&grades.0) {
+                if let Some(failure) = grade.failure().filter(|_| hidden.contains(&grade.test.id)) {
+                    test["report"] = hidden_tests::report(&grade.test.id, &failure.report).into();
+                }
+            }
+            object["tests"] = tests.into();
+            object["featured"] = show::telling(grades).iter().map(|grade| &*grade.test.id).collect();
+            if let Some(NotBuilt { lab, errors }) = not_built {
+                object["unbuilt_lab"] = lab.as_str().into();
+                object["errors"] = errors.as_str().into();
+            }
+        }
+        SubmissionOutcome::Refused(refused) => object["errors"] = refused.errors.as_str().into(),
+        SubmissionOutcome::KitTrouble(text) => object["errors"] = text.as_str().into(),
+        SubmissionOutcome::NothingToGrade => {}
+    }
+    object
+}
+
+fn regressions(before: &Report, now: &Report) -> Vec<String> {
+    let earlier = |id: &str| before.tests.iter().find(|test| test.id == id).and_then(|test| test.points);
+    let is_lost = |test: &&Score| earlier(&test.id) > test.points && test.points.is_some();
+    now.tests.iter().filter(is_lost).map(|test| test.id.clone()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_older_result_features_each_cause_once_and_keeps_its_diagrams() {
+        let test = |id, cause| json!({ "id": id, "class": "safety", "cause": cause, "failed_seed": 1 });
+        let tests =
+            [test("2a::a", "vote"), test("2a::b", "vote"), test("2a::c", "term"), json!({ "id": "2a::d" })];
+        let details =
+            Details::deserialize(json!({ "tests": tests, "pages": [page_name("2a::b", Some(1))] })).unwrap();
+        assert_eq!(Vec::from_iter(details.featured().iter().map(|test| &test.id)), ["2a::b", "2a::c"]);
+    }
+}
