@@ -1,8 +1,9 @@
 //! Finds one cause for each event: an earlier event without which it would not have happened.
 //!
-//! The trace does not show a server's memory, so causes are inferred from the rules of Raft: a server replies because
+//! Most causes are inferred from the rules of Raft: a server replies because
 //! a request arrived, becomes leader because of the last vote, and sends an entry because a client submitted it.
-//! Timeouts, client commands, faults and scripted peers' requests have no cause.
+//! Timeouts, client commands, faults and scripted peers' requests have no cause. If the commit index is watched, the cause
+//! of applying an entry is exact.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -36,6 +37,8 @@ struct Memory {
     /// The last stall during which something changed on the node, and when it ended.
     stall: Option<(usize, Duration)>,
     crashed: Option<usize>,
+    /// Each value of its watched commit index, and the event that caused it.
+    commits: BTreeMap<usize, Option<usize>>,
 }
 
 impl Trace {
@@ -44,7 +47,14 @@ impl Trace {
         let mut nodes: BTreeMap<usize, Memory> = BTreeMap::new();
         let mut causes = Vec::with_capacity(self.events.len());
         let mut open_stalls: BTreeSet<(Duration, usize)> = BTreeSet::new();
+        let mut updates = self.updates.iter().peekable();
         for (place, event) in self.events.iter().enumerate() {
+            while let Some(update) = updates.next_if(|update| update.after <= place) {
+                let commits = update.writes.iter().filter(|write| write.field.name == "commit_index");
+                for index in commits.filter_map(|write| write.new.as_ref()?.parse().ok()) {
+                    nodes.entry(update.node).or_default().commits.entry(index).or_insert(update.cause);
+                }
+            }
             while let Some(&(until, from)) = open_stalls.first().filter(|stall| stall.0 <= event.at) {
                 open_stalls.pop_first();
                 let memory = nodes.entry(self.events[from].node).or_default();
@@ -107,9 +117,10 @@ impl Memory {
             EventKind::Stalled(_) => {
                 self.notable_events.filter(|&last| event.at - trace.events[last].at <= AFTER_STALL)
             }
-            EventKind::Saved(_) | EventKind::Applied { .. } | EventKind::Returned { .. } => {
-                self.notable_events
+            EventKind::Applied { index, .. } => {
+                self.commits.range(index..).next().and_then(|(_, cause)| *cause).or(self.notable_events)
             }
+            EventKind::Saved(_) | EventKind::Returned { .. } => self.notable_events,
             EventKind::Started(life) if *life > 1 => self.crashed,
             _ => None,
         }

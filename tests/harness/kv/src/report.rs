@@ -16,7 +16,10 @@ pub(crate) fn report(history: &KvHistory, witness: &KvWitness, known: Option<&Ba
         lines.push("Observed in this run:".into());
         lines.extend(known.seen.lines().map(|fact| wrap(" ", fact)));
     }
-    format!("{}\n\n{}", lines.join("\n"), proof.join("\n"))
+    // After the indented argument come a prefix and a timeline, which the run's own events make redundant.
+    let argument = 1 + proof.iter().skip(1).take_while(|line| line.starts_with(' ')).count();
+    lines.extend(proof.into_iter().take(if known.is_some() { argument } else { usize::MAX }));
+    lines.join("\n")
 }
 
 /// Appends the words of `text` to `start`, wrapping lines the same way as the checker.
@@ -55,9 +58,6 @@ mod tests {
         known.cause = "the client gave up.".into();
         let text = stale_read(Some(&known));
         assert_eq!(text.lines().nth(1), Some("Cause: the client gave up."));
-        assert!(
-            text.contains("\nObserved in this run:\n  S0 replied to #2.\n\nWhy no valid order"),
-            "{text}"
-        );
+        assert!(text.contains("\nObserved in this run:\n  S0 replied to #2.\nWhy no valid order"), "{text}");
     }
 }

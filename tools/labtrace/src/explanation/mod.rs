@@ -5,6 +5,7 @@
 
 mod ranking;
 mod subject;
+mod timeline;
 
 use std::collections::BTreeMap;
 
@@ -40,8 +41,6 @@ pub struct Question<'a> {
     pub rule: &'a str,
     /// The observed behaviour.
     pub seen: &'a str,
-    /// The events that the test has selected, if it has. No others are then shown for context.
-    pub timeline: Option<&'a [(usize, String)]>,
     /// The maximum number of source lines.
     pub source_lines: usize,
 }
@@ -51,10 +50,8 @@ pub struct Question<'a> {
 pub struct Explanation {
     /// The events, with the changes among its lines.
     pub history: CausalHistory,
-    /// True if it shows a change to a variable.
-    pub has_changes: bool,
-    /// True if the rule is about a service rather than about Raft.
-    pub is_about_service: bool,
+    /// True if it shows a service's variables, which then say more than Raft's would.
+    pub shows_service: bool,
 }
 
 /// An event or a thread, and the facts below it.
@@ -79,9 +76,7 @@ impl Trace {
         facts.sort_by_key(|candidate| self.position(&candidate.fact));
         let mut blocks = BTreeMap::new();
         facts.iter().for_each(|candidate| self.add_fact(candidate, &mut blocks));
-        events.retain(|event| {
-            question.timeline.is_none() && (event.is_essential || !ranking.is_incidental(event.place))
-        });
+        events.retain(|event| event.is_essential || !ranking.is_incidental(event.place));
         self.add_context(events, &mut blocks);
 
         let headings = in_columns(&Vec::from_iter(blocks.values().map(|block| block.heading.clone())));
@@ -93,16 +88,15 @@ impl Trace {
             .flat_map(|(heading, block)| [vec![heading], block.rows]);
         Explanation {
             history: CausalHistory { lines: lines.flatten().collect(), told, chain },
-            has_changes: facts.iter().any(|candidate| matches!(candidate.fact, Fact::Update(..))),
-            is_about_service: ranking.subjects == [Subject::Service],
+            shows_service: ranking.subjects == [Subject::Service]
+                && facts.iter().any(|candidate| matches!(candidate.fact, Fact::Update(..))),
         }
     }
 
     fn ranking(&self, question: Question<'_>, chain: &[usize]) -> Ranking<'_> {
         let FailurePoint { at, node, is_silence, .. } = question.moment;
         let events = self.events.partition_point(|event| event.at <= at);
-        let chain =
-            question.timeline.map_or(chain.to_vec(), |told| told.iter().map(|(place, _)| *place).collect());
+        let is_between_groups = question.group.is_none() && self.groups().next().is_some();
         let leader = self.events[..events].iter().rev().find(|event| {
             event.message().is_some_and(
                 |message| matches!(&message.said, Payload::Request(request) if request.is_leaders()),
@@ -115,7 +109,11 @@ impl Trace {
             .chain(leader.map(|event| event.node));
         Ranking {
             trace: self,
-            subjects: Subject::of_violation(question.rule, question.seen),
+            subjects: if is_between_groups {
+                &[Subject::Service]
+            } else {
+                Subject::of_violation(question.rule, question.seen)
+            },
             node: suspects.find(|&node| self.is_server(node) && !self.is_scripted).unwrap_or(1),
             chain: chain.iter().map(|&place| self.send_event(place)).collect(),
             events,

@@ -25,12 +25,12 @@ const FLAG: i32 = 3;
 const ON_CHAIN: i32 = 3;
 /// Added if an index or a term decreases, a vote is replaced, or a message from an old term has an effect.
 const UNUSUAL: i32 = 8;
-/// Added if entries are removed from the end of the log.
-const TRUNCATION: i32 = 3;
+/// Added if the log is truncated, or a next index decreases.
+const SETBACK: i32 = 3;
 /// Subtracted for each other line that has changed the same subject since.
 const SUPERSEDED: i32 = 3;
 /// Subtracted on any server but the one that failed.
-const ELSEWHERE: i32 = 3;
+const ELSEWHERE: i32 = 5;
 /// Subtracted for each selected line within [`NEAR`] lines, which leads to the same code.
 const REDUNDANT: i32 = 3;
 const NEAR: u32 = 10;
@@ -167,12 +167,14 @@ impl<'a> Ranking<'a> {
 
     fn score(&self, update: &Update, subject: Subject, writes: &[Write]) -> i32 {
         let last = &writes[writes.len() - 1];
-        let is_flag = last.new.as_ref().is_some_and(|value| value.contains("true"));
+        let is_flag = !update.is_initial && last.new.as_ref().is_some_and(|value| value.contains("true"));
         let relevance = match self.subjects.iter().position(|&other| other == subject) {
             // Such a field has gone with the enum variant that held it.
             _ if last.key.is_none() && last.new.is_none() => return 0,
             Some(rank) => RELEVANT - rank as i32,
             None if self.subjects == [Subject::Service] || subject == Subject::Bookkeeping => 0,
+            // Counters change all the time.
+            None if subject == Subject::Other && number(&last.new).is_some() => 0,
             None if self.subjects.is_empty() => GENERAL,
             None if subject == Subject::Other => OWN + i32::from(self.is_silence && is_flag) * FLAG,
             None => UNRELATED,
@@ -197,6 +199,8 @@ impl<'a> Ranking<'a> {
             let sent = trace.send_event(place);
             let message = trace.events[sent].message();
             let is_relevant = match (message, &event.deed) {
+                // Where a handler stopped matters only if something failed to happen.
+                _ if sent != place && !self.is_silence => false,
                 (Some(message), _) => {
                     is_service == (trace.is_client(message.to) || trace.is_client(trace.events[sent].node))
                 }
@@ -262,7 +266,8 @@ impl History {
         };
         let truncates =
             subject == Subject::Log && !self.is_compacting && writes.iter().any(|write| write.old.is_some());
-        i32::from(is_unusual || is_stale) * UNUSUAL + i32::from(truncates) * TRUNCATION
+        i32::from(is_unusual || is_stale) * UNUSUAL
+            + i32::from(truncates || (subject == Subject::Next && falls)) * SETBACK
     }
 }
 

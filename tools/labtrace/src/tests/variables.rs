@@ -63,8 +63,7 @@ fn a_table_has_the_real_log_or_says_that_it_is_inferred() {
 fn a_report_shows_the_changes_that_concern_the_rule_below_their_cause() {
     let trace = follower(&["commit_index=0", "election_due=1"], &["commit_index=2", "election_due=5"]);
     let lines = |rule| {
-        let question =
-            Question { group: None, moment: moment(11), rule, seen: "", timeline: None, source_lines: 1 };
+        let question = Question { group: None, moment: moment(11), rule, seen: "", source_lines: 1 };
         let text = trace.explain(question).history.lines.join(" ");
         Vec::from_iter(text.split_whitespace()).join(" ")
     };

@@ -7,12 +7,12 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use labgrading::{Class, Test};
-use labtrace::{Explanation, FailurePoint, Group, Question, Trace, Verdict, seconds};
+use labtrace::{CausalHistory, Explanation, FailurePoint, Group, Question, Trace, Verdict, seconds};
 
 use super::kit_panics;
 use super::passing_run::PassingRun;
 use crate::nodes::node_of;
-use crate::violation::Violation;
+use crate::violation::{Timeline, Violation};
 
 /// The folder of the harness's own code.
 const HARNESS: &str = "tests/harness";
@@ -201,19 +201,17 @@ pub(super) fn causal_history(violation: &Violation, trace: &Trace, is_scripted: 
         is_about_clients: is_between_groups || (is_scripted && trace.names.len() > trace.servers + 1),
         rival: violation.details.rival.map(|(server, term)| (node_of(server).0 as usize, term)),
     };
-    let told = &violation.details.timeline.told;
-    let mut explanation = trace.explain(Question {
-        group,
-        moment,
-        rule: &violation.rule.to_string(),
-        seen: &violation.seen,
-        timeline: has_timeline(violation).then_some(told),
-        source_lines: SOURCE_LINES.saturating_sub(violation.seen.matches(".rs:").count()),
-    });
-    if !told.is_empty() {
-        explanation.history.told.clone_from(told);
+    if has_timeline(violation) {
+        let Timeline { lines, told, .. } = violation.details.timeline.clone();
+        let usual = trace.events_in(group, moment);
+        return match told.is_empty() {
+            true => Explanation { history: CausalHistory { lines, ..usual }, shows_service: false },
+            false => trace.annotate(CausalHistory { lines, told, ..usual }),
+        };
     }
-    explanation
+    let (rule, seen) = (&violation.rule.to_string(), &violation.seen);
+    let source_lines = SOURCE_LINES.saturating_sub(seen.matches(".rs:").count());
+    trace.explain(Question { group, moment, rule, seen, source_lines })
 }
 
 /// True if the test has selected the events to show.
@@ -249,27 +247,23 @@ fn group_concerned(violation: &Violation, trace: &Trace) -> Option<Group> {
 fn sections(
     violation: &Violation,
     trace: &Trace,
-    Explanation { history, has_changes, is_about_service }: &Explanation,
+    Explanation { history, shows_service }: &Explanation,
     details: RunDetails<'_>,
 ) -> Vec<Section> {
     let told: Vec<usize> =
         history.told.iter().map(|(place, _)| *place).chain(history.chain.clone()).collect();
-    let timeline = &violation.details.timeline;
-    let (title, events) = if has_timeline(violation) {
-        (timeline.title.as_deref().unwrap_or("during these operations"), timeline.lines.clone())
+    let title = if has_timeline(violation) {
+        violation.details.timeline.title.as_deref().unwrap_or("during these operations")
     } else if history.has_marks() {
-        ("leading to the failure; each marked event caused the next", history.lines.clone())
+        "leading to the failure; each marked event caused the next"
     } else if !violation.rule.is_about_action() {
-        ("before the failure", history.lines.clone())
+        "before the failure"
     } else {
-        ("leading to the failure", history.lines.clone())
+        "leading to the failure"
     };
     let group = group_concerned(violation, trace);
-    let changes = if has_timeline(violation) && *has_changes { history.lines.clone() } else { Vec::new() };
     let all = Group { letter: 'S', first: 1, servers: if details.is_scripted { 1 } else { trace.servers } };
-    // A service's own variables say more about its failure than Raft's do.
-    let shown =
-        group.or((!has_groups(trace)).then_some(all)).filter(|_| !(*is_about_service && *has_changes));
+    let shown = group.or((!has_groups(trace)).then_some(all)).filter(|_| !shows_service);
     let (source, mut servers) =
         shown.map(|group| trace.titled_table(group, violation.at)).unwrap_or_default();
     servers.extend(trace.watching().advice().filter(|_| !servers.is_empty()).map(String::from));
@@ -283,8 +277,7 @@ fn sections(
             "stalled   by the operating system before the failure".into(),
             trace.stalls_in(group, violation.at, HARNESS, &told),
         ),
-        (format!("events    {title}"), events),
-        ("changes   to variables, each below the event that caused it".into(), changes),
+        (format!("events    {title}"), history.lines.clone()),
         passing_run.unwrap_or_default(),
         faults(many_faults, details.is_scripted),
         ("groups    and their shards at the time of the failure".into(), trace.groups_at(violation.at)),

@@ -1,0 +1,58 @@
+//! Adds a service's variables to events that a test has selected itself, such as those of a non-linearizable history.
+
+use std::collections::BTreeMap;
+
+use super::{Explanation, VALUE_WIDTH, located};
+use crate::causal_history::CausalHistory;
+use crate::event::EventKind;
+use crate::trace::Trace;
+use crate::variables::{RAFT, Update, Write, summarize};
+
+/// The number of events that get a change. Two show an operation that was applied twice.
+const CHANGES_MAX: usize = 2;
+
+impl Trace {
+    /// Inserts changes into `history`, which has one line per event. The last reply to a client also gets its line.
+    #[doc(hidden)]
+    pub fn annotate(&self, mut history: CausalHistory) -> Explanation {
+        let told = Vec::from_iter(history.told.iter().map(|(place, _)| *place));
+        if told.len() != history.lines.len() {
+            return Explanation { history, shows_service: false };
+        }
+        let reply = told.iter().rposition(|&place| self.exchange(place).is_some());
+        let mut changes: BTreeMap<usize, (&Update, &[Write])> = BTreeMap::new();
+        for update in self.updates.iter().filter(|update| !update.writes[0].field.owner.starts_with(RAFT)) {
+            let cause = update.cause.or_else(|| self.start_of(update));
+            let Some(row) = told.iter().position(|&place| Some(place) == cause) else { continue };
+            let is_restart = matches!(self.events[told[row]].deed, EventKind::Started(_));
+            if is_restart && reply.is_none_or(|reply| self.events[told[reply]].node != update.node) {
+                continue;
+            }
+            for writes in update.by_field() {
+                let best = changes.entry(row).or_insert((update, writes));
+                if is_data(writes) && !is_data(best.1) {
+                    *best = (update, writes);
+                }
+            }
+        }
+        let mut rows = BTreeMap::new();
+        for (row, (update, writes)) in changes.into_iter().rev().take(CHANGES_MAX) {
+            rows.extend(
+                update.line.as_ref().map(|line| (row, located(vec![summarize(writes, VALUE_WIDTH)], line))),
+            );
+        }
+        let shows_service = !rows.is_empty();
+        if let Some((row, line)) = reply.and_then(|row| Some((row, self.line_of(told[row])?))) {
+            rows.insert(row, located(vec![self.action(told[row]).into()], line));
+        }
+        for (row, added) in rows.into_iter().rev() {
+            history.lines.splice(row + 1..row + 1, added);
+        }
+        Explanation { history, shows_service }
+    }
+}
+
+/// True for a change to the store, whose keys are strings.
+fn is_data(writes: &[Write]) -> bool {
+    writes.iter().any(|write| write.key.as_ref().is_some_and(|key| key.starts_with('"')))
+}
