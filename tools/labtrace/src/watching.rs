@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::event::Direction;
 use crate::trace::{Trace, Writer};
 use crate::variables::{Update, Watching};
 
@@ -13,21 +14,27 @@ impl Writer {
         self.trace.sources.last().map_or(0, |last| last.serial + 1)
     }
 
-    /// Sets the source line of the last event.
+    /// Sets the source line of the last event. A reply without one gets the last known line of its handler.
     pub fn set_line(&mut self, line: Option<Arc<str>>) {
-        if let Some(last) = self.trace.sources.last_mut() {
+        let Trace { sources, events, .. } = &mut self.trace;
+        let line = line.or_else(|| match events.last()?.message()?.way {
+            Direction::Reply { to } => sources[to?].line.clone(),
+            Direction::Request => None,
+        });
+        if let Some(last) = sources.last_mut() {
             last.line = line;
         }
     }
 
-    /// Records how far the handling of a received message has come.
-    pub fn set_handler_line(&mut self, serial: usize, line: Option<Arc<str>>) {
-        let Trace { sources, events, .. } = &mut self.trace;
-        // Only old events are missing, and this one is almost always recent.
-        let back = sources.last().map_or(0, |last| last.serial + 1 - serial);
-        let place = sources.len().checked_sub(back).filter(|&place| sources[place].serial == serial);
-        if let Some(place) = place.filter(|&place| events[place].sending().is_some()) {
-            sources[place].line = line;
+    /// Records how far the handling of a received message has come. Raft's lines do not count for a client's request.
+    pub fn set_handler_line(&mut self, serial: usize, line: Option<Arc<str>>, is_rafts: bool) {
+        let trace = &mut self.trace;
+        let Ok(place) = trace.sources.binary_search_by_key(&serial, |source| source.serial) else { return };
+        if trace.events[place]
+            .sending()
+            .is_some_and(|sent| !(is_rafts && trace.is_client(trace.events[sent].node)))
+        {
+            trace.sources[place].line = line;
         }
     }
 

@@ -54,7 +54,7 @@ type SourceLine = Option<Arc<str>>;
 /// A watched value.
 struct Value {
     /// The kind of owner, without a number.
-    kind: String,
+    kind: &'static str,
     baseline: Baseline,
     /// The last mutable borrow, until its changes are known.
     pending: Option<Update>,
@@ -124,7 +124,7 @@ impl VariableRecorder {
             let kind = owner(access.at);
             let owner =
                 match values.iter().filter(|((of, _), value)| *of == node && value.kind == kind).count() {
-                    0 => kind.clone(),
+                    0 => kind.to_owned(),
                     others => format!("{kind} {}", others + 1),
                 };
             values.insert((node, access.id), Value { kind, baseline: Baseline::new(owner), pending: None });
@@ -142,7 +142,12 @@ impl VariableRecorder {
             AccessKind::Release if is_live => {
                 let provenance = self.world.provenance();
                 if let Some(cause) = provenance.cause {
-                    self.trace.lock().set_handler_line(cause as usize, self.line(provenance.last_access));
+                    let is_rafts = provenance.last_access.is_some_and(|at| owner(at) == RAFT);
+                    self.trace.lock().set_handler_line(
+                        cause as usize,
+                        self.line(provenance.last_access),
+                        is_rafts,
+                    );
                 }
             }
             _ => {}
@@ -236,14 +241,13 @@ impl Watcher for VariableRecorder {
 }
 
 /// The heading for the variables of a value that is created at this line.
-fn owner(at: CallSite) -> String {
-    let path: Vec<&str> = at.file().trim_end_matches(".rs").split(['/', '\\']).collect();
-    match path.last().copied().unwrap_or_default() {
-        _ if path.contains(&"raft") => RAFT,
-        _ if path.contains(&"server") => SERVICE,
-        file => file,
+fn owner(at: CallSite) -> &'static str {
+    let path = || at.file().trim_end_matches(".rs").rsplit(['/', '\\']);
+    match path().rfind(|part| ["raft", "server"].contains(part)) {
+        Some("raft") => RAFT,
+        Some(_) => SERVICE,
+        None => path().next().unwrap_or_default(),
     }
-    .into()
 }
 
 /// A buffer that refuses more than [`TEXT_MAX`] bytes.
