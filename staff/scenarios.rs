@@ -1,4 +1,4 @@
-//! Tests of `labscenario` that need a working Raft.
+//! Tests of `labscenario` that need a working Raft and service.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -11,7 +11,7 @@ use std::time::Duration;
 use labgrading::text::{Encoding, encode};
 use labrpc::{Purpose, Recording, Stream};
 use labscenario::{
-    Action, Execution, MessageId, Point, Runner, Scenario, Site, Step, Support, Target, Trigger,
+    Action, Execution, MessageId, Operation, Point, Runner, Scenario, Site, Step, Support, Target, Trigger,
 };
 use labtrace::{Kind, Row};
 use serde_json::Value;
@@ -84,6 +84,7 @@ fn random_step(random: &mut Stream, scenario: &Scenario, so_far: &Execution) -> 
         (22, ..) => Action::ReleaseTimers(None),
         _ => Action::Submit(Target::Leader, "x".repeat(random.below(5) as usize)),
     };
+    let action = if scenario.clients > 0 { with_clients(random, scenario, action) } else { action };
     let mut step = Step::new(at.unwrap_or(last + gap), action);
     step.trigger = match (random.below(12), &step.action) {
         (0 | 1, _) => Some(Trigger::Server(one, Point::AfterSave)),
@@ -95,6 +96,20 @@ fn random_step(random: &mut Stream, scenario: &Scenario, so_far: &Execution) -> 
     step
 }
 
+/// Turns commands into operations, and moves some partitions to a client's link.
+fn with_clients(random: &mut Stream, scenario: &Scenario, action: Action) -> Action {
+    let client = random.below(scenario.clients as u64) as usize;
+    match (action, random.below(3) as usize) {
+        (Action::Submit(_, value), kind) => {
+            let operations = [Operation::Get, Operation::Put(value.clone()), Operation::Append(value)];
+            Action::Invoke(client, "k".into(), operations[kind].clone())
+        }
+        (Action::Cut(server, _), 0) => Action::Cut(server, Target::Client(client)),
+        (Action::Isolate(_), 0) => Action::Isolate(Target::Client(client)),
+        (action, _) => action,
+    }
+}
+
 /// Builds a scenario step by step. Passes each new step to `check`, with the runs without and with it.
 fn grow(
     seed: u64,
@@ -104,7 +119,10 @@ fn grow(
     let mut random = Stream::new(seed, Purpose::Faults, 0);
     let servers = [3, 5, 3, 5, 1, 2, 4, 7][seed as usize % 8];
     let mut scenario = parse(&format!("seed {seed}\nservers {servers}\nlatency {}ms", random.range(1..51)));
-    scenario.snapshots = seed as usize % 3;
+    match (seed % 5, seed as usize % 3) {
+        (0, size) => (scenario.clients, scenario.limit) = (size + 1, (size > 0).then_some(50 * size)),
+        (_, size) => scenario.snapshots = size,
+    }
     let mut before = run(&scenario, record);
     for _ in 0..25 {
         let step = random_step(&mut random, &scenario, &before);
@@ -118,16 +136,18 @@ fn grow(
 }
 
 #[test]
-fn random_scenarios_pass_and_replay_from_their_text() {
+fn random_scenarios_pass_and_replay_from_their_text_and_then_make_progress() {
     let mut fired = BTreeSet::new();
     for seed in 1..=200 {
-        let (scenario, execution) = grow(seed, Recording::Off, |_, _, _| {});
+        let (mut scenario, execution) = grow(seed, Recording::Off, |_, _, _| {});
         let replayed = run(&scenario.to_string().parse().unwrap(), Recording::Details);
         assert_eq!((replayed.hash, &replayed.outcomes), (execution.hash, &execution.outcomes), "{scenario}");
         let steps = scenario.steps.iter().zip(&execution.outcomes);
         fired.extend(steps.filter(|(_, outcome)| outcome.fired.is_ok()).map(|(step, _)| step.action.verb()));
+        scenario.steps.push(Step::new(scenario.duration - 1_000 * MS, Action::Finish));
+        run(&scenario, Recording::Off);
     }
-    assert_eq!(fired.len(), 15, "only these actions fired: {fired:?}");
+    assert_eq!(fired.len(), 18, "only these actions fired: {fired:?}");
 }
 
 #[test]
@@ -269,6 +289,60 @@ fn actions_of_unfinished_stages_are_skipped() {
     let scenario = parse("at 1s submit leader \"x\"\nat 1s restart leader\nat 1s crash leader");
     let execution = Runner::new("test", &scenario, support, Recording::Off).run();
     assert_eq!(reasons(&execution), ["commands need stage 2B", "restarts need stage 2C", ""]);
+}
+
+/// The operations that returned, as the trace describes them.
+fn results(execution: &Execution) -> Vec<String> {
+    let names = &execution.trace.as_ref().expect("it was recorded").names;
+    rows(execution).iter().filter(|row| row.kind == Kind::Returned).map(|row| row.describe(names)).collect()
+}
+
+#[test]
+fn a_client_runs_its_operations_in_order_once_it_is_connected() {
+    let body = "clients 1\nat 0s isolate C0\nat 0s put C0 \"k\" \"a\"\nat 0s append C0 \"k\" \"b\"\nat 0s get C0 \"k\"";
+    assert!(results(&record(body)).is_empty());
+    for end in ["heal", "heal C0", "heal leader", "heal C0 leader", "finish"] {
+        let results = results(&record(&format!("{body}\nat 1s {end}")));
+        assert!(results[2].ends_with(r#"get("k") -> "ab""#), "{end}: {results:?}");
+    }
+}
+
+#[test]
+fn an_append_whose_reply_is_lost_is_retried_and_executed_once() {
+    let scenario = include_str!("../handouts/scenarios/lost-reply.scenario").parse().unwrap();
+    let execution = run(&scenario, Recording::Details);
+    let is_retry =
+        |site: &Site| matches!(site, Site::Sent(message) if message.to_string() == "C0->S0 PutAppend 2");
+    assert!(execution.sites.iter().any(|(_, site)| is_retry(site)));
+    assert!(results(&execution)[1].ends_with(r#"-> "apples,""#));
+    assert_eq!((&execution.outcomes[2].nodes, &execution.outcomes[2].servers), (&vec![1, 4], &vec![0]));
+}
+
+#[test]
+fn a_thread_stalls_at_the_chosen_unlock() {
+    let lines = (1..).zip(include_str!("solutions/raft/mod.rs").lines());
+    let mut in_start = lines.skip_while(|(_, text)| !text.contains("fn start("));
+    let (line, _) = in_start.find(|(_, text)| text.contains(".lock()")).unwrap();
+    let submits = [1_000, 1_100, 1_110].map(|at| format!("at {at}ms submit leader \"x\"")).join("\n");
+    let execution = record(&format!(
+        "at 1s stall leader mod.rs:{line} 2 for 50ms\nat 1s stall S0 a.rs:1 for 1s\n{submits}"
+    ));
+    let stalls = rows(&execution).into_iter().filter(|row| row.kind == Kind::Stalled);
+    assert_eq!(Vec::from_iter(stalls.map(|row| row.at.as_millis())), [1_100]);
+    assert_eq!(execution.outcomes[0].source, Some(format!("staff/solutions/raft/mod.rs:{line}")));
+    assert_eq!(reasons(&execution)[1], "S0 released no lock that was taken at that line");
+    assert_eq!(execution.outcomes[4].fired.as_ref().unwrap().as_millis(), 1_110);
+}
+
+#[test]
+fn finish_ends_all_faults_even_if_its_leadership_never_comes() {
+    let faults = "at 1s submit leader \"x\"\nat 1s crash leader\nat 1s hold timers\nat 1s isolate S0";
+    let execution = record(&format!("at 0s after 2s of leadership finish\n{faults}"));
+    assert_eq!(execution.outcomes[0].fired.as_ref().unwrap().as_secs(), 3);
+    let applied =
+        rows(&execution).into_iter().filter(|row| row.kind == Kind::Applied && row.at.as_secs() >= 3);
+    assert_eq!(BTreeSet::from_iter(applied.map(|row| row.node)).len(), 3);
+    assert_eq!(reasons(&record("at 1s finish\nat 1s crash S0")), ["", "the run ended first"]);
 }
 
 fn program(arguments: &[&str], input: &[u8]) -> Output {

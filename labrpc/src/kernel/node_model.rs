@@ -32,7 +32,7 @@ pub(crate) trait NodeModel {
 }
 
 /// A point at which a thread can stall, as if the operating system had descheduled it.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct StallPoint {
     /// The text that precedes the source line in a report, such as `after it saved at`.
     pub(crate) words: &'static str,
@@ -44,4 +44,8 @@ impl StallPoint {
     /// Before an operation, such as a lock acquisition or a send.
     pub(super) const OPERATION: StallPoint =
         StallPoint { words: "before its call into labrpc at", weight: 1 };
+
+    /// After a thread releases a lock. Most races between a server's threads begin here.
+    pub(crate) const AFTER_UNLOCK: StallPoint =
+        StallPoint { words: "after it released the lock it took at", weight: 8 };
 }

@@ -241,6 +241,16 @@ impl World {
         self.sim().nodes.stall_here(nth, span);
     }
 
+    /// Calls `hook` whenever a thread has released a lock, with its node and the line that took the lock. If `hook`
+    /// returns a duration, the thread stalls for that long. It replaces any earlier hook, and must not use simulated
+    /// locks or channels.
+    pub fn stall_after_unlocks(
+        &self,
+        hook: impl Fn(NodeId, &'static Location<'static>) -> Option<Duration> + 'static,
+    ) {
+        self.sim().nodes.stall_after_unlocks(Box::new(hook));
+    }
+
     /// Returns true if random stalls are enabled on the node, or one of its threads is still stalled.
     pub fn has_stalls(&self, node: NodeId) -> bool {
         self.sim().nodes.has_stalls(node) || self.stalled_threads(node) > 0

@@ -11,10 +11,6 @@ use crate::kernel::{self, Holder, Kernel, Mode, StallPoint, ThreadId, WaitQueue,
 use crate::location::CallSite;
 use crate::watcher::{AccessKind, ValueId};
 
-/// After a thread releases a lock. Most races between a server's threads begin here.
-pub(super) const AFTER_UNLOCK: StallPoint =
-    StallPoint { words: "after it released the lock it took at", weight: 8 };
-
 /// After a notification on a condition variable, before the thread reacquires the lock.
 const AFTER_WAKE_UP: StallPoint = StallPoint { words: "after it woke up at", weight: 1 };
 
@@ -243,7 +239,7 @@ impl<T: ?Sized> Drop for MutexGuard<'_, T> {
         self.inner = None;
         self.mutex.wake_waiters();
         if let (Some(kernel), Some(taken_at)) = (stalling, taken_at) {
-            kernel.stall_point(AFTER_UNLOCK, taken_at);
+            kernel.stall_point(StallPoint::AFTER_UNLOCK, taken_at);
         }
     }
 }

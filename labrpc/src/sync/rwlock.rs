@@ -4,8 +4,7 @@ use std::fmt::{self, Debug};
 use std::ops::{Deref, DerefMut};
 use std::panic::Location;
 
-use super::mutex::AFTER_UNLOCK;
-use crate::kernel::{self, Holder, Mode, ThreadId, WaitQueue, Waiting};
+use crate::kernel::{self, Holder, Mode, StallPoint, ThreadId, WaitQueue, Waiting};
 use crate::location::CallSite;
 
 /// A reader-writer lock, which allows any number of concurrent readers or a single writer.
@@ -51,7 +50,7 @@ impl Drop for Hold<'_> {
         let Some(kernel) = kernel::current() else { return };
         self.waiters.wake_all(&kernel);
         if let Some(hold) = hold {
-            kernel.stall_point(AFTER_UNLOCK, hold.at);
+            kernel.stall_point(StallPoint::AFTER_UNLOCK, hold.at);
         }
     }
 }

@@ -1,22 +1,32 @@
 //! Performs a single action on a cluster.
 
+use std::ops::Range;
+use std::rc::Rc;
+
 use harness_core::{SystemUnderTest, node_of};
 use harness_raft::Cluster;
 use labraft::{Command, ServerId};
 use labrpc::{InFlight, Interception, Leg, NodeId, World};
 
 use crate::events::Events;
-use crate::outcome::{Outcome, Skip};
-use crate::scenario::{Action, MessageId};
+use crate::outcome::{ClockReading, Outcome, Skip};
+use crate::scenario::{Action, MessageId, Target};
+use crate::stalls::{Stall, Stalls};
+use crate::system::System;
 use crate::timers;
 
-/// Performs an action and adds its results to `outcome`, or returns the reason for skipping it.
+/// Performs the action of a step and adds its results to `outcome`, or returns the reason for skipping it.
 pub(crate) fn perform(
-    cluster: &mut Cluster,
+    system: &mut dyn System,
     events: &Events,
+    stalls: &Rc<Stalls>,
+    step: usize,
     action: &Action<ServerId>,
     outcome: &mut Outcome,
 ) -> Result<(), Skip> {
+    let cluster = system.cluster();
+    let servers = cluster.len();
+    let name = |number| Target::numbered(number, servers);
     match *action {
         Action::Submit(server, _)
         | Action::Crash(server)
@@ -38,6 +48,10 @@ pub(crate) fn perform(
         Action::Cut(one, other) | Action::HealLink(one, other) if one == other => {
             return Err(Skip::IsLeader(one));
         }
+        // If `start` stalls, the next command must be able to overtake it.
+        Action::Submit(server, ref command) if stalls.is_armed(server) => {
+            cluster.begin_start(server, &Command(command.as_bytes().into()));
+        }
         Action::Submit(server, ref command) => {
             outcome.accepted = cluster.start(server, &Command(command.as_bytes().into()));
             // A server may accept the command, and crash at its save.
@@ -52,19 +66,29 @@ pub(crate) fn perform(
         }
         Action::Pause(server) => cluster.pause(server),
         Action::Resume(server) => cluster.resume(server),
-        Action::Isolate(server) => {
-            set_links(cluster, &[server], World::cut, &format!("S{server} is isolated"))
+        Action::Isolate(one) => {
+            set_links(cluster, one..one + 1, 0..servers, World::cut, &format!("{} is isolated", name(one)))
         }
         Action::Cut(one, other) => {
-            set_links(cluster, &[one, other], World::cut, &format!("S{one} and S{other} are partitioned"));
+            let note = format!("{} and {} are partitioned", name(one), name(other));
+            set_links(cluster, one..one + 1, other..other + 1, World::cut, &note);
         }
         Action::HealLink(one, other) => {
-            set_links(cluster, &[one, other], World::mend, &format!("S{one} and S{other} are reconnected"));
+            let note = format!("{} and {} are reconnected", name(one), name(other));
+            set_links(cluster, one..one + 1, other..other + 1, World::mend, &note);
         }
-        Action::HealServer(server) => {
-            set_links(cluster, &[server], World::mend, &format!("S{server} is reconnected"))
+        Action::HealServer(one) => {
+            set_links(
+                cluster,
+                one..one + 1,
+                everyone(cluster),
+                World::mend,
+                &format!("{} is reconnected", name(one)),
+            );
         }
-        Action::HealAll => set_links(cluster, &[], World::mend, "all partitions healed"),
+        Action::HealAll => {
+            set_links(cluster, everyone(cluster), 0..servers, World::mend, "all partitions healed")
+        }
         Action::Drop(ref message) => intercept(cluster, events, message, Interception::Drop)?,
         Action::Hold(ref message) => intercept(cluster, events, message, Interception::Hold)?,
         Action::Duplicate(ref message) => intercept(cluster, events, message, Interception::Duplicate)?,
@@ -76,6 +100,13 @@ pub(crate) fn perform(
         }
         Action::HoldTimers(only) => outcome.clocks = timers::set_held(cluster, only, true),
         Action::ReleaseTimers(only) => outcome.clocks = timers::set_held(cluster, only, false),
+        Action::Invoke(client, ref key, ref operation) => system.invoke(client, key, operation),
+        Action::Stall(server, ref unlock, span) => {
+            stalls.arm(Stall { step, server, unlock: unlock.clone(), span });
+            // Until it happens.
+            return Err(Skip::DidNotUnlock(server));
+        }
+        Action::Finish => outcome.clocks = end_faults(cluster, events, stalls),
     }
     Ok(())
 }
@@ -108,13 +139,34 @@ fn crash(cluster: &mut Cluster, events: &Events, server: ServerId) {
     cluster.crash_with(server, InFlight::Delivered);
 }
 
-/// Applies `set` to every link whose ends include all of `ends`.
-fn set_links(cluster: &mut Cluster, ends: &[ServerId], set: fn(&World, NodeId, NodeId), note: &str) {
-    for from in 0..cluster.len() {
-        for to in (0..cluster.len()).filter(|&to| to != from) {
-            if ends.iter().all(|end| [from, to].contains(end)) {
-                set(cluster.world(), node_of(from), node_of(to));
-            }
+/// Restores the conditions of a graded test without faults, including its message delays.
+fn end_faults(cluster: &mut Cluster, events: &Events, stalls: &Stalls) -> Vec<ClockReading> {
+    events.disarm();
+    stalls.disarm();
+    let clocks = timers::set_held(cluster, None, false);
+    set_links(cluster, everyone(cluster), 0..cluster.len(), World::mend, "all faults end");
+    cluster.recover();
+    clocks
+}
+
+/// The numbers of all servers and clients, which are all nodes but the tester's.
+fn everyone(cluster: &Cluster) -> Range<usize> {
+    0..cluster.world().names().len() - 1
+}
+
+/// Applies `set` to the links between two groups, in both directions.
+fn set_links(
+    cluster: &mut Cluster,
+    ones: Range<usize>,
+    others: Range<usize>,
+    set: fn(&World, NodeId, NodeId),
+    note: &str,
+) {
+    let all = everyone(cluster);
+    let joins = |one, other| ones.contains(&one) && others.contains(&other);
+    for from in all.clone() {
+        for to in all.clone().filter(|&to| to != from && (joins(from, to) || joins(to, from))) {
+            set(cluster.world(), node_of(from), node_of(to));
         }
     }
     cluster.world().note_network(note);

@@ -1,8 +1,9 @@
 //! Follows the events of a run: numbers its messages, and triggers the actions that wait for a server.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use harness_core::{node_of, server_of};
@@ -22,10 +23,44 @@ pub enum Site {
     Sent(MessageId),
     /// This server saved its state.
     Saved(ServerId),
+    /// This server received a message. Only a search for stalls asks for these.
+    Received(ServerId),
+    /// This server released a lock that it took at this file name and line. Only a search for stalls asks for these.
+    Unlocked(ServerId, String, u32),
 }
 
 /// The sites of a run, with their times. They outlive the run.
-pub(crate) type Sites = Arc<Mutex<Vec<(Duration, Site)>>>;
+#[derive(Default)]
+pub(crate) struct Sites {
+    pub(crate) found: Mutex<Vec<(Duration, Site)>>,
+    pub(crate) wanted: Wanted,
+    is_closed: AtomicBool,
+}
+
+/// The sites that a run reports.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+pub(crate) struct Wanted {
+    /// The amount of leadership after which sites are ignored.
+    pub(crate) until: Duration,
+    pub(crate) for_stalls: bool,
+}
+
+impl Sites {
+    pub(crate) fn new(wanted: Wanted) -> Sites {
+        Sites { wanted, ..Sites::default() }
+    }
+
+    pub(crate) fn note(&self, at: Duration, site: Site) {
+        if !self.is_closed.load(Ordering::Relaxed) {
+            self.found.lock().push((at, site));
+        }
+    }
+
+    /// Ignores all further sites.
+    pub(crate) fn close(&self) {
+        self.is_closed.store(true, Ordering::Relaxed);
+    }
+}
 
 /// An action that waits until `server` reaches `point`.
 pub(crate) struct Armed {
@@ -43,36 +78,30 @@ impl Armed {
     }
 }
 
-/// A [`MessageId`] without its ordinal.
+/// A [`MessageId`] without its ordinal. Clients are numbered after the servers.
 type Series<'a> = (ServerId, ServerId, bool, &'a str);
 
 /// The observer of a scenario's run.
 pub(crate) struct Events {
     world: World,
+    servers: usize,
     /// The call ID of each message, in the order in which they were sent.
     calls: RefCell<BTreeMap<Series<'static>, Vec<u64>>>,
     armed: RefCell<Vec<Armed>>,
     triggered: Sender<Armed>,
-    sites: Sites,
-    notes_sites: Cell<bool>,
+    sites: Arc<Sites>,
 }
 
 impl Events {
-    pub(crate) fn new(world: World, triggered: Sender<Armed>, sites: Sites) -> Events {
-        Events {
-            world,
-            calls: RefCell::default(),
-            armed: RefCell::default(),
-            triggered,
-            sites,
-            notes_sites: Cell::new(true),
-        }
+    pub(crate) fn new(world: World, servers: usize, triggered: Sender<Armed>, sites: Arc<Sites>) -> Events {
+        Events { world, servers, calls: RefCell::default(), armed: RefCell::default(), triggered, sites }
     }
 
     /// The call ID of a message; `None` if it has not been sent.
     pub(crate) fn call_of(&self, message: &MessageId) -> Option<u64> {
         let calls: &BTreeMap<Series<'_>, _> = &self.calls.borrow();
-        let series_of = |kind| calls.get(&(message.from, message.to, message.is_reply, kind));
+        let [from, to] = message.ends().map(|end| end.number(self.servers));
+        let series_of = |kind| calls.get(&(from?, to?, message.is_reply, kind));
         let mut in_any_case =
             calls.keys().map(|&(.., kind)| kind).filter(|kind| kind.eq_ignore_ascii_case(&message.kind));
         let series = series_of(&*message.kind).or_else(|| in_any_case.find_map(series_of))?;
@@ -108,14 +137,9 @@ impl Events {
         self.armed.borrow_mut().retain(|armed| (armed.server, armed.point) != (server, Point::BeforeSave));
     }
 
-    pub(crate) fn ignore_further_sites(&self) {
-        self.notes_sites.set(false);
-    }
-
-    fn note(&self, at: Duration, site: Site) {
-        if self.notes_sites.get() {
-            self.sites.lock().push((at, site));
-        }
+    /// Cancels all actions that wait for a server.
+    pub(crate) fn disarm(&self) {
+        self.armed.take();
     }
 
     fn identify(&self, message: &Message<'_>) -> MessageId {
@@ -124,7 +148,9 @@ impl Events {
         let mut calls = self.calls.borrow_mut();
         let series = calls.entry((from, to, is_reply, message.kind)).or_default();
         series.push(message.call);
-        MessageId { from, to, kind: message.kind.into(), is_reply, ordinal: series.len() }
+        let is_clients = from.max(to) >= self.servers;
+        let [from, to] = [from, to].map(|end| end.checked_sub(self.servers).unwrap_or(end));
+        MessageId { from, to, kind: message.kind.into(), is_reply, ordinal: series.len(), is_clients }
     }
 
     /// Triggers the actions that wait for this point. A crash happens at `moment`, unless it already has.
@@ -151,13 +177,18 @@ impl Observer for Events {
             What::Sent(message) => {
                 let id = self.identify(message);
                 if !self.world.is_cut(message.from.node, message.to) {
-                    self.note(event.at, Site::Sent(id));
+                    self.sites.note(event.at, Site::Sent(id));
                 }
                 self.reach(message.from.node, Point::AfterSend, Some(Moment::SentAny));
             }
             What::Saved { node, .. } => {
-                self.note(event.at, Site::Saved(server_of(node)));
+                self.sites.note(event.at, Site::Saved(server_of(node)));
                 self.reach(node, Point::AfterSave, Some(Moment::AfterSave));
+            }
+            What::Delivered(message)
+                if self.sites.wanted.for_stalls && server_of(message.to) < self.servers =>
+            {
+                self.sites.note(event.at, Site::Received(server_of(message.to)));
             }
             What::NodeCrashed { node, .. } => self.reach(node, Point::BeforeSave, None),
             _ => {}

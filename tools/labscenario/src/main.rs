@@ -26,7 +26,16 @@ const NOT_RUN: u8 = 2;
 /// The exit code if a search ran out of time, or could not continue.
 const UNDECIDED: u8 = 4;
 
-/// Runs a scenario on your Raft. Use it through `cargo lab play`.
+/// The error if lab 3 is needed, but was not built.
+const NO_CLIENTS: &str = "to use clients, save the scenario as a file and pass that to `cargo lab play`";
+
+const SOURCE_HASHES: &[&str] = &[
+    labraft::SOURCE_HASH,
+    #[cfg(feature = "kv")]
+    labkv::SOURCE_HASH,
+];
+
+/// Runs a scenario on your code. Use it through `cargo lab play`.
 #[derive(Parser)]
 struct Arguments {
     #[command(subcommand)]
@@ -78,7 +87,7 @@ fn main() -> ExitCode {
             Ok(ExitCode::SUCCESS)
         }
         Mode::Source => {
-            print(labraft::SOURCE_HASH);
+            print(&SOURCE_HASHES.join("-"));
             Ok(ExitCode::SUCCESS)
         }
         Mode::Probe => {
@@ -96,6 +105,9 @@ fn run(name: &str) -> Result<ExitCode, String> {
     let text = read(io::stdin()).map_err(|error| format!("cannot read the scenario: {error}"))?;
     match text.parse::<Scenario>() {
         Err(error) => print_json(json!({ "error": error })),
+        Ok(scenario) if scenario.clients > 0 && !cfg!(feature = "kv") => {
+            print_json(json!({ "error": { "line": 1, "message": NO_CLIENTS } }));
+        }
         Ok(scenario) => {
             let support = probe(name)?;
             let runner = Runner::new(name, &scenario, support, Recording::Details);
@@ -108,6 +120,9 @@ fn run(name: &str) -> Result<ExitCode, String> {
 fn check(file: String, strict: bool, options: String) -> Result<ExitCode, String> {
     let text = File::open(&file).and_then(read).map_err(|error| format!("cannot read {file}: {error}"))?;
     let scenario: Scenario = text.parse().map_err(|error| format!("{file}, {error}"))?;
+    if scenario.clients > 0 && !cfg!(feature = "kv") {
+        return Err(NO_CLIENTS.into());
+    }
     let runner = Runner::new(&file, &scenario, probe(&file)?, Recording::Details);
     let execution = execute(runner, move |Execution { hash, failure, outcomes, .. }| {
         for (step, outcome) in scenario.steps.iter().zip(outcomes) {
@@ -121,8 +136,10 @@ fn check(file: String, strict: bool, options: String) -> Result<ExitCode, String
             }
         }
         let replay = format!("  replay    cargo lab play {}{options}", quoted(&file));
-        let run =
-            format!("{file}  seed {}  t={}s  hash {hash:016x}", scenario.seed, seconds(scenario.duration));
+        let finish = scenario.steps.iter().zip(outcomes).filter(|(step, _)| step.action == Action::Finish);
+        let end =
+            finish.filter_map(|(_, outcome)| outcome.fired.clone().ok()).min().unwrap_or(scenario.duration);
+        let run = format!("{file}  seed {}  t={}s  hash {hash:016x}", scenario.seed, seconds(end));
         let count = format!("{} of {} actions skipped", skipped(outcomes), outcomes.len());
         print(&match failure {
             Some(failure) => format!("{}  hash      {hash:016x}\n{replay}", failure.report),
@@ -252,9 +269,11 @@ impl<'a> Output<'a> {
             header: json!({
                 "seed": scenario.seed,
                 "servers": scenario.servers,
+                "clients": scenario.clients,
                 "duration_us": micros(scenario.duration),
                 "latency_us": micros(scenario.latency),
                 "snapshots": scenario.snapshots,
+                "limit": scenario.limit,
             }),
             hash: format!("{:016x}", execution.hash),
             failure,
@@ -270,6 +289,7 @@ impl<'a> Output<'a> {
 fn action_json(step: &Step, outcome: &Outcome) -> Value {
     let (command, message) = match &step.action {
         Action::Submit(_, command) => (Some(command), None),
+        Action::Invoke(.., operation) => (operation.value(), None),
         Action::Drop(id) | Action::Hold(id) | Action::Duplicate(id) | Action::Deliver(id) => {
             (None, Some(id.to_string()))
         }
@@ -281,6 +301,7 @@ fn action_json(step: &Step, outcome: &Outcome) -> Value {
         "what": format!("{step:#}"),
         "verb": step.action.verb(),
         "command": command,
+        "key": if let Action::Invoke(_, key, _) = &step.action { Some(key) } else { None },
         "message": message,
         "due_us": micros(step.at),
         "at_us": outcome.fired.as_ref().ok().copied().map(micros),
@@ -288,6 +309,8 @@ fn action_json(step: &Step, outcome: &Outcome) -> Value {
         "skip": json!(outcome.skip)["reason"],
         "pending": outcome.skip == Some(Skip::RunEnded),
         "servers": outcome.servers,
+        "nodes": outcome.nodes,
+        "source": outcome.source,
         "leader": outcome.leader,
         "accepted": outcome.accepted.map(|id| json!({ "index": id.index, "term": id.term, "command": command })),
     })

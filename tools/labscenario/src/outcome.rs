@@ -1,10 +1,15 @@
 //! What became of a scenario's steps.
 
 use std::fmt::{self, Display, Formatter};
+use std::sync::Arc;
 use std::time::Duration;
 
 use labraft::{EntryId, ServerId};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+
+/// Shared, because the tester does not return from a run that fails.
+pub(crate) type Outcomes = Arc<Mutex<Vec<Outcome>>>;
 
 /// What became of a step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -14,6 +19,10 @@ pub struct Outcome {
     pub fired: Result<Duration, String>,
     /// The servers that its action names; empty if they were never resolved.
     pub servers: Vec<ServerId>,
+    /// The servers and clients that its action names, numbered as in the trace.
+    pub nodes: Vec<u32>,
+    /// The path and line of the lock after which a thread stalled.
+    pub source: Option<String>,
     /// Why it was skipped, for programs.
     pub skip: Option<Skip>,
     /// The server that `leader` meant, if the step uses that word.
@@ -30,6 +39,8 @@ impl Outcome {
         Outcome {
             fired: Err(Skip::RunEnded.to_string()),
             servers: Vec::new(),
+            nodes: Vec::new(),
+            source: None,
             skip: Some(Skip::RunEnded),
             leader: None,
             accepted: None,
@@ -78,6 +89,7 @@ pub enum Skip {
     NeedsCommands,
     #[serde(rename = "needs_2c")]
     NeedsPersistence,
+    DidNotUnlock(ServerId),
 }
 
 impl Display for Skip {
@@ -94,6 +106,7 @@ impl Display for Skip {
             Skip::NotInFlight => write!(f, "the message is no longer in flight"),
             Skip::DidNotSave(server) => write!(f, "S{server} did not save"),
             Skip::DidNotSend(server) => write!(f, "S{server} did not send"),
+            Skip::DidNotUnlock(server) => write!(f, "S{server} released no lock that was taken at that line"),
             Skip::NoElection(server) => write!(f, "no timer made S{server} request votes"),
             Skip::NeedsCommands => write!(f, "commands need stage 2B"),
             Skip::NeedsPersistence => write!(f, "restarts need stage 2C"),

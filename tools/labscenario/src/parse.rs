@@ -1,5 +1,6 @@
-//! The parser for scenario files, and their limits. It ignores letter case, except in commands.
+//! The parser for scenario files, and their limits. It ignores letter case, except in strings and file names.
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Display, Formatter};
 use std::ops::RangeInclusive;
 use std::str::FromStr;
@@ -9,18 +10,23 @@ use labraft::{AppendEntriesArgs, InstallSnapshotArgs, RequestVoteArgs, ServerId}
 use labrpc::Request;
 use serde::Serialize;
 
-use crate::scenario::{Action, FORMAT, MessageId, Point, Scenario, Step, Target, Trigger, VERSION};
+use crate::scenario::{
+    Action, FORMAT, MessageId, Operation, Point, Scenario, Step, Target, Trigger, Unlock, VERSION, file_name,
+};
 
 /// The maximum size of a scenario file.
 pub const BYTES_MAX: usize = 64 * 1024;
 const STEPS_MAX: usize = 1_000;
-const COMMAND_BYTES_MAX: usize = 100;
+const STRING_BYTES_MAX: usize = 100;
 const SERVERS: RangeInclusive<usize> = 1..=7;
+const CLIENTS: RangeInclusive<usize> = 0..=3;
+const LIMIT: RangeInclusive<usize> = 1..=10_000;
+pub(crate) const STALL: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(2);
 const DURATION: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_secs(300);
 const LATENCY: RangeInclusive<Duration> = Duration::from_millis(1)..=Duration::from_millis(50);
 
 const VERBS: &str = "submit, crash, restart, pause, resume, timeout, isolate, cut, heal, drop, hold, \
-                     release, duplicate or deliver";
+                     release, duplicate, deliver, put, append, get, stall or finish";
 
 /// Reports print the first, and the page prints the second.
 const ARROWS: [&str; 2] = ["->", "→"];
@@ -60,24 +66,32 @@ impl FromStr for Scenario {
         let (line, mut first) = lines.next().unwrap_or((1, Words("")));
         first.version().map_err(on(line))?;
 
-        let (mut scenario, mut settings) = (Scenario::default(), Vec::new());
+        let (mut scenario, mut settings) = (Scenario::default(), BTreeMap::new());
         for (line, mut words) in lines {
             match words.peek().to_ascii_lowercase() {
                 name if name == "at" => {}
-                name if settings.contains(&name) => return Err(on(line)(format!("`{name}` is set twice"))),
-                name => settings.push(name),
+                name if settings.contains_key(&name) => {
+                    return Err(on(line)(format!("`{name}` is set twice")));
+                }
+                name => _ = settings.insert(name, line),
             }
             words.statement(line, &mut scenario).map_err(on(line))?;
         }
+        if scenario.clients > 0 && scenario.snapshots > 0 {
+            return Err(on(settings["snapshots"])("with clients, use `limit` instead of `snapshots`".into()));
+        }
+        if scenario.clients == 0 && scenario.limit.is_some() {
+            return Err(on(settings["limit"])("without clients, use `snapshots` instead of `limit`".into()));
+        }
         // The number of servers may be set after the steps.
         for step in &scenario.steps {
-            check_targets(step, scenario.servers).map_err(on(step.line))?;
+            check_targets(step, &scenario).map_err(on(step.line))?;
         }
         Ok(scenario)
     }
 }
 
-fn check_targets(step: &Step, servers: usize) -> Result<(), String> {
+fn check_targets(step: &Step, &Scenario { servers, clients, .. }: &Scenario) -> Result<(), String> {
     let mut targets = step.action.targets();
     if let Some(Trigger::Server(server, point)) = step.trigger {
         if point == Point::BeforeSave
@@ -89,11 +103,28 @@ fn check_targets(step: &Step, servers: usize) -> Result<(), String> {
         }
         targets.push(server);
     }
-    let is_unknown = |target: &&Target| matches!(target, Target::Server(server) if *server >= servers);
-    if let Some(unknown) = targets.iter().find(is_unknown) {
-        return Err(format!("there is no {unknown}; the last server is S{}", servers - 1));
+    for target in targets {
+        return Err(match target {
+            Target::Server(server) if server >= servers => {
+                format!("there is no {target}; the last server is S{}", servers - 1)
+            }
+            Target::Client(_) if clients == 0 => {
+                format!("there is no {target}; add a line such as `clients 2`")
+            }
+            Target::Client(client) if client >= clients => {
+                format!("there is no {target}; the last client is C{}", clients - 1)
+            }
+            _ => continue,
+        });
     }
     match step.action {
+        Action::Submit(..) if clients > 0 => {
+            Err("with clients, use `put` or `append` instead of `submit`".into())
+        }
+        Action::Cut(Target::Client(_), Target::Client(_))
+        | Action::HealLink(Target::Client(_), Target::Client(_)) => {
+            Err("there is no link between clients".into())
+        }
         Action::Cut(one, other) | Action::HealLink(one, other) if one == other => {
             Err("a link connects two different servers".into())
         }
@@ -157,6 +188,8 @@ impl<'a> Words<'a> {
         match word.to_ascii_lowercase().as_str() {
             "seed" => scenario.seed = self.number()?,
             "servers" => scenario.servers = within("servers", self.number()?, SERVERS)?,
+            "clients" => scenario.clients = within("clients", self.number()?, CLIENTS)?,
+            "limit" => scenario.limit = Some(within("limit", self.number()?, LIMIT)?),
             "duration" => scenario.duration = within("duration", self.time()?, DURATION)?,
             "latency" => scenario.latency = within("latency", self.time()?, LATENCY)?,
             "snapshots" => scenario.snapshots = self.number()?,
@@ -167,7 +200,12 @@ impl<'a> Words<'a> {
                 let (at, trigger) = (self.time()?, self.trigger()?);
                 scenario.steps.push(Step { line, at, trigger, action: self.action()? });
             }
-            _ => return Err(expected("at, seed, servers, duration, latency or snapshots", word)),
+            _ => {
+                return Err(expected(
+                    "at, seed, servers, clients, duration, latency, snapshots or limit",
+                    word,
+                ));
+            }
         }
         self.end()
     }
@@ -198,23 +236,30 @@ impl<'a> Words<'a> {
     fn action(&mut self) -> Result<Action, String> {
         let word = self.take();
         Ok(match word.to_ascii_lowercase().as_str() {
-            "submit" => Action::Submit(self.target()?, self.command()?),
+            "submit" => Action::Submit(self.target()?, self.short("command")?),
+            "put" => Action::Invoke(self.client()?, self.short("key")?, Operation::Put(self.short("value")?)),
+            "append" => {
+                Action::Invoke(self.client()?, self.short("key")?, Operation::Append(self.short("value")?))
+            }
+            "get" => Action::Invoke(self.client()?, self.short("key")?, Operation::Get),
+            "stall" => self.stall()?,
+            "finish" => Action::Finish,
             "crash" => Action::Crash(self.target()?),
             "restart" => Action::Restart(self.target()?),
             "pause" => Action::Pause(self.target()?),
             "resume" => Action::Resume(self.target()?),
-            "isolate" => Action::Isolate(self.target()?),
-            "cut" => Action::Cut(self.target()?, self.target()?),
-            "heal" | "reconnect" => match (self.target_or_all()?, self.peek()) {
+            "isolate" => Action::Isolate(self.link_end()?),
+            "cut" => Action::Cut(self.link_end()?, self.link_end()?),
+            "heal" | "reconnect" => match (self.all_or(Self::link_end)?, self.peek()) {
                 (None, _) => Action::HealAll,
                 (Some(server), "") => Action::HealServer(server),
-                (Some(server), _) => Action::HealLink(server, self.target()?),
+                (Some(server), _) => Action::HealLink(server, self.link_end()?),
             },
             "timeout" => Action::Timeout(self.target()?),
-            "hold" if self.accept("timers") => Action::HoldTimers(self.target_or_all()?),
+            "hold" if self.accept("timers") => Action::HoldTimers(self.all_or(Self::target)?),
             "release" => {
                 self.keyword("timers")?;
-                Action::ReleaseTimers(self.target_or_all()?)
+                Action::ReleaseTimers(self.all_or(Self::target)?)
             }
             "drop" => Action::Drop(self.message()?),
             "hold" => Action::Hold(self.message()?),
@@ -231,32 +276,64 @@ impl<'a> Words<'a> {
         })
     }
 
-    fn target_or_all(&mut self) -> Result<Option<Target>, String> {
-        if self.peek().is_empty() || self.accept("all") { Ok(None) } else { self.target().map(Some) }
+    fn client(&mut self) -> Result<usize, String> {
+        self.expect("a client, such as `C0`", client)
+    }
+
+    fn link_end(&mut self) -> Result<Target, String> {
+        if self.peek().starts_with(['c', 'C']) { self.client().map(Target::Client) } else { self.target() }
+    }
+
+    fn all_or(&mut self, one: fn(&mut Self) -> Result<Target, String>) -> Result<Option<Target>, String> {
+        if self.peek().is_empty() || self.accept("all") { Ok(None) } else { one(self).map(Some) }
+    }
+
+    fn stall(&mut self) -> Result<Action, String> {
+        let (server, word) = (self.target()?, self.take());
+        // Reports also print the folder and the column.
+        let mut parts = file_name(word).split(':');
+        let (file, line) = parts
+            .next()
+            .zip(parts.next().and_then(|line| line.parse().ok()))
+            .ok_or_else(|| expected("a line that takes a lock, such as `raft.rs:120`", word))?;
+        let ordinal = match self.peek().eq_ignore_ascii_case("for") {
+            true => 1,
+            false => self.expect("`for`, or the unlock's number", ordinal)?,
+        };
+        self.keyword("for")?;
+        Ok(Action::Stall(
+            server,
+            Unlock { file: file.into(), line, ordinal },
+            within("stall", self.time()?, STALL)?,
+        ))
     }
 
     fn message(&mut self) -> Result<MessageId, String> {
-        let from = self.expect("a link, such as `S0->S1`", server)?;
+        let end = |word: &str| Some((server(word).or(client(word))?, word.starts_with('c')));
+        let (from, from_client) = self.expect("a link, such as `S0->S1`", end)?;
         self.expect("`->`", |word| ARROWS.contains(&word).then_some(()))?;
-        let to = self.expect("a server, such as `S1`", server)?;
+        let (to, to_client) = self.expect("a receiver, such as `S1`", end)?;
         let kind = match self.peek() {
             "" => return Err(expected("a kind of message, such as `AppendEntries`", "")),
             word if word.starts_with('"') || word.starts_with(SMART_QUOTES) => self.string()?,
             _ => standard_spelling(self.take()).to_owned(),
         };
         let is_reply = self.accept("reply");
-        let ordinal = self.expect("the message's number, counting from 1", |word| {
-            word.parse().ok().filter(|&ordinal| ordinal > 0)
-        })?;
-        Ok(MessageId { from, to, kind: kind.into(), is_reply, ordinal })
+        if (from_client && is_reply) || (to_client && !is_reply) {
+            return Err(
+                "a client sends only requests, and receives only replies, as in `S0->C0 Get reply 1`".into(),
+            );
+        }
+        let ordinal = self.expect("the message's number, counting from 1", ordinal)?;
+        Ok(MessageId { from, to, kind: kind.into(), is_reply, ordinal, is_clients: from_client || to_client })
     }
 
-    fn command(&mut self) -> Result<String, String> {
-        let command = self.string()?;
-        if command.len() > COMMAND_BYTES_MAX {
-            return Err(format!("a command can be at most {COMMAND_BYTES_MAX} bytes long"));
+    fn short(&mut self, what: &str) -> Result<String, String> {
+        let string = self.string()?;
+        if string.len() > STRING_BYTES_MAX {
+            return Err(format!("a {what} can be at most {STRING_BYTES_MAX} bytes long"));
         }
-        Ok(command)
+        Ok(string)
     }
 
     fn string(&mut self) -> Result<String, String> {
@@ -295,8 +372,17 @@ fn server(word: &str) -> Option<ServerId> {
     word.strip_prefix('s')?.parse().ok()
 }
 
+fn client(word: &str) -> Option<usize> {
+    word.strip_prefix('c')?.parse().ok()
+}
+
+fn ordinal(word: &str) -> Option<usize> {
+    word.parse().ok().filter(|&ordinal| ordinal > 0)
+}
+
 fn standard_spelling(kind: &str) -> &str {
-    let standard = [RequestVoteArgs::KIND, AppendEntriesArgs::KIND, InstallSnapshotArgs::KIND];
+    let standard =
+        [RequestVoteArgs::KIND, AppendEntriesArgs::KIND, InstallSnapshotArgs::KIND, "Get", "PutAppend"];
     standard.into_iter().find(|standard| standard.eq_ignore_ascii_case(kind)).unwrap_or(kind)
 }
 
@@ -345,8 +431,29 @@ at 1s release timers leader
 at 1s drop S0->S1 AppendEntries 3
 at 1s hold S1->S0 RequestVote reply 1
 at 1s deliver S0->S1 "my kind" 2
+at 1s stall S0 raft.rs:12 for 5ms
+at 1s stall leader Log.rs:7 2 for 1.5s
+at 2s finish
 "#;
-        assert_eq!(text.parse::<Scenario>().unwrap().to_string(), text);
+        let service = r#"raftlab scenario 1
+seed 1
+servers 3
+clients 2
+duration 1s
+latency 1ms
+limit 100
+at 0s put C0 "k" ""
+at 0s append C1 "k" "v"
+at 0s get C0 "k"
+at 0s cut C1 leader
+at 0s isolate C0
+at 0s heal C0
+at 0s hold C1->S2 Get 1
+at 0s drop S0->C0 PutAppend reply 1
+"#;
+        for text in [text, service] {
+            assert_eq!(text.parse::<Scenario>().unwrap().to_string(), text);
+        }
     }
 
     #[test]
@@ -359,6 +466,7 @@ at 1s deliver S0->S1 "my kind" 2
             ("at 1s hold s1→s0 “My kind” 2", r#"at 1s hold S1->S0 "My kind" 2"#),
             ("at 1s submit S0 “A -> #b” # c", r#"at 1s submit S0 "A -> #b""#),
             (r#"at 1s submit S0 "“A”""#, r#"at 1s submit S0 "“A”""#),
+            ("at 1s stall s0 labraft/src/raft.rs:9:21 1 FOR 5 ms", "at 1s stall S0 raft.rs:9 for 5ms"),
             ("at 1s Hold Timers all", "at 1s hold timers"),
         ] {
             let scenario: Scenario = format!("Raftlab Scenario 1\nSeed 2\n{written}").parse().unwrap();
@@ -395,6 +503,17 @@ at 1s deliver S0->S1 "my kind" 2
             ("at 1s before S1 saves crash S0", "line 2: only `crash S1` or `restart S1`"),
             ("at 1s after S1 votes heal", "line 2: expected `saves` or `sends`"),
             ("at 1s after 1s heal", "line 2: expected `of`"),
+            ("clients 4", "line 2: `clients` must be between 0 and 3"),
+            ("limit 9", "line 2: without clients, use `snapshots`"),
+            ("snapshots 2\nclients 1", "line 2: with clients, use `limit`"),
+            ("at 1s get C0 \"k\"", "line 2: there is no C0; add a line"),
+            ("clients 1\nat 1s drop C1->S0 Get 1", "line 3: there is no C1; the last client is C0"),
+            ("clients 1\nat 1s drop S0->C0 Get 1", "line 3: a client sends only requests"),
+            ("clients 1\nat 1s submit S0 \"x\"", "line 3: with clients, use `put`"),
+            ("clients 1\nat 1s crash C0", "line 3: expected a server"),
+            ("clients 2\nat 1s cut C0 C1", "line 3: there is no link between clients"),
+            ("at 1s stall S0 for 1s", "line 2: expected a line that takes a lock"),
+            ("at 1s stall S0 a.rs:1 for 3s", "line 2: `stall` must be between 1ms and 2s"),
             ("at 1s cut S1 S1", "line 2: a link connects two different servers"),
             ("at 1s submit S0 \"x", "line 2: expected a string"),
             (&format!("at 1s submit S0 \"{:101}\"", ""), "line 2: a command can be at most 100 bytes"),

@@ -22,12 +22,16 @@ pub struct Scenario {
     pub seed: u64,
     /// The number of servers.
     pub servers: usize,
+    /// The number of clients. If there are any, the servers run the key-value service.
+    pub clients: usize,
     /// The length of the run.
     pub duration: Duration,
     /// The one-way delay of every message.
     pub latency: Duration,
     /// The number of entries between a service's snapshots; 0 disables snapshots.
     pub snapshots: usize,
+    /// The log size in bytes at which the key-value service takes a snapshot.
+    pub limit: Option<usize>,
     /// The steps. They run by time, and in this order if their times are equal.
     pub steps: Vec<Step>,
 }
@@ -69,7 +73,7 @@ pub enum Point {
     AfterSend,
 }
 
-/// A reference to a server.
+/// A reference to a server or a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Target {
@@ -77,9 +81,11 @@ pub enum Target {
     Server(ServerId),
     /// The running leader with the highest term.
     Leader,
+    /// This client.
+    Client(usize),
 }
 
-/// Something that a scenario does to its cluster. An `S` refers to a server.
+/// Something that a scenario does to its cluster. An `S` refers to a server, or to either end of a link.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Action<S = Target> {
@@ -93,13 +99,13 @@ pub enum Action<S = Target> {
     Pause(S),
     /// Ends a pause.
     Resume(S),
-    /// Cuts all links of a server.
+    /// Cuts all links to other servers.
     Isolate(S),
     /// Cuts a link in both directions.
     Cut(S, S),
     /// Restores a link.
     HealLink(S, S),
-    /// Restores all links of a server.
+    /// Restores all links of a server or a client.
     HealServer(S),
     /// Restores all links.
     HealAll,
@@ -117,6 +123,41 @@ pub enum Action<S = Target> {
     HoldTimers(Option<S>),
     /// Lets the clock of one server, or of all, continue.
     ReleaseTimers(Option<S>),
+    /// Makes a client run an operation on a key, after its earlier operations.
+    Invoke(usize, String, Operation),
+    /// Stalls one of a server's threads for this long.
+    Stall(S, Unlock, Duration),
+    /// Ends all faults, checks that the cluster makes progress, and ends the run.
+    Finish,
+}
+
+/// A client's operation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Operation {
+    /// Reads the value.
+    Get,
+    /// Replaces the value.
+    Put(String),
+    /// Extends the value.
+    Append(String),
+}
+
+/// Identifies the release of a lock by the source line that took it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub struct Unlock {
+    /// The file's name, without its folder.
+    pub file: String,
+    /// The line.
+    pub line: u32,
+    /// Its position among the server's further unlocks of this line, counting from 1.
+    pub ordinal: usize,
+}
+
+/// The last part of a path, on any platform.
+pub(crate) fn file_name(path: &str) -> &str {
+    path.rsplit(['/', '\\']).next().unwrap_or(path)
 }
 
 /// Identifies a message independently of the traffic on other links.
@@ -133,12 +174,61 @@ pub struct MessageId {
     pub is_reply: bool,
     /// Its position among the messages that agree in all other fields, counting from 1.
     pub ordinal: usize,
+    /// True if the caller is a client: `from` for a request, and `to` for a reply.
+    #[serde(default)]
+    pub is_clients: bool,
+}
+
+impl MessageId {
+    /// The sender and the receiver.
+    pub(crate) fn ends(&self) -> [Target; 2] {
+        let caller = if self.is_clients { Target::Client } else { Target::Server };
+        match self.is_reply {
+            false => [caller(self.from), Target::Server(self.to)],
+            true => [Target::Server(self.from), caller(self.to)],
+        }
+    }
+}
+
+impl Target {
+    /// Its number in a cluster of this size, whose clients follow the servers; `None` for the leader.
+    pub(crate) fn number(self, servers: usize) -> Option<usize> {
+        match self {
+            Target::Server(server) => Some(server),
+            Target::Client(client) => Some(servers + client),
+            Target::Leader => None,
+        }
+    }
+
+    /// The inverse of [`Target::number`].
+    pub(crate) fn numbered(number: usize, servers: usize) -> Target {
+        number.checked_sub(servers).map_or(Target::Server(number), Target::Client)
+    }
+}
+
+impl Operation {
+    /// The value that it writes.
+    pub fn value(&self) -> Option<&String> {
+        match self {
+            Operation::Get => None,
+            Operation::Put(value) | Operation::Append(value) => Some(value),
+        }
+    }
 }
 
 impl Default for Scenario {
     fn default() -> Scenario {
         let (duration, latency) = (Duration::from_secs(10), Duration::from_millis(10));
-        Scenario { seed: 1, servers: 3, duration, latency, snapshots: 0, steps: Vec::new() }
+        Scenario {
+            seed: 1,
+            servers: 3,
+            clients: 0,
+            duration,
+            latency,
+            snapshots: 0,
+            limit: None,
+            steps: Vec::new(),
+        }
     }
 }
 
@@ -169,10 +259,15 @@ impl Action {
             Action::Timeout(_) => "timeout",
             Action::HoldTimers(_) => "hold timers",
             Action::ReleaseTimers(_) => "release timers",
+            Action::Invoke(.., Operation::Get) => "get",
+            Action::Invoke(.., Operation::Put(_)) => "put",
+            Action::Invoke(.., Operation::Append(_)) => "append",
+            Action::Stall(..) => "stall",
+            Action::Finish => "finish",
         }
     }
 
-    /// Replaces each target with the server that `find` returns for it.
+    /// Replaces each target with the number that `find` returns for it.
     pub(crate) fn resolve(&self, find: impl Fn(Target) -> Option<ServerId>) -> Option<Action<ServerId>> {
         let find_any = |only: Option<Target>| only.map_or(Some(None), |server| find(server).map(Some));
         Some(match self.clone() {
@@ -193,10 +288,13 @@ impl Action {
             Action::Timeout(server) => Action::Timeout(find(server)?),
             Action::HoldTimers(only) => Action::HoldTimers(find_any(only)?),
             Action::ReleaseTimers(only) => Action::ReleaseTimers(find_any(only)?),
+            Action::Invoke(client, key, operation) => Action::Invoke(client, key, operation),
+            Action::Stall(server, unlock, span) => Action::Stall(find(server)?, unlock, span),
+            Action::Finish => Action::Finish,
         })
     }
 
-    /// The servers that the action names, in order.
+    /// The servers and clients that the action names, in order.
     pub(crate) fn targets(&self) -> Vec<Target> {
         match self {
             Action::Submit(server, _)
@@ -206,27 +304,33 @@ impl Action {
             | Action::Resume(server)
             | Action::Isolate(server)
             | Action::Timeout(server)
+            | Action::Stall(server, ..)
             | Action::HealServer(server) => vec![*server],
             Action::HoldTimers(only) | Action::ReleaseTimers(only) => Vec::from_iter(*only),
             Action::Cut(one, other) | Action::HealLink(one, other) => vec![*one, *other],
-            Action::HealAll => Vec::new(),
+            Action::Invoke(client, ..) => vec![Target::Client(*client)],
+            Action::HealAll | Action::Finish => Vec::new(),
             Action::Drop(message)
             | Action::Hold(message)
             | Action::Duplicate(message)
-            | Action::Deliver(message) => {
-                vec![Target::Server(message.from), Target::Server(message.to)]
-            }
+            | Action::Deliver(message) => message.ends().into(),
         }
     }
 }
 
 impl Display for Scenario {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let Scenario { seed, servers, duration, latency, snapshots, steps } = self;
+        let Scenario { seed, servers, clients, duration, latency, snapshots, limit, steps } = self;
         writeln!(f, "{FORMAT} {VERSION}\nseed {seed}\nservers {servers}")?;
+        if *clients > 0 {
+            writeln!(f, "clients {clients}")?;
+        }
         writeln!(f, "duration {duration:?}\nlatency {latency:?}")?;
         if *snapshots > 0 {
             writeln!(f, "snapshots {snapshots}")?;
+        }
+        if let Some(limit) = limit {
+            writeln!(f, "limit {limit}")?;
         }
         steps.iter().try_for_each(|step| writeln!(f, "{step}"))
     }
@@ -250,6 +354,17 @@ impl Display for Step {
             | Action::Deliver(message) => {
                 write!(f, " {message}")
             }
+            Action::Invoke(client, key, operation) => {
+                write!(f, " C{client}")?;
+                [key]
+                    .into_iter()
+                    .chain(operation.value())
+                    .try_for_each(|text| write!(f, " {}", Value::from(text.as_str())))
+            }
+            Action::Stall(server, Unlock { file, line, ordinal }, span) => {
+                let ordinal = if *ordinal > 1 { format!(" {ordinal}") } else { String::new() };
+                write!(f, " {server} {file}:{line}{ordinal} for {span:?}")
+            }
             action => action.targets().iter().try_for_each(|server| write!(f, " {server}")),
         }
     }
@@ -271,15 +386,16 @@ impl Display for Target {
         match self {
             Target::Server(server) => write!(f, "S{server}"),
             Target::Leader => f.write_str("leader"),
+            Target::Client(client) => write!(f, "C{client}"),
         }
     }
 }
 
 impl Display for MessageId {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        let MessageId { from, to, kind, is_reply, ordinal } = self;
+        let (MessageId { kind, is_reply, ordinal, .. }, [from, to]) = (self, self.ends());
         let is_word = !kind.is_empty() && kind.chars().all(char::is_alphanumeric);
         let kind = if is_word { kind.to_string() } else { Value::from(&**kind).to_string() };
-        write!(f, "S{from}->S{to} {kind} {}{ordinal}", if *is_reply { "reply " } else { "" })
+        write!(f, "{from}->{to} {kind} {}{ordinal}", if *is_reply { "reply " } else { "" })
     }
 }

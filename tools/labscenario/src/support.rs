@@ -62,6 +62,7 @@ impl Support {
     /// The checks that apply to the code in this scenario.
     pub(crate) fn scope(self, scenario: &Scenario) -> Scope {
         match self {
+            _ if scenario.clients > 0 => Scope::Service,
             Support { submit: false, .. } => Scope::Elections,
             Support { restart: false, .. } => Scope::Logs,
             _ if scenario.snapshots == 0 => Scope::Disk,

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use lab::Error;
+use lab::build::scenario::Subject;
 use lab::build::{self, Binaries};
 use lab::commands::cluster;
 use lab::kit::Kit;
@@ -86,14 +87,27 @@ pub(crate) fn build_cluster(
 }
 
 /// Builds the scenario runner with a bug or a variant.
-pub(crate) fn build_runner(catalog: &Catalog, kit: &Kit, code: Implementation<'_>) -> Result<Runner, Error> {
+pub(crate) fn build_runner(
+    catalog: &Catalog,
+    kit: &Kit,
+    code: Implementation<'_>,
+    subject: Subject,
+) -> Result<Runner, Error> {
     let (overlay, options) = code.resolve(catalog, kit)?;
-    if !overlay.files.iter().any(|(file, _)| file.starts_with(Path::new(REFERENCE).join("raft"))) {
-        return Err(Error::Usage(format!("scenarios run only Raft, which{options} does not change")));
+    let changes =
+        |lab| overlay.files.iter().any(|(file, _)| file.starts_with(Path::new(REFERENCE).join(lab)));
+    if !changes("raft") && !changes("kv") {
+        return Err(Error::Usage(format!("scenarios run only labs 2 and 3, which{options} does not change")));
+    }
+    if !changes("raft") && subject == Subject::Raft {
+        return Err(Error::Usage(format!(
+            "{} changes only lab 3; use stage 3a or 3b, or a scenario with clients",
+            options.trim()
+        )));
     }
     let tree = WorkTree::of(kit, &[])?;
     tree.lay_over(&overlay)?;
-    Runner::install(kit, &build::scenario::build(tree.kit(), SOLUTION, None)?, &options)
+    Runner::install(kit, &build::scenario::build_for(tree.kit(), SOLUTION, subject, None)?, &options)
 }
 
 /// A variant that has been built for a sweep.

@@ -101,7 +101,7 @@ pub(super) fn definition() -> clap::Command {
             "cluster" | "torture" => WhichRun::augment_args(command)
                 .mut_arg("kv", |option| option.hide(true))
                 .mut_arg("submission", |option| option.hide(true)),
-            // Scenarios run only Raft, and have no sandbox either.
+            // Scenarios run only labs 2 and 3, and have no sandbox either.
             "play" | "search" => ["raft", "kv", "submission"]
                 .into_iter()
                 .fold(WhichRun::augment_args(command), |command, name| {

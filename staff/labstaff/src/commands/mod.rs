@@ -15,6 +15,7 @@ mod sweep;
 #[cfg(test)]
 mod whole_classes;
 
+use lab::build::scenario::Subject;
 use lab::build::{self, Binaries};
 use lab::commands::{self, ClusterArguments, RunKind, cluster};
 use lab::exit::{FAILED, PASSED};
@@ -62,11 +63,11 @@ pub(crate) fn run(asked: &Invocation) -> Result<u8, Error> {
         }
         Invocation::Play(arguments, which) => {
             let kit = Kit::find()?;
-            commands::play(&kit, arguments, build_runner(catalog, &kit, which)?)
+            commands::play(&kit, arguments, build_runner(catalog, &kit, which, Subject::Service)?)
         }
         Invocation::Search(arguments, which) => {
             let kit = Kit::find()?;
-            commands::search(&kit, arguments, build_runner(catalog, &kit, which)?)
+            commands::search(&kit, arguments, build_runner(catalog, &kit, which, arguments.subject())?)
         }
         Invocation::Real(command, arguments, which) => {
             real(catalog, &Kit::find()?, command, arguments, which)
@@ -119,21 +120,31 @@ fn staff(catalog: &Catalog, kit: &Kit, command: &StaffCommand) -> Result<u8, Err
 }
 
 /// Builds the scenario runner with the selected code. Returns `None` for the student's, which `lab` builds itself.
-fn build_runner(catalog: &Catalog, kit: &Kit, which: &WhichRun) -> Result<Option<Runner>, Error> {
+fn build_runner(
+    catalog: &Catalog,
+    kit: &Kit,
+    which: &WhichRun,
+    subject: Subject,
+) -> Result<Option<Runner>, Error> {
     let code = which.code();
     if which.submission.is_some() || ![Code::STUDENT, code::SOLUTION].contains(&code) {
-        return Err(Error::Usage("scenarios run only your own Raft, --solution, --bug or --variant".into()));
+        return Err(Error::Usage("scenarios run only your own code, --solution, --bug or --variant".into()));
     }
     match which.implementation() {
-        Some(implementation) => crate::bugs::build_runner(catalog, kit, implementation).map(Some),
+        Some(implementation) => crate::bugs::build_runner(catalog, kit, implementation, subject).map(Some),
         None if code == Code::STUDENT => Ok(None),
-        None => Runner::install(kit, &build::scenario::build(kit, code, None)?, code.suffix).map(Some),
+        None => Runner::install(kit, &build::scenario::build_for(kit, code, subject, None)?, code.suffix)
+            .map(Some),
     }
 }
 
 /// Like [`build_runner`], but builds nothing unless `name` is a scenario.
 fn runner_for(catalog: &Catalog, kit: &Kit, name: &str, which: &WhichRun) -> Result<Option<Runner>, Error> {
-    if RunKind::of(name)? == RunKind::Scenario { build_runner(catalog, kit, which) } else { Ok(None) }
+    if RunKind::of(name)? == RunKind::Scenario {
+        build_runner(catalog, kit, which, Subject::of_file(name.as_ref()))
+    } else {
+        Ok(None)
+    }
 }
 
 /// Builds a test against the selected code.

@@ -161,7 +161,7 @@ impl History {
         value_of(client, self.values)
     }
 
-    fn note_key(&mut self, key: &str) {
+    pub(crate) fn note_key(&mut self, key: &str) {
         if !self.keys.iter().any(|known| known == key) {
             self.keys.push(key.into());
         }
@@ -213,6 +213,10 @@ impl History {
     /// The pending operations, with their invocation times.
     pub fn open(&self) -> impl Iterator<Item = (OpId, Invocation, Duration)> + '_ {
         self.open.iter().map(|(&id, (operation, begun))| (id, operation.clone(), *begun))
+    }
+
+    pub(crate) fn n_returned(&self) -> usize {
+        self.returned.len()
     }
 
     /// The last operation that a client invoked.

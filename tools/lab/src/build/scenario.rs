@@ -1,24 +1,67 @@
-//! Builds `labscenario`, which runs scenarios, together with an implementation of Raft.
+//! Builds `labscenario`, which runs scenarios, together with the code that they test.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::{check_statically, force_rebuild, message_format, with_recovery};
 use crate::error::Error;
 use crate::kit::{Code, Kit, ungraded};
+use crate::run::scenario::read_scenario;
 
 const PACKAGE: &str = "labscenario";
 
-/// The lab whose code it runs.
-const LAB: &str = "2";
+/// The code that a scenario runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Subject {
+    /// Lab 2 only, so lab 3 need not compile.
+    Raft,
+    /// Labs 2 and 3. Such a binary runs any scenario.
+    Service,
+}
 
-/// Hashes the files of `code` that the binary is built from.
+impl Subject {
+    /// What this scenario needs. Only the binary can parse it, so this just looks for clients.
+    pub fn of(scenario: &str) -> Subject {
+        let has_clients = scenario.lines().any(|line| {
+            let mut words = line.split('#').next().unwrap_or_default().split_whitespace();
+            words.next().is_some_and(|word| word.eq_ignore_ascii_case("clients"))
+                && words.next().is_some_and(|count| count.parse::<usize>().is_ok_and(|count| count > 0))
+        });
+        if has_clients { Subject::Service } else { Subject::Raft }
+    }
+
+    /// Like [`Subject::of`]. If the file cannot be read, the run reports that.
+    pub fn of_file(file: &Path) -> Subject {
+        // A pipe can be read only once.
+        let text = file.is_file().then(|| read_scenario(file).ok()).flatten();
+        text.map_or(Subject::Raft, |text| Subject::of(&text))
+    }
+
+    fn lab(self) -> &'static str {
+        match self {
+            Subject::Raft => "2",
+            Subject::Service => "3",
+        }
+    }
+}
+
+/// Hashes the files of `code` that [`build`] uses.
 ///
 /// # Errors
 ///
 /// If they cannot be read.
 pub fn source(kit: &Kit, code: Code) -> Result<String, Error> {
-    kit.source(code, LAB)
+    kit.source(code, Subject::Raft.lab())
+}
+
+/// Calls [`build_for`] for Raft alone.
+///
+/// # Errors
+///
+/// As for [`super::stages`].
+pub fn build(kit: &Kit, code: Code, log: Option<&mut String>) -> Result<PathBuf, Error> {
+    build_for(kit, code, Subject::Raft, log)
 }
 
 /// Builds the binary and returns its path. Compiler errors go to `log` if given, and otherwise to standard error.
@@ -27,29 +70,48 @@ pub fn source(kit: &Kit, code: Code) -> Result<String, Error> {
 /// # Errors
 ///
 /// As for [`super::stages`].
-pub fn build(kit: &Kit, code: Code, mut log: Option<&mut String>) -> Result<PathBuf, Error> {
+pub fn build_for(
+    kit: &Kit,
+    code: Code,
+    subject: Subject,
+    mut log: Option<&mut String>,
+) -> Result<PathBuf, Error> {
     if code.is_students() {
         ungraded::warn(kit);
     }
-    check_statically(kit, &code.students_modules(LAB).collect(), true)?;
-    let program = compile(kit, code, log.as_deref_mut())?;
+    check_statically(kit, &code.students_modules(subject.lab()).collect(), true)?;
+    let program = compile(kit, code, subject, log.as_deref_mut())?;
     let built_from = Command::new(&program).arg("source").output();
     let built_from = built_from.map_err(|error| Error::file("run", &program, &error))?.stdout;
-    if built_from.trim_ascii() == source(kit, code)?.as_bytes() {
+    if built_from.trim_ascii() == kit.source(code, subject.lab())?.as_bytes() {
         return Ok(program);
     }
     force_rebuild(kit)?;
-    compile(kit, code, log)
+    compile(kit, code, subject, log)
 }
 
-fn compile(kit: &Kit, code: Code, log: Option<&mut String>) -> Result<PathBuf, Error> {
+fn compile(kit: &Kit, code: Code, subject: Subject, log: Option<&mut String>) -> Result<PathBuf, Error> {
     let format = message_format(log.is_none());
     let command = || {
         let mut cargo = kit.cargo();
         cargo.args(["build", "--package", PACKAGE, "--bin", PACKAGE, format]);
+        cargo.args((subject == Subject::Raft).then_some("--no-default-features"));
         cargo.args(code.feature.iter().flat_map(|feature| ["--features", feature]));
         cargo
     };
     let program = with_recovery(kit, "the cluster", command, log)?.remove(PACKAGE);
     program.ok_or_else(|| Error::Kit(format!("cargo did not build the binary {PACKAGE}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Subject;
+
+    #[test]
+    fn only_a_scenario_with_clients_needs_lab_3() {
+        assert_eq!(Subject::of("seed 1\r\n  Clients\t2# why\r\n"), Subject::Service);
+        for text in ["", "clients 0", "# clients 2", "at 1s submit S0 \"clients 2\""] {
+            assert_eq!(Subject::of(text), Subject::Raft, "{text}");
+        }
+    }
 }

@@ -10,6 +10,7 @@ use clap::{Args, value_parser};
 use super::parse::parse_seed;
 use super::select_run::or_students;
 use crate::build::on_demand;
+use crate::build::scenario::Subject;
 use crate::error::Error;
 use crate::kit::Kit;
 use crate::os;
@@ -60,7 +61,9 @@ fn existing_file(path: PathBuf) -> Result<PathBuf, &'static str> {
 /// If a binary cannot be built or started. A failed check is not an error.
 pub fn play(kit: &Kit, arguments: &PlayArguments, runner: Option<Runner>) -> Result<u8, Error> {
     match &arguments.file {
-        Some(file) if arguments.check => or_students(kit, runner)?.check(file, arguments.strict),
+        Some(file) if arguments.check => {
+            or_students(kit, runner, Subject::of_file(file))?.check(file, arguments.strict)
+        }
         _ => serve(kit, arguments, runner),
     }
 }

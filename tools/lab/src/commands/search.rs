@@ -1,4 +1,4 @@
-//! `cargo lab search`: looks for a scenario with few faults that breaks the student's Raft. `labscenario` does the
+//! `cargo lab search`: looks for a scenario with few faults that breaks the student's code. `labscenario` does the
 //! search; this command shows its progress and its report.
 
 use std::io::{BufRead, BufReader};
@@ -9,6 +9,7 @@ use std::thread;
 use clap::{Args, value_parser};
 
 use super::select_run::or_students;
+use crate::build::scenario::Subject;
 use crate::error::Error;
 use crate::exit::{FAILED, PASSED, UNDECIDED, WRONG_USAGE};
 use crate::kit::Kit;
@@ -18,18 +19,18 @@ use crate::terminal::{self, interrupt};
 
 /// The text of `cargo lab search --help`.
 pub(super) const HELP: &str = "\
-Search for a short run that breaks your Raft. The search runs a small cluster without faults, then with one fault, then \
-with two. A fault is a lost, late or duplicated message, an isolated server, or from 2C on, a crash next to a save.
+Search for a short run that breaks your Raft or, in 3A and 3B, your key-value service. The search runs a small cluster \
+with up to two faults. A fault is a lost, late or duplicated message, an isolated server, a thread that stalls after \
+releasing a lock, or from 2C on, a crash. Each run then ends all faults, and checks that the cluster makes progress.
 
-It stops at the first safety violation, panic or hang, and saves that run as a scenario for `cargo lab play`. It does not \
-check progress or vary the order of threads, and it is not graded.
+It stops at the first failure, and saves that run as a scenario for `cargo lab play`. It is not graded.
 
 Exit codes: 0 all runs passed; 1 a run failed, or the stage is unfinished; 4 out of time, or interrupted.";
 
 /// The bounds of a search.
 #[derive(Args, Debug)]
 pub struct SearchArguments {
-    /// The stage. Default: the last one that your code implements.
+    /// The stage. Default: the last one of lab 2 that your code implements.
     #[arg(value_name = "STAGE", value_parser = SEARCH_STAGES, ignore_case = true)]
     stage: Option<String>,
     /// The time budget.
@@ -49,6 +50,17 @@ pub struct SearchArguments {
     out: Option<String>,
 }
 
+impl SearchArguments {
+    /// The code that the search runs.
+    pub fn subject(&self) -> Subject {
+        if self.stage.as_ref().is_some_and(|stage| stage.starts_with('3')) {
+            Subject::Service
+        } else {
+            Subject::Raft
+        }
+    }
+}
+
 /// Searches with `runner`, or by default with the student's code.
 ///
 /// # Errors
@@ -56,7 +68,7 @@ pub struct SearchArguments {
 /// If the binary cannot be built or started, or the search is interrupted. A counterexample is not an error.
 pub fn search(kit: &Kit, arguments: &SearchArguments, runner: Option<Runner>) -> Result<u8, Error> {
     let SearchArguments { stage, seconds, servers, seeds, jobs, out } = arguments;
-    let runner = or_students(kit, runner)?;
+    let runner = or_students(kit, runner, arguments.subject())?;
     let mut command = runner.command("search");
     command.args(stage.as_deref().map(str::to_lowercase));
     command.args([

@@ -9,6 +9,7 @@ use labtrace::TraceFile;
 
 use super::parse::{parse_seed, parse_time};
 use super::run_kind::RunKind;
+use crate::build::scenario::Subject;
 use crate::build::{Binaries, scenario};
 use crate::error::Error;
 use crate::kit::{Code, Kit};
@@ -74,7 +75,7 @@ pub(super) fn recorded(
             return Err(Error::Usage(format!("--seed is for tests; set the `seed` line in {name} instead")));
         }
         RunKind::Scenario => {
-            let trace = or_students(kit, runner)?.trace(file)?;
+            let trace = or_students(kit, runner, Subject::of_file(file))?.trace(file)?;
             return Ok((PackedTrace::of(&trace.write()), trace));
         }
     }
@@ -91,10 +92,14 @@ pub(super) fn recorded(
 }
 
 /// Returns `runner`, or builds one with the student's code.
-pub(super) fn or_students(kit: &Kit, runner: Option<Runner>) -> Result<Runner, Error> {
+pub(super) fn or_students(kit: &Kit, runner: Option<Runner>, subject: Subject) -> Result<Runner, Error> {
     match runner {
         Some(runner) => Ok(runner),
-        None => Runner::install(kit, &scenario::build(kit, Code::STUDENT, None)?, Code::STUDENT.suffix),
+        None => Runner::install(
+            kit,
+            &scenario::build_for(kit, Code::STUDENT, subject, None)?,
+            Code::STUDENT.suffix,
+        ),
     }
 }
 

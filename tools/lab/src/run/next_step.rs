@@ -230,7 +230,7 @@ impl<'a> Work<'a> {
         let (id, upper) = (&before.id, before.id.to_uppercase());
         let mut text =
             format!("{upper} is complete. Commit it:\n      git add . && git commit -m \"{upper}\"\n");
-        if SEARCH_STAGES.contains(&id.as_str()) {
+        if SEARCH_STAGES.contains(&id.as_str()) && before.lab() == "2" {
             text.push_str(&format!("Watch your cluster in a browser:\n      cargo lab play{suffix}\n"));
         }
         if self.last.of_stage(id).any(|last| last.passed < MANY_SEEDS) {

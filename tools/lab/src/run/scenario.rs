@@ -21,7 +21,7 @@ use crate::os::archive::{read_file, read_within};
 use crate::terminal::{self, interrupt};
 
 /// The stages that scenarios and `cargo lab search` cover.
-pub(crate) const SEARCH_STAGES: [&str; 4] = ["2a", "2b", "2c", "2d"];
+pub(crate) const SEARCH_STAGES: [&str; 6] = ["2a", "2b", "2c", "2d", "3a", "3b"];
 
 /// The real time limit of a run. The simulator reports an endless loop much sooner.
 const TIME_MAX: Duration = Duration::from_secs(60);
@@ -35,7 +35,7 @@ const FILE_MAX: u64 = 1 << 20;
 /// How often a run checks for Ctrl-C.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// A `labscenario` binary, which contains one implementation of Raft.
+/// A `labscenario` binary, which contains one implementation of the labs.
 #[derive(Debug)]
 pub struct Runner {
     pub(crate) program: PathBuf,
@@ -85,6 +85,13 @@ struct ActionResult {
     pending: bool,
 }
 
+/// Reads a scenario file in any encoding.
+pub(crate) fn read_scenario(file: &Path) -> Result<String, Error> {
+    let bytes = read_file(file, FILE_MAX)
+        .map_err(|why| Error::Usage(format!("cannot read {}: {why}", file.display())))?;
+    Ok(decode(&bytes).map_or_else(|| String::from_utf8_lossy(&bytes).into(), |(text, _)| text))
+}
+
 impl Runner {
     /// The binary at `program`. `options` select its code in replay commands, like [`crate::kit::Code::suffix`].
     pub fn new(program: PathBuf, options: &str) -> Runner {
@@ -127,9 +134,7 @@ impl Runner {
     /// Runs a scenario file, warns of skipped actions, and returns the trace.
     pub(crate) fn trace(&self, file: &Path) -> Result<TraceFile, Error> {
         let name = file.display().to_string();
-        let unreadable = |why: &str| Error::Usage(format!("cannot read {name}: {why}"));
-        let bytes = read_file(file, FILE_MAX).map_err(|error| unreadable(&error.to_string()))?;
-        let text = decode(&bytes).map_or_else(|| String::from_utf8_lossy(&bytes).into(), |(text, _)| text);
+        let text = read_scenario(file)?;
         let RunResult { error, failure, actions, trace } = serde_json::from_str(&self.run(&name, &text)?)
             .map_err(|why| Error::Kit(format!("cannot read the run's result: {why}")))?;
         if let Some(SyntaxError { line, message }) = error {

@@ -1,30 +1,32 @@
-//! A breadth-first search for a failing scenario: first without faults, then with one, then with two.
+//! A search for a failing scenario. Each pass runs one workload with every choice of up to two faults.
 //!
 //! A server's state lives in thread stacks, which cannot be copied or compared. Every scenario therefore runs from the
-//! start, and its messages and saves show where a further fault can go.
+//! start, and its messages, saves and unlocks show where a further fault can go.
 
 mod parallel;
 mod report;
 mod space;
 mod worker;
+mod workloads;
 
+use std::collections::BTreeSet;
+use std::fmt::{self, Display, Formatter};
 use std::num::NonZero;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Args;
 use labgrading::{Class, IS_HASH_ORDER_FIXED};
 use labtrace::Verdict;
-use parking_lot::Mutex;
 
 use self::report::FAULTS;
-use self::space::{BOUNDS, COMMANDS, Candidate, Stage};
+use self::space::{Candidate, Fault, Kind, Pass, passes};
 pub use self::worker::serve_search;
 use self::worker::{NoReply, Worker};
-use crate::runner::Bounds;
+use self::workloads::{DURATION, Stage, Workload};
+use crate::events::Wanted;
 use crate::support::Support;
-
-const FAULTS_MAX: usize = FAULTS.len() - 1;
 
 /// The number of runs between progress reports.
 const PROGRESS_EVERY: usize = 100;
@@ -97,14 +99,22 @@ impl Search {
     }
 }
 
-/// The runs with the same number of faults.
-#[derive(Clone, Copy, Default)]
-struct Level {
+/// How far a pass got.
+struct Tally {
+    pass: Pass,
     done: usize,
-    total: usize,
+    /// `None` if time ran out before its runs were counted.
+    total: Option<usize>,
 }
 
-type Levels = [Level; FAULTS_MAX + 1];
+impl Display for Tally {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        let total = self.total.map_or_else(String::new, |total| format!(" of {total}"));
+        write!(f, "{}{total} with {}", self.done, report::name_pass(self.pass))
+    }
+}
+
+type Candidates<'a> = Box<dyn Iterator<Item = Result<Candidate, NoReply>> + Send + 'a>;
 
 /// A search of one stage.
 struct Explorer<'a> {
@@ -124,84 +134,106 @@ enum Stop {
 
 impl Explorer<'_> {
     fn explore(&self) -> Result<Conclusion, NoReply> {
-        let jobs = self.search.jobs.or(thread::available_parallelism().ok()).map_or(1, NonZero::get);
-        let mut levels = Mutex::new(Levels::default());
-        levels.get_mut()[0].total = self.search.seeds as usize;
-        for faults in 0..=FAULTS_MAX {
-            let candidates = self.candidates(faults).take_while(|_| Instant::now() < self.deadline);
-            let stop = parallel::find_first(candidates, jobs, |worker, candidate| {
+        let mut tallies = Vec::new();
+        for pass in passes(self.stage, self.search.servers) {
+            let (total, done) = (self.count(pass)?, AtomicUsize::new(0));
+            let stop = self.find_first(pass, |worker, candidate| {
+                let done = done.fetch_add(1, Ordering::Relaxed);
+                if done.is_multiple_of(PROGRESS_EVERY) {
+                    (self.progress)(format!("searching {}: run {}", self.stage, Tally { pass, done, total }));
+                }
                 candidate
                     .map_err(Stop::Error)
-                    .and_then(|candidate| self.visit(worker, candidate, &levels))
+                    .and_then(|candidate| self.visit(worker, candidate, tallies.is_empty()))
                     .err()
             });
-            let levels = &mut levels.get_mut()[..=faults];
-            match stop {
-                Some((_, Stop::Error(error))) => return Err(error),
-                Some((_, Stop::Unfinished(why))) => {
+            let done = stop.as_ref().map_or(done.into_inner(), |(index, _)| index + 1);
+            tallies.push(Tally { pass, done, total });
+            match stop.map(|(_, stop)| stop) {
+                Some(Stop::Error(error)) => return Err(error),
+                Some(Stop::Unfinished(why)) => {
                     let report = format!("Stage {} cannot be searched yet:\n  {why}", self.stage);
                     return Ok(Conclusion { report, ending: Ending::Unfinished });
                 }
-                Some((index, Stop::Failed(failed))) => {
-                    levels[faults].done = index + 1;
-                    return self.found(failed.0, &failed.1, levels);
-                }
-                None if levels[faults].done < levels[faults].total => {
-                    return Ok(self.not_found(levels, Ending::OutOfTime));
+                Some(Stop::Failed(failed)) => return self.found(pass, failed.0, &failed.1, &tallies),
+                None if total.is_none_or(|total| done < total) => {
+                    return Ok(self.not_found(&tallies, Ending::OutOfTime));
                 }
                 None => {}
             }
         }
-        Ok(self.not_found(levels.get_mut(), Ending::Exhausted))
+        Ok(self.not_found(&tallies, Ending::Exhausted))
     }
 
-    /// The candidates with this many faults. There can be millions, so their predecessors are rerun on demand.
-    fn candidates(&self, faults: usize) -> Box<dyn Iterator<Item = Result<Candidate, NoReply>> + Send + '_> {
-        if faults == 0 {
-            let fault_free = |seed| Ok(Candidate::fault_free(self.stage, self.search.servers, seed));
-            return Box::new((1..=self.search.seeds).map(fault_free));
-        }
+    /// Applies `test` to the candidates of a pass, until it has a result or time runs out.
+    fn find_first<R: Send>(
+        &self,
+        pass: Pass,
+        test: impl Fn(&mut Worker, Result<Candidate, NoReply>) -> Option<R> + Sync,
+    ) -> Option<(usize, R)> {
+        let jobs = self.search.jobs.or(thread::available_parallelism().ok()).map_or(1, NonZero::get);
+        parallel::find_first(self.candidates(pass).take_while(|_| Instant::now() < self.deadline), jobs, test)
+    }
+
+    /// The number of runs in a pass; `None` if time runs out.
+    fn count(&self, (workload, kinds): Pass) -> Result<Option<usize>, NoReply> {
+        let Some((&kind, earlier)) = kinds.split_last() else { return Ok(Some(self.search.seeds as usize)) };
+        let total = AtomicUsize::new(0);
+        let error = self.find_first((workload, earlier), |worker, candidate| {
+            let faults =
+                candidate.and_then(|candidate| self.further_faults(worker, &candidate, workload, kind));
+            faults.map(|faults| total.fetch_add(faults.len(), Ordering::Relaxed)).err()
+        });
+        error.map_or(Ok((Instant::now() < self.deadline).then_some(total.into_inner())), |(_, error)| {
+            Err(error)
+        })
+    }
+
+    /// The candidates of a pass. There can be millions, so their predecessors are rerun on demand.
+    fn candidates(&self, (workload, kinds): Pass) -> Candidates<'_> {
+        let Some((&kind, earlier)) = kinds.split_last() else {
+            let baseline = move |seed| workload.scenario(self.stage, self.search.servers, seed);
+            return Box::new((1..=self.search.seeds).map(baseline).map(Candidate::fault_free).map(Ok));
+        };
         let mut worker = Worker::default();
-        Box::new(self.candidates(faults - 1).flat_map(move |candidate| {
+        Box::new(self.candidates((workload, earlier)).flat_map(move |candidate| {
             let successors = candidate.and_then(|candidate| {
-                let sites = worker.run(&candidate, self.support, BOUNDS)?.sites;
-                Ok(candidate.successors(&sites, self.stage, self.support))
+                let faults = self.further_faults(&mut worker, &candidate, workload, kind)?;
+                Ok(faults
+                    .into_iter()
+                    .map(|(at, fault)| Ok(candidate.with(at, fault, self.support)))
+                    .collect())
             });
-            successors.map_or_else(|error| vec![Err(error)], |all| all.into_iter().map(Ok).collect())
+            successors.unwrap_or_else(|error| vec![Err(error)])
         }))
     }
 
-    /// Runs a candidate, and counts it and its successors.
-    fn visit(&self, worker: &mut Worker, candidate: Candidate, levels: &Mutex<Levels>) -> Result<(), Stop> {
-        let faults = candidate.faults.len();
-        let bounds = if faults < FAULTS_MAX { BOUNDS } else { Bounds { sites: Duration::ZERO, ..BOUNDS } };
-        let reply = worker.run(&candidate, self.support, bounds).map_err(Stop::Error)?;
-        if let Some((failure, _)) = reply.failure {
-            return Err(match &failure.class {
-                class if *class == Class::NotStarted.to_string() => Stop::Unfinished(failure.summary),
-                class if *class == Class::KitFault.to_string() => Stop::Error(NoReply::Error(failure.report)),
-                _ => Stop::Failed(Box::new((candidate, failure))),
-            });
-        }
-        if faults == 0
-            && let Some(why) = self.obstacle(reply.reached_bound)
-        {
-            return Err(Stop::Unfinished(why.into()));
-        }
-        let successors = candidate.successors(&reply.sites, self.stage, self.support).len();
-        let mut levels = levels.lock();
-        if let Some(next) = levels.get_mut(faults + 1) {
-            next.total += successors;
-        }
-        let Level { done, total } = &mut levels[faults];
-        if done.is_multiple_of(PROGRESS_EVERY) {
-            (self.progress)(format!(
-                "searching {}: {done} of {total} runs with {}",
-                self.stage, FAULTS[faults]
-            ));
-        }
-        *done += 1;
-        Ok(())
+    fn further_faults(
+        &self,
+        worker: &mut Worker,
+        candidate: &Candidate,
+        workload: Workload,
+        kind: Kind,
+    ) -> Result<BTreeSet<(Duration, Fault)>, NoReply> {
+        let wanted = Wanted { until: workload.faults_until(self.stage), for_stalls: kind == Kind::Stall };
+        let sites = worker.run(candidate, self.support, wanted)?.sites;
+        Ok(candidate.further_faults(&sites, self.stage, workload, kind))
+    }
+
+    fn visit(&self, worker: &mut Worker, candidate: Candidate, is_first_pass: bool) -> Result<(), Stop> {
+        let reply = worker.run(&candidate, self.support, Wanted::default()).map_err(Stop::Error)?;
+        let obstacle = self.obstacle(!reply.is_overdue).filter(|_| is_first_pass);
+        let is = |failure: &Verdict, class: Class| failure.class == class.to_string();
+        Err(match (reply.failure.map(|(failure, _)| failure), obstacle) {
+            (Some(failure), _) if is(&failure, Class::NotStarted) => Stop::Unfinished(failure.summary),
+            (Some(failure), _) if is(&failure, Class::KitFault) => {
+                Stop::Error(NoReply::Error(failure.report))
+            }
+            (Some(failure), Some(why)) if is(&failure, Class::Liveness) => Stop::Unfinished(why.into()),
+            (Some(failure), _) => Stop::Failed(Box::new((candidate, failure))),
+            (None, Some(why)) => Stop::Unfinished(why.into()),
+            (None, None) => return Ok(()),
+        })
     }
 
     /// The reason, if any, that runs would pass without exercising the stage.
@@ -218,16 +250,19 @@ impl Explorer<'_> {
     }
 
     /// Confirms a failure in a new process, exactly as its file will run, and removes any fault that it does not need.
-    /// The earlier levels do not rule that out: without the first fault, the second may strike at a point they skip.
+    /// The earlier passes do not rule that out: without the first fault, the second may strike at a point they skip.
     fn found(
         &self,
+        pass: Pass,
         mut candidate: Candidate,
         failure: &Verdict,
-        levels: &[Level],
+        tallies: &[Tally],
     ) -> Result<Conclusion, NoReply> {
         (self.progress)("confirming a failure".into());
-        candidate.baseline.duration = Duration::from_secs(failure.at_us.div_ceil(1_000_000) + 1);
-        let run = |candidate: &Candidate| Worker::default().run(candidate, self.support, Bounds::NONE);
+        candidate.baseline.duration =
+            DURATION.min(Duration::from_secs(failure.at_us.div_ceil(1_000_000) + 1));
+        let at_first = FAULTS[candidate.faults.len()];
+        let run = |candidate: &Candidate| Worker::default().run(candidate, self.support, Wanted::default());
         let (mut failure, mut outcomes) = run(&candidate)?.failure.ok_or_else(|| {
             let question = match IS_HASH_ORDER_FIXED {
                 true => "does a `static` keep state between runs?",
@@ -244,37 +279,36 @@ impl Explorer<'_> {
                 None => needed += 1,
             }
         }
-        let mut report =
-            format!("{}\n{}", report::describe(&candidate, &outcomes, &failure), self.coverage(levels));
-        let (at_first, now) = (FAULTS[levels.len() - 1], FAULTS[needed]);
+        let mut report = format!(
+            "{}\n{}",
+            report::describe(pass, &candidate, &outcomes, &failure),
+            self.coverage(tallies)
+        );
+        let now = FAULTS[needed];
         if at_first != now {
             report.push_str(&format!("\n  shrunk    found with {at_first}, but it also fails with {now}"));
         }
         Ok(Conclusion { report, ending: Ending::Found(candidate.to_string()) })
     }
 
-    fn not_found(&self, levels: &[Level], ending: Ending) -> Conclusion {
-        let runs: usize = levels.iter().map(|level| level.done).sum();
+    fn not_found(&self, tallies: &[Tally], ending: Ending) -> Conclusion {
+        let runs: usize = tallies.iter().map(|tally| tally.done).sum();
         let time = if ending == Ending::OutOfTime { " Time ran out; allow more with --seconds." } else { "" };
-        let untested = "  untested  progress, other thread schedules, longer runs, more faults";
+        let untested = "  untested  longer runs, more faults, stalls together with other faults";
         Conclusion {
-            report: format!("No violation in {runs} runs.{time}\n{}\n{untested}", self.coverage(levels)),
+            report: format!("No violation in {runs} runs.{time}\n{}\n{untested}", self.coverage(tallies)),
             ending,
         }
     }
 
     /// States the bounds, and how far the search got.
-    fn coverage(&self, levels: &[Level]) -> String {
-        let runs = levels
-            .iter()
-            .zip(FAULTS)
-            .map(|(Level { done, total }, faults)| format!("{done} of {total} with {faults}"));
+    fn coverage(&self, tallies: &[Tally]) -> String {
+        let runs = tallies.iter().map(Tally::to_string);
         let count = |number, noun| format!("{number} {noun}{}", if number == 1 { "" } else { "s" });
         format!(
-            "  bounds    stage {}, {}, {}, {}\n  runs      {}",
+            "  bounds    stage {}, {}, {}\n  runs      {}",
             self.stage,
             count(self.search.servers, "server"),
-            count(if self.stage >= Stage::Commands { COMMANDS.len() } else { 0 }, "command"),
             count(self.search.seeds as usize, "seed"),
             Vec::from_iter(runs).join("\n            ")
         )

@@ -2,21 +2,39 @@
 
 use std::time::Duration;
 
-use labtrace::Verdict;
+use labtrace::{Verdict, micros};
 
-use super::space::Candidate;
+use super::space::{Candidate, Kind, Pass};
+use super::workloads::Workload;
 use crate::outcome::Outcome;
-use crate::scenario::{Action, MessageId, Point, Trigger};
+use crate::scenario::{Action, MessageId, Point, Target, Trigger};
 
 /// A number of faults, in words.
 pub(super) const FAULTS: [&str; 3] = ["no faults", "one fault", "two faults"];
 
+/// What the runs of a pass contain.
+pub(super) fn name_pass((workload, kinds): Pass) -> String {
+    let faults = if kinds == [Kind::Stall] { "a stalled thread" } else { FAULTS[kinds.len()] };
+    match workload {
+        Workload::Steady => faults.into(),
+        Workload::Failover if kinds.is_empty() => "failover".into(),
+        Workload::Failover => format!("failover and {faults}"),
+    }
+}
+
 /// Lists the steps that fired, and then the violation.
-pub(super) fn describe(candidate: &Candidate, outcomes: &[Outcome], failure: &Verdict) -> String {
+pub(super) fn describe(
+    (workload, kinds): Pass,
+    candidate: &Candidate,
+    outcomes: &[Outcome],
+    failure: &Verdict,
+) -> String {
     let steps = candidate.steps().zip(outcomes);
     let mut fired = Vec::from_iter(
         steps.filter_map(|(step, outcome)| Some((*outcome.fired.as_ref().ok()?, step, outcome))),
     );
+    // A history is checked a little after the result that breaks it.
+    fired.retain(|&(at, ..)| micros(at) <= failure.at_us);
     fired.sort_by_key(|&(at, ..)| at);
     let mut isolated = None;
     let sentences = fired.into_iter().filter_map(|(at, step, outcome)| {
@@ -28,8 +46,21 @@ pub(super) fn describe(candidate: &Candidate, outcomes: &[Outcome], failure: &Ve
             Action::Hold(message) => format!("Fault: {} is delayed.", name(message)),
             Action::Duplicate(message) => format!("Fault: {} is duplicated.", name(message)),
             Action::Deliver(message) => format!("The network releases {}.", name(message)),
-            Action::Isolate(server) => format!("Fault: {} is isolated.", isolated.insert(server)),
-            Action::HealAll => format!("{} is reconnected.", isolated.take()?),
+            Action::Invoke(client, key, operation) => {
+                let value = operation.value().map_or_else(String::new, |value| format!(", {value:?}"));
+                format!("C{client} is given {}({key:?}{value}).", step.action.verb())
+            }
+            Action::Stall(server, _, span) => format!(
+                "Fault: a thread of {server} stalls for {span:?} after it releases the lock taken at {}.",
+                outcome.source.as_ref()?
+            ),
+            Action::Timeout(server) => format!("{server}'s election timer fires."),
+            Action::Finish => "All faults end, and any held messages are released.".into(),
+            Action::Isolate(Target::Leader) => {
+                format!("The leader, S{}, is isolated.", isolated.insert(outcome.servers[0]))
+            }
+            Action::Isolate(_) => format!("Fault: S{} is isolated.", isolated.insert(outcome.servers[0])),
+            Action::HealAll => format!("S{} is reconnected.", isolated.take()?),
             Action::Restart(server) => match step.trigger {
                 Some(Trigger::Server(_, Point::BeforeSave)) => {
                     format!("Fault: {server} crashes just before a save, and restarts.")
@@ -42,13 +73,18 @@ pub(super) fn describe(candidate: &Candidate, outcomes: &[Outcome], failure: &Ve
         Some((at, sentence))
     });
     let violation = (Duration::from_micros(failure.at_us), format!("Violation: {}", failure.summary));
-    let mut text = format!("FAIL with {}  ({})\n", FAULTS[candidate.faults.len()], failure.class);
+    let mut text = format!(
+        "FAIL with {}  ({})\n",
+        name_pass((workload, &kinds[..candidate.faults.len()])),
+        failure.class
+    );
     for (number, (at, sentence)) in (1..).zip(sentences.chain([violation])) {
         text.push_str(&format!("{number:3}. {:.3}s  {sentence}\n", at.as_secs_f64()));
     }
     text + &format!("\n  checked   {}", failure.rule)
 }
 
-fn name(MessageId { from, to, kind, is_reply, .. }: &MessageId) -> String {
-    format!("S{from}'s {kind}{} to S{to}", if *is_reply { " reply" } else { "" })
+fn name(message: &MessageId) -> String {
+    let [from, to] = message.ends();
+    format!("{from}'s {}{} to {to}", message.kind, if message.is_reply { " reply" } else { "" })
 }

@@ -1,56 +1,75 @@
-//! The scenarios that a search covers: a fixed workload, and the faults that can be added to it.
-//!
-//! The constants measure leadership, not elapsed time, so commands reach the next leader however long its election takes.
+//! The scenarios that a search covers: the faults that can be added to a workload, and the order of the passes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display, Formatter};
 use std::time::Duration;
 
-use clap::ValueEnum;
 use labraft::ServerId;
 
+use super::workloads::{MS, Stage, Workload};
 use crate::events::Site;
-use crate::runner::Bounds;
-use crate::scenario::{Action, MessageId, Point, Scenario, Step, Target, Trigger};
+use crate::parse::STALL;
+use crate::scenario::{Action, MessageId, Point, Scenario, Step, Target, Trigger, Unlock};
 use crate::support::Support;
 
-const MS: Duration = Duration::from_millis(1);
+/// The leadership for which a server is isolated, or a client's message delayed. It is long enough to miss two
+/// commands, and thus a snapshot.
+const OUTAGE: Duration = Duration::from_millis(100);
 
-/// The commands, with their times in milliseconds. The last one follows all faults, and releases late messages.
-pub(super) const COMMANDS: [(&str, u32); 4] = [("a", 50), ("b", 100), ("c", 150), ("d", 250)];
+/// A stall can outlast this many of its server's saves.
+const SAVES_PER_STALL: usize = 3;
 
-pub(super) const BOUNDS: Bounds =
-    Bounds { sites: Duration::from_millis(250), end: Duration::from_millis(400) };
-
-/// Long enough to miss two commands, and thus a snapshot.
-const ISOLATION: Duration = Duration::from_millis(100);
-
-/// The stage of lab 2 whose features a search uses.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
-pub(super) enum Stage {
-    #[value(name = "2a")]
-    Elections,
-    #[value(name = "2b")]
-    Commands,
-    #[value(name = "2c")]
-    Crashes,
-    #[value(name = "2d")]
-    Snapshots,
+/// A set of faults.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// Any fault of the network, or a crash.
+    External,
+    /// The external faults that a service can tell apart: those of a client's messages, and of whole servers.
+    Coarse,
+    /// A thread stalls after an unlock.
+    Stall,
 }
 
-impl Display for Stage {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        f.write_str(["2A", "2B", "2C", "2D"][*self as usize])
-    }
+/// All runs of a workload with one fault of each of these kinds.
+pub(super) type Pass = (Workload, &'static [Kind]);
+
+/// The passes of a search, in order.
+pub(super) fn passes(stage: Stage, servers: usize) -> impl Iterator<Item = Pass> {
+    use Kind::{Coarse, External, Stall};
+    use Workload::{Failover, Steady};
+    const RAFT: &[Pass] = &[
+        (Steady, &[]),
+        (Steady, &[External]),
+        (Steady, &[External, External]),
+        (Steady, &[Stall]),
+        (Failover, &[]),
+        (Failover, &[External]),
+        (Failover, &[Stall]),
+    ];
+    const SERVICE: &[Pass] = &[
+        (Steady, &[]),
+        (Steady, &[External]),
+        (Steady, &[Stall]),
+        (Failover, &[]),
+        (Failover, &[External]),
+        (Failover, &[Stall]),
+        (Steady, &[Coarse, Coarse]),
+    ];
+    let all = if stage < Stage::Service { RAFT } else { SERVICE };
+    // A failover needs a majority without the leader.
+    all.iter().copied().filter(move |&(workload, _)| workload == Steady || servers >= 3)
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Fault {
+pub(super) enum Fault {
     Lose(MessageId),
     Delay(MessageId),
     Duplicate(MessageId),
     Isolate(ServerId),
     Restart(ServerId, Option<Point>),
+    /// Like `Duplicate`, but the copy arrives only when the run finishes.
+    Replay(MessageId),
+    Stall(ServerId, Unlock, Duration),
 }
 
 /// A scenario whose steps are grouped by fault. It prints as a scenario file.
@@ -63,15 +82,7 @@ pub(super) struct Candidate {
 }
 
 impl Candidate {
-    pub(super) fn fault_free(stage: Stage, servers: usize, seed: u64) -> Candidate {
-        let submit = |&(command, after): &(&str, u32)| Step {
-            trigger: Some(Trigger::Leadership(after * MS)),
-            ..Step::new(Duration::ZERO, Action::Submit(Target::Leader, command.into()))
-        };
-        let steps = if stage >= Stage::Commands { COMMANDS.iter().map(submit).collect() } else { Vec::new() };
-        let snapshots = if stage == Stage::Snapshots { 2 } else { 0 };
-        let baseline =
-            Scenario { seed, servers, duration: Duration::from_secs(30), latency: 5 * MS, snapshots, steps };
+    pub(super) fn fault_free(baseline: Scenario) -> Candidate {
         Candidate { baseline, faults: Vec::new(), last: None }
     }
 
@@ -80,42 +91,59 @@ impl Candidate {
         self.baseline.steps.iter().chain(self.faults.iter().flatten())
     }
 
-    /// The candidates with one more fault, given the sites of this one's run.
-    pub(super) fn successors(
+    /// The faults that can be added, with their times, given the sites of this candidate's run.
+    pub(super) fn further_faults(
         &self,
         sites: &[(Duration, Site)],
         stage: Stage,
-        support: Support,
-    ) -> Vec<Candidate> {
-        let mut faults = BTreeSet::new();
-        for (at, site) in sites {
-            // Whole milliseconds are easier to read, and still fit after a fix has shifted the events slightly.
-            let nearest = (*at + MS / 2).as_millis() as u32 * MS;
-            let (before, after) = (nearest.saturating_sub(MS), nearest + MS);
+        workload: Workload,
+        kind: Kind,
+    ) -> BTreeSet<(Duration, Fault)> {
+        let mut faults = if kind == Kind::Stall { stalls(sites) } else { BTreeSet::new() };
+        for (at, site) in sites.iter().filter(|_| kind != Kind::Stall) {
             match *site {
                 Site::Sent(ref message) => {
-                    faults.insert((after, Fault::Isolate(message.from)));
-                    if message.is_reply {
-                        faults.insert((after, Fault::Isolate(message.to)));
-                    }
-                    if !self.intercepts(message) {
-                        faults
-                            .extend([Fault::Lose, Fault::Delay].map(|fault| (after, fault(message.clone()))));
-                        // A caller never sees a second reply.
-                        faults
-                            .extend((!message.is_reply).then(|| (after, Fault::Duplicate(message.clone()))));
+                    faults.extend(
+                        self.faults_after(message, kind).into_iter().map(|fault| (after(*at), fault)),
+                    );
+                    // A server that fails to save has no other site.
+                    if let [Target::Server(sender), _] = message.ends()
+                        && stage >= Stage::Crashes
+                        && workload == Workload::Failover
+                    {
+                        faults.insert((after(*at), Fault::Restart(sender, None)));
                     }
                 }
-                Site::Saved(server) if stage >= Stage::Crashes => faults.extend([
-                    (before, Fault::Restart(server, Some(Point::BeforeSave))),
-                    (before, Fault::Restart(server, Some(Point::AfterSave))),
-                    (after, Fault::Restart(server, None)),
-                ]),
-                Site::Saved(_) => {}
+                Site::Saved(server) if stage >= Stage::Crashes => {
+                    faults.insert((after(*at), Fault::Restart(server, None)));
+                    if kind == Kind::External {
+                        let crash = |point| (before(*at), Fault::Restart(server, Some(point)));
+                        faults.extend([Point::BeforeSave, Point::AfterSave].map(crash));
+                    }
+                }
+                _ => {}
             }
         }
-        let later = faults.into_iter().filter(|fault| Some(fault) > self.last.as_ref());
-        later.map(|(at, fault)| self.with(at, fault, support)).collect()
+        faults.retain(|fault| Some(fault) > self.last.as_ref());
+        faults
+    }
+
+    /// The faults that can strike while a message is in flight.
+    fn faults_after(&self, message: &MessageId, kind: Kind) -> Vec<Fault> {
+        let mut faults = Vec::new();
+        if !message.is_clients {
+            faults.push(Fault::Isolate(message.from));
+            faults.extend(message.is_reply.then_some(Fault::Isolate(message.to)));
+        }
+        if !self.intercepts(message) && (message.is_clients || kind == Kind::External) {
+            faults.extend([Fault::Lose, Fault::Delay].map(|fault| fault(message.clone())));
+            // A caller never sees a second reply.
+            if !message.is_reply {
+                faults.push(Fault::Duplicate(message.clone()));
+                faults.extend(message.is_clients.then(|| Fault::Replay(message.clone())));
+            }
+        }
+        faults
     }
 
     fn intercepts(&self, message: &MessageId) -> bool {
@@ -123,8 +151,9 @@ impl Candidate {
             .any(|step| matches!(&step.action, Action::Drop(other) | Action::Hold(other) if other == message))
     }
 
-    fn with(&self, at: Duration, fault: Fault, support: Support) -> Candidate {
+    pub(super) fn with(&self, at: Duration, fault: Fault, support: Support) -> Candidate {
         let now = |action| Step::new(at, action);
+        let later = |action| Step { trigger: Some(Trigger::Leadership(OUTAGE)), ..now(action) };
         // A late message matters once its receiver has changed state. Before 2C, only its messages hint at that.
         let change = if support.restart { Point::AfterSave } else { Point::AfterSend };
         let deliver_late = |message: MessageId| Step {
@@ -133,6 +162,13 @@ impl Candidate {
         };
         let steps = match fault.clone() {
             Fault::Lose(message) => vec![now(Action::Drop(message))],
+            Fault::Delay(message) if message.is_clients => {
+                vec![now(Action::Hold(message.clone())), later(Action::Deliver(message))]
+            }
+            Fault::Replay(message) => vec![now(Action::Duplicate(message))],
+            Fault::Stall(server, unlock, span) => {
+                vec![now(Action::Stall(Target::Server(server), unlock, span))]
+            }
             Fault::Delay(message) => vec![now(Action::Hold(message.clone())), deliver_late(message)],
             Fault::Duplicate(message) => vec![now(Action::Duplicate(message.clone())), deliver_late(message)],
             Fault::Isolate(server) => {
@@ -140,7 +176,7 @@ impl Candidate {
                 let is_second = self.steps().any(|step| matches!(step.action, Action::Isolate(_)));
                 let mut steps = Vec::from_iter(is_second.then(|| now(Action::HealAll)));
                 steps.push(now(Action::Isolate(Target::Server(server))));
-                steps.push(Step { trigger: Some(Trigger::Leadership(ISOLATION)), ..now(Action::HealAll) });
+                steps.push(later(Action::HealAll));
                 steps
             }
             Fault::Restart(server, point) => {
@@ -155,6 +191,47 @@ impl Candidate {
         next.faults.push(steps);
         next
     }
+}
+
+/// The stalls that last until the server has handled its next message, or has made one of its next saves.
+fn stalls(sites: &[(Duration, Site)]) -> BTreeSet<(Duration, Fault)> {
+    // A thread that polls has many stalls that span the same saves and end together. Only the shortest is kept.
+    let mut starts = BTreeMap::new();
+    for (index, (at, site)) in sites.iter().enumerate() {
+        let Site::Unlocked(server, ref file, line) = *site else { continue };
+        let since_armed = sites[..=index].iter().rev().take_while(|(time, _)| *time >= before(*at));
+        let ordinal = since_armed.filter(|(_, other)| other == site).count();
+        let reachable =
+            sites[index..].iter().take_while(|(time, _)| after(*time) - nearest(*at) <= *STALL.end());
+        let ends = |event: Site, count| {
+            let (mut last, events) = (None, reachable.clone().filter(move |(_, other)| *other == event));
+            events
+                .map(|(time, _)| after(*time))
+                .filter(move |&end| last.replace(end) != Some(end))
+                .take(count)
+        };
+        for end in ends(Site::Received(server), 1).chain(ends(Site::Saved(server), SAVES_PER_STALL)) {
+            let saves = sites[index..].iter().take_while(|(time, _)| *time < end);
+            let saves = saves.filter(|(_, other)| *other == Site::Saved(server)).count();
+            starts.insert((server, Unlock { file: file.clone(), line, ordinal }, end, saves), *at);
+        }
+    }
+    let stall =
+        |((server, unlock, end, _), at)| (before(at), Fault::Stall(server, unlock, end - nearest(at)));
+    starts.into_iter().map(stall).collect()
+}
+
+/// Whole milliseconds are easier to read, and still fit after a fix has shifted the events slightly.
+fn nearest(at: Duration) -> Duration {
+    (at + MS / 2).as_millis() as u32 * MS
+}
+
+fn before(at: Duration) -> Duration {
+    nearest(at).saturating_sub(MS)
+}
+
+fn after(at: Duration) -> Duration {
+    nearest(at) + MS
 }
 
 impl Display for Candidate {

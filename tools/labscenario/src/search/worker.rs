@@ -11,9 +11,10 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::space::Candidate;
-use crate::events::Site;
+use super::workloads::DURATION;
+use crate::events::{Site, Wanted};
 use crate::outcome::Outcome;
-use crate::runner::{Bounds, Execution, Runner};
+use crate::runner::{Execution, Runner};
 use crate::support::Support;
 
 /// Distinguishes a reply from the output of the student's code.
@@ -26,7 +27,7 @@ const RUNS_PER_PROCESS: usize = 2_000;
 struct Request {
     scenario: String,
     support: Support,
-    bounds: Bounds,
+    wanted: Wanted,
 }
 
 /// The parts of an [`Execution`] that a search needs.
@@ -34,7 +35,8 @@ struct Request {
 pub(super) struct Reply {
     pub(super) failure: Option<(Verdict, Vec<Outcome>)>,
     pub(super) sites: Vec<(Duration, Site)>,
-    pub(super) reached_bound: bool,
+    /// True if the workload did not get enough leadership to finish in time.
+    pub(super) is_overdue: bool,
 }
 
 /// Answers a search's requests on standard input until it closes. A search starts the current program with the
@@ -43,16 +45,17 @@ pub fn serve_search() {
     static CURRENT: Mutex<Option<Runner>> = Mutex::new(None);
     labrpc::on_fatal(|fatal| CURRENT.lock().iter().for_each(|runner| reply(runner.after_fatal(fatal))));
     for line in io::stdin().lines().map_while(Result::ok) {
-        let Request { scenario, support, bounds } = serde_json::from_str(&line).expect("the search wrote it");
+        let Request { scenario, support, wanted } = serde_json::from_str(&line).expect("the search wrote it");
         let scenario = scenario.parse().expect("the search printed it");
-        let runner = Runner::bounded("search", &scenario, support, Recording::Off, bounds);
+        let runner = Runner::unwatched("search", &scenario, support, Recording::Off, wanted);
         *CURRENT.lock() = Some(runner.clone());
         reply(runner.run());
     }
 }
 
-fn reply(Execution { failure, outcomes, sites, reached_bound, .. }: Execution) {
-    let reply = Reply { failure: failure.map(|failure| (failure, outcomes)), sites, reached_bound };
+fn reply(Execution { failure, outcomes, sites, .. }: Execution) {
+    let is_overdue = outcomes.iter().any(|outcome| outcome.fired.as_ref().is_ok_and(|&at| at >= DURATION));
+    let reply = Reply { failure: failure.map(|failure| (failure, outcomes)), sites, is_overdue };
     let line = format!("\n{MARKER}{}\n", serde_json::to_string(&reply).expect("it is plain data"));
     // An error means that the search has ended.
     let _ = io::stdout().write_all(line.as_bytes());
@@ -77,12 +80,12 @@ impl Worker {
         &mut self,
         candidate: &Candidate,
         support: Support,
-        bounds: Bounds,
+        wanted: Wanted,
     ) -> Result<Reply, NoReply> {
         let process = self.0.take().map_or_else(Process::start, Ok);
         let cannot_run = |error| NoReply::Error(format!("cannot run a worker process: {error}"));
         let mut process = process.map_err(cannot_run)?;
-        let request = Request { scenario: candidate.to_string(), support, bounds };
+        let request = Request { scenario: candidate.to_string(), support, wanted };
         let Some(reply) = process.call(&request) else {
             let status = process.child.wait().map_err(cannot_run)?;
             let report = early_exit::report("search", Some(candidate.baseline.seed), status, "").report;

@@ -3,6 +3,7 @@
 use std::fs;
 
 use lab::Error;
+use lab::build::scenario::Subject;
 use lab::kit::Kit;
 use lab::os::disk;
 use lab::run::traces::PackedTrace;
@@ -108,7 +109,7 @@ impl Animation {
         let Animation { name, scenario, bug } = self;
         let file = kit.root().join(SCENARIOS).join(format!("{}.scenario", scenario.as_ref().unwrap_or(name)));
         let text = fs::read_to_string(&file).map_err(|error| Error::file("read", &file, &error))?;
-        let run = student.runner(bug.as_deref().unwrap_or(COMPLETE))?.run(name, &text)?;
+        let run = student.runner(bug.as_deref().unwrap_or(COMPLETE), Subject::of(&text))?.run(name, &text)?;
         if run.starts_with(r#"{"error""#) {
             return Err(Error::Kit(format!("{} is malformed: {run}", file.display())));
         }

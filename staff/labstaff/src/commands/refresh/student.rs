@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::process::{Command, Output};
 
 use lab::Error;
-use lab::build::scenario;
+use lab::build::scenario::{self, Subject};
 use lab::kit::{Code, Kit};
 use lab::run::scenario::Runner;
 use lab::students::{labs, up_to_lab};
@@ -82,9 +82,12 @@ impl<'a> Student<'a> {
     }
 
     /// Builds the scenario runner with `work` in the student's files. It is valid until the next build.
-    pub(super) fn runner(&mut self, work: &str) -> Result<Runner, Error> {
+    pub(super) fn runner(&mut self, work: &str, subject: Subject) -> Result<Runner, Error> {
         self.get_to(work)?;
-        Ok(Runner::new(scenario::build(self.tree()?.kit(), Code::STUDENT, None)?, Code::STUDENT.suffix))
+        Ok(Runner::new(
+            scenario::build_for(self.tree()?.kit(), Code::STUDENT, subject, None)?,
+            Code::STUDENT.suffix,
+        ))
     }
 
     /// Deletes all earlier grades, so that no output depends on what ran before.

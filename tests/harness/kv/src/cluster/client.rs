@@ -1,6 +1,7 @@
 //! A client of the service, on its own node, and its operations.
 
 use std::cell::RefCell;
+use std::collections::VecDeque;
 use std::rc::Rc;
 
 use harness_core::limits::ANSWER_WITHIN;
@@ -60,6 +61,8 @@ pub(super) struct ClientNode {
     pub(super) calls: Rc<RequestLog>,
     /// The student's client; `None` until it has started.
     pub(super) code: Slot,
+    /// A scenario's operations that have not returned. The first one is running.
+    pub(super) queue: Rc<RefCell<VecDeque<Invocation>>>,
     /// True if it can reach a majority of the servers, in which case its operations must return.
     pub(super) reaches_majority: bool,
 }

@@ -17,6 +17,7 @@ use labtrace::{Bytes, Event, EventKind, Index, Trace};
 use super::request_log::{Outcome, RequestLog, SentRequest, tally};
 use crate::history::History;
 use crate::service::{ServiceChecks, SnapshotHistory};
+use crate::values::shows_values;
 
 /// The maximum number of operations to describe, and of duplicates to describe per operation.
 const SHOWN: usize = 4;
@@ -96,6 +97,8 @@ impl<'a> Evidence<'a> {
         let (snapshots, log) = (SnapshotHistory::of(self.trace), committed(self.trace, end));
         let lacking = requested.iter().find_map(|one| {
             let ((value, until), (server, at)) = (self.history.lasting_value(one.id)?, one.replied?);
+            // A scenario's own value could occur in a command by accident.
+            let value = Some(value).filter(|value| shows_values(value.as_bytes()))?;
             snapshots.lacking(self.checks, value, node_of(server), at..until.min(end))
         });
         let mut facts = Vec::from_iter(lacking.iter().flat_map(|text| text.lines()).map(str::to_owned));

@@ -9,6 +9,7 @@ mod client;
 mod coverage;
 mod diagnosis;
 mod request_log;
+mod scenarios;
 mod stalls;
 mod storm;
 mod swaps;
@@ -67,25 +68,22 @@ impl KvCluster {
     /// Runs a test: starts the service, calls `body`, reads every key once more, and checks the history. Servers take a
     /// snapshot when their logs reach `limit` bytes.
     pub fn run(context: &Context, limit: Option<usize>, body: fn(&mut KvCluster)) {
-        let (monitor, calls) = (Monitor::install(context), RequestLog::new(context.nodes().servers));
+        let mut kv = KvCluster::start(Monitor::install(context), limit);
+        body(&mut kv);
+        kv.finish();
+    }
+
+    /// Starts the service on the monitor's servers. The caller must end with [`KvCluster::check_results`].
+    pub fn start(monitor: Rc<Monitor>, limit: Option<usize>) -> KvCluster {
+        let context = &monitor.context().clone();
+        let calls = RequestLog::new(context.nodes().servers);
         monitor.observe_before(calls.clone());
         let (servers, checks) = KV_SERVICE.start(monitor.clone(), limit);
         if context.is_probing() {
             monitor.observe_after(Rc::new(RequestProbes::new(context, calls.clone(), &checks)));
         }
         let (clients, history) = (Vec::new(), History::new(context));
-        let mut kv = KvCluster {
-            servers,
-            monitor,
-            clients,
-            history,
-            calls,
-            checks,
-            explanation: "".into(),
-            workloads: 0,
-        };
-        body(&mut kv);
-        kv.finish();
+        KvCluster { servers, monitor, clients, history, calls, checks, explanation: "".into(), workloads: 0 }
     }
 
     fn context(&self) -> &Context {
@@ -129,6 +127,11 @@ impl KvCluster {
         self.heal();
         let reader = self.new_client();
         self.read_all(reader);
+        self.check_results();
+    }
+
+    /// Checks the history, and runs the service's final checks.
+    pub fn check_results(&self) {
         let illegal = self.history.borrow().judge(|history, witness, end| {
             let writer = self.context().trace().lock();
             let evidence = Evidence::new(history, &self.calls, &self.checks, writer.trace());
@@ -160,6 +163,7 @@ impl KvCluster {
             checks: self.checks.clone(),
             calls: self.calls.clone(),
             code,
+            queue: Rc::default(),
             reaches_majority: true,
         });
         Client(number)

@@ -26,6 +26,7 @@ use self::handler_latency::HandlerLatency;
 use self::refusals::Refusals;
 pub use self::snapshot_history::SnapshotHistory;
 use self::snapshots::Snapshots;
+pub(crate) use self::snapshots::{LOG_FACTOR_MAX, SNAPSHOT_WITHIN};
 use self::write_latency::WriteLatency;
 
 /// A request that arrives within this time of a leader taking over may have been sent under the previous leader, or

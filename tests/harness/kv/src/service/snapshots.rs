@@ -12,10 +12,10 @@ use labrpc::{Disk, Event, Observer, What, thread};
 const SETTLED_AFTER: Duration = Duration::from_secs(2);
 
 /// The running time within which a service takes a snapshot that is due. It may check the size on a timer.
-const SNAPSHOT_WITHIN: Duration = Duration::from_secs(2);
+pub(crate) const SNAPSHOT_WITHIN: Duration = Duration::from_secs(2);
 
 /// The maximum log size, as a multiple of the snapshot limit. The classic tests use the same factor.
-const LOG_FACTOR_MAX: usize = 8;
+pub(crate) const LOG_FACTOR_MAX: usize = 8;
 
 /// A server that takes this many consecutive snapshots while its log stays below half the limit is ignoring the
 /// limit. A correct server may lag, or request a few more snapshots before the first is persisted.
