@@ -18,7 +18,7 @@ const withoutActions = (text, actions) =>
 function withRoomAfter(text, { header }, time) {
   if (header.duration_us - time > EXTENSION / 2) return text;
   const setting = `duration ${Math.min(header.duration_us + EXTENSION, DURATION_MAX) / 1e6}s`;
-  const old = /^[ \t]*duration\s+[^\s#]+/m;
+  const old = /^[ \t]*duration\s[^#\n]*[^\s#]/im;
   return old.test(text) ? text.replace(old, setting) : `${text.trimEnd()}\n${setting}\n`;
 }
 
@@ -41,6 +41,6 @@ function withAction(text, outcome, time, action) {
 function unusedCommand({ actions }) {
   for (let number = 0; ; number++) {
     const command = (10 + (number % 26)).toString(36) + (Math.floor(number / 26) || "");
-    if (!actions.some(({ text }) => text.includes(`"${command}"`))) return command;
+    if (!actions.some((action) => action.command === command)) return command;
   }
 }

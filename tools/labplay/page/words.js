@@ -1,24 +1,98 @@
-// The labels of the cluster view, in the languages of the book.
+// The UI text that only `cargo lab play` needs, in both languages.
 "use strict";
 
-const ENGLISH = {
-  follower: "follower", candidate: "candidate", leader: "leader", crashed: "crashed", paused: "paused",
-  cluster: "Cluster", logs: "Logs", term: "term", vote: "voted for", noVote: "no vote seen", index: "index",
-  stored: "stored", applied: "applied", unknown: "unknown", snapshot: "in a snapshot", entryKey: "Colour and number show the term.",
-  votes: "vote", appends: "entries", heartbeats: "heartbeat", reply: "reply",
-  play: "Play", pause: "Pause", back: "Previous step", forward: "Next step", step: "Step",
+const playWords = {
+  yourCode: localized("your code", "你的代码"),
+  running: localized("Running: {code}", "运行中：{code}"),
+  building: localized("Building: {code}", "构建中：{code}"),
+  broken: localized("Build failed: {code}", "构建失败：{code}"),
+  recorded: localized("Recorded run. Its line numbers may not match your files.", "已录制的运行，行号可能与你的文件不符。"),
+  disconnected: localized("Reconnecting…", "正在重新连接……"),
+  unreachable: localized("cargo lab play is not responding.", "cargo lab play 没有响应。"),
+  keepsTrying: localized(
+    "This page reconnects by itself. If you have quit the command, Save still works.",
+    "本页会自动重连。即使命令已退出，仍然可以保存。"),
+  didNotRun: localized("The run did not finish.", "运行没有完成。"),
+  notBuilt: localized("Your code could not be built or run.", "你的代码无法构建或运行。"),
+  previousBuild: localized("The page shows the previous build.", "页面显示的是上一次构建。"),
+  example: localized("This is a recorded election.", "这是一次录制好的选举。"),
+  writeFirst: localized("Your own cluster appears here once it can hold one. Write this first, and save:", "等你的集群能够选举，它就会出现在这里。先写这一处，然后保存："),
+  noProgress: localized("No progress from {from} to {to}.", "从 {from} 到 {to} 没有进展。"),
+  noLeader: localized("A majority is connected, but it has no leader.", "多数服务器相互连通，却没有领导者。"),
+  noCommit: localized("{leader} leads a connected majority, but does not commit entry {index}.", "{leader} 领导着连通的多数派，却没有提交条目 {index}。"),
+  noApply: localized("{server} does not apply entry {index}, which the leader has committed.", "领导者已提交条目 {index}，{server} 却没有应用它。"),
+  show: localized("Show", "查看"),
+
+  hint: localized("Click a server, a message or a link.", "点击服务器、消息或链路。"),
+  command: localized("Command", "命令"),
+  commandFor: localized("Command for {name} (optional)", "给 {name} 的命令（可选）"),
+  onlyLeader: localized("Only a leader takes commands", "只有领导者接受命令"),
+  submit: localized("Submit", "提交"),
+  crash: localized("Crash", "崩溃"),
+  restart: localized("Restart", "重启"),
+  pause: localized("Pause", "暂停"),
+  resume: localized("Resume", "继续"),
+  isolate: localized("Isolate", "隔离"),
+  reconnect: localized("Reconnect", "重连"),
+  timeout: localized("Time out", "超时"),
+  holdTimers: localized("Hold timers", "冻结定时器"),
+  releaseTimers: localized("Release timers", "恢复定时器"),
+  crashOnSave: localized("Crash on save", "写盘后崩溃"),
+  linkTo: localized("Link to", "链路"),
+  cutLink: localized("Cut the link to {name}", "切断到 {name} 的链路"),
+  healLink: localized("Heal the link to {name}", "恢复到 {name} 的链路"),
+  healAll: localized("Heal all", "全部恢复"),
+  drop: localized("Drop", "丢弃"),
+  hold: localized("Hold", "扣留"),
+  duplicate: localized("Duplicate", "复制"),
+  deliver: localized("Deliver", "送达"),
+  needs2B: localized("Commands need 2B. ", "命令需要 2B。"),
+  needs2C: localized("Restarts need 2C. ", "重启需要 2C。"),
+  customMessages: localized("With custom messages, votes and logs are unknown until saved.", "使用自定义消息时，选票和日志在写盘前未知。"),
+
+  scenario: localized("Scenario", "场景"),
+  open: localized("Open", "打开"),
+  save: localized("Save", "保存"),
+  undo: localized("Undo", "撤销"),
+  redo: localized("Redo", "重做"),
+  edit: localized("Edit", "编辑"),
+  run: localized("Run", "运行"),
+  text: localized("Scenario text", "场景文本"),
+  syntax: localized("Syntax", "语法"),
+  malformed: localized("Line {line}: {message}", "第 {line} 行：{message}"),
+  noActions: localized("Your actions appear here. Try crashing the leader.", "你的操作会列在这里。试试让领导者崩溃。"),
+  skipped: localized("Skipped: {skipped}", "已跳过：{skipped}"),
+  remove: localized("Remove {what}", "删除 {what}"),
+  fails: localized("Fails at {time}", "在 {time} 失败"),
+  passes: localized("No violation in {time}", "{time} 内没有违规"),
+  identity: localized("seed {seed}, hash {hash}", "种子 {seed}，哈希 {hash}"),
+  actionKeys: localized("In the cluster view", "在集群视图中"),
+
+  help: [
+    ["s", localized("submit a command", "提交命令")],
+    ["c", localized("crash or restart", "崩溃或重启")],
+    ["p", localized("pause or resume the server", "暂停或继续服务器")],
+    ["i", localized("isolate or reconnect", "隔离或重连")],
+    ["t", localized("time out", "超时")],
+    ["h", localized("heal all links", "恢复所有链路")],
+    ["z y", localized("undo, redo", "撤销，重做")],
+  ],
+  /** Together, these lines are a valid scenario, which a test runs. */
+  examples: [
+    ["seed 1", localized("picks the election timeouts", "决定选举超时")],
+    ["servers 5", localized("1 to 7", "1 到 7")],
+    ["duration 10s", localized("up to 300s", "最长 300s")],
+    ["latency 10ms", localized("of every message", "每条消息的延迟")],
+    ["snapshots 2", localized("every 2 entries (2D)", "每 2 个条目一次快照（2D）")],
+    ["at 0s hold timers S1", localized("or `release timers`", "或 `release timers`")],
+    ["at 0.1s timeout S0", localized("starts an election", "发起选举")],
+    ['at 1s submit leader "x"', localized("`leader` can replace any name", "`leader` 可代替任何服务器名")],
+    ["at 2s crash S0", "`restart` `pause` `resume` `isolate`"],
+    ["at 2s cut S1 S2", localized("in both directions", "双向切断")],
+    ["at 3s heal", localized("or `heal S1`, `heal S1 S2`", "或 `heal S1`、`heal S1 S2`")],
+    ["at 3s drop S2->S1 RequestVote 1", "`hold` `duplicate` `deliver`"],
+    ["at 3s hold S1->S2 RequestVote reply 2", localized("the second such reply", "第二条这样的响应")],
+    ["at 4s after S1 saves crash S1", "`before S1 saves`, `after S1 sends`"],
+    ["at 4s after 1s of leadership heal", localized("elections do not count", "选举时间不计入")],
+  ],
 };
-
-/** @type {typeof ENGLISH} */
-const CHINESE = {
-  follower: "跟随者", candidate: "候选人", leader: "领导者", crashed: "已崩溃", paused: "已暂停",
-  cluster: "集群", logs: "日志", term: "任期", vote: "投给", noVote: "未见投票", index: "索引",
-  stored: "已存储", applied: "已应用", unknown: "未知", snapshot: "已存入快照", entryKey: "颜色和数字表示任期。",
-  votes: "投票", appends: "条目", heartbeats: "心跳", reply: "响应",
-  play: "播放", pause: "暂停", back: "上一步", forward: "下一步", step: "步骤",
-};
-
-const WORDS = document.documentElement.lang.startsWith("zh") ? CHINESE : ENGLISH;
-
-/** @param {number} time in microseconds */
-const seconds = (time) => `${(time / 1e6).toFixed(3)} s`;

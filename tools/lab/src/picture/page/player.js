@@ -11,23 +11,27 @@ const FRAME_MAX = 100;
 const reducedMotion = matchMedia("(prefers-reduced-motion: reduce)");
 
 class Player {
-  time = 0;
   speed = 1;
   isPlaying = false;
   frame = 0;
 
   /**
-   * @param {Replay} replay
+   * @param {Run} run
    * @param {() => void} draw
    */
-  constructor(replay, draw) {
-    this.replay = replay;
+  constructor(run, draw) {
+    this.run = run;
     this.draw = draw;
+    this.moment = run.momentAt(0);
+  }
+
+  get time() {
+    return this.moment.time;
   }
 
   /** @param {number} time */
   seek(time) {
-    this.time = Math.round(Math.max(0, Math.min(time, this.replay.end)));
+    this.moment = this.run.momentAt(Math.round(Math.max(0, Math.min(time, this.run.end))));
     this.draw();
   }
 
@@ -35,6 +39,17 @@ class Player {
     cancelAnimationFrame(this.frame);
     this.isPlaying = false;
     this.seek(time);
+  }
+
+  /**
+   * Like `pause`, but tells apart the events and writes within one microsecond.
+   * @param {Moment} moment
+   */
+  pauseAt(moment) {
+    cancelAnimationFrame(this.frame);
+    this.isPlaying = false;
+    this.moment = moment;
+    this.draw();
   }
 
   /** Plays up to `target` or the end of the run, and then calls `done`. */
@@ -46,7 +61,7 @@ class Player {
       const now = performance.now();
       const time = this.timeAfter(Math.min(now - last, FRAME_MAX) * this.speed);
       last = now;
-      if (time < Math.min(target, this.replay.end)) {
+      if (time < Math.min(target, this.run.end)) {
         this.frame = requestAnimationFrame(tick);
         this.seek(time);
       } else {
@@ -59,15 +74,15 @@ class Player {
 
   /** @param {number} elapsed real milliseconds */
   timeAfter(elapsed) {
-    const { messages, latency } = this.replay;
+    const { messages, latency } = this.run.network;
     /** @param {number} time */
-    const sentBy = (time) => partitionPoint(messages.length, (/** @type {number} */ n) => messages[n].sent <= time);
+    const sentBy = (time) => partitionPoint(messages.length, (n) => messages[n].sent <= time);
     let { time } = this;
     for (let left = elapsed; left > 0; left--) {
       const moving = messages.slice(sentBy(time - latency), sentBy(time));
       const crossing = moving.every(isRoutine) ? PACE.routine : PACE.message;
       time += Math.min(left, 1) * (moving.length === 0 ? 1e6 / PACE.idleSecond : latency / crossing);
     }
-    return time;
+    return Math.ceil(time);
   }
 }

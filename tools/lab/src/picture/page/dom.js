@@ -9,6 +9,11 @@ const ICONS = {
   pause: "M7 5h3v14H7zM14 5h3v14h-3z",
   back: "M6 6v12M18 6v12l-9-6z",
   forward: "M18 6v12M6 6v12l9-6z",
+  left: "M14 7l-5 5 5 5-5-5z",
+  right: "M10 7l5 5-5 5 5-5z",
+  plus: "M6 12h12M12 6v12",
+  minus: "M6 12h12",
+  fit: "M4 7v10M20 7v10M8 12h8",
   remove: "M7 7l10 10M17 7L7 17",
 };
 
@@ -56,22 +61,40 @@ const iconButton = (icon, label, click) => {
   return button(picture, click, { class: `round ${icon}-button`, "aria-label": label, title: label });
 };
 
+/** @param {string} id */
+const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
+
+/** @param {string} id */
+const field = (id) => /** @type {HTMLInputElement} */ (byId(id));
+
+/**
+ * Scrolls a list just enough to show an item. `scrollIntoView` would also scroll the page.
+ * @param {Element} list
+ * @param {Element | null} item
+ */
+function scrollToItem(list, item) {
+  if (!item) return;
+  const [outer, inner] = [list.getBoundingClientRect(), item.getBoundingClientRect()];
+  list.scrollTop += Math.min(inner.top - outer.top, Math.max(inner.bottom - outer.bottom, 0));
+}
+
 /** @type {WeakMap<Element, string>} */
 const renderedFrom = new WeakMap();
 
 /**
  * Rebuilds an element's children, but only if `inputs` changed: replacing a button in mid-click would lose the click.
- * The keyboard focus stays at the same position.
+ * The keyboard focus stays at the same position. Returns true if it rebuilt them.
  * @param {Element} parent
  * @param {unknown} inputs
  * @param {() => (Node | string)[]} build
  */
 function render(parent, inputs, build) {
   const key = JSON.stringify(inputs);
-  if (renderedFrom.get(parent) === key) return;
+  if (renderedFrom.get(parent) === key) return false;
   renderedFrom.set(parent, key);
   const buttons = () => [...parent.querySelectorAll("button")];
   const focused = buttons().findIndex((one) => one === document.activeElement);
   parent.replaceChildren(...build());
   if (focused >= 0) (buttons()[focused] ?? buttons().at(-1))?.focus({ preventScroll: true });
+  return true;
 }

@@ -25,7 +25,7 @@ const FAILURE_MARK = 26;
 function colours() {
   const theme = matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light";
   const pick = (entry) => entry[theme];
-  return { ink: pick(LOOK.ink), paper: pick(LOOK.paper), bad: pick(LOOK.bad), good: pick(LOOK.good), of: (name) => pick(LOOK.messages[name]) };
+  return { ink: pick(LOOK.ink), bad: pick(LOOK.bad), good: pick(LOOK.good), of: (name) => pick(LOOK.messages[name]) };
 }
 
 const STROKES = { votes: "vote", appends: "append", heartbeats: "heartbeat", snapshots: "snapshot", clients: "other", others: "other" };
@@ -90,7 +90,8 @@ class Lanes {
     return from + ((x - this.names) / (this.width - this.names)) * (to - from);
   }
 
-  draw() {
+  draw(time) {
+    this.time = time;
     const scale = window.devicePixelRatio || 1;
     const [width, height] = [Math.round(this.width * scale), Math.round(this.height * scale)];
     if (this.canvas.width !== width || this.canvas.height !== height) {
@@ -99,7 +100,7 @@ class Lanes {
     }
     this.pen = this.canvas.getContext("2d");
     this.pen.setTransform(scale, 0, 0, scale, 0, 0);
-    this.colours = colours();
+    this.colours = { ...colours(), paper: getComputedStyle(this.canvas).backgroundColor };
     this.shapes = [];
     this.labels = new Labels(this.pen, this.colours.paper);
     this.drawn = 0;
@@ -164,10 +165,8 @@ class Lanes {
   drawServer(node) {
     const { top, height, middle } = this.lanes[node];
     const { from, to } = this;
-    const stretches = this.run.stretches[node];
-    const shown = stretches.length === 0 ? [{ from: 0, to: this.run.duration, isUp: true, term: 0, role: 0 }] : stretches;
     let labelled = -Infinity;
-    for (const stretch of shown) {
+    for (const stretch of this.run.stretches[node]) {
       if (stretch.to < from || stretch.from > to) continue;
       const left = Math.max(this.xOfTime(stretch.from), this.names);
       const right = Math.min(this.xOfTime(stretch.to), this.width);
@@ -180,7 +179,7 @@ class Lanes {
       }
       if (stretch.isUp) this.drawRole(stretch, left, right, middle);
       else this.drawDown(left, right, top + 4, height - 8);
-      const term = stretch.term ? [`${words.term} ${stretch.term}, ${words.roles[stretch.role]}`, `${words.term} ${stretch.term}`, `${stretch.term}`] : [];
+      const term = stretch.term ? [`${words.term} ${stretch.term}, ${words[ROLES[stretch.role]]}`, `${words.term} ${stretch.term}`, `${stretch.term}`] : [];
       const weight = stretch.isUp && stretch.role === 2 ? "bold" : "";
       const says = this.fitting(stretch.isUp ? term : [words.down], right - left - 6, weight);
       if (says && left >= labelled) labelled = left + this.text(says, left + 4, top + 13, { weight }) + 8;
@@ -314,7 +313,7 @@ class Lanes {
   drawOperations() {
     const { run, view } = this;
     for (const operation of this.operations) {
-      const end = operation.returned === null ? run.duration : run.at[operation.returned];
+      const end = operation.returned === null ? run.end : run.at[operation.returned];
       if (end < this.from || run.at[operation.called] > this.to) continue;
       const { top } = this.lanes[run.node[operation.called]];
       const y = top + operation.row * LOOK.lane.client + 3;
@@ -400,10 +399,10 @@ class Lanes {
 
   /** The test's network changes and checks, and the failure. */
   drawTest() {
-    const { run, view } = this;
+    const { run } = this;
     const { middle } = this.lanes[0];
     const [first, last] = [run.lastBefore(this.from) + 1, run.lastBefore(this.to)];
-    const { verdict } = run.file;
+    const { verdict } = run;
     const failure = verdict ? this.xOfTime(verdict.at_us) : Infinity;
     let free = this.names;
     let drawn = -Infinity;
@@ -447,11 +446,12 @@ class Lanes {
 
   drawCursor() {
     const { event, second } = this.view;
+    const now = this.xOfTime(this.time);
+    this.line([[now, 16], [now, this.height - 22]], { colour: this.colours.ink, width: 1.5 });
     for (const [chosen, dash] of [[event, []], [second, [4, 3]]]) {
       if (chosen === null) continue;
       const x = this.x(chosen);
       const { middle } = this.lanes[this.run.node[chosen]];
-      this.line([[x, 16], [x, this.height - 22]], { colour: this.colours.ink, width: 1, dash: [1, 3] });
       this.pen.strokeStyle = this.colours.ink;
       this.pen.lineWidth = 2.5;
       this.pen.setLineDash(dash);

@@ -3,7 +3,7 @@
 "use strict";
 
 /** During playback, the milliseconds that a caption stays per character. Chinese characters say more. */
-const READING_TIME = WORDS === CHINESE ? 90 : 35;
+const READING_TIME = IS_CHINESE ? 90 : 35;
 
 class Figure {
   step = 0;
@@ -21,12 +21,22 @@ class Figure {
   constructor(placeholder, outcome) {
     this.times = (placeholder.dataset.times ?? "").split(" ").map((time) => Math.round(Number(time) * 1e6));
     this.captions = [...placeholder.querySelectorAll("li")];
-    this.player = new Player(new Replay(outcome), () => this.draw());
-    const hasLogs = this.player.replay.commands.size > 0;
+    this.player = new Player(new Run(outcome.trace, outcome), () => this.draw());
+    const hasLogs = this.player.run.changes.logs.length > 0;
     placeholder.replaceChildren(html("figure", { class: "raft" },
       html("div", { class: "scene" }, this.ring.element, hasLogs ? this.logs.element : ""),
       html("figcaption", {}, this.transport, html("ol", { "aria-live": "polite" }, ...this.captions))));
+    placeholder.addEventListener("keydown", (event) => this.press(event));
     this.go(0);
+  }
+
+  /** @param {KeyboardEvent} event */
+  press(event) {
+    const direction = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
+    if (!direction || event.altKey || event.metaKey) return;
+    // mdBook would turn the page.
+    event.stopPropagation();
+    this.go(this.step + direction);
   }
 
   /**
@@ -50,18 +60,18 @@ class Figure {
 
   draw() {
     const { player, step, isPlaying, times } = this;
-    const servers = player.replay.serversAt(player.time);
+    const servers = player.run.cluster.serversAt(player.moment);
     this.ring.draw(player, servers);
-    this.logs.draw(player.replay, servers);
+    this.logs.draw(player, servers);
     this.captions.forEach((caption, place) => set(caption, { "aria-current": place === step && "step" }));
     render(this.transport, [step, isPlaying], () => [
-      iconButton("back", WORDS.back, () => this.go(step - 1)),
+      iconButton("back", words.back, () => this.go(step - 1)),
       isPlaying
-        ? iconButton("pause", WORDS.pause, () => this.go(step))
-        : iconButton("play", WORDS.play, () => this.go((step + 1) % times.length, true)),
-      iconButton("forward", WORDS.forward, () => this.go(step + 1)),
+        ? iconButton("pause", words.pause, () => this.go(step))
+        : iconButton("play", words.play, () => this.go((step + 1) % times.length, true)),
+      iconButton("forward", words.forward, () => this.go(step + 1)),
       html("div", { class: "progress" }, ...times.map((_, place) =>
-        button("", () => this.go(place), { "aria-label": `${WORDS.step} ${place + 1}`, "data-reached": place <= step }))),
+        button("", () => this.go(place), { "aria-label": `${words.step} ${place + 1}`, "data-reached": place <= step }))),
       `${step + 1}/${times.length}`,
     ]);
   }

@@ -1,0 +1,193 @@
+// Draws a cluster at one moment: the servers in a ring with the messages between them.
+"use strict";
+
+/**
+ * @typedef {{x: number, y: number}} Point
+ * @typedef {{node(node: number): void, link(one: number, other: number): void, message(sent: number): void}} Clicks
+ */
+
+const SERVER_RADIUS = 36;
+
+/** The election timer is an arc around its server. */
+const TIMER_RADIUS = 43;
+
+/** More messages than this would hide one another. */
+const SHAPES_MAX = 120;
+
+/** @param {number} term */
+const termColour = (term) => (term > 0 ? LOOK.terms[(term - 1) % LOOK.terms.length] : "var(--edge)");
+
+/** @param {string} kind */
+function messageColour(kind) {
+  const { vote, append, heartbeat, snapshot, other } = LOOK.messages;
+  const { light, dark } = { votes: vote, appends: append, heartbeats: heartbeat, snapshots: snapshot }[kind] ?? other;
+  return `light-dark(${light}, ${dark})`;
+}
+
+/** @param {Point} point */
+const translate = ({ x, y }) => `translate(${x} ${y})`;
+
+/** @type {(label: string, attributes: Attributes) => HTMLElement} */
+const legendItem = (label, attributes) => html("span", {}, html("i", attributes), label);
+
+class Ring {
+  /** @type {Map<Message, SVGElement>} */
+  shapes = new Map();
+  /** @type {Point[]} By node. */
+  centres = [];
+  links = svg("g");
+  servers = svg("g");
+  timers = svg("g");
+  messages = svg("g");
+  legend = html("div", { class: "legend" });
+  picture = svg("svg", { role: "img" }, this.links, this.timers, this.servers, this.messages);
+  element = html("div", { class: "ring" }, this.picture, this.legend);
+
+  /** @param {Clicks} [clicks] */
+  constructor(clicks) {
+    this.clicks = clicks;
+  }
+
+  /**
+   * @param {Player} player
+   * @param {Server[]} servers
+   * @param {{node: number, sent: number}} [selected]
+   */
+  draw({ run, moment }, servers, selected) {
+    const radius = servers.length > 3 ? 160 : 140;
+    this.centres = [];
+    for (const { id, node } of servers) {
+      const angle = (2 * Math.PI * id) / servers.length;
+      this.centres[node] = { x: radius * Math.sin(angle), y: -radius * Math.cos(angle) };
+    }
+    const bottom = Math.max(...servers.map(({ node }) => this.centres[node].y));
+    set(this.picture, {
+      viewBox: `${-radius - 54} ${-radius - 58} ${2 * radius + 108} ${radius + bottom + 122}`,
+      "aria-label": `${words.cluster}: ${servers.map(({ name, status }) => `${name} ${words[status]}`).join(", ")}`,
+    });
+    render(this.links, servers.map(({ node, isCutFrom }) => [node, isCutFrom]), () =>
+      servers.flatMap((one) => servers.slice(one.id + 1).map((other) => this.link(one, other))));
+    render(this.servers, [servers.map(({ node, status, term, votes }) => [node, status, term, votes]), selected?.node], () =>
+      servers.map((one) => this.server(one, one.node === selected?.node)));
+    render(this.timers, servers.map(({ timer, areTimersHeld }) => [timer, areTimersHeld]), () => servers.map((one) => this.timer(one)));
+    this.drawMessages(run, moment, selected?.sent);
+    const hasTimers = run.variables.has(ELECTION_DEADLINE);
+    render(this.legend, hasTimers, () => [
+      .../** @type {const} */ (["votes", "appends", "heartbeats"]).map((kind) => legendItem(words[kind], { class: "dot", "--colour": messageColour(kind) })),
+      legendItem(words.reply, { class: "dot reply", "--colour": "var(--quiet)" }),
+      hasTimers ? legendItem(words.timer, { class: "dot arc" }) : "",
+    ]);
+  }
+
+  /**
+   * @param {Run} run
+   * @param {Moment} moment
+   * @param {number} [selected]
+   */
+  drawMessages(run, moment, selected) {
+    const { time } = moment;
+    const messages = new Set(run.network.at(moment).filter(({ from, to }) => this.centres[from] && this.centres[to]).slice(-SHAPES_MAX));
+    for (const [message, shape] of this.shapes) {
+      if (messages.has(message)) continue;
+      shape.remove();
+      this.shapes.delete(message);
+    }
+    for (const message of messages) {
+      const shape = this.shapes.get(message) ?? this.messages.appendChild(this.message(message, run));
+      this.shapes.set(message, shape);
+      const status = statusOf(message, time);
+      const progress = Math.min((Math.min(time, message.held, message.lost) - message.sent) / message.delay, 1);
+      set(shape, {
+        "data-status": status,
+        "data-selected": message.event === selected,
+        transform: translate(this.along(message, reducedMotion.matches && status === "moving" ? 0.4 : progress)),
+      });
+    }
+  }
+
+  /**
+   * The arc runs from one end of the role's label to the other, and shrinks towards the deadline.
+   * @param {Server} server
+   */
+  timer({ node, timer, areTimersHeld }) {
+    const [x, y] = [TIMER_RADIUS * Math.cos(0.5), TIMER_RADIUS * Math.sin(0.5)];
+    const d = `M${-x} ${y}A${TIMER_RADIUS} ${TIMER_RADIUS} 0 1 1 ${x} ${y}`;
+    const arc = { d, pathLength: 1, transform: translate(this.centres[node]) };
+    if (areTimersHeld) return svg("path", { ...arc, class: "timer held" });
+    return timer ? svg("path", { ...arc, class: "timer", "stroke-dasharray": `${timer} 2` }) : "";
+  }
+
+  /** @param {Message} message */
+  heading({ from, to }) {
+    const [x, y] = [this.centres[to].x - this.centres[from].x, this.centres[to].y - this.centres[from].y];
+    return { angle: Math.atan2(y, x), length: Math.hypot(x, y) };
+  }
+
+  /**
+   * Messages keep to the right of their link, so that opposite ones do not overlap.
+   * @param {Message} message
+   * @param {number} progress from 0 to 1
+   */
+  along(message, progress) {
+    const { angle, length } = this.heading(message);
+    const { x, y } = this.centres[message.from];
+    const margin = SERVER_RADIUS + 23;
+    const [ahead, aside] = [margin + progress * (length - 2 * margin), 8];
+    const [cos, sin] = [Math.cos(angle), Math.sin(angle)];
+    return { x: x + ahead * cos - aside * sin, y: y + ahead * sin + aside * cos };
+  }
+
+  /**
+   * @param {Server} one
+   * @param {Server} other
+   */
+  link(one, other) {
+    const [from, to] = [this.centres[one.node], this.centres[other.node]];
+    const d = `M${from.x} ${from.y}L${to.x} ${to.y}`;
+    return svg("g", { class: "link", "data-cut": one.isCutFrom[other.id], click: () => this.clicks?.link(one.node, other.node) },
+      svg("path", { class: "target", d }),
+      svg("path", { class: "wire", d }));
+  }
+
+  /**
+   * @param {Server} server
+   * @param {boolean} isSelected
+   */
+  server({ node, name, status, term, votes }, isSelected) {
+    const attributes = {
+      class: `server ${status}`, "data-selected": isSelected, "--term": termColour(term),
+      transform: translate(this.centres[node]), pointerdown: () => this.clicks?.node(node),
+    };
+    return svg("g", attributes,
+      svg("circle", { class: "halo", r: SERVER_RADIUS + 14 }),
+      svg("circle", { class: "disc", r: SERVER_RADIUS }),
+      status === "leader" ? svg("path", { class: "crown", d: "M-12-35l-3-17 9 7 6-11 6 11 9-7-3 17z" }) : "",
+      svg("text", { class: "name", y: -9 }, name),
+      svg("text", { y: 11 }, `${words.term} ${term}`),
+      svg("rect", { x: -38, y: 26, width: 76, height: 20, rx: 10 }),
+      svg("text", { class: "role", y: 36 }, words[status]),
+      ...votes.map((isGranted, voter) =>
+        svg("circle", { class: "ballot", "data-granted": isGranted, r: 4.5, cx: 12 * voter - 6 * (votes.length - 1), cy: 56 }, svg("title", {}, words.votesReceived))));
+  }
+
+  /**
+   * A request shows how many entries it carries, and a reply whether it is positive.
+   * @param {Message} message
+   * @param {Run} run
+   */
+  message(message, run) {
+    const { event, kind, isReply } = message;
+    const radius = kind === "heartbeats" ? 6 : 10;
+    const isPositive = kind === "votes" ? run.votes.has(event) : !run.rejections.has(event);
+    const entries = run.first[event] > 0 ? String(run.last[event] - run.first[event] + 1) : "?";
+    const symbol = isReply ? (isPositive ? "✓" : "✗") : entries;
+    const attributes = { class: isReply ? "message reply" : "message", "--colour": messageColour(kind) };
+    return svg("g", { ...attributes, pointerdown: () => this.clicks?.message(event) },
+      svg("title", {}, run.inWords(event)),
+      svg("circle", { class: "halo", r: 18 }),
+      svg("path", { class: "tip", d: `M${radius + 2}-4l6 4-6 4z`, transform: `rotate(${(this.heading(message).angle * 180) / Math.PI})` }),
+      svg("circle", { class: "disc", r: radius }),
+      svg("text", {}, kind === "votes" || kind === "appends" ? symbol : ""),
+      svg("path", { class: "cross", d: "M-5-5L5 5M5-5L-5 5" }));
+  }
+}

@@ -1,0 +1,227 @@
+// What the reader has chosen: the selection, which both views share, the filters, and the diagram's visible range.
+"use strict";
+
+/** The event classes that can be hidden, with their keys in `words`. */
+const CLASSES = /** @type {const} */ (["votes", "appends", "heartbeats", "snapshots", "clients", "others"]);
+
+/** Pixels per message: below the first, the initial view zooms in to the second. */
+const CROWDED_SPACING = 20;
+const READABLE_SPACING = 70;
+
+/** The widest initial view of a failure, in scale units. */
+const FIRST_SPAN = 60_000;
+
+class View {
+  /** @type {number | null} The selected event. */
+  event = null;
+  /** @type {number | null} An event to compare it with. */
+  second = null;
+  /** @type {number | null} The selected node. Until there is one, the panels follow the leader. */
+  node = null;
+  /** @type {number | null} The log index that is followed, in the log of `group`. */
+  index = null;
+  /** @type {number | null} The shard that is followed. */
+  shard = null;
+  /** @type {ShardStory | null} The failed shard's timeline, while it is shown alone. */
+  story = null;
+  /** @type {Set<Group>} */
+  unfolded = new Set();
+  /** @type {Set<string>} */
+  classes = new Set(CLASSES);
+  lostOnly = false;
+  search = "";
+  isLinear = false;
+  /** @type {Set<number>} This and the next two fields are the results of `relate`. */
+  marked = new Set();
+  /** @type {Uint8Array | null} */
+  cone = null;
+  relation = "";
+
+  /** @param {Run} run */
+  constructor(run) {
+    const story = run.file.shard_story;
+    this.run = run;
+    /** @type {Group | undefined} */
+    this.group = run.groups[0];
+    // Events come in sub-millisecond bursts separated by long idle periods, so the gaps are evened out.
+    this.evenScale = new Scale(run, (gap) => (gap === 0 ? 0 : Math.min(Math.max(gap, LOOK.gap.least), LOOK.gap.most)));
+    this.shardStory = story ? new ShardStory(run, story) : null;
+    this.storyScale = story && new StoryScale(this.evenScale, story.moments_us);
+    /** @type {Scale | StoryScale} */
+    this.scale = this.evenScale;
+    this.from = 0;
+    this.to = this.scale.end;
+  }
+
+  /**
+   * Keeps the choices that were made for an earlier version of the run.
+   * @param {View} old
+   */
+  adopt({ run, event, node, classes, lostOnly, search, isLinear, from, to }) {
+    Object.assign(this, { classes, lostOnly, search, isLinear });
+    if (node !== null && run.names[node] === this.run.names[node]) this.node = node;
+    if (event !== null && run.at[event] === this.run.at[event] && run.inWords(event) === this.run.inWords(event)) this.event = event;
+    this.chooseScale();
+    this.show(from, to);
+  }
+
+  /**
+   * True for a client that is not involved in the displayed shard timeline.
+   * @param {number} node
+   */
+  leavesOut(node) {
+    return this.story !== null && node > this.run.servers && !this.story.cast.has(node);
+  }
+
+  /** @param {number} time */
+  timeInWords(time) {
+    if (this.run.file.run.counts_lines) return say(words.line, { number: Math.round(time / 1000) });
+    return `${(time / 1e6).toFixed(6)} s`;
+  }
+
+  /**
+   * Shows either the failed shard's timeline alone, or everything.
+   * @param {boolean} isOnly
+   */
+  showStory(isOnly) {
+    this.story = isOnly ? this.shardStory : null;
+    this.chooseScale();
+  }
+
+  /** Switches to the scale that the settings call for, keeping the same events on screen. */
+  chooseScale() {
+    const [from, to] = [this.scale.time(this.from), this.scale.time(this.to)];
+    this.scale = this.isLinear ? new Scale(this.run, (gap) => gap) : (this.story && this.storyScale) ?? this.evenScale;
+    this.showTimes(from, to);
+  }
+
+  /**
+   * @param {number} from
+   * @param {number} to
+   */
+  showTimes(from, to) {
+    this.show(this.scale.place(from), this.scale.place(to));
+  }
+
+  isFiltered() {
+    return this.classes.size < CLASSES.length || this.lostOnly || this.search !== "";
+  }
+
+  /**
+   * True if an event passes both the filters and the search.
+   * @param {number} event
+   */
+  isShown(event) {
+    const { run } = this;
+    if (!this.isFiltered()) return true;
+    if (!this.classes.has(run.classOf(event))) return false;
+    if (this.lostOnly && run.kind[event] !== KIND.LOST) return false;
+    return this.search === "" || `${run.inWords(event)} ${run.nameOf(event)}`.toLowerCase().includes(this.search);
+  }
+
+  /**
+   * Shows the range between two positions, at least 100 units wide.
+   * @param {number} from
+   * @param {number} to
+   */
+  show(from, to) {
+    const span = Math.min(Math.max(to - from, 100), this.scale.end * 1.04);
+    const centre = Number.isFinite(from + to) ? (from + to) / 2 : 0;
+    // Leave a margin around the first and the last event.
+    const edge = span * 0.02;
+    this.from = Math.min(Math.max(centre - span / 2, -edge), this.scale.end - span + edge);
+    this.to = this.from + span;
+  }
+
+  /**
+   * Reveals an event, and zooms in if too many messages are in view to tell them apart.
+   * @param {number} event
+   * @param {number} width The width of the diagram, in pixels.
+   * @returns {void}
+   */
+  focusOn(event, width) {
+    this.reveal(this.run.at[event] ?? 0);
+    const { run, scale: { places } } = this;
+    const sends = run.ends.map((end) => run.sending[end]).filter((sent) => places[sent] >= this.from && places[sent] <= this.to);
+    if (sends.length <= width / CROWDED_SPACING) return;
+    sends.sort((one, other) => one - other);
+    const count = Math.max(Math.ceil(width / READABLE_SPACING), 1);
+    const start = Math.max(partitionPoint(sends.length, (place) => sends[place] <= event) - count, 0);
+    const [first, last] = [places[Math.min(sends[start], event)], places[Math.max(sends[start + count - 1], event)]];
+    const margin = (last - first) * 0.06;
+    this.show(first - margin, last + margin);
+  }
+
+  /**
+   * Pans as little as possible to bring a time into view.
+   * @param {number} time
+   */
+  reveal(time) {
+    const place = this.scale.place(time);
+    const span = this.to - this.from;
+    if (place < this.from + span * 0.05) this.show(place - span * 0.3, place + span * 0.7);
+    else if (place > this.to - span * 0.05) this.show(place - span * 0.7, place + span * 0.3);
+  }
+
+  /** @param {number} factor */
+  zoom(factor, around = (this.from + this.to) / 2) {
+    this.show(around - (around - this.from) * factor, around + (this.to - around) * factor);
+  }
+
+  /** @param {number} share of the visible range */
+  pan(share) {
+    const distance = (this.to - this.from) * share;
+    this.show(this.from + distance, this.to + distance);
+  }
+
+  /** Selects the violation, and shows the events that led to it. */
+  showFailure() {
+    const { run, shardStory, storyScale } = this;
+    const { verdict, violation, proof } = run;
+    if (!verdict || violation === null) return;
+    Object.assign(this, { event: violation, second: null, index: null });
+    if (shardStory && storyScale) {
+      Object.assign(this, { event: shardStory.last, shard: shardStory.shard, isLinear: false });
+      this.showStory(true);
+      return this.show(storyScale.span[0], storyScale.span[1]);
+    }
+    this.unfolded = new Set(verdict.told.flatMap(([event]) => groupAround(run, event) ?? []));
+    const told = [...verdict.told.map(([event]) => event), ...verdict.chain, ...proof.flatMap((one) => [one.called, one.returned ?? one.called])];
+    const [first, end] = [Math.min(...told, violation), Math.max(...told, violation)].map((event) => this.scale.places[event]);
+    // The check may have failed a moment after the last event.
+    const broken = this.scale.place(verdict.at_us);
+    const last = broken - end < FIRST_SPAN ? Math.max(broken, end) : end;
+    // Show only the end of a long explanation, unless it involves only clients, which have few events.
+    const isOfClients = told.length > 0 && verdict.told.every(([event]) => run.node[event] > run.servers);
+    const span = isOfClients ? last - first : Math.min(last - first, FIRST_SPAN);
+    this.show(last - span * 1.06 - 500, last + span * 0.06 + 500);
+  }
+
+  /**
+   * The causal path to an event. If the event completes an operation in a proof, covers the whole proof.
+   * @param {number} event
+   */
+  reasons(event) {
+    const { run } = this;
+    // Every displayed event of a shard timeline leads to the failure.
+    if (this.story && !groupAround(run, event)) return [event];
+    const proof = run.proof.map((one) => one.returned ?? one.called);
+    return proof.includes(event) ? proof.flatMap((one) => causesOf(run, one)) : causesOf(run, event);
+  }
+
+  /** Computes which events are causally related to the selected ones. */
+  relate() {
+    const { run, event, second } = this;
+    this.cone = event === null ? null : causalCone(run, event);
+    this.relation = "";
+    if (this.index !== null) this.marked = new Set(lifeOfEntry(run, this.index, this.group));
+    else this.marked = new Set(event === null ? [] : this.reasons(event));
+    if (event === null || second === null) return;
+    const [first, last] = [Math.min(event, second), Math.max(event, second)];
+    const chain = causalChain(run, first, last);
+    this.marked = new Set(chain ? chain.events : [event, second]);
+    if (chain === null) this.relation = words.concurrent;
+    else if (first !== event) this.relation = words.after;
+    else this.relation = chain.messages === 0 ? words.beforeHere : say(words.before, { count: chain.messages });
+  }
+}

@@ -1,0 +1,127 @@
+// The Raft servers of a run at any moment: their state, timers, votes, and the commands in their logs.
+"use strict";
+
+/** @typedef {ReturnType<Cluster["serverAt"]>} Server */
+
+/** The watched fields that the cluster view draws, by their usual names. */
+const ELECTION_DEADLINE = /(^|\.)election_(due|deadline)$/;
+const NEXT_INDEX = /(^|\.)next_index$/;
+const MATCH_INDEX = /(^|\.)match_index$/;
+const LOG = /(^|\.)log(\.entries)?$/;
+
+class Cluster {
+  /**
+   * @param {Run} run
+   * @param {Facts} facts
+   */
+  constructor(run, facts) {
+    this.run = run;
+    const byNode = () => run.names.map(() => /** @type {number[]} */ ([]));
+    /** By node, the events at which it started, crashed, and received a vote. */
+    this.starts = byNode();
+    this.crashes = byNode();
+    this.grants = byNode();
+    this.pauses = facts.pauses;
+    /** The entries' commands, by `index@term`. */
+    this.commands = new Map(facts.entries.map(([index, term, command]) => [`${index}@${term}`, command]));
+    for (const { accepted } of run.fired) if (accepted) this.commands.set(`${accepted.index}@${accepted.term}`, accepted.command);
+    /** @type {{event: number, command: string}[][]} By index, what the servers applied there. */
+    this.applied = [];
+    const commands = new Map(facts.applied);
+    run.kind.forEach((kind, event) => {
+      if (kind === KIND.STARTED) this.starts[run.node[event]].push(event);
+      if (kind === KIND.CRASHED) this.crashes[run.node[event]].push(event);
+      if (kind === KIND.RECEIVED && run.kind[run.sending[event]] === KIND.REPLY && run.votes.has(run.sending[event])) this.grants[run.node[event]].push(event);
+      if (kind !== KIND.APPLIED || run.first[event] !== run.last[event]) return;
+      const earlier = (this.applied[run.last[event]] ??= []);
+      earlier.push({ event, command: commands.get(event) ?? earlier.at(-1)?.command ?? "" });
+    });
+  }
+
+  /**
+   * @param {Moment} moment
+   * @param {{first: number, servers: number}} group
+   */
+  serversAt(moment, group = { first: 1, servers: this.run.servers }) {
+    const nodes = nodesOf(group);
+    return nodes.map((node) => this.serverAt(moment, node, nodes));
+  }
+
+  /**
+   * @param {Moment} moment
+   * @param {number} node
+   * @param {number[]} peers
+   */
+  serverAt(moment, node, peers) {
+    const { run } = this;
+    const id = peers.indexOf(node);
+    const { isUp, role, term, vote, log, covered, commit, applied, cutOffFrom } = run.statesAfter(moment.event)[node];
+    const started = this.starts[node].findLast((event) => event <= moment.event) ?? -1;
+    const isPaused = this.pauses.findLast(([event]) => run.node[event] === node && started < event && event <= moment.event)?.[1];
+    /** @type {typeof ROLES[number] | "crashed" | "paused"} */
+    const status = !isUp ? "crashed" : isPaused ? "paused" : ROLES[role];
+    const variables = run.variables.of(node, moment, started);
+    /** @param {RegExp} pattern */
+    const find = (pattern) => variables.find(({ name }) => pattern.test(name));
+    /** @param {RegExp} pattern */
+    const perPeer = (pattern) => (status === "leader" ? peers.map((_, peer) => Number(find(pattern)?.elements.get(String(peer))?.text)) : []);
+    /** @param {number} peer */
+    const hasVoted = (peer) => peer === node ||
+      this.grants[node].some((event) => event <= moment.event && run.other[event] === peer && run.votes.get(run.sending[event]) === term);
+    return {
+      id, node, name: run.names[node], status, term, vote, log, covered, commit, applied, variables,
+      last: covered + log.length,
+      isCutFrom: peers.map((_, peer) => (cutOffFrom & (1 << peer)) !== 0),
+      votes: status === "candidate" ? peers.map(hasVoted) : [],
+      timer: status === "follower" || status === "candidate" ? this.remainder(id, find(ELECTION_DEADLINE), moment.time) : 0,
+      areTimersHeld: this.clockAt(id, moment.time).isHeld,
+      next: perPeer(NEXT_INDEX),
+      match: perPeer(MATCH_INDEX),
+      entries: isUp ? find(LOG)?.elements : undefined,
+    };
+  }
+
+  /**
+   * A server's own clock, which a scenario can stop or advance.
+   * @param {number} id
+   * @param {number} time
+   */
+  clockAt(id, time) {
+    const { at_us = 0, local_us = 0, held = false } = this.run.scenario?.clocks.findLast((one) => one.server === id && one.at_us <= time) ?? {};
+    return { now: local_us + (held ? 0 : time - at_us), isHeld: held };
+  }
+
+  /**
+   * The share of a timeout that is left; 0 if it is unknown.
+   * @param {number} id
+   * @param {Variable | undefined} deadline
+   * @param {number} time
+   */
+  remainder(id, deadline, time) {
+    if (!deadline) return 0;
+    const due = Number(deadline.text.match(/\bt=([\d.]+)/)?.[1]) * 1e6;
+    const [start, now] = [this.run.variables.at[deadline.write], time].map((one) => this.clockAt(id, one).now);
+    return due > now ? (due - now) / (due - start) : 0;
+  }
+
+  /**
+   * The command that a server applied at an index, or else the one that it stores there. A faulty server's can differ
+   * from the leader's.
+   * @param {Server} server
+   * @param {number} index
+   * @param {Moment} moment
+   */
+  commandAt({ node, applied, log, covered, last, entries }, index, moment) {
+    const own = this.applied[index]?.findLast(({ event }) => event <= moment.event && this.run.node[event] === node);
+    if (own && index <= applied) return own.command;
+    // Counting from the end allows for a log that starts with a sentinel.
+    const watched = entries?.get(String(entries.size - 1 - (last - index)))?.text.match(/"(.*)"/)?.[1];
+    return watched ?? this.commands.get(`${index}@${log[index - covered - 1]}`) ?? "";
+  }
+}
+
+/**
+ * The running leader with the highest term.
+ * @param {Server[]} servers
+ */
+const leaderOf = (servers) => servers.filter(({ status }) => status === "leader").sort((one, other) => one.term - other.term).at(-1);

@@ -1,0 +1,108 @@
+// The data that the page reads: a trace file, which `tools/labtrace/src/file` defines, and the outcome of a scenario.
+// Times are virtual microseconds. Node 0 is the test, and the servers and clients follow.
+"use strict";
+
+/**
+ * @typedef {object} TraceFile
+ * @property {{test: string, seed: number | string, options: string, hash: string, length_us: number, counts_lines: boolean}} run
+ * @property {string[]} names
+ * @property {number} servers
+ * @property {Verdict | null} verdict
+ * @property {Operation[]} operations
+ * @property {{operations: number[], values: string[]}[]} orders
+ * @property {Group[]} [groups]
+ * @property {Stay[]} [stays]
+ * @property {{shard: number, messages: number[], operations: number[], moments_us: number[]}} [shard_story]
+ * @property {string[]} texts
+ * @property {Record<"at" | "node" | "kind" | "other" | "name" | "text" | "link" | "cause" | "first" | "count", number[]>
+ *   & {requests: string[], rejections?: number[], facts?: Facts}} events
+ * @property {Record<"event" | "server" | "what" | "value" | "rule", number[]> & {logs: string[]}} changes
+ * @property {{lines: string[], event: number[], line: number[]}} [sources]
+ * @property {{fields: {owner: string, name: string}[], threads: string[], texts: string[], exact: number[],
+ *   writes: Record<"after" | "at" | "node" | "field" | "thread" | "line" | "cause" | "key" | "value", number[]>}} [variables]
+ *
+ * @typedef {{votes: [number, number][], pauses: [number, boolean][], entries: [number, number, string][],
+ *   applied: [number, string][]}} Facts
+ * @typedef {{at_us: number, class: string, rule: string, summary: string, report: string, told: [number, string][],
+ *   chain: number[], elsewhere: [number, string] | null}} Verdict
+ * @typedef {{number: number, text: string, called: number, returned: number | null, entry: number | null,
+ *   is_proof: boolean, order: number | null}} Operation
+ * @typedef {{letter: string, first: number, servers: number}} Group
+ * @typedef {{shard: number, number: number, group: string}
+ *   & Record<"assigned_us" | "installed_us" | "frozen_us" | "deleted_us", number | null>} Stay
+ */
+
+/**
+ * @typedef {object} Outcome What `labscenario run` prints.
+ * @property {{seed: number, servers: number, duration_us: number, latency_us: number}} header
+ * @property {string} hash
+ * @property {Verdict | null} failure
+ * @property {{submit: boolean, restart: boolean, standard_messages: boolean}} supports
+ * @property {boolean} not_started True if the failure is a `todo!`.
+ * @property {{server: number, at_us: number, local_us: number, held: boolean}[]} clocks
+ * @property {Action[]} actions
+ * @property {TraceFile} trace
+ *
+ * @typedef {{line: number, text: string, what: string, verb: string, due_us: number, at_us: number | null,
+ *   skipped: string | null, pending: boolean, servers: number[], leader: number | null, message: string | null,
+ *   command: string | null, accepted: {index: number, term: number, command: string} | null}} Action
+ */
+
+/** The event kinds and their numeric codes in the file. */
+const KIND = {
+  REQUEST: 0, REPLY: 1, RECEIVED: 2, LOST: 3, HELD: 4, UNANSWERED: 5, SAVED: 6, TOOK: 7, STATE: 8, APPLIED: 9,
+  CALLED: 10, RETURNED: 11, CHECKED: 12, MEASURED: 13, STARTED: 14, CRASHED: 15, FAULT: 16, NETWORK: 17,
+  NOTE: 18, STALLED: 19,
+};
+
+/** The field that a state change affects. */
+const WHAT = { UP: 0, TERM: 1, ROLE: 2, VOTE: 3, COMMIT: 4, APPLIED: 5, COVERED: 6, LINKS: 7, LOG: 8 };
+
+const ROLES = /** @type {const} */ (["follower", "candidate", "leader"]);
+
+/**
+ * Decodes a trace file from gzip in Base64.
+ * @param {string} text
+ * @returns {Promise<TraceFile>}
+ */
+async function unpack(text) {
+  const letters = atob(text.trim());
+  const bytes = new Uint8Array(letters.length);
+  for (let place = 0; place < letters.length; place++) bytes[place] = letters.charCodeAt(place);
+  const unpacked = new DecompressionStream("gzip");
+  const writer = unpacked.writable.getWriter();
+  writer.write(bytes);
+  writer.close();
+  // A seed has 64 bits, which a number would round.
+  return JSON.parse((await new Response(unpacked.readable).text()).replace(/"seed":(\d+)/, '"seed":"$1"'));
+}
+
+/**
+ * The running totals of a delta-encoded column.
+ * @param {number[]} deltas
+ */
+function totals(deltas) {
+  const values = new Float64Array(deltas);
+  for (let place = 1; place < values.length; place++) values[place] += values[place - 1];
+  return values;
+}
+
+/**
+ * Traces from earlier releases have their facts only in the events' descriptions, whose wording can no longer change.
+ * @param {Run} run
+ */
+function legacyFacts({ texts, kind, requests }) {
+  /** @type {Facts & {rejections: number[]}} */
+  const facts = { votes: [], pauses: [], entries: [], applied: [], rejections: [] };
+  texts.forEach((text, event) => {
+    const vote = requests[event] === "RequestVote" && /(?:\(|granted, )term (\d+)/.exec(text);
+    const took = kind[event] === KIND.TOOK && /"(.*)".* (\d+)@(\d+)$/.exec(text);
+    const applied = kind[event] === KIND.APPLIED && /"(.*)"/.exec(text);
+    if (vote) facts.votes.push([event, Number(vote[1])]);
+    if (took) facts.entries.push([Number(took[2]), Number(took[3]), took[1]]);
+    if (applied) facts.applied.push([event, applied[1]]);
+    if (kind[event] === KIND.FAULT && /^(paused|resumed)$/.test(text)) facts.pauses.push([event, text === "paused"]);
+    if (kind[event] === KIND.REPLY && requests[event] === "AppendEntries" && /rejected|refused/.test(text)) facts.rejections.push(event);
+  });
+  return facts;
+}

@@ -1,0 +1,142 @@
+// The selected server: its watched variables, or else its inferred state. In a sharded run, the groups come first.
+"use strict";
+
+/** A collection shows this many elements until it is expanded, and this many more with each click. */
+const ELEMENTS = { short: 7, long: 3, more: 50 };
+
+/** The number of a server's latest events that are listed, and their kinds. */
+const RECENT = { count: 60, kinds: [KIND.SAVED, KIND.TOOK, KIND.APPLIED, KIND.STARTED, KIND.CRASHED, KIND.FAULT, KIND.NOTE] };
+
+class Inspector {
+  /** @type {Record<string, number>} The additional elements that are shown, by field. */
+  expanded = {};
+
+  /** @param {Page} page */
+  constructor(page) {
+    this.page = page;
+    set(byId("output"), { toggle: () => page.draw() });
+  }
+
+  /** @param {Server[]} servers */
+  draw(servers) {
+    const { page } = this;
+    const { node, revision } = page;
+    const server = servers.find((one) => one.node === node) ?? servers[0];
+    this.drawGroups();
+    render(byId("nodes"), [servers.length, node], () => servers.map((one) =>
+      button(one.name, () => page.selectNode(one.node), { "aria-pressed": String(one.node === node), "aria-keyshortcuts": one.id })));
+    this.drawInferred(server, servers);
+    const { variables } = server;
+    const latest = Math.max(...variables.map((variable) => variable.latest));
+    const list = set(byId("variables"), { "data-stale": server.status === "crashed" });
+    const isNew = render(list, [revision, latest, page.source.write, this.expanded], () =>
+      // The service starts after its Raft, and is what its author wants to see first.
+      [...new Set(variables.map(({ owner }) => owner))].reverse().flatMap((owner) => [
+        html("div", { class: "row heading" }, html("h2", {}, owner), html("small", {}, words.clickValue)),
+        html("dl", {}, ...variables.filter((one) => one.owner === owner).map((one) => this.row(one, variables, latest))),
+      ]));
+    if (isNew) scrollToItem(byId("state"), list.querySelector("[aria-current]"));
+    if (byId("output").hasAttribute("open")) this.drawOutput(node);
+  }
+
+  /**
+   * @param {Variable} variable
+   * @param {Variable[]} all
+   * @param {number} latest The server's last write.
+   */
+  row(variable, all, latest) {
+    const { page } = this;
+    const { name, elements } = variable;
+    /** @param {number} write */
+    const isLatest = (write) => page.run.variables.areSimultaneous(write, latest);
+    /** @type {(value: Value, label: string, key?: string) => HTMLElement} */
+    const chip = ({ text, write }, label, key = "") => html("button", {
+      type: "button", class: "value", title: label, "data-changed": isLatest(write), "aria-current": write === page.source.write && "true",
+      click: () => page.goToWrite(write),
+    }, key && html("small", {}, `${key} `), text);
+
+    const isShort = variable.text === "[]" && elements.size <= ELEMENTS.short && [...elements.values()].every(({ text }) => text.length < 7);
+    const limit = (isShort ? ELEMENTS.short : ELEMENTS.long) + (this.expanded[name] ?? 0);
+    const newest = new Set([...elements.values()].sort((one, other) => other.write - one.write).slice(0, limit));
+    const chips = [...elements].filter(([, value]) => newest.has(value)).map(([key, value]) => chip(value, `${name}[${key}]`, isShort ? "" : key));
+    if (elements.size === 0) chips.push(chip({ text: variable.text, write: variable.latest }, name));
+    if (elements.size > limit) {
+      chips.unshift(button(say(words.more, { count: elements.size - limit }), () => {
+        this.expanded[name] = (this.expanded[name] ?? 0) + ELEMENTS.more;
+        page.draw();
+      }, { class: "link" }));
+    }
+    const leaf = name.replace(/^persistent\./, "");
+    // The name leads to the last write of any kind, which for a truncated log has no element to click.
+    return html("div", { class: elements.size > 0 && !isShort ? "long" : "", "data-changed": isLatest(variable.latest) },
+      html("dt", {}, button(all.some((other) => other.name === leaf) ? name : leaf, () => page.goToWrite(variable.latest))),
+      html("dd", {}, ...chips));
+  }
+
+  /**
+   * Lists the parts of the state that are not watched.
+   * @param {Server} server
+   * @param {Server[]} servers
+   */
+  drawInferred({ node, status, term, vote, commit, applied, isCutFrom }, servers) {
+    const { run, view, mode } = this.page;
+    const changes = view.event === null ? [] : run.changesOf(view.event).filter(({ server }) => server === node);
+    const rows = [[WHAT.ROLE, 0], [WHAT.TERM, term], [WHAT.VOTE, vote], [WHAT.COMMIT, commit], [WHAT.APPLIED, applied]]
+      .filter(([what]) => !run.variables.isExact(node, what))
+      .map(([what, value]) => ({
+        name: words.what[what],
+        text: what === WHAT.ROLE ? words[status] : valueInWords(run, node, what, value),
+        isChanged: changes.some((change) => change.what === what),
+      }));
+    const cut = mode === "diagram" ? servers.filter(({ id }) => isCutFrom[id]).map(({ name }) => name).join(", ") : "";
+    const isWatched = run.variables.fields.length > 0;
+    render(byId("inferred"), [rows, cut, isWatched], () => [
+      ...(rows.length === 0 ? [] : [
+        html("div", { class: "row heading" }, html("h2", {}, words.inferred)),
+        html("dl", {}, ...rows.map(({ name, text, isChanged }) =>
+          html("div", { "data-changed": isChanged }, html("dt", {}, name), html("dd", {}, html("span", { class: "value", "data-changed": isChanged }, text))))),
+      ]),
+      cut && html("p", { class: "hint" }, say(words.cutOff, { servers: cut })),
+      isWatched ? "" : html("p", { class: "hint" }, ...withCode(words.howToWatch)),
+    ]);
+  }
+
+  /** @param {number} node */
+  drawOutput(node) {
+    const { run, player, revision } = this.page;
+    /** @type {number[]} */
+    const events = [];
+    for (let { event } = player.moment; event >= 0 && events.length < RECENT.count; event--) {
+      if (run.node[event] === node && RECENT.kinds.includes(run.kind[event])) events.unshift(event);
+    }
+    const list = byId("recent");
+    const items = () => events.map((event) => html("li", {}, html("small", {}, seconds(run.at[event])), html("code", {}, run.textOf(event))));
+    if (render(list, [revision, events], items)) list.scrollTop = list.scrollHeight;
+  }
+
+  drawGroups() {
+    const { page } = this;
+    const { run, view, player: { moment } } = page;
+    const states = run.statesAfter(moment.event);
+    const cards = run.groups.map((group) => {
+      /** @param {(state: ServerState) => boolean} isMeant */
+      const named = (isMeant) => nodesOf(group).filter((node) => isMeant(states[node])).map((node) => run.names[node]);
+      const { serves, hasFrozen, waitsFor } = shardsAt(run, group, moment.time);
+      /** @type {[string, (string | number)[]][]} */
+      const fields = [
+        [words.serves, serves], [words.hasFrozen, hasFrozen], [words.waitsFor, waitsFor],
+        [words.leader, named(({ isUp, role }) => isUp && ROLES[role] === "leader")], [words.down, named(({ isUp }) => !isUp)],
+      ];
+      return { group, isUnfolded: view.unfolded.has(group), fields: fields.filter(([, values]) => values.length > 0) };
+    });
+    render(byId("groups"), [page.revision, cards, view.shard], () => cards.map(({ group, isUnfolded, fields }, place) => {
+      /** @param {string | number} value */
+      const item = (value) => (typeof value === "string" ? html("span", {}, value) : button(String(value), () => page.followShard(value), {
+        id: `shard${value}${group.letter}`, "aria-label": say(words.shard, { shard: value }), "aria-pressed": String(value === view.shard),
+      }));
+      return html("div", { class: "group", "--term": termColour(place + 1) },
+        button(say(words.group, group), () => page.fold(group), { id: `group${group.letter}`, "aria-expanded": String(isUnfolded) }),
+        html("dl", {}, ...fields.map(([name, values]) => html("div", {}, html("dt", {}, name), html("dd", {}, ...values.map(item))))));
+    }));
+  }
+}

@@ -1,0 +1,75 @@
+// Where a write or an event came from. A trace has only locations; `cargo lab play` supplies the source text.
+"use strict";
+
+/** The number of lines shown on either side of a location. */
+const SOURCE_CONTEXT = 80;
+
+/** Comments, strings and keywords, each in its own group. */
+const RUST_TOKENS = /(\/\/.*)|("(?:\\.|[^"\\])*")|\b(as|break|const|continue|else|enum|fn|for|if|impl|in|let|loop|match|move|mut|pub|return|self|struct|use|while)\b/;
+
+class Source {
+  /** @type {number | null} The write that is shown. */
+  write = null;
+  /** @type {number | null} Or else, the event that is shown. */
+  event = null;
+
+  /** @param {Page} page */
+  constructor(page) {
+    this.page = page;
+  }
+
+  get isOpen() {
+    return this.write !== null || this.event !== null;
+  }
+
+  close() {
+    this.write = this.event = null;
+  }
+
+  draw() {
+    const { page, write, event } = this;
+    const { run } = page;
+    const panel = set(byId("source"), { hidden: !this.isOpen });
+    const close = () => iconButton("remove", words.close, () => {
+      this.close();
+      page.draw();
+    });
+    const isNew = render(panel, [page.revision, write, event], () => {
+      if (event !== null) {
+        const location = run.variables.locations.get(event) ?? "";
+        return [html("div", { class: "row" }, html("h2", {}, run.inWords(event)), close()), html("code", { class: "location" }, location), this.listing(location)];
+      }
+      if (write === null) return [];
+      const { node, name, old, text, location, thread, cause, previous, next } = run.variables.describe(write);
+      /** @type {(icon: "left" | "right", label: string, other?: number) => HTMLElement} */
+      const jump = (icon, label, other) => set(iconButton(icon, label, () => page.goToWrite(other ?? write)), { disabled: other === undefined });
+      const change = `${name}: ${old === undefined ? "" : `${old} → `}${text ?? words.removed}`;
+      return [
+        html("div", { class: "row" }, html("h2", { title: change }, `${run.names[node]} `, html("code", {}, change)),
+          jump("left", words.previousWrite, previous), jump("right", words.nextWrite, next), close()),
+        html("p", { class: "origin" }, html("code", { class: "location" }, location), html("span", {}, say(words.thread, { thread })),
+          cause === null ? "" : button(say(words.handling, { event: run.inWords(cause) }), () => page.choose(cause), { class: "link" })),
+        this.listing(location),
+      ];
+    });
+    const line = isNew && panel.querySelector("mark");
+    if (!line) return;
+    line.parentElement?.scrollTo(0, line.offsetTop - line.parentElement.clientHeight / 2 + line.offsetHeight / 2);
+    panel.scrollIntoView({ block: "nearest" });
+  }
+
+  /** @param {string} location */
+  listing(location) {
+    const { sources } = this.page.host;
+    const [, path, number] = /^(.*):(\d+)$/.exec(location) ?? [];
+    const [lines, line] = [sources?.get(path)?.split(/\r?\n/) ?? [], Number(number)];
+    if (!(line <= lines.length)) return html("p", { class: "hint" }, ...withCode(sources ? words.noSuchSource : words.noSource));
+    const first = Math.max(line - SOURCE_CONTEXT, 1);
+    return html("pre", { class: "listing", tabindex: 0 }, ...lines.slice(first - 1, line + SOURCE_CONTEXT).map((text, place) =>
+      html(first + place === line ? "mark" : "span", { "data-line": first + place }, ...highlighted(text))));
+  }
+}
+
+/** @param {string} line */
+const highlighted = (line) => line.split(RUST_TOKENS).map((part = "", place) =>
+  (part && place % 4 > 0 ? html("span", { class: ["comment", "string", "keyword"][(place % 4) - 1] }, part) : part));

@@ -1,0 +1,98 @@
+// The buttons that add actions to a scenario.
+"use strict";
+
+/** @type {(server: Server, peer: Server) => string} */
+const linkAction = ({ name, isCutFrom }, peer) => `${isCutFrom[peer.id] ? "heal" : "cut"} ${name} ${peer.name}`;
+
+class Controls {
+  /** The name of the selected node. */
+  name = "";
+  command = html("input", { "aria-label": playWords.command, maxlength: 30, autocomplete: "off" });
+  form = html("form", { class: "row" }, this.command, html("button", { class: "primary", "aria-keyshortcuts": "s" }, playWords.submit));
+  faults = html("div", { class: "stack" });
+  element = html("div", { id: "controls", class: "stack" }, this.form, this.faults);
+  hint = html("p", { id: "hint", class: "hint" }, playWords.hint);
+
+  /** @param {ScenarioSession} session */
+  constructor(session) {
+    this.session = session;
+    this.form.addEventListener("submit", (event) => {
+      event.preventDefault();
+      const { name, command: { value } } = this;
+      session.act((outcome) => `submit ${name} ${JSON.stringify(value || unusedCommand(outcome))}`);
+      this.form.reset();
+    });
+    byId("state").prepend(this.element);
+    byId("views").after(this.hint);
+  }
+
+  /**
+   * @param {string} label
+   * @param {string} action
+   * @param {Attributes} [attributes]
+   */
+  button(label, action, attributes) {
+    return button(label, () => this.session.act(() => action), attributes);
+  }
+
+  /**
+   * @param {Page} page
+   * @param {Server[]} servers
+   * @param {Outcome} outcome
+   */
+  draw({ node, run, source }, servers, { supports }) {
+    this.name = run.names[node];
+    this.hint.hidden = !this.session.canAct;
+    // The source panel needs the room.
+    this.element.hidden = !this.session.canAct || source.isOpen;
+    const server = servers[node - 1];
+    const { name, status, isCutFrom, areTimersHeld } = server;
+    this.form.hidden = !supports.submit;
+    this.command.placeholder = say(status === "leader" ? playWords.commandFor : playWords.onlyLeader, { name });
+    const peers = servers.filter((peer) => peer !== server);
+    const isDown = status === "crashed";
+    const hasCuts = servers.some((one) => one.isCutFrom.includes(true));
+    const limits = [
+      !supports.submit && playWords.needs2B, !supports.restart && playWords.needs2C,
+      !supports.standard_messages && !run.variables.isExact(node, WHAT.LOG) && playWords.customMessages,
+    ].filter(Boolean).join("");
+    /** @type {(label: string, verb: string, key: string | false, disabled?: boolean) => HTMLElement} */
+    const fault = (label, verb, key, disabled = false) =>
+      this.button(label, `${verb} ${name}`, { "aria-label": `${label} ${name}`, "aria-keyshortcuts": key, disabled });
+    render(this.faults, [name, status, isCutFrom, areTimersHeld, hasCuts, limits], () => [
+      html("div", { class: "row" },
+        isDown && supports.restart ? fault(playWords.restart, "restart", "c") : fault(playWords.crash, "crash", "c", isDown),
+        status === "paused" ? fault(playWords.resume, "resume", "p") : fault(playWords.pause, "pause", "p", isDown),
+        peers.every(({ id }) => isCutFrom[id]) ? fault(playWords.reconnect, "heal", "i") : fault(playWords.isolate, "isolate", "i"),
+        fault(playWords.timeout, "timeout", "t", status !== "follower" && status !== "candidate")),
+      html("div", { class: "row" },
+        areTimersHeld ? fault(playWords.releaseTimers, "release timers", false) : fault(playWords.holdTimers, "hold timers", false),
+        supports.restart ? this.button(playWords.crashOnSave, `after ${name} saves crash ${name}`, { disabled: isDown }) : ""),
+      this.links(server, peers, hasCuts),
+      limits && html("p", { class: "hint" }, limits),
+    ]);
+  }
+
+  /**
+   * @param {Server} node
+   * @param {Server[]} peers
+   * @param {boolean} hasCuts
+   */
+  links(node, peers, hasCuts) {
+    return html("div", { class: "row" },
+      html("span", { class: "hint" }, playWords.linkTo),
+      ...peers.map((peer) => this.button(peer.name, linkAction(node, peer), {
+        "data-cut": node.isCutFrom[peer.id], "aria-label": say(node.isCutFrom[peer.id] ? playWords.healLink : playWords.cutLink, peer),
+      })),
+      this.button(playWords.healAll, "heal", { "aria-keyshortcuts": "h", disabled: !hasCuts }));
+  }
+
+  /**
+   * @param {string} name
+   * @param {string} status
+   */
+  forMessage(name, status) {
+    const verbs = /** @type {const} */ ({ moving: ["drop", "hold", "duplicate", "deliver"], held: ["drop", "deliver"] })[status] ?? [];
+    return verbs.map((verb) => this.button(playWords[verb], `${verb} ${name}`));
+  }
+}

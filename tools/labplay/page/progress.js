@@ -1,0 +1,41 @@
+// Finds a period in which a scenario's cluster could make progress, but does not. No check covers that.
+"use strict";
+
+/** A shorter period could be a few split votes. The state is sampled at the given interval. In microseconds. */
+const NO_PROGRESS = { least: 3e6, interval: 100e3 };
+
+/**
+ * The first such period.
+ * @param {Run} run
+ */
+function findLackOfProgress(run) {
+  let period = { from: 0, to: 0, symptom: "" };
+  const isLong = () => period.symptom !== "" && period.to - period.from >= NO_PROGRESS.least;
+  for (let time = 0; time <= run.end; time += NO_PROGRESS.interval) {
+    const symptom = symptomOf(run.cluster.serversAt(run.momentAt(time)));
+    if (symptom === period.symptom) period.to = time;
+    else if (isLong()) break;
+    else period = { from: time, to: time, symptom };
+  }
+  return isLong() ? period : null;
+}
+
+/**
+ * What the cluster has yet to do; empty if nothing, or if it cannot.
+ * @param {Server[]} servers
+ */
+function symptomOf(servers) {
+  const running = servers.filter(({ status }) => status !== "crashed" && status !== "paused");
+  /** @param {Server} one */
+  const reachedBy = (one) => running.filter(({ id }) => !one.isCutFrom[id]);
+  const connected = running.filter((one) => 2 * reachedBy(one).length > servers.length);
+  const leader = leaderOf(connected);
+  // Held timers prevent elections and heartbeats on purpose.
+  if (!leader) return connected.length > 0 && !connected.some((one) => one.areTimersHeld) ? playWords.noLeader : "";
+  if (leader.areTimersHeld) return "";
+  const commit = Math.max(leader.commit, leader.applied);
+  // Entries of earlier terms must wait for one of the leader's own.
+  if (commit < leader.last && leader.log.at(-1) === leader.term) return say(playWords.noCommit, { leader: leader.name, index: commit + 1 });
+  const behind = reachedBy(leader).find((one) => one.applied < commit && !one.areTimersHeld);
+  return behind ? say(playWords.noApply, { server: behind.name, index: behind.applied + 1 }) : "";
+}

@@ -1,0 +1,71 @@
+// The list of a scenario's actions, its editor, and the buttons that open and save it.
+"use strict";
+
+class ScenarioPanel {
+  list = html("ol", { id: "actions", class: "list" });
+  result = html("p", { id: "result", class: "hint" });
+  draft = html("textarea", { id: "text", rows: 16, spellcheck: "false", autofocus: true });
+  mistake = html("p", { id: "malformed", class: "bad", role: "alert" });
+
+  /** @param {ScenarioSession} session */
+  constructor(session) {
+    this.session = session;
+    this.undo = button(playWords.undo, () => session.restore(session.undoStack, session.redoStack), { "aria-keyshortcuts": "z" });
+    this.redo = button(playWords.redo, () => session.restore(session.redoStack, session.undoStack), { "aria-keyshortcuts": "y" });
+    this.card = html("div", { id: "scenario", class: "card" },
+      html("div", { class: "row" }, html("h2", {}, playWords.scenario), this.undo, this.redo, html("button", { popovertarget: "editor" }, playWords.edit)),
+      this.list, this.result);
+    this.editor = html("section", { id: "editor", class: "card", popover: true },
+      html("div", { class: "stack" },
+        html("h2", {}, html("label", { for: "text" }, playWords.text)), set(this.draft, { input: () => session.store() }), this.mistake,
+        button(playWords.run, () => session.enqueue(() => session.apply(this.draft.value)), { class: "primary" })),
+      html("div", { class: "stack" },
+        html("h2", {}, playWords.syntax),
+        html("dl", {}, ...playWords.examples.flatMap(([line, note]) => [html("dt", {}, html("code", {}, line)), html("dd", { class: "hint" }, ...withCode(note))]))));
+    const chooser = html("input", { type: "file", accept: ".scenario", hidden: true, change: () => {
+      const file = chooser.files?.[0];
+      // Otherwise, choosing the same file again would not count as a change.
+      chooser.value = "";
+      if (file) session.enqueue(() => session.open(file));
+    } });
+    byId("menu").prepend(chooser, button(playWords.open, () => chooser.click()), button(playWords.save, () => this.download()));
+    byId("side").append(this.card);
+    byId("main").append(this.editor);
+    byId("shortcuts").append(html("div", { class: "stack" }, html("h2", {}, playWords.actionKeys), shortcutList(playWords.help)));
+  }
+
+  download() {
+    const href = URL.createObjectURL(new Blob([this.session.text]));
+    html("a", { href, download: this.session.name }).click();
+    URL.revokeObjectURL(href);
+  }
+
+  /**
+   * @param {Page} page
+   * @param {Outcome} outcome
+   */
+  draw(page, outcome) {
+    const { session, list } = this;
+    const { run, player, revision } = page;
+    this.card.hidden = session.todo !== "";
+    this.undo.disabled = session.undoStack.length === 0;
+    this.redo.disabled = session.redoStack.length === 0;
+    render(this.result, revision, () => [
+      say(run.verdict ? playWords.fails : playWords.passes, { time: seconds(run.end) }),
+      html("span", {}, say(playWords.identity, { seed: outcome.header.seed, hash: outcome.hash })),
+    ]);
+    /** @type {(action: Action) => number} An action with a trigger fires later than it is due, or waits until the end. */
+    const timeOf = ({ at_us, due_us, pending }) => at_us ?? (pending ? Math.max(due_us, run.end) : due_us);
+    const actions = [...outcome.actions].sort((one, other) => timeOf(one) - timeOf(other));
+    const past = actions.filter((action) => timeOf(action) <= player.time).length;
+    const isNew = render(list, [revision, past], () => (actions.length === 0 ? [html("li", { class: "hint" }, playWords.noActions)] : actions.map((action, place) =>
+      html("li", { "data-future": place >= past },
+        html("button", { type: "button", class: "item", click: () => page.seek(timeOf(action) + REACTION_TIME) },
+          html("small", {}, seconds(timeOf(action))),
+          html("span", {}, html("code", {}, action.what),
+            action.leader === null ? "" : html("small", {}, ` (S${action.leader})`),
+            action.skipped ? html("em", { class: "bad" }, say(playWords.skipped, action)) : "")),
+        iconButton("remove", say(playWords.remove, action), () => session.remove(action))))));
+    if (isNew) scrollToItem(list, list.children[Math.max(past - 1, 0)]);
+  }
+}

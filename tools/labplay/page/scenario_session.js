@@ -1,0 +1,222 @@
+// A session with a scenario. It owns the scenario's text, and has it executed anew after every edit and every build.
+"use strict";
+
+/** @typedef {{text: string, time: number}} Revision */
+
+/** The number of undo and redo steps that survive a reload. Browsers limit their storage. */
+const STORED_REVISIONS = 15;
+
+class ScenarioSession extends Session {
+  text = "";
+  /** @type {string | null} The text that the server last supplied. */
+  original = null;
+  /** @type {Revision[]} */
+  undoStack = [];
+  /** @type {Revision[]} */
+  redoStack = [];
+  /** While the page plays the recorded election, the `todo!` that the student's code reached. */
+  todo = "";
+  /** @type {ReturnType<typeof findLackOfProgress>} */
+  lackOfProgress = null;
+  controls = new Controls(this);
+  panel = new ScenarioPanel(this);
+
+  /** @param {About} about */
+  constructor(about) {
+    super(about);
+    this.name = about.name ?? "cluster.scenario";
+    this.storageKey = `raftlab ${this.name}`;
+    try {
+      const { draft = "", ...state } = JSON.parse(sessionStorage.getItem(this.storageKey) ?? "{}");
+      Object.assign(this, state);
+      this.panel.draft.value = draft;
+    } catch {
+      // Storage is disabled; see `store`.
+    }
+  }
+
+  /** Keeps the work across a reload. If the browser does not allow that, it asks before leaving instead. */
+  store() {
+    const { name, text, original } = this;
+    const [undoStack, redoStack] = [this.undoStack, this.redoStack].map((stack) => stack.slice(-STORED_REVISIONS));
+    try {
+      sessionStorage.setItem(this.storageKey, JSON.stringify({ name, text, original, undoStack, redoStack, draft: this.panel.draft.value }));
+    } catch {
+      window.onbeforeunload = (event) => event.preventDefault();
+    }
+  }
+
+  /** @param {() => Promise<unknown>} task */
+  enqueue(task) {
+    super.enqueue(() => task().finally(() => this.store()));
+  }
+
+  /** No action can follow a failure. */
+  get canAct() {
+    const { page } = this;
+    return page !== undefined && !this.todo && !(page.run.verdict && page.player.time >= page.run.end);
+  }
+
+  /** An edited file replaces the page's text, and Undo brings that back. */
+  async refresh() {
+    const original = await request("scenario");
+    const isReplaced = original !== this.original && original !== this.text && (await this.edit(original));
+    this.original = original;
+    if (!isReplaced) await this.execute(this.text || original);
+  }
+
+  /**
+   * Executes a scenario and shows it. If it is malformed, opens it in the editor instead, and returns false.
+   * @param {string} text
+   * @param {number} [time]
+   */
+  async execute(text, time) {
+    const { draft, mistake, editor } = this.panel;
+    const outcome = JSON.parse(await request("run", { body: text }));
+    // A rebuild or a reload must not discard a draft.
+    if (outcome.error || text !== this.text) {
+      draft.value = text;
+      mistake.textContent = outcome.error ? say(playWords.malformed, outcome.error) : "";
+      editor.togglePopover(Boolean(outcome.error));
+    }
+    if (outcome.error) return false;
+    this.text = text;
+    this.show(outcome, time);
+    return true;
+  }
+
+  /**
+   * @param {Outcome} outcome
+   * @param {number} [time]
+   */
+  show(outcome, time) {
+    if (!outcome.trace) throw new Error(outcome.failure?.report);
+    const [own, wasExample] = [new Run(outcome.trace, outcome), this.todo !== ""];
+    const hasLeader = own.stretches.flat().some(({ role }) => ROLES[role] === "leader");
+    /** @type {Outcome | false} */
+    const example = outcome.not_started && !hasLeader && Reflect.get(globalThis, "RECORDINGS")?.election;
+    this.todo = (example && outcome.failure?.summary) || "";
+    const run = example ? new Run(example.trace, example) : own;
+    this.lackOfProgress = findLackOfProgress(run);
+    // After a reload, the URL has the moment to return to.
+    const startsOver = this.page ? wasExample !== Boolean(example) : !fragment().has("view");
+    this.page?.load(run, startsOver ? 0 : time);
+    this.page ??= new Page(run, this);
+    if (startsOver && !reducedMotion.matches && !this.page.player.isPlaying) this.page.togglePlayback();
+  }
+
+  /**
+   * Like `execute`, but can be undone.
+   * @param {string} text
+   * @param {number} [time]
+   */
+  async edit(text, time) {
+    const before = { text: this.text, time: this.page?.player.time ?? 0 };
+    if (!(await this.execute(text, time))) return false;
+    if (before.text) this.undoStack.push(before);
+    this.redoStack.length = 0;
+    return true;
+  }
+
+  /** @param {string} draft */
+  async apply(draft) {
+    if (!(await this.edit(draft))) return;
+    this.panel.mistake.textContent = "";
+    this.panel.editor.hidePopover();
+  }
+
+  /** @param {File} file */
+  async open(file) {
+    if (await this.edit(await file.text(), 0)) this.name = file.name;
+  }
+
+  /** @param {(outcome: Outcome, page: Page) => string} describe Returns the action, such as `crash S0`. */
+  act(describe) {
+    this.enqueue(async () => {
+      const { page } = this;
+      if (!page?.run.scenario || !this.canAct) return;
+      const { run: { scenario }, player: { time } } = page;
+      // The controls must stay with this server, even if it is about to lose its leadership.
+      page.view.node = page.node;
+      await this.edit(withAction(this.text, scenario, time, describe(scenario, page)), time + REACTION_TIME);
+    });
+  }
+
+  /** @param {Action} action */
+  remove({ text, line }) {
+    this.enqueue(async () => {
+      // A removal that was still pending may have moved the action up.
+      const action = this.page?.run.scenario?.actions.findLast((one) => one.text === text && one.line <= line);
+      if (action) await this.edit(withoutActions(this.text, [action]));
+    });
+  }
+
+  /**
+   * Undoes or redoes an edit.
+   * @param {Revision[]} from
+   * @param {Revision[]} to
+   */
+  restore(from, to) {
+    this.enqueue(async () => {
+      const revision = from.at(-1);
+      if (!revision || !this.page) return;
+      this.page.player.pause();
+      const current = { text: this.text, time: this.page.player.time };
+      await this.execute(revision.text, revision.time);
+      from.pop();
+      to.push(current);
+    });
+  }
+
+  extend() {
+    const { page } = this;
+    if (!page || !this.canAct || page.run.duration >= DURATION_MAX) return false;
+    this.enqueue(async () => {
+      await this.execute(withRoomAfter(this.text, /** @type {Outcome} */ (page.run.scenario), page.player.time));
+      page.togglePlayback();
+    });
+    return true;
+  }
+
+  /**
+   * @param {number} one
+   * @param {number} other
+   */
+  toggleLink(one, other) {
+    this.act((_, { run, player }) => {
+      const nodes = run.cluster.serversAt(player.moment);
+      return linkAction(nodes[one - 1], nodes[other - 1]);
+    });
+  }
+
+  /**
+   * @param {number} sent
+   * @param {string} status
+   */
+  messageActions(sent, status) {
+    return this.canAct ? this.controls.forMessage(this.page?.run.network.names.get(sent) ?? "", status) : [];
+  }
+
+  notices() {
+    const notices = super.notices();
+    if (this.todo) notices.push({ tone: "", title: playWords.example, text: playWords.writeFirst, output: this.todo });
+    if (this.lackOfProgress) {
+      const { from, to, symptom } = this.lackOfProgress;
+      notices.push({ tone: "warning", title: say(playWords.noProgress, { from: seconds(from), to: seconds(to) }), text: symptom, time: from });
+    }
+    return notices;
+  }
+
+  /**
+   * @param {Page} page
+   * @param {Server[]} servers
+   */
+  draw(page, servers) {
+    const outcome = /** @type {Outcome} */ (page.run.scenario);
+    // The page first draws from its constructor.
+    this.page = page;
+    if (render(byId("title"), this.name, () => [this.name])) document.title = `${this.name} – raftlab`;
+    this.controls.draw(page, servers, outcome);
+    this.panel.draw(page, outcome);
+  }
+}
