@@ -78,7 +78,12 @@ impl WorkTree {
         let folder = kit.target().join("lab");
         let lock = lock(&folder)?;
         let original = read_kit(kit, without)?;
-        Ok(WorkTree { original, copy: Kit::at(folder.join("work"), folder.join("target")), _lock: lock })
+        Ok(WorkTree { original, copy: Kit::at(WorkTree::root(kit), folder.join("target")), _lock: lock })
+    }
+
+    /// The root of `kit`'s work tree, which has the code that was last built there.
+    pub(crate) fn root(kit: &Kit) -> PathBuf {
+        kit.target().join("lab").join("work")
     }
 
     /// Creates another work tree for parallel builds. It shares this tree's lock, and starts as a copy of this tree, so

@@ -59,7 +59,8 @@ class ScenarioSession extends Session {
 
   /** An edited file replaces the page's text, and Undo brings that back. */
   async refresh() {
-    const original = await request("scenario");
+    // A deleted file leaves the page's text as it is.
+    const original = this.build.scenario || this.original === null ? await request("scenario") : this.original;
     const isReplaced = original !== this.original && original !== this.text && (await this.edit(original));
     this.original = original;
     if (!isReplaced) await this.execute(this.text || original);

@@ -37,7 +37,8 @@ class Session {
   page;
   /** @type {Map<string, string>} */
   sources = new Map();
-  build = { version: 0, building: true, errors: "", edits: 0 };
+  /** `scenario` is the hash of the open file, unless that cannot be read. */
+  build = { version: 0, building: true, errors: "", scenario: "" };
   /** Why the last poll failed. */
   connectionError = "";
   runError = "";
@@ -74,14 +75,14 @@ class Session {
       this.drawStatus();
     };
     for (;; await nextPoll()) {
-      const { version, edits } = this.build;
+      const { version, scenario } = this.build;
       try {
         this.build = JSON.parse(await request("build", { onFailure: () => report(playWords.keepsTrying) }));
         report("");
       } catch (error) {
         report(/** @type {Error} */ (error).message);
       }
-      if (this.build.version === 0 || (this.build.version === version && this.build.edits === edits)) continue;
+      if (this.build.version === 0 || (this.build.version === version && this.build.scenario === scenario)) continue;
       this.enqueue(async () => {
         this.sources = new Map(Object.entries(JSON.parse(await request("sources"))));
         await this.refresh();
@@ -109,7 +110,7 @@ class Session {
 
   drawStatus() {
     const { connectionError, about: { kind, options }, build: { building, errors } } = this;
-    const state = connectionError ? "disconnected" : building ? "building" : errors ? "broken" : kind === "trace" ? "recorded" : "running";
+    const state = connectionError ? "disconnected" : building ? "building" : errors ? "broken" : kind === "trace" && !options ? "recorded" : "running";
     render(set(this.status, { "data-state": state }), state, () => [say(playWords[state], { code: options.trim() || playWords.yourCode })]);
     const notices = this.notices();
     render(this.problems, notices, () => notices.map(({ tone, title, text, output, time }) => html("div", { class: `notice ${tone}` },

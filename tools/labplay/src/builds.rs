@@ -1,12 +1,34 @@
-//! Rebuilds the student's code when it changes, and runs scenarios on the last successful build.
+//! Rebuilds the student's code when it changes, and keeps the last successful build.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
 use lab::Error;
 use lab::build::scenario;
+use lab::commands::{RecordedRun, record_test};
 use lab::kit::{Code, Kit};
 use lab::run::scenario::Runner;
+use lab::run::traces::PackedTrace;
 use serde::Serialize;
+
+use crate::sources::{self, Sources};
+
+/// What to do when the student saves a file.
+pub(crate) enum Task {
+    BuildRunner,
+    RunTest(RecordedRun),
+}
+
+/// What a build produces.
+pub(crate) enum Product {
+    Runner(Runner),
+    Trace(PackedTrace),
+}
+
+/// A successful build.
+pub(crate) struct Build {
+    pub(crate) product: Product,
+    pub(crate) sources: Sources,
+}
 
 /// The state of the build, which the page polls.
 #[derive(Clone, Default, Serialize)]
@@ -16,24 +38,29 @@ pub(crate) struct Status {
     building: bool,
     /// Why the last build failed.
     errors: Option<String>,
-    /// The hash of the files that the last build started with.
     #[serde(skip)]
-    source: String,
+    pub(crate) latest: Option<Arc<Build>>,
 }
 
+#[derive(Default)]
 pub(crate) struct Builds {
-    is_prebuilt: bool,
+    task: Option<Task>,
     status: Mutex<Status>,
-    /// Locked during a run, because Windows cannot replace a running binary.
-    runner: Mutex<Option<Runner>>,
+    /// The files that the last build started with.
+    attempted: Mutex<Option<Sources>>,
+    /// Each run of a scenario holds this for reading.
+    running: RwLock<()>,
 }
 
 impl Builds {
-    /// With a `prebuilt` runner, the student's files are ignored.
-    pub(crate) fn new(prebuilt: Option<Runner>) -> Builds {
-        let is_prebuilt = prebuilt.is_some();
-        let status = Status { version: is_prebuilt.into(), ..Status::default() };
-        Builds { is_prebuilt, status: Mutex::new(status), runner: Mutex::new(prebuilt) }
+    pub(crate) fn new(task: Task) -> Builds {
+        Builds { task: Some(task), ..Builds::default() }
+    }
+
+    /// A build that does not depend on the student's files.
+    pub(crate) fn fixed(build: Build) -> Builds {
+        let status = Status { version: 1, latest: Some(build.into()), ..Status::default() };
+        Builds { status: status.into(), ..Builds::default() }
     }
 
     pub(crate) fn status(&self) -> Status {
@@ -42,41 +69,44 @@ impl Builds {
 
     /// Builds the student's code if it has changed. Fails only if interrupted; other errors go into the status.
     pub(crate) fn update(&self, kit: &Kit) -> Result<(), Error> {
-        if self.is_prebuilt {
-            return Ok(());
-        }
-        // If the files cannot be read, the build reports it.
-        let source = scenario::source(kit, Code::STUDENT).unwrap_or_else(|error| error.to_string());
-        let last = self.status();
-        if source == last.source {
+        let Some(task) = &self.task else { return Ok(()) };
+        let sources = sources::read(kit.root(), &[]);
+        if lock(&self.attempted).replace(sources.clone()).is_some_and(|last| last == sources) {
             return Ok(());
         }
         lock(&self.status).building = true;
         let mut log = String::new();
-        let (version, errors) = match self.build(kit, &mut log) {
-            Ok(()) => (last.version + 1, None),
-            Err(interrupted @ Error::Interrupted(_)) => return Err(interrupted),
-            Err(error) => (last.version, Some(if log.is_empty() { error.to_string() } else { log })),
+        let product = match task {
+            Task::BuildRunner => scenario::build(kit, Code::STUDENT, Some(&mut log))
+                .and_then(|built| Runner::install(kit, &built, Code::STUDENT.suffix))
+                .map(Product::Runner),
+            Task::RunTest(run) => record_test(kit, run, &mut log).map(Product::Trace),
         };
-        *lock(&self.status) = Status { version, building: false, errors, source };
+        let mut status = lock(&self.status);
+        status.building = false;
+        match product {
+            Ok(product) => {
+                status.version += 1;
+                status.errors = None;
+                status.latest = Some(Build { product, sources }.into());
+            }
+            Err(interrupted @ Error::Interrupted(_)) => return Err(interrupted),
+            Err(error) => status.errors = Some(if log.is_empty() { error.to_string() } else { log }),
+        }
         Ok(())
     }
 
-    fn build(&self, kit: &Kit, log: &mut String) -> Result<(), Error> {
-        let built = scenario::build(kit, Code::STUDENT, Some(log))?;
-        let mut runner = lock(&self.runner);
-        *runner = Some(Runner::install(kit, &built, Code::STUDENT.suffix)?);
-        Ok(())
-    }
-
-    /// Like [`Runner::run`]. Returns `None` if no build has succeeded.
+    /// Like [`Runner::run`]. Returns `None` if there is no runner.
     pub(crate) fn run(&self, scenario: &str) -> Option<Result<String, Error>> {
-        lock(&self.runner).as_ref().map(|runner| runner.run("scenario", scenario))
+        let _running = self.running.read();
+        let Product::Runner(runner) = &self.status().latest?.product else { return None };
+        Some(runner.run("scenario", scenario))
     }
 
-    /// Waits until the current run's process has exited, and prevents further runs.
+    /// Prevents further runs, and waits until the processes of the current ones have exited.
     pub(crate) fn shut_down(&self) {
-        *lock(&self.runner) = None;
+        lock(&self.status).latest = None;
+        drop(self.running.write());
     }
 }
 

@@ -10,45 +10,43 @@ use std::sync::Arc;
 use lab::os::archive::read_within;
 use lab::os::nonce;
 use oxhttp::Server;
+use oxhttp::model::response::Builder;
 use oxhttp::model::{Body, Method, Request, Response, StatusCode, header};
 
-use crate::routes::{Content, HttpError, Site};
-
-/// The maximum size of a request's body, in bytes. The runner enforces a lower limit on scenarios.
-pub(crate) const BODY_MAX: u64 = 1 << 20;
+use crate::routes::{Content, HttpError, SCENARIO_MAX, Site};
 
 /// Each connection has a thread. A browser opens about six.
 const CONNECTIONS_MAX: usize = 64;
 
-const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; \
-                      form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
+/// The page has the rest of its policy in a `meta` element, which cannot contain this directive.
+const POLICY: &str = "frame-ancestors 'none'";
 
-/// A diagram has its own policy in a `meta` element, which cannot contain this directive.
-const DIAGRAM_POLICY: &str = "frame-ancestors 'none'";
-
-/// Serves `site` on background threads, and returns the page's URL.
-pub(crate) fn listen(site: Arc<Site>) -> io::Result<String> {
+/// Serves `site` on background threads, and returns the page's URL. Port 0 means any free port.
+pub(crate) fn listen(site: Arc<Site>, port: u16) -> io::Result<String> {
     // OxHTTP does not report the port that it has bound, so find a free one first.
-    let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?;
+    let address = TcpListener::bind((Ipv4Addr::LOCALHOST, port))?.local_addr()?;
     let prefix = format!("/{}/", nonce());
     let url = format!("http://{address}{prefix}");
-    let server = Server::new(move |request| match handle(&site, &prefix, request) {
-        Ok((content, body)) => response(StatusCode::OK, content, body),
-        Err(HttpError(status, reason)) => response(status, Content::Text, reason),
+    let server = Server::new(move |request| {
+        let response = Response::builder();
+        // The page's requests are relative, so its address must end in a slash.
+        if prefix.strip_suffix('/') == Some(request.uri().path()) {
+            let redirect = response.status(StatusCode::FOUND).header(header::LOCATION, &prefix);
+            return finish(redirect, Content::Text, String::new());
+        }
+        match handle(&site, &prefix, request) {
+            Ok((content, body)) => finish(response, content, body),
+            Err(HttpError(status, reason)) => finish(response.status(status), Content::Text, reason),
+        }
     });
     server.bind(address).with_max_concurrent_connections(CONNECTIONS_MAX).spawn()?;
     Ok(url)
 }
 
 fn handle(site: &Site, prefix: &str, request: &mut Request<Body>) -> Result<(Content, String), HttpError> {
-    let path = request.uri().path().strip_prefix(prefix).map(str::to_owned);
-    let Some(path) = path.filter(|_| is_same_origin(request)) else {
-        return Err(HttpError(
-            StatusCode::FORBIDDEN,
-            "open the address that `cargo lab play` printed".into(),
-        ));
-    };
-    let body = read_within(request.body_mut(), BODY_MAX).map_err(|error| match error.kind() {
+    let path =
+        authorize(request, prefix).map_err(|reason| HttpError(StatusCode::FORBIDDEN, reason.into()))?;
+    let body = read_within(request.body_mut(), SCENARIO_MAX).map_err(|error| match error.kind() {
         ErrorKind::FileTooLarge => {
             HttpError(StatusCode::PAYLOAD_TOO_LARGE, "the scenario is too large".into())
         }
@@ -57,32 +55,41 @@ fn handle(site: &Site, prefix: &str, request: &mut Request<Body>) -> Result<(Con
     site.handle(request.method().as_str(), &path, &String::from_utf8_lossy(&body))
 }
 
-fn is_same_origin(request: &Request<Body>) -> bool {
+/// Returns the path after the token, or the check that failed.
+fn authorize(request: &Request<Body>, prefix: &str) -> Result<String, &'static str> {
+    let path = request.uri().path().strip_prefix(prefix);
+    let path =
+        path.ok_or("the token is missing or outdated; open the whole address that `cargo lab play` printed")?;
     let headers = request.headers();
     let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
-    // The port may differ from ours, because SSH and editors forward ports.
-    let is_loopback = matches!(host.rsplit_once(':'), Some(("127.0.0.1" | "localhost", _)));
-    match headers.get(header::ORIGIN) {
-        Some(origin) => is_loopback && *origin == format!("http://{host}"),
-        None => is_loopback && request.method() == Method::GET,
+    // The port and the scheme may differ from ours, because SSH and editors forward ports.
+    let name =
+        host.rsplit_once(':').filter(|(_, port)| port.parse::<u16>().is_ok()).map_or(host, |(name, _)| name);
+    if !matches!(name, "127.0.0.1" | "localhost" | "[::1]") {
+        return Err(
+            "the Host header is not a loopback address; forward the port, and open the page at localhost",
+        );
     }
+    let is_same_origin = match headers.get(header::ORIGIN) {
+        Some(origin) => ["http", "https"].iter().any(|scheme| *origin == format!("{scheme}://{host}")),
+        None => request.method() == Method::GET,
+    };
+    is_same_origin
+        .then(|| path.into())
+        .ok_or("the Origin header does not match the Host header; forward the port without rewriting them")
 }
 
-fn response(status: StatusCode, content: Content, body: String) -> Response<Body> {
-    let (media_type, policy) = match content {
-        Content::Page => ("text/html", POLICY),
-        Content::Diagram => ("text/html", DIAGRAM_POLICY),
-        Content::Script => ("text/javascript", POLICY),
-        Content::Style => ("text/css", POLICY),
-        Content::Json => ("application/json", POLICY),
-        Content::Text => ("text/plain", POLICY),
+fn finish(response: Builder, content: Content, body: String) -> Response<Body> {
+    let media_type = match content {
+        Content::Page => "text/html",
+        Content::Json => "application/json",
+        Content::Text => "text/plain",
     };
-    Response::builder()
-        .status(status)
+    response
         .header(header::CONTENT_TYPE, format!("{media_type}; charset=utf-8"))
-        .header(header::CONTENT_SECURITY_POLICY, policy)
+        .header(header::CONTENT_SECURITY_POLICY, POLICY)
         .header(header::X_CONTENT_TYPE_OPTIONS, "nosniff")
-        // With `no-referrer`, forms would send `Origin: null`.
+        // With `no-referrer`, a POST could have `Origin: null`.
         .header(header::REFERRER_POLICY, "same-origin")
         .header(header::CACHE_CONTROL, "no-store")
         .body(body.into())

@@ -1,20 +1,20 @@
 //! The web server of `cargo lab play`.
 //!
 //! The page, in `page/`, owns the scenario and posts all of it after every action. This program runs it in a
-//! `labscenario` process and returns the result. It does not link the student's code, so it outlives compiler errors
-//! and crashes.
+//! `labscenario` process and returns the result. For a test, it reruns the seed after every build, and the page fetches
+//! the trace. It does not link the student's code, so it outlives compiler errors and crashes.
 //!
 //! ```text
 //! http      the listener, and which requests it accepts
 //! routes    the endpoints
 //! builds    rebuilds the student's code when it changes, and runs the last successful build
-//! assets    the page's files
+//! sources   the source text that the page shows
 //! ```
 
-mod assets;
 mod builds;
 mod http;
 mod routes;
+mod sources;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -23,16 +23,16 @@ use std::thread;
 use std::time::Duration;
 
 use clap::Parser;
+use lab::commands::RecordedRun;
 use lab::exit::PASSED;
 use lab::kit::Kit;
-use lab::os::archive::read_file;
 use lab::run::scenario::Runner;
+use lab::run::traces::PackedTrace;
 use lab::terminal::{interrupt, put};
 use lab::{Error, commands, os, students};
-use labgrading::text::decode;
 
-use self::builds::Builds;
-use self::routes::{Session, Site};
+use self::builds::{Build, Builds, Product, Task};
+use self::routes::{Scenario, Session, Site};
 
 /// How often the student's files are checked for changes.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -40,7 +40,18 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// Serves the page of `cargo lab play`, which documents the options.
 #[derive(Parser)]
 struct Arguments {
-    file: Option<PathBuf>,
+    /// The kit that has the code of `runner` or `trace`, and its folders with source besides the labs.
+    sources: Vec<PathBuf>,
+    #[arg(long)]
+    scenario: Option<PathBuf>,
+    #[arg(long)]
+    trace: Option<PathBuf>,
+    #[arg(long)]
+    test: Option<String>,
+    #[arg(long, num_args = 0..)]
+    keep: Option<Vec<usize>>,
+    #[arg(long, default_value_t = 0)]
+    port: u16,
     #[arg(long, default_value_t = 5)]
     servers: u8,
     #[arg(long, default_value_t = 1)]
@@ -50,34 +61,35 @@ struct Arguments {
     /// Run this `labscenario` binary instead of building the student's code.
     #[arg(long)]
     runner: Option<PathBuf>,
-    /// The options that select the code in that binary.
+    /// The options that select the code in that binary or trace.
     #[arg(long, default_value = "")]
     options: String,
 }
 
 fn main() -> ExitCode {
-    commands::exit_code(match serve(Arguments::parse()) {
+    commands::exit_code(match serve(&Arguments::parse()) {
         // Ctrl-C is the normal way to quit.
         Ok(()) | Err(Error::Interrupted(_)) => Ok(PASSED),
         Err(error) => Err(error),
     })
 }
 
-fn serve(arguments: Arguments) -> Result<(), Error> {
+fn serve(arguments: &Arguments) -> Result<(), Error> {
     commands::watch_for_interrupts()?;
     students::catalog()?;
-    let (kit, session) = (Kit::find()?, session(&arguments)?);
-    let builds = Builds::new(arguments.runner.map(|program| Runner::new(program, &arguments.options)));
-    builds.update(&kit)?;
-    let site = Arc::new(Site { kit, session, builds });
-    if let Some(file) = &arguments.file
-        && let Some(mistake) = site.syntax_error()
+    let site = Arc::new(site(Kit::find()?, arguments)?);
+    let scenario = site.scenario.text()?;
+    let port = arguments.port;
+    let url = http::listen(site.clone(), port).map_err(|error| {
+        Error::Usage(format!("cannot listen on 127.0.0.1:{port}: {error}\nchoose another port with --port"))
+    })?;
+    site.builds.update(&site.kit)?;
+    if let Some(file) = &arguments.scenario
+        && let Some(mistake) = site.syntax_error(&scenario)
     {
         return Err(Error::Usage(format!("{}, {mistake}", file.display())));
     }
 
-    let url = http::listen(site.clone())
-        .map_err(|error| Error::Kit(format!("cannot listen on 127.0.0.1: {error}")))?;
     let what = if !arguments.no_open && os::open_url(&url) { "opening" } else { "the cluster is at" };
     put(format_args!("{what} {url}\npress Ctrl-C to quit\n"));
     while !interrupt::requested() && site.builds.update(&site.kit).is_ok() {
@@ -87,18 +99,26 @@ fn serve(arguments: Arguments) -> Result<(), Error> {
     Ok(())
 }
 
-fn session(Arguments { file, seed, servers, options, .. }: &Arguments) -> Result<Session, Error> {
-    let scenario = match file {
-        Some(file) => {
-            read_text(file).map_err(|why| Error::Usage(format!("cannot read {}: {why}", file.display())))?
+fn site(kit: Kit, arguments: &Arguments) -> Result<Site, Error> {
+    let Arguments { scenario, seed, servers, keep, options, .. } = arguments;
+    let (root, folders) =
+        arguments.sources.split_first().map_or((kit.root(), &[][..]), |(root, folders)| (root, folders));
+    let fixed = |product| Builds::fixed(Build { product, sources: sources::read(root, folders) });
+    let (kind, builds) = match arguments {
+        Arguments { trace: Some(file), .. } => ("trace", fixed(Product::Trace(PackedTrace::read(file)?.0))),
+        Arguments { test: Some(id), .. } => {
+            let run = RecordedRun { run: id.clone(), seed: Some(*seed), keep: keep.clone() };
+            ("test", Builds::new(Task::RunTest(run)))
         }
-        None => format!("raftlab scenario 1\nseed {seed}\nservers {servers}\nduration 10s\n"),
+        Arguments { runner: Some(program), .. } => {
+            ("scenario", fixed(Product::Runner(Runner::new(program.clone(), options))))
+        }
+        _ => ("scenario", Builds::new(Task::BuildRunner)),
     };
-    let name = file.as_deref().and_then(Path::file_name).map(|name| name.display().to_string());
-    Ok(Session { name, scenario, options: options.clone() })
-}
-
-fn read_text(file: &Path) -> Result<String, String> {
-    let bytes = read_file(file, http::BODY_MAX).map_err(|error| error.to_string())?;
-    Ok(decode(&bytes).ok_or("it is not a text file")?.0)
+    let name = scenario.as_deref().and_then(Path::file_name).map(|name| name.display().to_string());
+    let scenario = match scenario {
+        Some(file) => Scenario::File(file.clone()),
+        None => Scenario::New(format!("raftlab scenario 1\nseed {seed}\nservers {servers}\nduration 10s\n")),
+    };
+    Ok(Site { kit, session: Session { kind, name, options: options.clone() }, scenario, builds })
 }

@@ -1,34 +1,72 @@
 //! The endpoints that the page uses.
 
 use std::fmt::{self, Display};
+use std::path::PathBuf;
 
 use lab::kit::Kit;
-use lab::run::traces::PackedTrace;
+use lab::os::archive::read_file;
 use lab::{Error, picture};
+use labgrading::bytes_hash;
+use labgrading::text::decode;
 use oxhttp::model::StatusCode;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::assets;
-use crate::builds::Builds;
+use crate::builds::{Builds, Product};
 
-/// What the page starts with.
+/// The maximum size of a scenario, in bytes. The runner enforces a lower limit.
+pub(crate) const SCENARIO_MAX: u64 = 1 << 20;
+
+/// The files in `page/`, in dependency order.
+const PAGE_FILES: [&str; 9] = [
+    "play.css",
+    "words.js",
+    "scenario.js",
+    "progress.js",
+    "controls.js",
+    "scenario_panel.js",
+    "session.js",
+    "scenario_session.js",
+    "main.js",
+];
+
+/// The book's recording of an election, which plays until the student's code can hold one. A course may remove it.
+const EXAMPLE: &str = "handouts/src/animations/election.js";
+
+/// What the page opens.
 #[derive(Serialize)]
 pub(crate) struct Session {
+    /// `scenario`, `test` or `trace`.
+    pub(crate) kind: &'static str,
     /// The name of the scenario's file, if it has one.
     pub(crate) name: Option<String>,
-    pub(crate) scenario: String,
     /// The options that select the code on the command line.
     pub(crate) options: String,
+}
+
+/// The scenario that the page starts with.
+pub(crate) enum Scenario {
+    New(String),
+    File(PathBuf),
+}
+
+impl Scenario {
+    /// Reads the file each time, since the student may be editing it.
+    pub(crate) fn text(&self) -> Result<String, Error> {
+        let file = match self {
+            Scenario::New(text) => return Ok(text.clone()),
+            Scenario::File(file) => file,
+        };
+        let refused = |why: &dyn Display| Error::Usage(format!("cannot read {}: {why}", file.display()));
+        let bytes = read_file(file, SCENARIO_MAX).map_err(|error| refused(&error))?;
+        Ok(decode(&bytes).ok_or_else(|| refused(&"it is not a text file"))?.0)
+    }
 }
 
 /// The kind of a response's body.
 #[derive(Clone, Copy)]
 pub(crate) enum Content {
     Page,
-    Diagram,
-    Script,
-    Style,
     Json,
     Text,
 }
@@ -42,11 +80,10 @@ impl From<Error> for HttpError {
     }
 }
 
-/// The parts of a run's result that the server reads.
+/// The part of a run's result that the server reads.
 #[derive(Deserialize)]
 struct RunResult {
     error: Option<SyntaxError>,
-    trace: Option<Value>,
 }
 
 #[derive(Deserialize)]
@@ -65,6 +102,7 @@ impl Display for SyntaxError {
 pub(crate) struct Site {
     pub(crate) kit: Kit,
     pub(crate) session: Session,
+    pub(crate) scenario: Scenario,
     pub(crate) builds: Builds,
 }
 
@@ -76,42 +114,36 @@ impl Site {
         path: &str,
         body: &str,
     ) -> Result<(Content, String), HttpError> {
+        let not_built = || HttpError(StatusCode::CONFLICT, "your code does not compile yet".into());
+        let not_found = || HttpError(StatusCode::NOT_FOUND, "there is no such page".into());
+        let build = || self.builds.status().latest.ok_or_else(not_built);
         Ok(match (method, path) {
-            ("GET", "") => (Content::Page, assets::html(&self.kit)?),
-            ("GET", "play.js") => (Content::Script, assets::script(&self.kit)?),
-            ("GET", "play.css") => (Content::Style, assets::style(&self.kit)?),
+            ("GET", "") => (Content::Page, self.page()?),
             ("GET", "session") => (Content::Json, json!(self.session).to_string()),
-            ("GET", "build") => (Content::Json, json!(self.builds.status()).to_string()),
-            ("POST", "run") => (Content::Json, self.run(body)?),
-            // A plain-text form posts this, so that the diagram can open in a new tab.
-            ("POST", "diagram") => (Content::Diagram, self.diagram(body.trim_start_matches("scenario="))?),
-            _ => return Err(HttpError(StatusCode::NOT_FOUND, "there is no such page".into())),
+            ("GET", "scenario") => (Content::Text, self.scenario.text()?),
+            ("GET", "build") => {
+                let mut status = json!(self.builds.status());
+                status["scenario"] = json!(self.scenario.text().ok().map(|text| bytes_hash(text.as_bytes())));
+                (Content::Json, status.to_string())
+            }
+            ("GET", "sources") => (Content::Json, json!(build()?.sources).to_string()),
+            ("GET", "trace") => match &build()?.product {
+                Product::Trace(trace) => (Content::Text, picture::embedded(trace)),
+                Product::Runner(_) => return Err(not_found()),
+            },
+            ("POST", "run") => (Content::Json, self.builds.run(body).ok_or_else(not_built)??),
+            _ => return Err(not_found()),
         })
     }
 
-    /// The first mistake in the session's scenario. Only the runner can parse it, so this needs a successful build.
-    pub(crate) fn syntax_error(&self) -> Option<SyntaxError> {
-        self.run_and_parse(&self.session.scenario).ok()?.error
+    fn page(&self) -> Result<String, Error> {
+        let example = Some(self.kit.root().join(EXAMPLE)).filter(|file| file.exists());
+        let files = PAGE_FILES.map(|name| self.kit.root().join("tools/labplay/page").join(name));
+        picture::served_page(&self.kit, example.into_iter().chain(files))
     }
 
-    fn diagram(&self, scenario: &str) -> Result<String, HttpError> {
-        let RunResult { error, trace } = self.run_and_parse(scenario)?;
-        let Some(trace) = trace else {
-            let reason = error.map_or("this run ended without a trace".into(), |error| error.to_string());
-            return Err(HttpError(StatusCode::BAD_REQUEST, reason));
-        };
-        Ok(picture::page(&PackedTrace::of(&trace.to_string())))
-    }
-
-    fn run_and_parse(&self, scenario: &str) -> Result<RunResult, HttpError> {
-        let result = serde_json::from_str(&self.run(scenario)?);
-        Ok(result.map_err(|error| Error::Kit(format!("cannot read the run's result: {error}")))?)
-    }
-
-    fn run(&self, scenario: &str) -> Result<String, HttpError> {
-        match self.builds.run(scenario) {
-            Some(result) => Ok(result?),
-            None => Err(HttpError(StatusCode::CONFLICT, "your code does not compile yet".into())),
-        }
+    /// The first mistake in a scenario. Only the runner can parse it, so this needs a successful build.
+    pub(crate) fn syntax_error(&self, scenario: &str) -> Option<SyntaxError> {
+        serde_json::from_str::<RunResult>(&self.builds.run(scenario)?.ok()?).ok()?.error
     }
 }

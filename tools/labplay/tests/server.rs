@@ -69,9 +69,11 @@ struct Response {
 
 impl Server {
     fn start(code: &str) -> Server {
-        let kit = kit_with(code);
-        let mut process =
-            labplay(&kit).args(["--seed=7", "--servers=3"]).stdout(Stdio::piped()).spawn().unwrap();
+        Server::start_in(kit_with(code), &["--seed=7", "--servers=3"])
+    }
+
+    fn start_in(kit: TempDir, arguments: &[&str]) -> Server {
+        let mut process = labplay(&kit).args(arguments).stdout(Stdio::piped()).spawn().unwrap();
         let line = BufReader::new(process.stdout.as_mut().unwrap()).lines().next().unwrap().unwrap();
         let parts: Vec<&str> = line.split('/').collect();
         Server { kit, process, host: parts[2].into(), token: parts[3].into() }
@@ -103,8 +105,10 @@ impl Server {
     }
 
     fn wait_for_build(&self, version: u64, errors: Option<&str>) {
-        let expected = json!({ "version": version, "building": false, "errors": errors });
-        wait_for(|| (self.json("build") == expected).then_some(()));
+        let expected = [("version", json!(version)), ("building", json!(false)), ("errors", json!(errors))];
+        wait_for(|| {
+            Some(self.json("build")).filter(|build| expected.iter().all(|(key, value)| build[key] == *value))
+        });
     }
 
     /// Interrupts only the server, once a mock hangs. The server must end that process and exit.
@@ -139,16 +143,14 @@ fn receive(mut stream: TcpStream) -> Response {
 fn the_page_is_served_on_loopback_under_a_strict_policy() {
     let server = Server::start("// one");
     assert!(server.host.starts_with("127.0.0.1:"));
-    for (path, media_type) in [("", "text/html"), ("play.js", "text/javascript"), ("play.css", "text/css")] {
-        let Response { status, head, body } = server.get(path);
-        assert_eq!(status, 200, "{body}");
-        assert!(
-            head.contains(media_type) && head.contains("default-src 'none'; script-src 'self';"),
-            "{head}"
-        );
-    }
+    let Response { status, head, body } = server.get("");
+    assert_eq!(status, 200, "{body}");
+    assert!(head.contains("text/html") && head.contains("frame-ancestors 'none'"), "{head}");
+    assert!(body.contains("default-src 'none'; script-src 'sha256-") && body.contains("connect-src 'self'"));
+    let moved = receive(server.send(&format!("GET /{}", server.token), "Host: localhost", ""));
+    assert!(moved.status == 302 && moved.head.contains(&format!("/{}/", server.token)), "{}", moved.head);
     assert_eq!(server.get("../Cargo.toml").status, 404);
-    assert_eq!(server.json("session")["scenario"], "raftlab scenario 1\nseed 7\nservers 3\nduration 10s\n");
+    assert_eq!(server.get("scenario").body, "raftlab scenario 1\nseed 7\nservers 3\nduration 10s\n");
 }
 
 #[test]
@@ -158,11 +160,11 @@ fn a_request_needs_the_token_a_loopback_host_and_the_same_origin() {
     let (get, post) = (format!("GET /{}/session", server.token), format!("POST /{}/run", server.token));
     let host = format!("Host: {}", server.host);
     assert_eq!(status(&get, &host), 200);
-    assert_eq!(
-        status(&post, "Host: localhost:8000\r\nOrigin: http://localhost:8000"),
-        200,
-        "a forwarded port"
-    );
+    for (scheme, name) in
+        [("http", "localhost:8000"), ("https", "localhost:8000"), ("http", "[::1]:8000"), ("https", "[::1]")]
+    {
+        assert_eq!(status(&post, &format!("Host: {name}\r\nOrigin: {scheme}://{name}")), 200, "{name}");
+    }
 
     for request in ["GET /", "GET /session", &format!("GET /{}/session", other.token)] {
         assert_eq!(status(request, &host), 403, "{request}");
@@ -199,6 +201,7 @@ fn saving_rebuilds_and_a_compiler_error_keeps_the_last_build() {
         save(&server.kit, code);
         server.wait_for_build(version, errors);
         assert_eq!(server.post("run", ""), (200, json!({ "trace": runs }).to_string()));
+        assert_eq!(server.json("sources"), json!({ "labraft/src/raft.rs": runs }));
     }
 }
 
@@ -210,17 +213,31 @@ fn code_that_the_grader_rejects_is_not_run() {
 }
 
 #[test]
-fn the_diagram_embeds_the_trace_of_the_posted_scenario() {
-    let server = Server::start("// one");
-    assert!(server.post("diagram", "scenario=") == (200, lab::picture::page(&PackedTrace::of("\"// one\""))));
-    assert_eq!(server.post("diagram", "scenario=malformed"), (400, "line 3: unknown action".into()));
+fn a_trace_file_opens_even_if_the_code_does_not_compile() {
+    let file = format!("{PACKAGE}/../../handouts/runs/held-votes.trace");
+    let server = Server::start_in(kit_with("// broken"), &["--trace", &file]);
+    server.wait_for_build(1, None);
+    assert_eq!(
+        server.get("trace").body,
+        lab::picture::embedded(&PackedTrace::read(file.as_ref()).unwrap().0)
+    );
+}
+
+#[test]
+fn a_port_that_is_taken_is_reported() {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = listener.local_addr().unwrap().port();
+    let output = labplay(&kit_with("// one")).arg(format!("--port={port}")).output().unwrap();
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(error.contains(&format!("127.0.0.1:{port}")) && error.contains("--port"), "{error}");
+    assert_eq!(output.status.code(), Some(2));
 }
 
 #[test]
 fn a_malformed_file_is_rejected_with_its_line() {
     let kit = kit_with("// one");
     fs::write(kit.path().join("my.scenario"), "malformed").unwrap();
-    let output = labplay(&kit).arg("my.scenario").output().unwrap();
+    let output = labplay(&kit).arg("--scenario=my.scenario").output().unwrap();
     assert_eq!(String::from_utf8_lossy(&output.stderr), "cargo lab: my.scenario, line 3: unknown action\n");
     assert_eq!(output.status.code(), Some(2));
 }

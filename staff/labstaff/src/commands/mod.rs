@@ -17,7 +17,7 @@ mod whole_classes;
 
 use lab::build::scenario::Subject;
 use lab::build::{self, Binaries};
-use lab::commands::{self, ClusterArguments, RunKind, cluster};
+use lab::commands::{self, ClusterArguments, PlayArguments, RunKind, cluster};
 use lab::exit::{FAILED, PASSED};
 use lab::kit::{Code, Kit};
 use lab::run::scenario::Runner;
@@ -28,6 +28,7 @@ use lablauncher::code;
 use self::args::{Invocation, StaffCommand};
 use self::code_args::WhichRun;
 use crate::submissions;
+use crate::work_tree::WorkTree;
 
 /// Runs a command, and returns the exit code.
 pub(crate) fn run(asked: &Invocation) -> Result<u8, Error> {
@@ -54,17 +55,16 @@ pub(crate) fn run(asked: &Invocation) -> Result<u8, Error> {
             )
         }
         Invocation::View(arguments, which) => {
-            commands::view(catalog, &Kit::find()?, arguments, |kit, test| build(which, kit, test))
+            let kit = Kit::find()?;
+            let runner = runner_for(catalog, &kit, &arguments.run.run, which)?;
+            commands::view_with(catalog, &kit, arguments, |kit, test| build(which, kit, test), runner)
         }
         Invocation::Draw(arguments, which) => {
             let kit = Kit::find()?;
             let runner = runner_for(catalog, &kit, &arguments.run.run, which)?;
             commands::draw_with(catalog, &kit, arguments, |kit, test| build(which, kit, test), runner)
         }
-        Invocation::Play(arguments, which) => {
-            let kit = Kit::find()?;
-            commands::play(&kit, arguments, build_runner(catalog, &kit, which, Subject::Service)?)
-        }
+        Invocation::Play(arguments, which) => play(catalog, &Kit::find()?, arguments, which),
         Invocation::Search(arguments, which) => {
             let kit = Kit::find()?;
             commands::search(&kit, arguments, build_runner(catalog, &kit, which, arguments.subject())?)
@@ -74,6 +74,20 @@ pub(crate) fn run(asked: &Invocation) -> Result<u8, Error> {
         }
         Invocation::Staff(command) => staff(catalog, &Kit::find()?, command),
     }
+}
+
+/// Opens a run of the requested code, with that code's source.
+fn play(catalog: &Catalog, kit: &Kit, arguments: &PlayArguments, which: &WhichRun) -> Result<u8, Error> {
+    let is_overlaid = which.implementation().is_some() || which.submission.is_some();
+    if !is_overlaid && which.code() == Code::STUDENT {
+        return commands::play(kit, arguments, None);
+    }
+    let kind = arguments.kind()?;
+    let runner =
+        if kind == RunKind::Scenario { build_runner(catalog, kit, which, Subject::Service)? } else { None };
+    let root = if is_overlaid && kind != RunKind::Trace { WorkTree::root(kit) } else { kit.root().into() };
+    let build = |kit: &Kit, test: &Test| build_one(catalog, kit, test, which);
+    commands::play_with(kit, arguments, Some(&build), runner, &[root, code::REFERENCE.into()])
 }
 
 /// Runs the requested code as a real cluster.

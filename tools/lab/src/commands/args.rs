@@ -85,7 +85,7 @@ fn staff_only(error: &clap::Error) -> Option<Error> {
 // program's description. Each command also needs a group in `groups.rs`.
 #[derive(Debug, Subcommand)]
 pub(super) enum AddedCommand {
-    /// Run your Raft as an interactive cluster in a browser.
+    /// Debug a test, a trace or a scenario in a browser.
     #[command(long_about = play::HELP)]
     Play(PlayArguments),
     /// Search for a short run that breaks your Raft.

@@ -47,7 +47,7 @@ pub use self::draw::{DrawArguments, draw, draw_with};
 pub use self::groups::{CommandGroup, grouped_commands, with_grouped_help};
 pub use self::help::with_wrapped_help;
 pub use self::parse::parse_count;
-pub use self::play::{PlayArguments, play};
+pub use self::play::{PlayArguments, play, play_with, record_test};
 pub use self::replay::replay;
 pub use self::run_kind::RunKind;
 pub use self::search::{SearchArguments, search};
@@ -57,7 +57,7 @@ pub use self::status::status;
 pub use self::status::status as stand;
 pub use self::test::{TestArguments, test};
 pub use self::trace::{TraceArguments, TraceFields, trace, trace_with};
-pub use self::view::{ViewArguments, view};
+pub use self::view::{ViewArguments, view, view_with};
 
 /// Prints a command's error, if any, and returns the process's exit code.
 pub fn exit_code(result: Result<u8, Error>) -> ExitCode {

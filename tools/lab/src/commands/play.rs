@@ -1,80 +1,175 @@
-//! `cargo lab play`: an interactive cluster. `labplay` serves its page and `labscenario` runs its scenarios; both are
-//! built on first use.
+//! `cargo lab play`: opens a scenario, a test or a trace file in a browser. `labplay` serves the page and `labscenario`
+//! runs scenarios; both are built on first use.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use clap::builder::{PathBufValueParser, TypedValueParser};
 use clap::{Args, value_parser};
+use labgrading::Test;
 
 use super::parse::parse_seed;
-use super::select_run::or_students;
-use crate::build::on_demand;
+use super::run_kind::RunKind;
+use super::select_run::{RecordedRun, find_test, last_failure, or_students, recorded};
 use crate::build::scenario::Subject;
+use crate::build::{self, Binaries, on_demand};
 use crate::error::Error;
-use crate::kit::Kit;
-use crate::os;
+use crate::kit::{Code, Kit};
 use crate::run::scenario::Runner;
+use crate::run::traces::{PackedTrace, file_name};
+use crate::{os, students};
 
 /// The text of `cargo lab play --help`.
 pub(super) const HELP: &str = "\
-Run your Raft as an interactive cluster in a browser. Crash servers, cut links and drop messages, then go back in \
-time and try something else. It works as soon as stage 2A does.
+Debug your cluster in a browser. Go back in time, inspect a server's variables, and click a value to see the line \
+that wrote it. The run is repeated whenever you save your code.
 
-Your actions form a scenario, which runs again whenever you save your code. Save it on the page to use it as a test:
+  cargo lab play                  a new scenario, with faults of your choice
+  cargo lab play 2a::re_election  the last failure of a test
+  cargo lab play FILE             a scenario or a trace file
+
+Save a scenario on the page to use it as a test:
 
   cargo lab play my.scenario --check";
 
-/// The scenario to open or check.
+/// The run to open, or the scenario to check.
 #[derive(Args, Debug)]
 pub struct PlayArguments {
-    /// A saved scenario. Default: a new one.
-    #[arg(value_name = "FILE", value_parser = PathBufValueParser::new().try_map(existing_file))]
-    file: Option<PathBuf>,
-    /// Run FILE as a test, without a browser.
-    #[arg(long, requires = "file", conflicts_with_all = ["servers", "seed"])]
+    /// A test, a trace file or a scenario. Default: a new scenario.
+    #[arg(value_name = "ID or FILE")]
+    run: Option<String>,
+    /// Run a scenario as a test, without a browser.
+    #[arg(long, requires = "run", conflicts_with_all = ["servers", "seed", "port"])]
     check: bool,
     /// With --check, also fail if an action is skipped.
     #[arg(long, requires = "check")]
     strict: bool,
     /// The number of servers in a new scenario, up to 7.
-    #[arg(long, value_name = "N", default_value_t = 5, conflicts_with = "file")]
+    #[arg(long, value_name = "N", default_value_t = 5, conflicts_with = "run")]
     #[arg(value_parser = value_parser!(u8).range(1..=7))]
     servers: u8,
-    /// The seed of a new scenario.
-    #[arg(long, value_name = "N", default_value_t = 1, conflicts_with = "file", value_parser = parse_seed)]
-    seed: u64,
+    /// The seed. Default: that of the test's last failing run, or 1 for a new scenario.
+    #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
+    seed: Option<u64>,
+    /// Keep only these faults or model steps, numbered as in the report: 3,8,12.
+    #[arg(long, value_name = "N,...", value_delimiter = ',', num_args = 1, requires_all = ["seed", "run"])]
+    keep: Option<Vec<usize>>,
+    /// Listen on this port of 127.0.0.1. Default: any free port.
+    #[arg(long, value_name = "N")]
+    port: Option<u16>,
     /// Print the page's address without opening it.
     #[arg(long)]
     no_open: bool,
 }
 
-/// Catches a mistyped name before anything is built.
-fn existing_file(path: PathBuf) -> Result<PathBuf, &'static str> {
-    if path.is_file() { Ok(path) } else { Err("there is no such file") }
-}
-
-/// Opens or checks a scenario with `runner`, or by default with the student's code.
-///
-/// # Errors
-///
-/// If a binary cannot be built or started. A failed check is not an error.
-pub fn play(kit: &Kit, arguments: &PlayArguments, runner: Option<Runner>) -> Result<u8, Error> {
-    match &arguments.file {
-        Some(file) if arguments.check => {
-            or_students(kit, runner, Subject::of_file(file))?.check(file, arguments.strict)
+impl PlayArguments {
+    /// The kind of the run.
+    ///
+    /// # Errors
+    ///
+    /// If there is no such run, or if an option does not apply to it.
+    pub fn kind(&self) -> Result<RunKind, Error> {
+        let Some(name) = &self.run else { return Ok(RunKind::Scenario) };
+        let kind = RunKind::of(name)?;
+        if kind == RunKind::Test {
+            find_test(students::catalog()?, name)?;
         }
-        _ => serve(kit, arguments, runner),
+        Err(Error::Usage(match kind {
+            RunKind::Test if self.check => format!("--check is for scenarios; use: cargo lab test {name}"),
+            RunKind::Trace if self.check => {
+                "--check is for scenarios; `cargo lab trace` prints a trace file".into()
+            }
+            RunKind::Trace | RunKind::Scenario if self.seed.is_some() => {
+                format!("{name} has its own seed; omit --seed")
+            }
+            _ => return Ok(kind),
+        }))
     }
 }
 
-fn serve(kit: &Kit, arguments: &PlayArguments, runner: Option<Runner>) -> Result<u8, Error> {
-    let program = on_demand::build(kit, "labplay", None, "the web server", "building the web server")?;
-    let mut server = Command::new(program);
-    server.args([format!("--servers={}", arguments.servers), format!("--seed={}", arguments.seed)]);
+/// Opens or checks a run of the student's code. A scenario uses `runner` instead, if given.
+///
+/// # Errors
+///
+/// If there is no such run, or if a binary cannot be built or started. A failed check is not an error.
+pub fn play(kit: &Kit, arguments: &PlayArguments, runner: Option<Runner>) -> Result<u8, Error> {
+    play_with(kit, arguments, None, runner, &[])
+}
+
+/// Builds a test with other code than the student's.
+type Build<'a> = &'a dyn Fn(&Kit, &Test) -> Result<Binaries, Error>;
+
+/// Like [`play`], but a test is run only once, on the result of `build`. `sources` is then the root of the kit that
+/// has the code, followed by the folders in it that the page may show besides the labs.
+///
+/// # Errors
+///
+/// As for [`play`].
+pub fn play_with(
+    kit: &Kit,
+    arguments: &PlayArguments,
+    build: Option<Build<'_>>,
+    runner: Option<Runner>,
+    sources: &[PathBuf],
+) -> Result<u8, Error> {
+    let mut server = Command::new(on_demand::place(kit, "labplay"));
+    match (arguments.kind()?, &arguments.run) {
+        (_, Some(file)) if arguments.check => {
+            return or_students(kit, runner, Subject::of_file(Path::new(file)))?
+                .check(Path::new(file), arguments.strict);
+        }
+        (RunKind::Test, Some(id)) => server.args(test_arguments(kit, id, arguments, build)?),
+        (RunKind::Trace, Some(file)) => server.arg(format!("--trace={file}")),
+        (_, Some(file)) => server.arg(format!("--scenario={file}")),
+        (_, None) => server
+            .arg(format!("--servers={}", arguments.servers))
+            .args(arguments.seed.map(|seed| format!("--seed={seed}"))),
+    };
+    server.args(arguments.port.map(|port| format!("--port={port}")));
     server.args(arguments.no_open.then_some("--no-open"));
     if let Some(Runner { program, options, .. }) = &runner {
         server.arg("--runner").arg(program).args(["--options", options]);
     }
-    os::exec(server.arg("--").args(&arguments.file))
+    on_demand::build(kit, "labplay", None, "the web server", "building the web server")?;
+    os::exec(server.args(sources))
+}
+
+/// The server's arguments for a test.
+fn test_arguments(
+    kit: &Kit,
+    id: &str,
+    arguments: &PlayArguments,
+    build: Option<Build<'_>>,
+) -> Result<Vec<String>, Error> {
+    let catalog = students::catalog()?;
+    let test = find_test(catalog, id)?;
+    let (seed, keep) = match arguments.seed {
+        Some(seed) => (seed, arguments.keep.clone()),
+        None => last_failure(kit, test)?,
+    };
+    let Some(build) = build else {
+        let keep = keep.map(|numbers| {
+            ["--keep".into()].into_iter().chain(numbers.into_iter().map(|number| number.to_string()))
+        });
+        return Ok(keep
+            .into_iter()
+            .flatten()
+            .chain([format!("--test={}", test.id), format!("--seed={seed}")])
+            .collect());
+    };
+    let (packed, trace) =
+        recorded(catalog, kit, &RecordedRun { run: id.into(), seed: Some(seed), keep }, build, None)?;
+    let file = kit.target().join("lab/pages").join(format!("{}-{}.trace", file_name(id), trace.run.hash));
+    packed.write(&file)?;
+    Ok(vec![format!("--trace={}", file.display()), format!("--options={}", trace.run.options)])
+}
+
+/// Builds and runs a test on the student's code, for `labplay`. Compiler errors go to `log`.
+///
+/// # Errors
+///
+/// If the code does not compile, or if the run ends without a trace.
+pub fn record_test(kit: &Kit, run: &RecordedRun, log: &mut String) -> Result<PackedTrace, Error> {
+    let catalog = students::catalog()?;
+    let build = |kit: &Kit, test: &Test| build::stages(catalog, kit, &[test], Code::STUDENT, Some(log));
+    Ok(recorded(catalog, kit, run, build, None)?.0)
 }

@@ -1,4 +1,4 @@
-//! `cargo lab view`: opens the interactive diagram of a run in a browser.
+//! `cargo lab view`: writes the page of a run as one file, and opens it.
 
 use std::path::PathBuf;
 
@@ -11,6 +11,7 @@ use crate::error::Error;
 use crate::exit::PASSED;
 use crate::kit::Kit;
 use crate::picture;
+use crate::run::scenario::Runner;
 
 /// The run to show as a page.
 #[derive(Args, Debug)]
@@ -37,7 +38,22 @@ pub fn view(
     arguments: &ViewArguments,
     build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
 ) -> Result<u8, Error> {
-    let (packed, trace) = recorded(catalog, kit, &arguments.run, build, None)?;
+    view_with(catalog, kit, arguments, build, None)
+}
+
+/// Like [`view`], but a scenario runs on `runner`, if given.
+///
+/// # Errors
+///
+/// As for [`view`].
+pub fn view_with(
+    catalog: &Catalog,
+    kit: &Kit,
+    arguments: &ViewArguments,
+    build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
+    runner: Option<Runner>,
+) -> Result<u8, Error> {
+    let (packed, trace) = recorded(catalog, kit, &arguments.run, build, runner)?;
     picture::show(kit, &trace.run, &packed, arguments.out.as_deref(), !arguments.no_open)?;
     Ok(PASSED)
 }

@@ -1,50 +1,106 @@
 //! Assembles the HTML page for a run.
 //!
-//! The page draws on a canvas, because a busy minute contains 50,000 messages and one DOM element per message would
+//! The diagram is a canvas, because a busy minute contains 50,000 messages and one DOM element per message would
 //! stall the browser. Screen readers use the event list instead. The trace is embedded in compressed form, since
 //! browsers can decompress gzip.
+
+use std::fs;
+use std::path::{Path, PathBuf};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use sha2_const_stable::Sha256;
 
 use super::theme::THEME;
+use crate::error::Error;
+use crate::kit::Kit;
 use crate::run::traces::PackedTrace;
 
-const PAGE: &str = include_str!("page/page.html");
-const STYLE: &str = include_str!("page/style.css");
+/// Pairs each file's name with its text.
+macro_rules! files {
+    ($($name:literal,)*) => { &[$(($name, include_str!(concat!("page/", $name)))),*] };
+}
 
-/// The scripts, in dependency order.
-const SCRIPTS: [&str; 9] = [
-    include_str!("page/words.js"),
-    include_str!("page/run.js"),
-    include_str!("page/groups.js"),
-    include_str!("page/labels.js"),
-    include_str!("page/lanes.js"),
-    include_str!("page/group_lanes.js"),
-    include_str!("page/panels.js"),
-    include_str!("page/view.js"),
-    include_str!("page/main.js"),
+/// The page's files, in dependency order. `handouts/player.html` lists those that the book needs.
+const FILES: &[(&str, &str)] = files![
+    "page.html",
+    "cluster/cluster.css",
+    "style.css",
+    "dom.js",
+    "words.js",
+    "model/file.js",
+    "model/run.js",
+    "model/variables.js",
+    "model/cluster.js",
+    "model/network.js",
+    "model/causality.js",
+    "model/groups.js",
+    "cluster/ring.js",
+    "cluster/logs.js",
+    "diagram/scales.js",
+    "diagram/view.js",
+    "diagram/labels.js",
+    "diagram/lanes.js",
+    "diagram/group_lanes.js",
+    "diagram/diagram.js",
+    "panels/timeline.js",
+    "panels/inspector.js",
+    "panels/source.js",
+    "panels/details.js",
+    "panels/events.js",
+    "panels/sidebar.js",
+    "player.js",
+    "keys.js",
+    "address.js",
+    "main.js",
 ];
 
 /// The page for a run, as a self-contained HTML file.
 pub fn page(trace: &PackedTrace) -> String {
-    let script = script();
+    assemble(FILES, "none", &embedded(trace))
+}
+
+/// The page without a run, extended by the scripts and style sheets in `extra`, which may make requests to its server.
+/// All files are read from the kit, so editing them needs no rebuild.
+///
+/// # Errors
+///
+/// If a file cannot be read.
+pub fn served_page(kit: &Kit, extra: impl Iterator<Item = PathBuf>) -> Result<String, Error> {
+    let own = FILES.iter().map(|(name, _)| kit.root().join("tools/lab/src/picture/page").join(name));
+    let read = |file: PathBuf| match fs::read_to_string(&file) {
+        Ok(text) => Ok((file, text)),
+        Err(error) => Err(Error::file("read", &file, &error)),
+    };
+    Ok(assemble(&own.chain(extra).map(read).collect::<Result<Vec<_>, _>>()?, "self", ""))
+}
+
+/// A trace in the form that the page reads.
+pub fn embedded(trace: &PackedTrace) -> String {
+    STANDARD.encode(trace.bytes())
+}
+
+fn assemble(files: &[(impl AsRef<Path>, impl AsRef<str>)], connect: &str, trace: &str) -> String {
+    let all = |extension: &str| -> String {
+        let chosen = files.iter().filter(|(name, _)| name.as_ref().extension() == Some(extension.as_ref()));
+        chosen.map(|(_, text)| text.as_ref()).collect()
+    };
+    let script = format!("\"use strict\";\nconst LOOK = {};\n{}", THEME.trim(), all("js"));
+    // A browser normalizes line endings before it computes a hash.
+    let [script, style] = [script, all("css")].map(|text| text.replace("\r\n", "\n"));
     // The trace comes last, so that nothing in it can be mistaken for a placeholder.
-    PAGE.replace("{script-hash}", &policy_hash(&script))
-        .replace("{style-hash}", &policy_hash(STYLE))
-        .replace("{style}", STYLE)
+    all("html")
+        .replace("{connect}", connect)
+        .replace("{script-hash}", &policy_hash(&script))
+        .replace("{style-hash}", &policy_hash(&style))
+        .replace("{style}", &style)
         .replace("{script}", &script)
-        .replace("{trace}", &STANDARD.encode(trace.bytes()))
+        .replacen("{trace}", trace, 1)
 }
 
 /// The value with which a Content Security Policy allows an inline script or style sheet.
 fn policy_hash(text: &str) -> String {
     format!("sha256-{}", STANDARD.encode(Sha256::new().update(text.as_bytes()).finalize()))
-}
-
-fn script() -> String {
-    format!("const LOOK = {};\n{}", THEME.trim(), SCRIPTS.concat())
 }
 
 #[cfg(test)]
@@ -66,7 +122,10 @@ mod tests {
     #[test]
     fn the_page_is_small_and_asks_for_nothing() {
         let page = page(&PackedTrace::of("{}"));
-        assert!(page.len() < 120_000, "the page takes {} bytes without a trace", page.len());
+        assert!(page.contains("connect-src 'none'"));
+        // A namespace is only a name.
+        let page = page.replace("http://www.w3.org/2000/svg", "");
+        assert!(page.len() < 240_000, "the page takes {} bytes without a trace", page.len());
         for outside in ["http://", "https://", "src=", "@import", "url(", "fetch(", "innerHTML"] {
             assert!(!page.contains(outside), "{outside}");
         }
