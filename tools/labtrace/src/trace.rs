@@ -40,6 +40,8 @@ pub struct Trace {
     pub(crate) earlier: ServerStates,
     /// What was unusual about the run.
     pub(crate) setup: Setup,
+    /// The arguments of each call to [`Writer::pause`].
+    pub(crate) pauses: Vec<(Duration, usize, bool)>,
     /// True if some servers may not be voters, so a leader need not contact them all.
     pub(crate) is_reconfigurable: bool,
     /// True if all servers but the first are scripted.
@@ -356,6 +358,11 @@ impl Writer {
     /// Records that a node's clock now advances by `rate` nanoseconds per millisecond.
     pub fn clock_rate(&mut self, at: Duration, node: usize, rate: u64) {
         self.trace.setup.set_clock_rate(at, node, rate);
+    }
+
+    /// Records that a node's pause begins or ends.
+    pub fn pause(&mut self, at: Duration, node: usize, begins: bool) {
+        self.trace.pauses.push((at, node, begins));
     }
 
     /// Records a migration step.

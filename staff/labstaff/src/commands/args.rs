@@ -96,13 +96,13 @@ pub(super) fn definition() -> clap::Command {
     StaffCommand::augment_subcommands(command_line()).mut_subcommands(|command| {
         match command.get_name() {
             "test" => WhichCode::augment_args(command),
-            "replay" | "trace" | "view" | "draw" => WhichRun::augment_args(command),
+            "replay" | "trace" | "view" | "draw" | "play" => WhichRun::augment_args(command),
             // A real cluster does not run lab 4, and has no sandbox for a submission.
             "cluster" | "torture" => WhichRun::augment_args(command)
                 .mut_arg("kv", |option| option.hide(true))
                 .mut_arg("submission", |option| option.hide(true)),
             // Scenarios run only labs 2 and 3, and have no sandbox either.
-            "play" | "search" => ["raft", "kv", "submission"]
+            "search" => ["raft", "kv", "submission"]
                 .into_iter()
                 .fold(WhichRun::augment_args(command), |command, name| {
                     command.mut_arg(name, |option| option.hide(true))

@@ -153,10 +153,11 @@ fn enter(trace: &mut Writer, decoder: &Decoder, event: &Event<'_>, text: &mut St
         What::NodeCrashed { node, .. } => {
             trace.add(at, place(node), &event.what.describe(), EventKind::Crashed);
         }
-        What::NodePaused { node }
-        | What::NodeResumed { node }
-        | What::NodeSlowed { node, .. }
-        | What::NodeStalls { node, .. } => {
+        What::NodePaused { node } | What::NodeResumed { node } => {
+            trace.pause(at, place(node), matches!(event.what, What::NodePaused { .. }));
+            trace.add(at, place(node), &event.what.describe(), EventKind::Fault);
+        }
+        What::NodeSlowed { node, .. } | What::NodeStalls { node, .. } => {
             trace.add(at, place(node), &event.what.describe(), EventKind::Fault);
         }
         What::ClockRate { node, rate } => {

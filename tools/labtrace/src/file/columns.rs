@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::facts::Facts;
 use super::string_table::{Reader, StringTable};
 use crate::event::{Direction, EventKind, micros};
 use crate::row::{Kind, Row};
@@ -30,6 +31,8 @@ pub(super) struct Columns {
     /// The replies that reject an `AppendEntries` request, in ascending order. Older files lack this list.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     rejections: Vec<usize>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    facts: Option<Facts>,
 }
 
 /// The fields of a send event that later events about the message inherit.
@@ -47,7 +50,7 @@ struct Sent<'a> {
 
 impl Columns {
     pub(super) fn of(trace: &Trace, texts: &mut StringTable) -> Columns {
-        let mut columns = Columns::default();
+        let mut columns = Columns { facts: Some(Facts::of(trace)), ..Columns::default() };
         let (mut before, mut first_before) = (0, 0);
         for (place, cause) in trace.causes().into_iter().enumerate() {
             let (event, row) = (&trace.events[place], trace.row(place));

@@ -19,7 +19,7 @@
 //! | `first`, `count` | the first log entry that the event concerns, as a delta from the `first` of the last event with a `count`, and the number of entries. A reply stores 1 and 0 if it concerns its request's entries. A stall stores 0, and its duration in virtual microseconds plus 1 |
 //!
 //! Each request starts a call; calls are numbered from 1 in file order. The optional list `events.rejections` has the
-//! indices of the replies that reject an `AppendEntries` request, in ascending order.
+//! indices of the replies that reject an `AppendEntries` request, in ascending order. For `events.facts`, see `facts.rs`.
 //!
 //! `changes` contains the servers' state, real where watched and otherwise inferred. Initially, each server is a running
 //! follower with an empty log. Element `n` of every list belongs to change `n`:
@@ -44,6 +44,7 @@
 
 mod changes;
 mod columns;
+mod facts;
 mod operations;
 mod shard_timeline;
 mod string_table;

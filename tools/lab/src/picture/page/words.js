@@ -21,6 +21,7 @@ const words = {
   heartbeats: localized("heartbeats", "心跳"),
   reply: localized("replies", "响应"),
   timer: localized("election timer", "选举定时器"),
+  timersHeld: localized("timers held", "定时器已冻结"),
   votesReceived: localized("votes received in this term", "本任期收到的选票"),
   logs: localized("Logs", "日志"),
   index: localized("index", "索引"),
@@ -105,9 +106,16 @@ const words = {
   inferred: localized("Inferred from messages and saves", "根据消息和写盘推断"),
   inferredFor: localized("Inferred for {servers}", "{servers} 为推断值"),
   inferredMark: localized(" (inferred)", "（推断）"),
-  howToWatch: localized(
-    "To see the real values, add `#[derive(Debug)]` to your state, and create its lock with `Mutex::watched(state)`.",
-    "要查看真实的值，请给状态加上 `#[derive(Debug)]`，并用 `Mutex::watched(state)` 创建它的锁。"),
+  /** By the value of `variables.watching` in the trace. */
+  watching: {
+    off: localized(
+      "To see the real values, add `#[derive(Debug)]` to your state, and create its lock with `Mutex::watched(state)`.",
+      "要查看真实的值，请给状态加上 `#[derive(Debug)]`，并用 `Mutex::watched(state)` 创建它的锁。"),
+    available: localized("This run did not record variables. Rerun it with `cargo lab play`.", "这次运行没有记录变量。请用 `cargo lab play` 重新运行。"),
+    polled: localized("These are the values at the last call to `watch`.", "这些是上一次调用 `watch` 时的值。"),
+    sampled: localized("The state is large, so some changes appear late and without their line.", "状态很大，有些变化会延迟出现，且没有行号。"),
+    failed: localized("Watching failed: `Debug` panicked, printed, took a lock or ran too long.", "监视失败：`Debug` 发生了 panic、打印、加锁或运行过久。"),
+  },
   cutOff: localized("partitioned from {servers}", "与 {servers} 断开"),
   source: localized("Source", "源码"),
   removed: localized("removed", "已删除"),
@@ -118,6 +126,7 @@ const words = {
   noSource: localized(
     "This file contains no source code. To see the code here, open the run with `cargo lab play`.",
     "本文件不含源码。要在这里看到代码，请用 `cargo lab play` 打开这次运行。"),
+  noLine: localized("The line of this change was not recorded.", "没有记录这次变化的行号。"),
   noSuchSource: localized("This line is not in your files.", "这一行不在你的文件中。"),
   close: localized("Close", "关闭"),
 

@@ -2,7 +2,7 @@
 "use strict";
 
 /** The widths of the table's first column and of the others, as in `cluster.css`. */
-const LOG_COLUMNS = { heading: 112, entry: 42 };
+const LOG_COLUMNS = { heading: 104, entry: 42 };
 
 class Logs {
   /** The number of indexes that fit. */

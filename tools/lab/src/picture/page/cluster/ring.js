@@ -72,10 +72,12 @@ class Ring {
     render(this.timers, servers.map(({ timer, areTimersHeld }) => [timer, areTimersHeld]), () => servers.map((one) => this.timer(one)));
     this.drawMessages(run, moment, selected?.sent);
     const hasTimers = run.variables.has(ELECTION_DEADLINE);
-    render(this.legend, hasTimers, () => [
+    const holdsTimers = run.scenario?.clocks.some(({ held }) => held);
+    render(this.legend, [hasTimers, holdsTimers], () => [
       .../** @type {const} */ (["votes", "appends", "heartbeats"]).map((kind) => legendItem(words[kind], { class: "dot", "--colour": messageColour(kind) })),
       legendItem(words.reply, { class: "dot reply", "--colour": "var(--quiet)" }),
       hasTimers ? legendItem(words.timer, { class: "dot arc" }) : "",
+      holdsTimers ? legendItem(words.timersHeld, { class: "dot arc held" }) : "",
     ]);
   }
 

@@ -7,7 +7,7 @@
 const ELECTION_DEADLINE = /(^|\.)election_(due|deadline)$/;
 const NEXT_INDEX = /(^|\.)next_index$/;
 const MATCH_INDEX = /(^|\.)match_index$/;
-const LOG = /(^|\.)log(\.entries)?$/;
+const LOG = /(^|\.)log$/;
 
 class Cluster {
   /**
@@ -22,9 +22,9 @@ class Cluster {
     this.crashes = byNode();
     this.grants = byNode();
     this.pauses = facts.pauses;
-    /** The entries' commands, by `index@term`. */
-    this.commands = new Map(facts.entries.map(([index, term, command]) => [`${index}@${term}`, command]));
-    for (const { accepted } of run.fired) if (accepted) this.commands.set(`${accepted.index}@${accepted.term}`, accepted.command);
+    /** The entries' commands, by `keyOf`. */
+    this.commands = new Map(facts.entries.map(([node, index, term, command]) => [this.keyOf(node, index, term), command]));
+    for (const { accepted } of run.fired) if (accepted) this.commands.set(this.keyOf(1, accepted.index, accepted.term), accepted.command);
     /** @type {{event: number, command: string}[][]} By index, what the servers applied there. */
     this.applied = [];
     const commands = new Map(facts.applied);
@@ -37,6 +37,9 @@ class Cluster {
       earlier.push({ event, command: commands.get(event) ?? earlier.at(-1)?.command ?? "" });
     });
   }
+
+  /** @type {(node: number, index: number, term: number) => string} Each group has its own log. */
+  keyOf = (node, index, term) => `${this.run.groupOf(node)?.letter} ${index}@${term}`;
 
   /**
    * @param {Moment} moment
@@ -57,7 +60,7 @@ class Cluster {
     const id = peers.indexOf(node);
     const { isUp, role, term, vote, log, covered, commit, applied, cutOffFrom } = run.statesAfter(moment.event)[node];
     const started = this.starts[node].findLast((event) => event <= moment.event) ?? -1;
-    const isPaused = this.pauses.findLast(([event]) => run.node[event] === node && started < event && event <= moment.event)?.[1];
+    const isPaused = this.pauses.findLast(([at, paused]) => paused === node && (run.at[started] ?? 0) <= at && at <= moment.time)?.[2];
     /** @type {typeof ROLES[number] | "crashed" | "paused"} */
     const status = !isUp ? "crashed" : isPaused ? "paused" : ROLES[role];
     const variables = run.variables.of(node, moment, started);
@@ -77,7 +80,7 @@ class Cluster {
       areTimersHeld: this.clockAt(id, moment.time).isHeld,
       next: perPeer(NEXT_INDEX),
       match: perPeer(MATCH_INDEX),
-      entries: isUp ? find(LOG)?.elements : undefined,
+      entries: isUp && run.variables.isExact(node, WHAT.LOG) ? find(LOG) : undefined,
     };
   }
 
@@ -99,9 +102,10 @@ class Cluster {
    */
   remainder(id, deadline, time) {
     if (!deadline) return 0;
-    const due = Number(deadline.text.match(/\bt=([\d.]+)/)?.[1]) * 1e6;
-    const [start, now] = [this.run.variables.at[deadline.write], time].map((one) => this.clockAt(id, one).now);
-    return due > now ? (due - now) / (due - start) : 0;
+    const written = this.run.variables.at[deadline.write];
+    const timeout = Number(deadline.text.match(/\bt=([\d.]+)/)?.[1]) * 1e6 - written;
+    const elapsed = this.clockAt(id, time).now - this.clockAt(id, written).now;
+    return elapsed < timeout ? 1 - elapsed / timeout : 0;
   }
 
   /**
@@ -114,9 +118,10 @@ class Cluster {
   commandAt({ node, applied, log, covered, last, entries }, index, moment) {
     const own = this.applied[index]?.findLast(({ event }) => event <= moment.event && this.run.node[event] === node);
     if (own && index <= applied) return own.command;
-    // Counting from the end allows for a log that starts with a sentinel.
-    const watched = entries?.get(String(entries.size - 1 - (last - index)))?.text.match(/"(.*)"/)?.[1];
-    return watched ?? this.commands.get(`${index}@${log[index - covered - 1]}`) ?? "";
+    // The kit's log is keyed by index. A student's own list may start with a sentinel, so it is counted from its end.
+    const key = entries?.text === "[]" ? entries.elements.size - 1 - (last - index) : index;
+    const watched = entries?.elements.get(String(key))?.text.match(/^[^"]*[^.]"(.*)"/)?.[1];
+    return watched ?? this.commands.get(this.keyOf(node, index, log[index - covered - 1])) ?? "";
   }
 }
 

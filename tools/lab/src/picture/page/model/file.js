@@ -18,10 +18,10 @@
  *   & {requests: string[], rejections?: number[], facts?: Facts}} events
  * @property {Record<"event" | "server" | "what" | "value" | "rule", number[]> & {logs: string[]}} changes
  * @property {{lines: string[], event: number[], line: number[]}} [sources]
- * @property {{fields: {owner: string, name: string}[], threads: string[], texts: string[], exact: number[],
+ * @property {{fields: {owner: string, name: string}[], threads: string[], texts: string[], exact: number[], watching: string,
  *   writes: Record<"after" | "at" | "node" | "field" | "thread" | "line" | "cause" | "key" | "value", number[]>}} [variables]
  *
- * @typedef {{votes: [number, number][], pauses: [number, boolean][], entries: [number, number, string][],
+ * @typedef {{votes: [number, number][], pauses: [number, number, boolean][], entries: [number, number, number, string][],
  *   applied: [number, string][]}} Facts
  * @typedef {{at_us: number, class: string, rule: string, summary: string, report: string, told: [number, string][],
  *   chain: number[], elsewhere: [number, string] | null}} Verdict
@@ -91,7 +91,7 @@ function totals(deltas) {
  * Traces from earlier releases have their facts only in the events' descriptions, whose wording can no longer change.
  * @param {Run} run
  */
-function legacyFacts({ texts, kind, requests }) {
+function legacyFacts({ texts, kind, requests, at, node }) {
   /** @type {Facts & {rejections: number[]}} */
   const facts = { votes: [], pauses: [], entries: [], applied: [], rejections: [] };
   texts.forEach((text, event) => {
@@ -99,9 +99,9 @@ function legacyFacts({ texts, kind, requests }) {
     const took = kind[event] === KIND.TOOK && /"(.*)".* (\d+)@(\d+)$/.exec(text);
     const applied = kind[event] === KIND.APPLIED && /"(.*)"/.exec(text);
     if (vote) facts.votes.push([event, Number(vote[1])]);
-    if (took) facts.entries.push([Number(took[2]), Number(took[3]), took[1]]);
+    if (took) facts.entries.push([node[event], Number(took[2]), Number(took[3]), took[1]]);
     if (applied) facts.applied.push([event, applied[1]]);
-    if (kind[event] === KIND.FAULT && /^(paused|resumed)$/.test(text)) facts.pauses.push([event, text === "paused"]);
+    if (kind[event] === KIND.FAULT && /^(paused|resumed)$/.test(text)) facts.pauses.push([at[event], node[event], text === "paused"]);
     if (kind[event] === KIND.REPLY && requests[event] === "AppendEntries" && /rejected|refused/.test(text)) facts.rejections.push(event);
   });
   return facts;

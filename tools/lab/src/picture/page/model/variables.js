@@ -16,6 +16,7 @@ class Variables {
   /** @param {TraceFile} file */
   constructor({ variables, sources, names }) {
     this.fields = variables?.fields ?? [];
+    this.watching = variables?.watching ?? "off";
     this.texts = variables?.texts ?? [];
     this.threads = variables?.threads ?? [];
     /** The parts of the servers' state, as `WHAT` codes, that are real values. The others are inferred. */
@@ -24,7 +25,7 @@ class Variables {
     this.after = totals(this.columns.after);
     this.at = totals(this.columns.at);
     this.lines = sources?.lines ?? [];
-    /** The `path:line` of sends, saves and applies, by event. */
+    /** The `path:line` of sends, receipts, saves and applies, by event. */
     this.locations = new Map(sources && Array.from(totals(sources.event), (event, place) => [event, sources.lines[sources.line[place]]]));
     this.histories = names.map(() => new Map());
     this.columns.field.forEach((field, write) => {

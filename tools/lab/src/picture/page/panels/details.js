@@ -11,8 +11,9 @@ function details(page) {
   /** @type {HTMLElement[]} */
   const parts = [html("p", {}, html("small", {}, `${view.timeInWords(run.at[event])} `), html("b", {}, run.inWords(event)))];
   if (second !== null) parts.push(html("p", {}, link(second)), html("p", {}, view.relation));
-  const location = run.variables.locations.get(run.sending[event]);
-  if (location) parts.push(html("p", {}, button(html("code", {}, location), () => page.showSourceOf(run.sending[event]), { class: "link" })));
+  const origin = run.variables.locations.get(event) ? event : run.sending[event];
+  const location = run.variables.locations.get(origin);
+  if (location) parts.push(html("p", {}, button(html("code", {}, location), () => page.showSourceOf(origin), { class: "link" })));
   // A change that violates a rule gets no explanation, because no rule justifies it.
   const isWrong = event === run.verdict?.chain.at(-1);
   for (const { server, what, old, value, first, rule } of run.changesOf(event)) {

@@ -58,7 +58,8 @@ class Inspector {
     const isShort = variable.text === "[]" && elements.size <= ELEMENTS.short && [...elements.values()].every(({ text }) => text.length < 7);
     const limit = (isShort ? ELEMENTS.short : ELEMENTS.long) + (this.expanded[name] ?? 0);
     const newest = new Set([...elements.values()].sort((one, other) => other.write - one.write).slice(0, limit));
-    const chips = [...elements].filter(([, value]) => newest.has(value)).map(([key, value]) => chip(value, `${name}[${key}]`, isShort ? "" : key));
+    const chips = [...elements].filter(([, value]) => newest.has(value)).map(([key, value]) =>
+      chip(value, `${name}[${key}]`, isShort || value.text.startsWith(`${key}@`) ? "" : key));
     if (elements.size === 0) chips.push(chip({ text: variable.text, write: variable.latest }, name));
     if (elements.size > limit) {
       chips.unshift(button(say(words.more, { count: elements.size - limit }), () => {
@@ -89,15 +90,15 @@ class Inspector {
         isChanged: changes.some((change) => change.what === what),
       }));
     const cut = mode === "diagram" ? servers.filter(({ id }) => isCutFrom[id]).map(({ name }) => name).join(", ") : "";
-    const isWatched = run.variables.fields.length > 0;
-    render(byId("inferred"), [rows, cut, isWatched], () => [
+    const advice = Reflect.get(words.watching, run.variables.watching) ?? "";
+    render(byId("inferred"), [rows, cut, advice], () => [
       ...(rows.length === 0 ? [] : [
         html("div", { class: "row heading" }, html("h2", {}, words.inferred)),
         html("dl", {}, ...rows.map(({ name, text, isChanged }) =>
           html("div", { "data-changed": isChanged }, html("dt", {}, name), html("dd", {}, html("span", { class: "value", "data-changed": isChanged }, text))))),
       ]),
       cut && html("p", { class: "hint" }, say(words.cutOff, { servers: cut })),
-      isWatched ? "" : html("p", { class: "hint" }, ...withCode(words.howToWatch)),
+      advice && html("p", { class: "hint" }, ...withCode(advice)),
     ]);
   }
 

@@ -91,7 +91,7 @@ class Sidebar {
           html("i", { class: isReply ? "dot reply" : "dot", "--colour": messageColour(kind) }),
           html("b", {}, `${run.names[from]} → ${run.names[to]} `), run.labelOf(event), html("small", {}, status === "moving" ? "" : words[status]));
         if (event !== sent) return html("li", {}, summary);
-        const source = run.variables.locations.has(event) ? button(words.source, () => page.showSourceOf(event), { class: "link" }) : "";
+        const source = run.variables.locations.get(event) ? button(words.source, () => page.showSourceOf(event), { class: "link" }) : "";
         return html("li", { "aria-current": "true" }, summary, html("code", {}, run.textOf(event)),
           html("div", { class: "row" }, ...(page.host.messageActions?.(event, status) ?? []), source));
       }),

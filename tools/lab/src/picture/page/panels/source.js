@@ -60,6 +60,7 @@ class Source {
 
   /** @param {string} location */
   listing(location) {
+    if (!location) return html("p", { class: "hint" }, words.noLine);
     const { sources } = this.page.host;
     const [, path, number] = /^(.*):(\d+)$/.exec(location) ?? [];
     const [lines, line] = [sources?.get(path)?.split(/\r?\n/) ?? [], Number(number)];
