@@ -77,3 +77,10 @@ test("playback advances through the steps, and stops after the last", async () =
   await figure.locator(".server.follower", { hasText: "S0" }).waitFor();
   assert.equal(await figure.getByRole("button", { name: "Pause" }).count(), 0);
 });
+
+test("an arrow key steps the animation that has the focus, and stays in the chapter", async () => {
+  const figure = (await open("2b-log")).locator('[data-src$="log-repair.js"]');
+  await figure.getByRole("button", { name: "Next step" }).press("ArrowRight");
+  await figure.locator(".entry", { hasText: "c" }).waitFor();
+  assert.match(figure.page().url(), /2b-log\.html$/);
+});

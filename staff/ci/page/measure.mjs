@@ -1,5 +1,5 @@
-// Measures the page for one minute of a busy cluster: its load time, and how smoothly it pans. Uses the median of
-// three runs. `staff/ci/page/run --measure` calls it.
+// Measures the page for one minute of a busy cluster: its load time, the time from a click to the next frame, and how
+// smoothly it pans. Uses the median of three runs. `staff/ci/page/run --measure` calls it.
 import { statSync } from "node:fs";
 
 import { launch } from "./browser.mjs";
@@ -7,14 +7,14 @@ import { launch } from "./browser.mjs";
 const FRAMES = 120;
 const file = process.argv[2];
 const median = (values) => values.sort((one, other) => one - other)[Math.floor(values.length / 2)];
-const [opened, fluent, whole] = [[], [], []];
+const [opened, clicked, fluent, whole] = [[], [], [], []];
 for (let round = 0; round < 3; round++) {
   const browser = await launch();
   const tab = await browser.newPage({ viewport: { width: 1440, height: 1000 } });
   // The page's clock starts when navigation begins.
   await tab.addInitScript(() => {
     const look = () => requestAnimationFrame(() => {
-      if (window.page?.lanes.drawn > 0) window.openedAfter = performance.now();
+      if (window.page) window.openedAfter = performance.now();
       else look();
     });
     look();
@@ -22,11 +22,20 @@ for (let round = 0; round < 3; round++) {
   await tab.goto(`file://${file}`);
   await tab.waitForFunction(() => window.openedAfter);
   opened.push(await tab.evaluate(() => window.openedAfter));
+  await tab.getByRole("slider").click();
+  for (let count = 0; count < 5; count++) {
+    clicked.push(await tab.getByLabel("Previous step").evaluate((button) => new Promise((done) => {
+      const start = performance.now();
+      button.click();
+      requestAnimationFrame(() => setTimeout(() => done(performance.now() - start)));
+    })));
+  }
+  for (const key of ["v", "0"]) await tab.keyboard.press(key);
   // Pans slightly on each frame, first with the whole run on screen, then with a tenth of it.
   const pan = (frames) => new Promise((done) => {
     let [frame, start] = [0, performance.now()];
     const next = () => {
-      page.pan(frame % 40 < 20 ? 0.01 : -0.01);
+      page.diagram.pan(frame % 40 < 20 ? 0.01 : -0.01);
       frame += 1;
       if (frame < frames) requestAnimationFrame(next);
       else requestAnimationFrame(() => done((1000 * frames) / (performance.now() - start)));
@@ -34,9 +43,9 @@ for (let round = 0; round < 3; round++) {
     requestAnimationFrame(next);
   });
   whole.push(await tab.evaluate(pan, FRAMES));
-  await tab.evaluate(() => page.zoom(0.1));
+  await tab.evaluate(() => page.diagram.zoom(0.1));
   fluent.push(await tab.evaluate(pan, FRAMES));
   await browser.close();
 }
 const events = `${Math.round(statSync(file).size / 1000)} kB`;
-console.log(`${events}, opens in ${Math.round(median(opened))} ms, pans at ${median(whole).toFixed(0)} frames a second with the whole run on the screen, at ${median(fluent).toFixed(0)} with a tenth of it`);
+console.log(`${events}, opens in ${Math.round(median(opened))} ms, steps in ${Math.round(median(clicked))} ms, pans at ${median(whole).toFixed(0)} frames a second with the whole run on the screen, at ${median(fluent).toFixed(0)} with a tenth of it`);

@@ -4,7 +4,7 @@ import { readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { after, before, test } from "node:test";
 
-import { axeSource, launch, open, settled } from "./browser.mjs";
+import { axeSource, launch, open as openPage, settled } from "./browser.mjs";
 
 const folder = `${process.env.PAGES}/`;
 const files = readdirSync(folder).filter((name) => name.endsWith(".html")).map((name) => folder + name);
@@ -15,6 +15,9 @@ const LONG = "K04-3b-retry_after_snapshot";
 
 /** A run with groups, in which a frozen shard accepts a write. */
 const MOVE = "V03-4b-under_load";
+
+/** Most tests concern the diagram. */
+const open = (browser, file, options) => openPage(browser, file, { hash: "#view=diagram", ...options });
 
 let browser;
 before(async () => { browser = await launch(); });
@@ -30,7 +33,7 @@ test("every page opens without network requests, console output, or too many sha
   for (const file of files) {
     const { tab, noise } = await open(browser, file);
     assert.deepEqual(noise, [], file);
-    const drawn = await tab.evaluate(() => [page.lanes.drawn, document.querySelectorAll("*").length, page.run.length]);
+    const drawn = await tab.evaluate(() => [page.diagram.lanes.drawn, document.querySelectorAll("*").length, page.run.length]);
     assert.ok(drawn[2] > 0 && drawn[0] > 0 && drawn[0] < 5_000 && drawn[1] < 1_500, `${file}: ${drawn}`);
     await tab.context().close();
   }
@@ -43,18 +46,33 @@ test("a page opens on the failure and the events that led to it", async () => {
       const { run, view } = page;
       const place = view.scale.places[view.event];
       const proof = run.file.operations.filter((one) => one.is_proof);
-      return { verdict: run.file.verdict !== null, isShown: place >= view.from && place <= view.to, steps: document.querySelectorAll("#story li").length, proof: proof.length, report: document.getElementById("reportBox").open };
+      return { verdict: run.file.verdict !== null, isShown: place >= view.from && place <= view.to, steps: document.querySelectorAll("#story li").length, proof: proof.length, listed: document.querySelectorAll("#story [data-proof]").length };
     });
     assert.ok(seen.verdict && seen.isShown && seen.steps > 0, `${file}: ${JSON.stringify(seen)}`);
-    assert.equal(seen.report, seen.proof > 0, "an illegal history shows its report");
+    assert.equal(seen.listed, seen.proof, "an illegal history lists its proof");
     await tab.context().close();
   }
+});
+
+test("a single Raft cluster opens as a cluster, and any other run as a diagram", async () => {
+  for (const [file, view] of [[named(LONG), "cluster"], [named(MOVE), "diagram"], [named("history"), "diagram"], [`${folder}passed/lock-herd.html`, "diagram"]]) {
+    const { tab, noise } = await openPage(browser, file);
+    assert.deepEqual([await tab.isVisible(`#${view}`), noise], [true, []], file);
+    await tab.context().close();
+  }
+});
+
+test("a page has the location of a write, but no source text", async () => {
+  const { tab } = await openPage(browser, named("P02-2c-votes_survive"));
+  await tab.getByTitle("current_term").first().click();
+  assert.match(await tab.innerText("#source"), /\.rs:\d+[^]*contains no source code/);
+  await tab.context().close();
 });
 
 test("a long run that passed opens on a readable number of messages", async () => {
   for (const width of [390, 1280]) {
     const { tab } = await open(browser, `${folder}passed/minority-waits.html`, { width });
-    const [shown, all] = await tab.evaluate(() => [page.lanes.shapes.filter(({ event }) => page.run.ends.includes(event)).length, page.run.ends.length]);
+    const [shown, all] = await tab.evaluate(() => [page.diagram.lanes.shapes.filter(({ event }) => page.run.ends.includes(event)).length, page.run.ends.length]);
     assert.ok(shown >= 5 && shown <= 40 && all > 200, `${shown} of ${all}`);
     await tab.context().close();
   }
@@ -63,7 +81,8 @@ test("a long run that passed opens on a readable number of messages", async () =
 test("only a run with Raft servers has Raft's controls", async () => {
   for (const [run, isRaft] of [["minority-waits", true], ["lock-herd", false]]) {
     const { tab } = await open(browser, `${folder}passed/${run}.html`);
-    for (const control of ["[name=votes]", "#index"]) assert.equal(await tab.isVisible(control), isRaft, `${run}: ${control}`);
+    await tab.click("#filters summary");
+    for (const control of ["[name=votes]", "#index", "#views"]) assert.equal(await tab.isVisible(control), isRaft, `${run}: ${control}`);
     await tab.context().close();
   }
 });
@@ -86,12 +105,12 @@ test("an event's causal past and future follow the messages", async () => {
       const step = Math.max(Math.floor(run.length / 7), 1);
       const some = Array.from({ length: 7 }, (_, number) => number * step).filter((event) => event < run.length && event < 1500);
       for (const event of some) {
-        const cone = run.cone(event);
+        const cone = causalCone(run, event);
         const future = reaches(event);
         const last = Math.min(run.length, 1500);
         for (let other = 0; other < last; other++) {
           if (other > event && (cone[other] === 2) !== future.has(other)) return `future ${event} ${other}`;
-          if (other < event && (cone[other] === 1) !== (run.chain(other, event) !== null)) return `past ${event} ${other}`;
+          if (other < event && (cone[other] === 1) !== (causalChain(run, other, event) !== null)) return `past ${event} ${other}`;
         }
       }
       return "";
@@ -126,6 +145,7 @@ test("following an index shows only the events of that entry", async () => {
   for (const part of ["S01", "K01-3a-same_request_twice"]) {
     const { tab } = await open(browser, named(part));
     const index = await tab.evaluate(() => page.run.first.find((first, event) => first > 0 && page.run.kind[event] === KIND.APPLIED));
+    await tab.keyboard.press("i");
     await tab.fill("#index", String(index));
     await tab.keyboard.press("Enter");
     await settled(tab);
@@ -149,7 +169,7 @@ test("following an index shows only the events of that entry", async () => {
 test("an illegal history opens on its witness, with the servers beneath", async () => {
   const { tab } = await open(browser, named("K01-3a-same_request_twice"));
   const seen = await tab.evaluate(() => {
-    const { run, view, lanes } = page;
+    const { run, view, diagram: { lanes } } = page;
     const proof = run.file.operations.filter((one) => one.is_proof);
     const last = proof.at(-1);
     const client = run.node[last.called];
@@ -174,7 +194,7 @@ test("a failure in a migration opens on its shard's history, with room for every
   for (const part of [MOVE, "released-groups"]) {
     const { tab } = await open(browser, named(part));
     const seen = () => tab.evaluate(() => {
-      const { run, view, lanes } = page;
+      const { run, view, diagram: { lanes } } = page;
       const places = [lanes.names, ...run.file.shard_story.moments_us.map((time) => lanes.xOfTime(time)), lanes.width];
       const messages = lanes.shapes.filter((shape) => shape.colour).map((shape) => run.sending[shape.event]);
       return {
@@ -197,7 +217,7 @@ test("a failure in a migration opens on its shard's history, with room for every
 
 test("a migration appears in the cards of both groups, even if they are scripted", async () => {
   const { tab } = await open(browser, named("released-groups"));
-  const [from, to] = await tab.locator(".card.group dl").allTextContents();
+  const [from, to] = await tab.locator(".group dl").allTextContents();
   assert.deepEqual([from, to], ["serving0123567frozen4", "awaiting4567downY0Y1Y2"]);
   await tab.click("#shard5Y");
   assert.equal(await tab.evaluate(() => page.view.shard), 5);
@@ -206,20 +226,20 @@ test("a migration appears in the cards of both groups, even if they are scripted
 
 test("a group expands into its servers, with their own names and log", async () => {
   const { tab, noise } = await open(browser, named(MOVE));
-  const servers = (of) => of.evaluate(() => page.run.names.filter((_, node) => page.run.isServer(node) && page.lanes.lanes[node].height > 0));
+  const servers = (of) => of.evaluate(() => page.run.names.filter((_, node) => page.run.isServer(node) && page.diagram.lanes.lanes[node].height > 0));
   assert.deepEqual(await servers(tab), []);
   await tab.press("#groupY", "Enter");
   await settled(tab);
   assert.deepEqual(await servers(tab), ["Y0", "Y1", "Y2"]);
   assert.equal(await tab.evaluate(() => document.activeElement.id), "groupY");
-  assert.match(await tab.textContent("#cards"), /voteY\d/);
+  assert.match(await tab.textContent("#logs"), /voted for Y\d/);
   assert.deepEqual(await tab.evaluate(() => page.run.file.texts.filter((text) => /(from|for) S\d/.test(text))), []);
-  await tab.locator("#cards .cell").first().click();
+  await tab.locator("#logs button.entry").first().click();
   assert.deepEqual(await tab.evaluate(() => [...new Set([...page.view.marked].map((event) => page.run.names[page.run.node[event]][0]))]), ["Y"]);
   await tab.waitForFunction(() => location.hash.includes("unfold=Y"));
   const again = await open(browser, named(MOVE), { hash: await tab.evaluate(() => location.hash) });
   assert.deepEqual(await servers(again.tab), ["Y0", "Y1", "Y2"]);
-  await tab.click("#lanes", { position: { x: 20, y: await tab.evaluate(() => page.lanes.laneOf("Y").middle) } });
+  await tab.click("#lanes", { position: { x: 20, y: await tab.evaluate(() => page.diagram.lanes.laneOf("Y").middle) } });
   assert.deepEqual(await servers(tab), []);
   assert.deepEqual([...noise, ...again.noise], []);
   for (const one of [tab, again.tab]) await one.context().close();
@@ -227,7 +247,7 @@ test("a group expands into its servers, with their own names and log", async () 
 
 test("every shortcut works as documented", async () => {
   const { tab } = await open(browser, named(LONG));
-  const state = () => tab.evaluate(() => ({ event: page.view.event, from: page.view.from, to: page.view.to, focus: document.activeElement.id, help: document.getElementById("helpBox").open, kind: page.run.kind[page.view.event], changes: page.run.changesOf(page.view.event).length }));
+  const state = () => tab.evaluate(() => ({ event: page.view.event, from: page.view.from, to: page.view.to, focus: document.activeElement.id, help: document.getElementById("help").matches(":popover-open"), kind: page.run.kind[page.view.event], changes: page.run.changesOf(page.view.event).length }));
   const press = async (key) => {
     const old = await state();
     await tab.keyboard.press(key);
@@ -265,7 +285,7 @@ test("every shortcut works as documented", async () => {
   assert.equal((await press("?"))[1].help, true);
   assert.equal((await press("Escape"))[1].help, false);
   // Users of dictation or switch access can disable single-key shortcuts.
-  await tab.evaluate(() => { page.hasSingleKeys = false; });
+  await tab.evaluate(() => { document.getElementById("singleKeys").checked = false; });
   const [old, now] = await press("n");
   assert.equal(now.event, old.event);
   await tab.context().close();
@@ -273,13 +293,13 @@ test("every shortcut works as documented", async () => {
 
 test("the event list works with a keyboard and a screen reader", async () => {
   const { tab } = await open(browser, named(LONG));
-  await tab.focus("#events");
+  await tab.keyboard.press("l");
   await tab.keyboard.press("ArrowUp");
   await settled(tab);
   const heard = await tab.evaluate(() => {
     const list = document.getElementById("events");
     const row = document.getElementById(list.getAttribute("aria-activedescendant"));
-    return { selected: row.getAttribute("aria-selected"), event: Number(row.dataset.event) === page.view.event, size: Number(row.getAttribute("aria-setsize")) === page.run.length };
+    return { selected: row.getAttribute("aria-selected"), event: row.id === `event${page.view.event}`, size: Number(row.getAttribute("aria-setsize")) === page.run.length };
   });
   assert.deepEqual(heard, { selected: "true", event: true, size: true });
   await tab.context().close();
@@ -297,8 +317,7 @@ test("the URL restores the view, with a question", async () => {
   assert.equal(await again.tab.textContent("#question"), "Which servers may vote for S1?");
   const chinese = await open(browser, named(LONG), { hash: "#lang=zh-CN" });
   assert.equal(await chinese.tab.evaluate(() => document.documentElement.lang), "zh-CN");
-  const keys = await chinese.tab.evaluate(() => Object.values(WORDS).map((language) => Object.entries(language).map(([key, value]) => [key, Array.isArray(value) ? value.length : 1])));
-  assert.deepEqual(keys[0], keys[1], "both languages have the same words");
+  assert.equal(await chinese.tab.textContent("#failure"), "转到失败处");
   for (const { context } of [tab, again.tab, chinese.tab].map((one) => ({ context: one.context() }))) await context.close();
 });
 

@@ -1,107 +1,15 @@
-// Tests of the `cargo lab play` page, driven only by mouse and keyboard. `LAB` is the staff's `cargo lab`.
+// Tests of scenarios in `cargo lab play`, driven only by mouse and keyboard.
 import assert from "node:assert/strict";
-import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
-import { createInterface } from "node:readline";
-import { after, afterEach, before, test } from "node:test";
+import { spawnSync } from "node:child_process";
+import { rmSync, writeFileSync } from "node:fs";
+import { test } from "node:test";
 
-import { axeSource, launch } from "./browser.mjs";
+import { LAB, actions, assertAccessible, click, idle, leaders, load, log, nextLeader, noise, play, press, stepUntil, tab, verdict } from "./play_driver.mjs";
 
-const LAB = process.env.LAB ?? assert.fail("LAB is not set");
 const [REFERENCE, C01] = [["--solution"], ["--bug", "C01"]];
 const SERVERS = ["S0", "S1", "S2"];
 
-/** @type {import("playwright-core").Browser} */
-let browser;
-/** @type {import("playwright-core").Page} */
-let tab;
-/** @type {Map<string[], string>} */
-const urls = new Map();
-/** @type {import("node:child_process").ChildProcess[]} */
-const hosts = [];
-/** @type {string[]} */
-const noise = [];
-
-before(async () => {
-  browser = await launch();
-  for (const code of [REFERENCE, C01]) {
-    const host = spawn(LAB, ["play", ...code, "--servers", "3", "--no-open"], { stdio: ["ignore", "pipe", "inherit"], detached: true });
-    hosts.push(host);
-    const [line] = await Promise.race([once(createInterface(host.stdout), "line"), once(host, "exit")]);
-    urls.set(code, String(line).match(/http:\S+/)?.[0] ?? assert.fail(`no URL, but ${line}`));
-  }
-});
-
-afterEach(async () => {
-  await tab.context().close();
-  assert.deepEqual(noise.splice(0), []);
-});
-
-after(async () => {
-  await browser.close();
-  // Like Ctrl-C, this signals the process group.
-  for (const { pid, exitCode } of hosts) if (pid && exitCode === null) process.kill(-pid, "SIGINT");
-});
-
-/** With reduced motion, the page opens paused. */
-async function open(code = REFERENCE) {
-  const context = await browser.newContext({ viewport: { width: 1440, height: 900 }, reducedMotion: "reduce" });
-  context.on("console", (message) => noise.push(message.text()));
-  context.on("weberror", (error) => noise.push(error.error().message));
-  tab = await context.newPage();
-  await tab.goto(urls.get(code) ?? "");
-  await idle();
-}
-
-const idle = () => tab.locator("main[aria-busy=false]").waitFor();
-const leaders = () => tab.locator(".server.leader .name").allTextContents();
-const actions = () => tab.locator("#actions code").allTextContents();
-const verdict = () => tab.locator("#verdict").innerText();
-
-/** @param {string} server */
-const log = (server) =>
-  tab.locator(`#logs tr:has(th b:text-is("${server}")) [title]`).evaluateAll((all) => all.map((one) => one.getAttribute("title")).join("; "));
-
-/** @param {string[]} names */
-async function click(...names) {
-  for (const name of names) {
-    await tab.getByRole("button", { name, exact: true }).click();
-    await idle();
-  }
-}
-
-/** @param {string[]} keys */
-async function press(...keys) {
-  for (const key of keys) {
-    await tab.keyboard.press(key);
-    await idle();
-  }
-}
-
-/** @param {() => Promise<unknown>} condition */
-async function stepUntil(condition, step = () => click("Next step")) {
-  for (let steps = 0; !(await condition()); steps++) {
-    assert.ok(steps < 100, `never true: ${condition}`);
-    await step();
-  }
-}
-
-/** Steps until a server other than `old` is leader, and selects it. */
-async function nextLeader(old = "") {
-  const find = async () => (await leaders()).find((name) => name !== old) ?? "";
-  await stepUntil(find);
-  const leader = await find();
-  await tab.locator(".server", { hasText: leader }).click();
-  return leader;
-}
-
-/** @param {string} lines */
-async function load(lines) {
-  const [chooser] = await Promise.all([tab.waitForEvent("filechooser"), click("Open")]);
-  const file = { name: "test.scenario", mimeType: "text/plain", buffer: Buffer.from(`raftlab scenario 1\n${lines}\n`) };
-  await Promise.all([tab.waitForResponse("**/run"), chooser.setFiles(file)]);
-  await idle();
-}
+const open = (code = REFERENCE) => play([...code, "--servers", "3"]);
 
 /** Leaves two isolated leaders, each with its own entry 1. */
 async function diverge() {
@@ -158,9 +66,12 @@ for (const code of [C01, REFERENCE]) {
     await stepUntil(() => log(third));
     if (code === C01) {
       await click("Play");
-      assert.match(await tab.locator("#problems pre").innerText(), /\(safety\)[^]*Figure\s+8/);
+      await tab.locator("#story [aria-current]").waitFor();
+      await click("Report");
+      assert.match(await tab.locator("#report").innerText(), /\(safety\)[^]*Figure\s+8/);
+      await press("Escape");
       assert.equal(await log(first), "a, term 1, applied");
-      assert.ok(await tab.getByLabel("Command").isHidden());
+      assert.ok(await tab.getByLabel("Command", { exact: true }).isHidden());
     } else {
       await click("Next step", `Crash ${first}`, "Heal all");
       await stepUntil(async () => (await log(third)) === (await log(second)));
@@ -220,16 +131,17 @@ test("the keyboard steps, acts and undoes, and keeps its focus", async () => {
   assert.match((await actions()).slice(-2).join(), /^cut (S\d S\d),heal \1$/);
 });
 
-test("markup in a command stays text, also in the diagram", async () => {
+test("markup in a command stays text, also in a variable", async () => {
   await open();
   const [leader, command] = [await nextLeader(), "</script><img src=x>#"];
-  await tab.getByLabel("Command").fill(command);
+  await tab.getByLabel("Command", { exact: true }).fill(command);
   await click("Submit");
   assert.deepEqual(await actions(), [`submit ${leader} "${command}"`]);
   assert.match(await log(leader), /^<\/script><img/);
-  const [diagram] = await Promise.all([tab.context().waitForEvent("page"), click("Space-time diagram")]);
-  await diagram.waitForFunction("window.page");
-  for (const page of [tab, diagram]) assert.equal(await page.locator("img").count(), 0);
+  await tab.locator("#variables .value", { hasText: command }).click();
+  assert.ok((await tab.locator("#source h2").innerText()).includes(command));
+  await click("Diagram", "Events");
+  assert.equal(await tab.locator("img").count(), 0);
 });
 
 test("a scenario of the search shows its duplicate, its snapshot, and its actions in firing order", async () => {
@@ -276,11 +188,99 @@ test("the scenario survives compiler errors, and a new build runs it with the ac
 test("the page passes axe and fits a phone, in light and dark", async () => {
   await open();
   await diverge();
-  await tab.evaluate(axeSource);
-  for (const [width, colorScheme] of /** @type {const} */ ([[1440, "light"], [360, "dark"]])) {
-    await tab.setViewportSize({ width, height: 900 });
-    await tab.emulateMedia({ colorScheme });
-    assert.deepEqual(await tab.evaluate("axe.run().then(({ violations }) => violations.map((one) => one.id + one.nodes[0].html))"), []);
-    assert.equal(await tab.evaluate(() => document.documentElement.scrollWidth), width);
+  await assertAccessible();
+});
+
+test("a server times out on request, collects votes, and shows its indexes as leader", async () => {
+  await open();
+  await click("Hold timers S0");
+  assert.deepEqual([await tab.locator(".timer.held").count(), await tab.locator(".timer").count()], [1, 3]);
+  await click("S2", "Time out S2");
+  await stepUntil(() => tab.locator(".server.candidate").count());
+  assert.deepEqual(await tab.locator(".ballot").evaluateAll((all) => all.map((one) => one.hasAttribute("data-granted"))), [false, false, true]);
+  assert.equal(await nextLeader(), "S2");
+  await click("Isolate S2", "Heal the link to S1", "Submit");
+  await stepUntil(async () => (await log("S2")).endsWith("applied"));
+  const marks = await tab.locator("td .mark").evaluateAll((all) =>
+    all.map((one) => `${one.closest("tr")?.querySelector("b")?.innerText} ${one.classList[1]} ${one.closest("td")?.cellIndex}`));
+  for (const mark of ["S1 match 1", "S1 next 2", "S2 commit 1"]) assert.ok(marks.includes(mark), String(marks));
+  assert.ok(!marks.includes("S0 match 1"));
+});
+
+test("the controls follow the leader, and Space after a click only plays", async () => {
+  await open();
+  await tab.getByRole("slider").click();
+  const [leader] = await leaders();
+  await click("Submit", `Crash ${leader}`);
+  await press("Space");
+  await click("Pause");
+  assert.deepEqual(await actions(), [`submit ${leader} "a"`, `crash ${leader}`]);
+});
+
+test("a reload keeps the actions, the moment, a draft and the undo history", async () => {
+  await open();
+  await diverge();
+  await click("Edit");
+  await tab.getByLabel("Scenario text").fill("a draft");
+  const state = () => Promise.all([actions(), verdict(), tab.innerText("#clock"), tab.inputValue("#text")]);
+  const before = await state();
+  await tab.waitForFunction("location.hash.includes(`t=${page.player.time / 1000}`)");
+  await tab.reload();
+  await idle();
+  assert.deepEqual(await state(), before);
+  await click("Undo");
+  assert.deepEqual(await actions(), before[0].slice(0, 3));
+});
+
+test("the page reconnects, and carries out the removals that were waiting", async () => {
+  await open();
+  await load("at 1s crash S0\nat 2s crash S1\nat 3s crash S2");
+  await tab.context().setOffline(true);
+  await tab.getByText("is not responding").waitFor();
+  for (const name of ["S0", "S1"]) await tab.getByLabel(`Remove crash ${name}`).click();
+  await tab.context().setOffline(false);
+  await tab.getByText("Running:").waitFor();
+  await idle();
+  assert.deepEqual(await actions(), ["crash S2"]);
+  assert.deepEqual(noise.splice(0).filter((line) => !line.includes("ERR_INTERNET_DISCONNECTED")), []);
+});
+
+test("an edited file is reread, and neither that nor deleting it loses the page's actions", async () => {
+  const file = `${process.env.WORK}/edited.scenario`;
+  writeFileSync(file, "raftlab scenario 1\n");
+  await play([file, ...REFERENCE]);
+  await click("Crash S0");
+  writeFileSync(file, "raftlab scenario 1\nat 1s isolate leader\n");
+  await tab.locator("#actions", { hasText: /isolate leader \(S\d\)/ }).waitFor();
+  await click("Undo");
+  rmSync(file);
+  await tab.reload();
+  await idle();
+  assert.deepEqual(await actions(), ["crash S0"]);
+});
+
+test("the syntax beside the editor is valid", async () => {
+  await open();
+  const lines = await tab.locator("#editor dt").allTextContents();
+  await load(lines.join("\n"));
+  assert.equal((await actions()).length, lines.filter((line) => line.startsWith("at ")).length);
+});
+
+test("a lack of progress is noted only while a majority could make progress", async () => {
+  await open();
+  for (const lines of ['at 1s submit leader "a"', "at 0s hold timers", "at 0s crash S0\nat 0s isolate S1"]) {
+    await load(lines);
+    assert.equal(await tab.innerText("#problems"), "", lines);
+  }
+  // Removing changes from the trace gives the symptoms of three bugs. The numbers are those of `WHAT`.
+  for (const [frozen, symptom] of /** @type {[number[], RegExp][]} */ ([[[2], /no leader/], [[4, 5], /not commit entry 1/], [[5], /not apply entry 1/]])) {
+    await tab.route("**/run", async (route) => {
+      const json = await (await route.fetch()).json();
+      const { what, value } = json.trace.changes;
+      for (const place of what.keys()) if (frozen.includes(what[place])) value[place] = 0;
+      await route.fulfill({ json });
+    });
+    await load('at 1s submit leader "a"');
+    assert.match(await tab.innerText("#problems"), symptom);
   }
 });

@@ -27,7 +27,7 @@ const playWords = {
   command: localized("Command", "命令"),
   commandFor: localized("Command for {name} (optional)", "给 {name} 的命令（可选）"),
   onlyLeader: localized("Only a leader takes commands", "只有领导者接受命令"),
-  submit: localized("Submit", "提交"),
+  submit: localized("Submit", "发送"),
   crash: localized("Crash", "崩溃"),
   restart: localized("Restart", "重启"),
   pause: localized("Pause", "暂停"),
@@ -69,7 +69,7 @@ const playWords = {
   actionKeys: localized("In the cluster view", "在集群视图中"),
 
   help: [
-    ["s", localized("submit a command", "提交命令")],
+    ["s", localized("submit a command", "发送命令")],
     ["c", localized("crash or restart", "崩溃或重启")],
     ["p", localized("pause or resume the server", "暂停或继续服务器")],
     ["i", localized("isolate or reconnect", "隔离或重连")],

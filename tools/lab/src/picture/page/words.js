@@ -69,7 +69,7 @@ const words = {
   copied: localized("Copied", "已复制"),
 
   // The diagram.
-  diagram: localized("Diagram", "时空图"),
+  diagram: localized("Diagram", "时序图"),
   lanes: localized(
     "Servers and clients over time. The event list has the same information as text.",
     "服务器和客户端随时间的变化。事件列表以文字给出同样的内容。"),
@@ -218,7 +218,7 @@ const words = {
   singleKeys: localized("Enable single-key shortcuts", "单字母按键"),
   help: [
     ["Space k", localized("play or pause", "播放或暂停")],
-    ["v", localized("switch between the cluster and the diagram", "在集群和时空图之间切换")],
+    ["v", localized("switch between the cluster and the diagram", "在集群和时序图之间切换")],
     ["0 … 6", localized("in the cluster, select a server", "在集群视图中选择服务器")],
     ["← →", localized("step by the selected unit", "按所选单位步进")],
     ["Shift ← →", localized("step by message; in the cluster, a small step", "按消息步进；在集群视图中为一小步")],
