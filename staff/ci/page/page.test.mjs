@@ -179,6 +179,16 @@ test("an illegal history opens on its witness, with the servers beneath", async 
   await tab.context().close();
 });
 
+test("the cluster view shows the clients, the store, and the operations that cannot be ordered", async () => {
+  const { tab } = await openPage(browser, named("K01-3a-same_request_twice"));
+  assert.match(await tab.innerText("#variables"), /sessions/);
+  const bars = (await tab.getAttribute(".timeline .proof", "d")).match(/M/g).length;
+  assert.equal(bars, await tab.evaluate(() => page.run.proof.length));
+  await tab.locator(".client[data-proof]").last().click();
+  assert.match(await tab.locator("#operations [data-proof]").first().innerText(), /get|append/);
+  await tab.context().close();
+});
+
 test("a history from a file shows operations, an order with its values, and the verdict", async () => {
   const { tab } = await open(browser, named("history"));
   const text = () => tab.evaluate(() => document.getElementById("details").textContent);

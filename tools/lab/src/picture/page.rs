@@ -33,6 +33,7 @@ const FILES: &[(&str, &str)] = files![
     "model/variables.js",
     "model/cluster.js",
     "model/network.js",
+    "model/clients.js",
     "model/causality.js",
     "model/groups.js",
     "cluster/ring.js",

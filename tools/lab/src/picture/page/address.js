@@ -22,7 +22,7 @@ function readAddress(page) {
   view.second = number("second", run.length);
   view.index = number("index");
   view.shard = number("shard") ?? view.shard;
-  view.node = number("node", run.servers + 1) || view.node;
+  view.node = number("node", run.names.length) || view.node;
   view.group = run.groups.find(({ letter }) => letter === asked.get("group")) ?? view.group;
   view.search = asked.get("find")?.toLowerCase() ?? "";
   view.classes = new Set(CLASSES.filter((name) => asked.get("show")?.split(",").includes(name) ?? true));

@@ -22,6 +22,7 @@ const words = {
   reply: localized("replies", "响应"),
   timer: localized("election timer", "选举定时器"),
   timersHeld: localized("timers held", "定时器已冻结"),
+  omittedClients: localized("The diagram has {count} more clients.", "时序图中还有 {count} 个客户端。"),
   votesReceived: localized("votes received in this term", "本任期收到的选票"),
   logs: localized("Logs", "日志"),
   index: localized("index", "索引"),
@@ -101,6 +102,8 @@ const words = {
   // Variables and source.
   server: localized("Server", "服务器"),
   output: localized("Output and recent events", "输出和最近的事件"),
+  operations: localized("Operations", "操作"),
+  noOperations: localized("None so far.", "还没有操作。"),
   clickValue: localized("Click a value to see its source.", "点击一个值，查看写入它的代码。"),
   more: localized("{count} more", "另有 {count} 项"),
   inferred: localized("Inferred from messages and saves", "根据消息和写盘推断"),

@@ -1,4 +1,4 @@
-// Draws a cluster at one moment: the servers in a ring with the messages between them.
+// Draws a cluster at one moment: the servers in a ring, the clients below it, and the messages between them.
 "use strict";
 
 /**
@@ -10,6 +10,9 @@ const SERVER_RADIUS = 36;
 
 /** The election timer is an arc around its server. */
 const TIMER_RADIUS = 43;
+
+/** The size of a client's box, at most, and its distance from the lowest server. */
+const CLIENT = { width: 210, height: 58, distance: 116 };
 
 /** More messages than this would hide one another. */
 const SHAPES_MAX = 120;
@@ -37,10 +40,11 @@ class Ring {
   centres = [];
   links = svg("g");
   servers = svg("g");
+  clients = svg("g");
   timers = svg("g");
   messages = svg("g");
   legend = html("div", { class: "legend" });
-  picture = svg("svg", { role: "img" }, this.links, this.timers, this.servers, this.messages);
+  picture = svg("svg", { role: "img" }, this.links, this.clients, this.timers, this.servers, this.messages);
   element = html("div", { class: "ring" }, this.picture, this.legend);
 
   /** @param {Clicks} [clicks] */
@@ -60,9 +64,14 @@ class Ring {
       const angle = (2 * Math.PI * id) / servers.length;
       this.centres[node] = { x: radius * Math.sin(angle), y: -radius * Math.cos(angle) };
     }
-    const bottom = Math.max(...servers.map(({ node }) => this.centres[node].y));
+    const clients = run.clients.at(moment);
+    const lowest = Math.max(...servers.map(({ node }) => this.centres[node].y));
+    const width = Math.min((2 * radius + 108) / clients.length, CLIENT.width);
+    clients.forEach(({ node }, place) => (this.centres[node] = { x: (place - (clients.length - 1) / 2) * width, y: lowest + CLIENT.distance }));
+    const bottom = lowest + (clients.length > 0 ? CLIENT.distance + CLIENT.height / 2 : 64);
+    render(this.clients, [clients, selected?.node], () => clients.map((one) => this.client(one, width - 8, one.node === selected?.node)));
     set(this.picture, {
-      viewBox: `${-radius - 54} ${-radius - 58} ${2 * radius + 108} ${radius + bottom + 122}`,
+      viewBox: `${-radius - 54} ${-radius - 58} ${2 * radius + 108} ${radius + bottom + 58}`,
       "aria-label": `${words.cluster}: ${servers.map(({ name, status }) => `${name} ${words[status]}`).join(", ")}`,
     });
     render(this.links, servers.map(({ node, isCutFrom }) => [node, isCutFrom]), () =>
@@ -73,11 +82,13 @@ class Ring {
     this.drawMessages(run, moment, selected?.sent);
     const hasTimers = run.variables.has(ELECTION_DEADLINE);
     const holdsTimers = run.scenario?.clocks.some(({ held }) => held);
-    render(this.legend, [hasTimers, holdsTimers], () => [
+    render(this.legend, [hasTimers, holdsTimers, run.names], () => [
       .../** @type {const} */ (["votes", "appends", "heartbeats"]).map((kind) => legendItem(words[kind], { class: "dot", "--colour": messageColour(kind) })),
+      clients.length > 0 ? legendItem(words.clients, { class: "dot", "--colour": messageColour("clients") }) : "",
       legendItem(words.reply, { class: "dot reply", "--colour": "var(--quiet)" }),
       hasTimers ? legendItem(words.timer, { class: "dot arc" }) : "",
       holdsTimers ? legendItem(words.timersHeld, { class: "dot arc held" }) : "",
+      run.clients.omitted > 0 ? say(words.omittedClients, { count: run.clients.omitted }) : "",
     ]);
   }
 
@@ -133,7 +144,7 @@ class Ring {
   along(message, progress) {
     const { angle, length } = this.heading(message);
     const { x, y } = this.centres[message.from];
-    const margin = SERVER_RADIUS + 23;
+    const margin = Math.min(SERVER_RADIUS + 23, length / 3);
     const [ahead, aside] = [margin + progress * (length - 2 * margin), 8];
     const [cos, sin] = [Math.cos(angle), Math.sin(angle)];
     return { x: x + ahead * cos - aside * sin, y: y + ahead * sin + aside * cos };
@@ -170,6 +181,21 @@ class Ring {
       svg("text", { class: "role", y: 36 }, words[status]),
       ...votes.map((isGranted, voter) =>
         svg("circle", { class: "ballot", "data-granted": isGranted, r: 4.5, cx: 12 * voter - 6 * (votes.length - 1), cy: 56 }, svg("title", {}, words.votesReceived))));
+  }
+
+  /**
+   * A client shows its latest operation.
+   * @param {Client} client
+   * @param {number} width
+   * @param {boolean} isSelected
+   */
+  client({ node, name, latest }, width, isSelected) {
+    const { x, y } = this.centres[node];
+    const box = html("div", {
+      class: "client", title: latest?.text ?? name, pointerdown: () => this.clicks?.node(node),
+      "data-selected": isSelected, "data-pending": latest?.isPending ?? false, "data-proof": latest?.isProof ?? false,
+    }, html("b", {}, name), html("span", {}, latest ? latest.text + (latest.isPending ? " …" : "") : ""));
+    return svg("foreignObject", { x: x - width / 2, y: y - CLIENT.height / 2, width, height: CLIENT.height }, box);
   }
 
   /**

@@ -112,6 +112,8 @@ class Run {
     this.cluster = new Cluster(this, facts);
     /** @type {Network} */
     this.network = new Network(this);
+    /** @type {Clients} */
+    this.clients = new Clients(this);
   }
 
   /** @param {TraceFile["events"]} columns */

@@ -1,4 +1,5 @@
-// The selected server: its watched variables, or else its inferred state. In a sharded run, the groups come first.
+// The selected node: a server's watched variables or inferred state, or a client's operations. In a sharded run, the
+// groups come first.
 "use strict";
 
 /** A collection shows this many elements until it is expanded, and this many more with each click. */
@@ -20,23 +21,46 @@ class Inspector {
   /** @param {Server[]} servers */
   draw(servers) {
     const { page } = this;
-    const { node, revision } = page;
-    const server = servers.find((one) => one.node === node) ?? servers[0];
+    const { node, run } = page;
+    const server = servers.find((one) => one.node === node);
+    const nodes = [...servers.map((one) => one.node), ...run.clients.nodes];
     this.drawGroups();
-    render(byId("nodes"), [servers.length, node], () => servers.map((one) =>
-      button(one.name, () => page.selectNode(one.node), { "aria-pressed": String(one.node === node), "aria-keyshortcuts": one.id })));
-    this.drawInferred(server, servers);
-    const { variables } = server;
+    render(byId("nodes"), [nodes, node, run.names], () => nodes.map((one, place) =>
+      button(run.names[one], () => page.selectNode(one), { "aria-pressed": String(one === node), "aria-keyshortcuts": place })));
+    byId("inferred").hidden = !server;
+    set(byId("variables"), { "data-stale": server?.status === "crashed" });
+    if (server) {
+      this.drawInferred(server, servers);
+      this.drawVariables(server);
+    } else this.drawOperations(node);
+    if (byId("output").hasAttribute("open")) this.drawOutput(node);
+  }
+
+  /** @param {number} node */
+  drawOperations(node) {
+    const { page } = this;
+    const operations = page.run.clients.history(node, page.player.moment, RECENT.count).reverse();
+    render(byId("variables"), operations, () => [
+      html("div", { class: "row heading" }, html("h2", {}, words.operations)),
+      html("ol", { id: "operations", class: "list" }, ...operations.map(({ number, text, event, isPending, isProof }) =>
+        html("li", { "data-proof": isProof }, html("button", { type: "button", class: "item", click: () => page.choose(event) },
+          html("small", {}, `#${number}`), html("code", {}, text), isPending ? html("small", {}, words.waiting) : "")))),
+      operations.length === 0 ? html("p", { class: "hint" }, words.noOperations) : "",
+    ]);
+  }
+
+  /** @param {Server} server */
+  drawVariables({ variables }) {
+    const { page } = this;
     const latest = Math.max(...variables.map((variable) => variable.latest));
-    const list = set(byId("variables"), { "data-stale": server.status === "crashed" });
-    const isNew = render(list, [revision, latest, page.source.write, this.expanded], () =>
+    const list = byId("variables");
+    const isNew = render(list, [page.revision, latest, page.source.write, this.expanded], () =>
       // The service starts after its Raft, and is what its author wants to see first.
       [...new Set(variables.map(({ owner }) => owner))].reverse().flatMap((owner) => [
         html("div", { class: "row heading" }, html("h2", {}, owner), html("small", {}, words.clickValue)),
         html("dl", {}, ...variables.filter((one) => one.owner === owner).map((one) => this.row(one, variables, latest))),
       ]));
     if (isNew) scrollToItem(byId("state"), list.querySelector("[aria-current]"));
-    if (byId("output").hasAttribute("open")) this.drawOutput(node);
   }
 
   /**

@@ -87,6 +87,9 @@ function timelineBars(run, nodes) {
   for (const node of nodes) {
     for (const { from, to, isUp, term, role } of run.stretches[node]) add(node, from, to, isUp ? ROLES[role] : "crashed", termColour(term));
   }
-  for (const { called, returned } of run.file.operations) add(run.node[called], run.at[called], run.at[returned ?? -1] ?? run.end, "operation", "", 2);
+  // The operations that cannot be ordered are drawn last, and wide enough to find.
+  for (const [operations, look, least] of /** @type {const} */ ([[run.file.operations, "operation", 2], [run.proof, "proof", 14]])) {
+    for (const { called, returned } of operations) add(run.node[called], run.at[called], run.at[returned ?? -1] ?? run.end, look, "", least);
+  }
   return [...paths.values()].map((path) => svg("path", path));
 }

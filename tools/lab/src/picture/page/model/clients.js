@@ -1,0 +1,42 @@
+// The clients of a run at any moment, with their operations.
+"use strict";
+
+/** @typedef {ReturnType<Clients["at"]>[number]} Client */
+
+/** The cluster view has room for this many clients. The diagram shows them all. */
+const CLIENTS_MAX = 5;
+
+class Clients {
+  /** @param {Run} run */
+  constructor(run) {
+    this.run = run;
+    /** @type {Operation[][]} By node. */
+    this.operations = run.names.map(() => []);
+    for (const operation of run.file.operations) this.operations[run.node[operation.called]].push(operation);
+    const all = run.servers > 0 && run.groups.length === 0 ? [...run.names.keys()].slice(run.servers + 1) : [];
+    const involved = [...run.proof.map(({ called }) => called), ...(run.verdict?.chain ?? [])].map((event) => run.node[event]);
+    /** The clients that the cluster view shows. Those involved in the failure have priority. */
+    this.nodes = [...new Set([...involved, ...all])].filter((node) => all.includes(node)).slice(0, CLIENTS_MAX).sort((one, other) => one - other);
+    this.omitted = all.length - this.nodes.length;
+  }
+
+  /** @param {Moment} moment */
+  at(moment) {
+    return this.nodes.map((node) => ({ node, name: this.run.names[node], latest: this.history(node, moment, 1).at(0) }));
+  }
+
+  /**
+   * A client's latest operations. One that is still pending does not show its result.
+   * @param {number} node
+   * @param {Moment} moment
+   * @param {number} count
+   */
+  history(node, { event }, count) {
+    const all = this.operations[node];
+    const end = partitionPoint(all.length, (place) => all[place].called <= event);
+    return all.slice(Math.max(end - count, 0), end).map(({ number, called, returned, text, is_proof }) => {
+      const isPending = returned === null || returned > event;
+      return { number, isPending, isProof: is_proof, event: isPending ? called : returned, text: isPending ? this.run.textOf(called) : text };
+    });
+  }
+}
