@@ -14,14 +14,16 @@ const STORM = ["2b::fault_storm", "--seed", "4", "--bug", "C01"];
 /** @param {string} name */
 const value = (name) => tab.getByTitle(name, { exact: true });
 
-test("one click leads from a failed storm to the line that advanced the commit index", async () => {
+test("two clicks lead from a failed storm to the line that advanced the commit index", async () => {
   await play(STORM);
   assert.match(await tab.innerText("#verdict"), /^Failed at .*safety/);
   assert.equal(await tab.getByRole("button", { name: /^(Crash|Submit|Edit)/ }).count(), 0);
   assert.ok(await tab.isHidden("#logsInferred"));
   const commit = await value("commit_index").innerText();
   await value("commit_index").click();
-  assert.match(await tab.innerText("#source mark"), /commit_index/);
+  assert.match(await tab.innerText("#source mark"), /advance_commit_index\(/);
+  await click("advance_commit_index");
+  assert.match(await tab.innerText("#source mark"), /self\.commit_index = by_majority/);
   assert.match(await tab.innerText("#source pre"), /if by_majority > self\.commit_index \{/, "the source has the bug");
   assert.equal(await tab.innerText(".value[data-changed][aria-current]"), commit);
   await assertAccessible();

@@ -51,7 +51,7 @@ class ScenarioPanel {
     this.undo.disabled = session.undoStack.length === 0;
     this.redo.disabled = session.redoStack.length === 0;
     render(this.result, revision, () => [
-      say(run.verdict ? playWords.fails : playWords.passes, { time: seconds(run.end) }),
+      say(run.verdict ? playWords.fails : playWords.passes, { time: seconds(run.stop) }),
       html("span", {}, say(playWords.identity, { seed: outcome.header.seed, hash: outcome.hash })),
     ]);
     /** @type {(action: Action) => number} An action with a trigger fires later than it is due, or waits until the end. */

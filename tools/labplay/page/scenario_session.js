@@ -54,7 +54,7 @@ class ScenarioSession extends Session {
   /** No action can follow a failure. */
   get canAct() {
     const { page } = this;
-    return page !== undefined && !this.todo && !(page.run.verdict && page.player.time >= page.run.end);
+    return page !== undefined && !this.todo && !(page.run.verdict && page.player.time >= page.run.stop);
   }
 
   /** An edited file replaces the page's text, and Undo brings that back. */

@@ -102,7 +102,7 @@ class Page {
     if (player.isPlaying) return player.pause();
     if (isAtEnd && this.host.extend?.()) return;
     this.seek(isAtEnd ? 0 : player.time);
-    player.play(Infinity, () => this.goToFailure());
+    player.play(Infinity, () => player.time === this.run.stop && this.goToFailure());
   }
 
   /**
@@ -159,7 +159,7 @@ class Page {
     view.relate();
     this.source.close();
     this.sidebar.tab = "story";
-    this.player.moment = run.momentAt(run.end);
+    this.player.moment = run.momentAt(run.stop);
   }
 
   goToFailure() {
@@ -172,7 +172,7 @@ class Page {
   goToWrite(write) {
     const { moment, cause, node } = this.run.variables.describe(write);
     Object.assign(this.view, { event: cause, second: null, node });
-    Object.assign(this.source, { write, event: null });
+    this.source.open({ write });
     this.view.relate();
     this.view.reveal(moment.time);
     this.player.pauseAt(moment);
@@ -180,7 +180,7 @@ class Page {
 
   /** @param {number} event */
   showSourceOf(event) {
-    Object.assign(this.source, { write: null, event });
+    this.source.open({ event });
     this.draw();
   }
 

@@ -52,7 +52,7 @@ class Player {
     this.draw();
   }
 
-  /** Plays up to `target` or the end of the run, and then calls `done`. */
+  /** Plays up to `target`, the failure or the end of the run, and then calls `done`. */
   play(target = Infinity, done = () => {}) {
     cancelAnimationFrame(this.frame);
     this.isPlaying = true;
@@ -61,11 +61,12 @@ class Player {
       const now = performance.now();
       const time = this.timeAfter(Math.min(now - last, FRAME_MAX) * this.speed);
       last = now;
-      if (time < Math.min(target, this.run.end)) {
+      const limit = Math.min(target, this.time < this.run.stop ? this.run.stop : this.run.end);
+      if (time < limit) {
         this.frame = requestAnimationFrame(tick);
         this.seek(time);
       } else {
-        this.pause(target);
+        this.pause(limit);
         done();
       }
     };

@@ -129,6 +129,7 @@ const words = {
   noSource: localized(
     "This file contains no source code. To see the code here, open the run with `cargo lab play`.",
     "本文件不含源码。要在这里看到代码，请用 `cargo lab play` 打开这次运行。"),
+  assignedIn: localized("The field is assigned in:", "给该字段赋值的函数："),
   noLine: localized("The line of this change was not recorded.", "没有记录这次变化的行号。"),
   noSuchSource: localized("This line is not in your files.", "这一行不在你的文件中。"),
   close: localized("Close", "关闭"),

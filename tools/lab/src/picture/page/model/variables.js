@@ -108,6 +108,17 @@ class Variables {
   }
 
   /**
+   * The writes that a thread made while it handled an event.
+   * @param {number} event
+   */
+  causedBy(event) {
+    const { cause } = this.columns;
+    const writes = [];
+    for (let write = 0; write < cause.length; write++) if (cause[write] > 0 && this.after[write] - cause[write] === event) writes.push(write);
+    return writes;
+  }
+
+  /**
    * A write in full. `previous` and `next` are the adjacent writes to the same field or element.
    * @param {number} write
    */
@@ -121,6 +132,7 @@ class Variables {
     while (this.areSimultaneous(write, writes)) writes++;
     return {
       node: node[write],
+      field: this.fields[field[write]].name,
       name: this.fields[field[write]].name + (key[write] ? `[${this.texts[key[write] - 1]}]` : ""),
       old: previous === undefined || isReplaced ? undefined : this.texts[value[previous] - 1],
       text: this.texts[value[write] - 1],

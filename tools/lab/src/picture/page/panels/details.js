@@ -1,6 +1,9 @@
 // Explains the selected event: what it changed and by which rule, what caused it, and how it relates to a second one.
 "use strict";
 
+/** The most writes that are listed for an event. */
+const WRITES_MAX = 12;
+
 /** @param {Page} page */
 function details(page) {
   const { run, view } = page;
@@ -14,13 +17,16 @@ function details(page) {
   const origin = run.variables.locations.get(event) ? event : run.sending[event];
   const location = run.variables.locations.get(origin);
   if (location) parts.push(html("p", {}, button(html("code", {}, location), () => page.showSourceOf(origin), { class: "link" })));
-  // A change that violates a rule gets no explanation, because no rule justifies it.
-  const isWrong = event === run.verdict?.chain.at(-1);
+  for (const write of run.variables.causedBy(event).slice(-WRITES_MAX)) {
+    parts.push(html("p", {}, button(html("code", {}, writeInWords(run.variables.describe(write))), () => page.goToWrite(write), { class: "link" })));
+  }
+  // Any change on the way to a violation may be the mistake, so no rule is cited to justify it.
+  const isSuspect = run.verdict?.chain.includes(event);
   for (const { server, what, old, value, first, rule } of run.changesOf(event)) {
     const entries = value < first ? say(words.logGone, { first, last: old }) : say(words.logNew, { first, last: value });
     const change = what === WHAT.LOG ? entries : [old, value].map((one) => valueInWords(run, server, what, one)).join(" → ");
     const isInferred = what !== WHAT.UP && what !== WHAT.LINKS && !run.variables.isExact(server, what);
-    parts.push(html("p", {}, html("b", {}, `${words.what[what]} ${change}`), isInferred ? words.inferredMark : "", rule && !isWrong ? `: ${words.rules[rule]}` : ""));
+    parts.push(html("p", {}, html("b", {}, `${words.what[what]} ${change}`), isInferred ? words.inferredMark : "", rule && !isSuspect ? `: ${words.rules[rule]}` : ""));
   }
   parts.push(...aboutOperation(run, event));
   parts.push(html("p", {}, `${words.reason}: `, run.cause[event] < 0 ? words.noReason : link(run.cause[event])));

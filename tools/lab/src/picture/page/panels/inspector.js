@@ -5,6 +5,15 @@
 /** A collection shows this many elements until it is expanded, and this many more with each click. */
 const ELEMENTS = { short: 7, long: 3, more: 50 };
 
+/** The fields of Figure 2 come first, in this order. The others follow as declared. */
+const LEADING_FIELDS = ["role", "current_term", "voted_for", "commit_index", "last_applied", "next_index", "match_index", "election_due", "log"];
+
+/** @param {Variable} variable */
+const shortName = ({ name }) => name.replace(/^persistent\./, "");
+
+/** @param {Variable} variable */
+const rankOf = (variable) => LEADING_FIELDS.indexOf(shortName(variable)) + 1 || LEADING_FIELDS.length + 1;
+
 /** The number of a server's latest events that are listed, and their kinds. */
 const RECENT = { count: 60, kinds: [KIND.SAVED, KIND.TOOK, KIND.APPLIED, KIND.STARTED, KIND.CRASHED, KIND.FAULT, KIND.NOTE] };
 
@@ -58,7 +67,8 @@ class Inspector {
       // The service starts after its Raft, and is what its author wants to see first.
       [...new Set(variables.map(({ owner }) => owner))].reverse().flatMap((owner) => [
         html("div", { class: "row heading" }, html("h2", {}, owner), html("small", {}, words.clickValue)),
-        html("dl", {}, ...variables.filter((one) => one.owner === owner).map((one) => this.row(one, variables, latest))),
+        html("dl", {}, ...variables.filter((one) => one.owner === owner).sort((one, other) => rankOf(one) - rankOf(other))
+          .map((one) => this.row(one, variables, latest))),
       ]));
     if (isNew) scrollToItem(byId("state"), list.querySelector("[aria-current]"));
   }
@@ -91,7 +101,7 @@ class Inspector {
         page.draw();
       }, { class: "link" }));
     }
-    const leaf = name.replace(/^persistent\./, "");
+    const leaf = shortName(variable);
     // The name leads to the last write of any kind, which for a truncated log has no element to click.
     return html("div", { class: elements.size > 0 && !isShort ? "long" : "", "data-changed": isLatest(variable.latest) },
       html("dt", {}, button(all.some((other) => other.name === leaf) ? name : leaf, () => page.goToWrite(variable.latest))),

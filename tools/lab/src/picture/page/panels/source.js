@@ -12,6 +12,8 @@ class Source {
   write = null;
   /** @type {number | null} Or else, the event that is shown. */
   event = null;
+  /** A line that the reader has jumped to, in place of the recorded one. */
+  visited = "";
 
   /** @param {Page} page */
   constructor(page) {
@@ -20,6 +22,11 @@ class Source {
 
   get isOpen() {
     return this.write !== null || this.event !== null;
+  }
+
+  /** @param {{write: number} | {event: number}} subject */
+  open(subject) {
+    Object.assign(this, { write: null, event: null, visited: "" }, subject);
   }
 
   close() {
@@ -34,28 +41,61 @@ class Source {
       this.close();
       page.draw();
     });
-    const isNew = render(panel, [page.revision, write, event], () => {
+    const isNew = render(panel, [page.revision, write, event, this.visited], () => {
       if (event !== null) {
         const location = run.variables.locations.get(event) ?? "";
         return [html("div", { class: "row" }, html("h2", {}, run.inWords(event)), close()), html("code", { class: "location" }, location), this.listing(location)];
       }
       if (write === null) return [];
-      const { node, name, old, text, location, thread, cause, previous, next } = run.variables.describe(write);
+      const described = run.variables.describe(write);
+      const { node, field, location, thread, cause, previous, next } = described;
       /** @type {(icon: "left" | "right", label: string, other?: number) => HTMLElement} */
       const jump = (icon, label, other) => set(iconButton(icon, label, () => page.goToWrite(other ?? write)), { disabled: other === undefined });
-      const change = `${name}: ${old === undefined ? "" : `${old} → `}${text ?? words.removed}`;
+      const change = writeInWords(described);
       return [
         html("div", { class: "row" }, html("h2", { title: change }, `${run.names[node]} `, html("code", {}, change)),
           jump("left", words.previousWrite, previous), jump("right", words.nextWrite, next), close()),
-        html("p", { class: "origin" }, html("code", { class: "location" }, location), html("span", {}, say(words.thread, { thread })),
-          cause === null ? "" : button(say(words.handling, { event: run.inWords(cause) }), () => page.choose(cause), { class: "link" })),
-        this.listing(location),
+        html("p", { class: "origin" }, this.link(location, location), html("span", {}, say(words.thread, { thread })),
+          cause === null ? "" : button(say(words.handling, { event: run.inWords(cause) }), () => page.choose(cause), { class: "link" }),
+          this.assignments(field, location)),
+        this.listing(this.visited || location),
       ];
     });
     const line = isNew && panel.querySelector("mark");
     if (!line) return;
     line.parentElement?.scrollTo(0, line.offsetTop - line.parentElement.clientHeight / 2 + line.offsetHeight / 2);
     panel.scrollIntoView({ block: "nearest" });
+  }
+
+  /**
+   * @param {string} label
+   * @param {string} location
+   */
+  link(label, location) {
+    return location && button(html("code", {}, label), () => {
+      this.visited = location;
+      this.page.draw();
+    }, { class: "link", title: location });
+  }
+
+  /**
+   * If the recorded line passes the state to another function, this links to the lines that assign to the field.
+   * @param {string} field
+   * @param {string} location
+   */
+  assignments(field, location) {
+    const name = field.match(/\w+$/)?.[0];
+    const pattern = new RegExp(`^[^/]*\\.${name}(\\[.*\\])? [-+]?= `);
+    const folder = location.replace(/[^/]*$/, "");
+    const found = [...this.page.host.sources ?? []].filter(([path]) => folder && path.startsWith(folder)).flatMap(([path, text]) => {
+      let within = "";
+      return text.split("\n").flatMap((line, place) => {
+        within = line.match(/\bfn (\w+)/)?.[1] ?? within;
+        return pattern.test(line) ? [{ within, at: `${path}:${place + 1}` }] : [];
+      });
+    });
+    if (found.length === 0 || found.some(({ at }) => at === location)) return "";
+    return html("span", { class: "origin" }, words.assignedIn, ...found.map(({ within, at }) => this.link(within, at)));
   }
 
   /** @param {string} location */
@@ -70,6 +110,9 @@ class Source {
       html(first + place === line ? "mark" : "span", { "data-line": first + place }, ...highlighted(text))));
   }
 }
+
+/** @param {ReturnType<Variables["describe"]>} write */
+const writeInWords = ({ name, old, text }) => `${name}: ${old === undefined ? "" : `${old} → `}${text ?? words.removed}`;
 
 /** @param {string} line */
 const highlighted = (line) => line.split(RUST_TOKENS).map((part = "", place) =>
