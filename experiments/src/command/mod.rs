@@ -100,7 +100,7 @@ fn save(arguments: &Arguments, rows: &[(&str, Row)], file: &Path) -> Result<(), 
         let (design, trace) = trace_of(arguments);
         PackedTrace::of(&trace.write()).write(file)?;
         put(format_args!("\nwrote the trace of {design} on seed {} to {}\n", arguments.seed, file.display()));
-        put("`cargo lab view`, `trace` and `draw` read this file\n");
+        put("`cargo lab play`, `trace` and `draw` read this file\n");
     }
     Ok(())
 }

@@ -72,7 +72,7 @@ fn hints_for(hints: &Hints, last: &SavedGrades, test: &Test) -> Option<(String, 
         Some((format!("task {task} of {}", test.stage().to_uppercase()), levels.clone()))
     };
     let of_test = || {
-        let own_run = format!("`cargo lab view {}` opens your last run that violated this rule.", test.id);
+        let own_run = format!("`cargo lab play {}` opens your last run that violated this rule.", test.id);
         Some((test.id.clone(), [hints.of_test(test)?.as_slice(), &[own_run]].concat()))
     };
     if is_written { of_test() } else { of_task().or_else(of_test) }

@@ -133,7 +133,7 @@ impl Grades {
         self.0.iter().map(Grade::max_points).sum()
     }
 
-    /// Saves the trace of each failed test for `cargo lab view`. A run that killed its process has no trace, and is
+    /// Saves the trace of each failed test for `cargo lab play`. A run that killed its process has no trace, and is
     /// rerun on demand.
     pub(crate) fn keep_traces(&self, kit: &Kit) -> Result<(), Error> {
         let mut failed = self.0.iter().filter(|grade| grade.class().is_some());
