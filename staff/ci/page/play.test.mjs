@@ -157,7 +157,7 @@ test("a scenario of the search shows its duplicate, its snapshot, and its action
   assert.equal(await heldAfter("duplicate"), 1);
   assert.equal(await tab.locator("#messages li", { hasText: "S1 → S0" }).count(), 2);
   assert.deepEqual([await heldAfter("heal"), await heldAfter("deliver")], [1, 0]);
-  assert.equal(await log("S0"), "in a snapshot, applied");
+  assert.equal(await log("S0"), "a, in a snapshot, applied");
 });
 
 test("a missing message is marked, and a malformed file replaces nothing", async () => {
