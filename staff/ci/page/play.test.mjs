@@ -261,9 +261,13 @@ test("an edited file is reread, and neither that nor deleting it loses the page'
 
 test("the syntax beside the editor is valid", async () => {
   await open();
-  const lines = await tab.locator("#editor dt").allTextContents();
-  await load(lines.join("\n"));
-  assert.equal((await actions()).length, lines.filter((line) => line.startsWith("at ")).length);
+  for (const setting of ["clients 0", "clients 2"]) {
+    await load(setting);
+    const lines = await tab.locator("#editor dt").allTextContents();
+    await load(lines.join("\n"));
+    assert.ok(lines.includes(setting));
+    assert.equal((await actions()).length, lines.filter((line) => line.startsWith("at ")).length);
+  }
 });
 
 test("a lack of progress is noted only while a majority could make progress", async () => {
@@ -283,4 +287,33 @@ test("a lack of progress is noted only while a majority could make progress", as
     await load('at 1s submit leader "a"');
     assert.match(await tab.innerText("#problems"), symptom);
   }
+});
+
+for (const code of [["--bug", "K01"], REFERENCE]) {
+  test(`with ${code.join(" ")}, an append whose reply is dropped executes ${code === REFERENCE ? "once" : "twice"}`, async () => {
+    await open([...code, "--clients", "1"]);
+    const leader = await nextLeader();
+    await click("C0", "Append");
+    const reply = tab.locator("#messages button", { hasText: `${leader} → C0` });
+    await stepUntil(() => reply.count());
+    await reply.click();
+    await click("Drop", "Get");
+    assert.match(await verdict(), code === REFERENCE ? /^No violation/ : /^Fails/);
+    if (code === REFERENCE) await stepUntil(() => tab.locator(".client:not([data-pending])", { hasText: "get" }).count());
+    else await click("Go to failure");
+    const value = code === REFERENCE ? '"[a]"' : '"[a][a]"';
+    assert.ok((await tab.innerText(".client")).endsWith(value));
+    assert.equal(await tab.locator(".client[data-proof], .timeline .proof").count(), code === REFERENCE ? 0 : 2);
+    await click(leader);
+    assert.ok((await tab.innerText("#variables")).includes(`"k" ${value}`));
+  });
+}
+
+test("a client's links can be cut and healed", async () => {
+  await open([...REFERENCE, "--clients", "1"]);
+  await click("C0", "Cut the link to S1", "Cut the link to S2", "Heal the link to S1");
+  assert.deepEqual(await tab.locator("button[data-cut]").allTextContents(), ["S2"]);
+  await assertAccessible();
+  await click("Heal all");
+  assert.equal(await tab.locator("[data-cut]").count(), 0);
 });

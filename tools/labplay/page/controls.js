@@ -1,7 +1,7 @@
 // The buttons that add actions to a scenario.
 "use strict";
 
-/** @type {(server: Server, peer: Server) => string} */
+/** @type {(node: Server | Client, peer: Server) => string} */
 const linkAction = ({ name, isCutFrom }, peer) => `${isCutFrom[peer.id] ? "heal" : "cut"} ${name} ${peer.name}`;
 
 class Controls {
@@ -9,8 +9,13 @@ class Controls {
   name = "";
   command = html("input", { "aria-label": playWords.command, maxlength: 30, autocomplete: "off" });
   form = html("form", { class: "row" }, this.command, html("button", { class: "primary", "aria-keyshortcuts": "s" }, playWords.submit));
+  key = html("input", { "aria-label": playWords.key, placeholder: playWords.key, value: "k", maxlength: 30, size: 4 });
+  value = html("input", { "aria-label": playWords.value, placeholder: playWords.value, maxlength: 30, size: 12 });
+  operations = html("div", { class: "stack" },
+    html("div", { class: "row" }, this.key, this.value),
+    html("div", { class: "row" }, ...["Put", "Append", "Get"].map((verb) => button(verb, () => this.invoke(verb.toLowerCase()), { class: "primary" }))));
   faults = html("div", { class: "stack" });
-  element = html("div", { id: "controls", class: "stack" }, this.form, this.faults);
+  element = html("div", { id: "controls", class: "stack" }, this.form, this.operations, this.faults);
   hint = html("p", { id: "hint", class: "hint" }, playWords.hint);
 
   /** @param {ScenarioSession} session */
@@ -24,6 +29,17 @@ class Controls {
     });
     byId("state").prepend(this.element);
     byId("views").after(this.hint);
+  }
+
+  /** @param {string} verb */
+  invoke(verb) {
+    const [name, key, value] = [this.name, this.key.value, this.value.value];
+    // The brackets keep appended values apart, which lets a report tell which one was lost or repeated.
+    this.session.act((outcome) => {
+      const operands = verb === "get" ? [key] : [key, value || `[${unusedCommand(outcome)}]`];
+      return [verb, name, ...operands.map((text) => JSON.stringify(text))].join(" ");
+    });
+    this.value.value = "";
   }
 
   /**
@@ -40,18 +56,25 @@ class Controls {
    * @param {Server[]} servers
    * @param {Outcome} outcome
    */
-  draw({ node, run, source }, servers, { supports }) {
+  draw({ node, run, source, player }, servers, { supports }) {
     this.name = run.names[node];
     this.hint.hidden = !this.session.canAct;
     // The source panel needs the room.
     this.element.hidden = !this.session.canAct || source.isOpen;
+    const clients = run.clients.at(player.moment);
+    const client = clients.find((one) => one.node === node);
+    const hasCuts = [...servers, ...clients].some((one) => one.isCutFrom.includes(true));
+    this.form.hidden = !supports.submit || clients.length > 0;
+    this.operations.hidden = !client;
+    if (client) {
+      render(this.faults, [client.name, client.isCutFrom, hasCuts], () => [this.links(client, servers, hasCuts)]);
+      return;
+    }
     const server = servers[node - 1];
     const { name, status, isCutFrom, areTimersHeld } = server;
-    this.form.hidden = !supports.submit;
     this.command.placeholder = say(status === "leader" ? playWords.commandFor : playWords.onlyLeader, { name });
     const peers = servers.filter((peer) => peer !== server);
     const isDown = status === "crashed";
-    const hasCuts = servers.some((one) => one.isCutFrom.includes(true));
     const limits = [
       !supports.submit && playWords.needs2B, !supports.restart && playWords.needs2C,
       !supports.standard_messages && !run.variables.isExact(node, WHAT.LOG) && playWords.customMessages,
@@ -74,7 +97,7 @@ class Controls {
   }
 
   /**
-   * @param {Server} node
+   * @param {Server | Client} node
    * @param {Server[]} peers
    * @param {boolean} hasCuts
    */

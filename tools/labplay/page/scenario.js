@@ -41,6 +41,6 @@ function withAction(text, outcome, time, action) {
 function unusedCommand({ actions }) {
   for (let number = 0; ; number++) {
     const command = (10 + (number % 26)).toString(36) + (Math.floor(number / 26) || "");
-    if (!actions.some((action) => action.command === command)) return command;
+    if (!actions.some((action) => action.command === command || action.command === `[${command}]`)) return command;
   }
 }

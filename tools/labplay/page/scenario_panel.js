@@ -5,6 +5,7 @@ class ScenarioPanel {
   list = html("ol", { id: "actions", class: "list" });
   result = html("p", { id: "result", class: "hint" });
   draft = html("textarea", { id: "text", rows: 16, spellcheck: "false", autofocus: true });
+  syntax = html("dl");
   mistake = html("p", { id: "malformed", class: "bad", role: "alert" });
 
   /** @param {ScenarioSession} session */
@@ -21,7 +22,7 @@ class ScenarioPanel {
         button(playWords.run, () => session.enqueue(() => session.apply(this.draft.value)), { class: "primary" })),
       html("div", { class: "stack" },
         html("h2", {}, playWords.syntax),
-        html("dl", {}, ...playWords.examples.flatMap(([line, note]) => [html("dt", {}, html("code", {}, line)), html("dd", { class: "hint" }, ...withCode(note))]))));
+        this.syntax));
     const chooser = html("input", { type: "file", accept: ".scenario", hidden: true, change: () => {
       const file = chooser.files?.[0];
       // Otherwise, choosing the same file again would not count as a change.
@@ -29,9 +30,17 @@ class ScenarioPanel {
       if (file) session.enqueue(() => session.open(file));
     } });
     byId("menu").prepend(chooser, button(playWords.open, () => chooser.click()), button(playWords.save, () => this.download()));
+    this.drawSyntax(false);
     byId("side").append(this.card);
     byId("main").append(this.editor);
     byId("shortcuts").append(html("div", { class: "stack" }, html("h2", {}, playWords.actionKeys), shortcutList(playWords.help)));
+  }
+
+  /** @param {boolean} hasClients */
+  drawSyntax(hasClients) {
+    const { settings, raft, service, faults } = playWords.examples;
+    render(this.syntax, hasClients, () => [...settings, ...(hasClients ? service : raft), ...faults].flatMap(([line, note]) =>
+      [html("dt", {}, html("code", {}, line)), html("dd", { class: "hint" }, ...withCode(note))]));
   }
 
   download() {
@@ -47,6 +56,8 @@ class ScenarioPanel {
   draw(page, outcome) {
     const { session, list } = this;
     const { run, player, revision } = page;
+    const hasClients = run.clients.nodes.length > 0;
+    this.drawSyntax(hasClients);
     this.card.hidden = session.todo !== "";
     this.undo.disabled = session.undoStack.length === 0;
     this.redo.disabled = session.redoStack.length === 0;
@@ -58,7 +69,8 @@ class ScenarioPanel {
     const timeOf = ({ at_us, due_us, pending }) => at_us ?? (pending ? Math.max(due_us, run.end) : due_us);
     const actions = [...outcome.actions].sort((one, other) => timeOf(one) - timeOf(other));
     const past = actions.filter((action) => timeOf(action) <= player.time).length;
-    const isNew = render(list, [revision, past], () => (actions.length === 0 ? [html("li", { class: "hint" }, playWords.noActions)] : actions.map((action, place) =>
+    const hint = hasClients ? playWords.noOperations : playWords.noActions;
+    const isNew = render(list, [revision, past], () => (actions.length === 0 ? [html("li", { class: "hint" }, hint)] : actions.map((action, place) =>
       html("li", { "data-future": place >= past },
         html("button", { type: "button", class: "item", click: () => page.seek(timeOf(action) + REACTION_TIME) },
           html("small", {}, seconds(timeOf(action))),

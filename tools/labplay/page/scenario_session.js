@@ -95,7 +95,7 @@ class ScenarioSession extends Session {
     const [own, wasExample] = [new Run(outcome.trace, outcome), this.todo !== ""];
     const hasLeader = own.stretches.flat().some(({ role }) => ROLES[role] === "leader");
     /** @type {Outcome | false} */
-    const example = outcome.not_started && !hasLeader && Reflect.get(globalThis, "RECORDINGS")?.election;
+    const example = outcome.not_started && !hasLeader && !outcome.header.clients && Reflect.get(globalThis, "RECORDINGS")?.election;
     this.todo = (example && outcome.failure?.summary) || "";
     const run = example ? new Run(example.trace, example) : own;
     this.lackOfProgress = findLackOfProgress(run);
@@ -185,8 +185,8 @@ class ScenarioSession extends Session {
    */
   toggleLink(one, other) {
     this.act((_, { run, player }) => {
-      const nodes = run.cluster.serversAt(player.moment);
-      return linkAction(nodes[one - 1], nodes[other - 1]);
+      const servers = run.cluster.serversAt(player.moment);
+      return linkAction([...servers, ...run.clients.at(player.moment)][one - 1], servers[other - 1]);
     });
   }
 

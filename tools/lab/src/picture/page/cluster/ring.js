@@ -74,8 +74,11 @@ class Ring {
       viewBox: `${-radius - 54} ${-radius - 58} ${2 * radius + 108} ${radius + bottom + 58}`,
       "aria-label": `${words.cluster}: ${servers.map(({ name, status }) => `${name} ${words[status]}`).join(", ")}`,
     });
-    render(this.links, servers.map(({ node, isCutFrom }) => [node, isCutFrom]), () =>
-      servers.flatMap((one) => servers.slice(one.id + 1).map((other) => this.link(one, other))));
+    render(this.links, [...servers, ...clients].map(({ node, isCutFrom }) => [node, isCutFrom]), () => [
+      ...servers.flatMap((one) => servers.slice(one.id + 1).map((other) => this.link(one, other))),
+      // Drawing the clients' intact links too would clutter the ring.
+      ...clients.flatMap((one) => servers.filter(({ id }) => one.isCutFrom[id]).map((other) => this.link(one, other))),
+    ]);
     render(this.servers, [servers.map(({ node, status, term, votes }) => [node, status, term, votes]), selected?.node], () =>
       servers.map((one) => this.server(one, one.node === selected?.node)));
     render(this.timers, servers.map(({ timer, areTimersHeld }) => [timer, areTimersHeld]), () => servers.map((one) => this.timer(one)));
@@ -151,7 +154,7 @@ class Ring {
   }
 
   /**
-   * @param {Server} one
+   * @param {Server | Client} one
    * @param {Server} other
    */
   link(one, other) {

@@ -22,7 +22,23 @@ class Clients {
 
   /** @param {Moment} moment */
   at(moment) {
-    return this.nodes.map((node) => ({ node, name: this.run.names[node], latest: this.history(node, moment, 1).at(0) }));
+    return this.nodes.map((node) => ({
+      node, name: this.run.names[node], latest: this.history(node, moment, 1).at(0),
+      isCutFrom: nodesOf({ first: 1, servers: this.run.servers }).map((server) => this.isCut(node, server, moment)),
+    }));
+  }
+
+  /**
+   * A trace records only the links between servers, so this follows a scenario's actions.
+   * @param {number} client
+   * @param {number} server
+   * @param {Moment} moment
+   */
+  isCut(client, server, { time }) {
+    const latest = this.run.fired.findLast(({ at, verb, nodes = [] }) => at <= time && (verb === "isolate"
+      ? nodes[0] === client
+      : ["cut", "heal", "finish"].includes(verb) && nodes.every((node) => node === client || node === server)));
+    return latest?.verb === "cut" || latest?.verb === "isolate";
   }
 
   /**

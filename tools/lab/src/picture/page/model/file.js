@@ -34,7 +34,7 @@
 
 /**
  * @typedef {object} Outcome What `labscenario run` prints.
- * @property {{seed: number, servers: number, duration_us: number, latency_us: number}} header
+ * @property {{seed: number, servers: number, clients?: number, duration_us: number, latency_us: number}} header
  * @property {string} hash
  * @property {Verdict | null} failure
  * @property {{submit: boolean, restart: boolean, standard_messages: boolean}} supports
@@ -44,7 +44,7 @@
  * @property {TraceFile} trace
  *
  * @typedef {{line: number, text: string, what: string, verb: string, due_us: number, at_us: number | null,
- *   skipped: string | null, pending: boolean, servers: number[], leader: number | null, message: string | null,
+ *   skipped: string | null, pending: boolean, nodes?: number[], leader: number | null, message: string | null,
  *   command: string | null, accepted: {index: number, term: number, command: string} | null}} Action
  */
 
