@@ -102,7 +102,7 @@ pub enum Command {
     Replay(RunArguments),
     /// Print every event of a run, with one column per server.
     Trace(TraceArguments),
-    /// Open an interactive space-time diagram of a run in a browser.
+    /// Write a run as a single web page, and open it.
     View(ViewArguments),
     /// Export part of a run as an SVG diagram.
     Draw(DrawArguments),
