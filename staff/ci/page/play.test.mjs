@@ -301,7 +301,7 @@ for (const code of [["--bug", "K01"], REFERENCE]) {
     assert.match(await verdict(), code === REFERENCE ? /^No violation/ : /^Fails/);
     if (code === REFERENCE) await stepUntil(() => tab.locator(".client:not([data-pending])", { hasText: "get" }).count());
     else await click("Go to failure");
-    const value = code === REFERENCE ? '"[a]"' : '"[a][a]"';
+    const value = code === REFERENCE ? '"apples,"' : '"apples,apples,"';
     assert.ok((await tab.innerText(".client")).endsWith(value));
     assert.equal(await tab.locator(".client[data-proof], .timeline .proof").count(), code === REFERENCE ? 0 : 2);
     await click(leader);

@@ -24,7 +24,7 @@ class Controls {
     this.form.addEventListener("submit", (event) => {
       event.preventDefault();
       const { name, command: { value } } = this;
-      session.act((outcome) => `submit ${name} ${JSON.stringify(value || unusedCommand(outcome))}`);
+      session.act((outcome) => `submit ${name} ${JSON.stringify(value || firstUnused(COMMANDS, outcome))}`);
       this.form.reset();
     });
     byId("state").prepend(this.element);
@@ -34,9 +34,8 @@ class Controls {
   /** @param {string} verb */
   invoke(verb) {
     const [name, key, value] = [this.name, this.key.value, this.value.value];
-    // The brackets keep appended values apart, which lets a report tell which one was lost or repeated.
     this.session.act((outcome) => {
-      const operands = verb === "get" ? [key] : [key, value || `[${unusedCommand(outcome)}]`];
+      const operands = verb === "get" ? [key] : [key, value || firstUnused(VALUES, outcome)];
       return [verb, name, ...operands.map((text) => JSON.stringify(text))].join(" ");
     });
     this.value.value = "";

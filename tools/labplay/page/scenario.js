@@ -34,13 +34,20 @@ function withAction(text, outcome, time, action) {
   return `${withRoomAfter(past, outcome, time).trimEnd()}\nat ${time / 1e6}s ${action}\n`;
 }
 
+/** The default commands for Raft. */
+const COMMANDS = [..."abcdefghijklmnopqrstuvwxyz"];
+
+/** The default values for clients. A report can locate a value in the logs only if it has at least seven bytes. */
+const VALUES = ["apples,", "bananas,", "cherries,", "grapes,", "lemons,", "mangoes,", "oranges,", "peaches,"];
+
 /**
- * A command that the scenario does not contain yet: `a` to `z`, then `a1`, and so on.
+ * The first of `choices` that the scenario does not contain yet. Once all are taken, they are numbered.
+ * @param {string[]} choices
  * @param {Outcome} outcome
  */
-function unusedCommand({ actions }) {
+function firstUnused(choices, { actions }) {
   for (let number = 0; ; number++) {
-    const command = (10 + (number % 26)).toString(36) + (Math.floor(number / 26) || "");
-    if (!actions.some((action) => action.command === command || action.command === `[${command}]`)) return command;
+    const choice = choices[number % choices.length].replace(/\w+/, (word) => word + (Math.floor(number / choices.length) || ""));
+    if (!actions.some(({ command }) => command === choice)) return choice;
   }
 }

@@ -51,10 +51,11 @@ class ScenarioSession extends Session {
     super.enqueue(() => task().finally(() => this.store()));
   }
 
-  /** No action can follow a failure. */
+  /** No action can follow a failure, or the end of a run with `finish`. */
   get canAct() {
     const { page } = this;
-    return page !== undefined && !this.todo && !(page.run.verdict && page.player.time >= page.run.stop);
+    if (!page || this.todo) return false;
+    return page.player.time < page.run.stop || !(page.run.verdict ?? page.run.fired.some(({ verb }) => verb === "finish"));
   }
 
   /** An edited file replaces the page's text, and Undo brings that back. */

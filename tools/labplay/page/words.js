@@ -96,7 +96,7 @@ const playWords = {
     service: [
       ["clients 2", localized("up to 3", "最多 3 个")],
       ["limit 1000", localized("bytes before a snapshot (3B)", "超过该字节数则做快照（3B）")],
-      ['at 1s append C0 "k" "[a]"', '`put`, `get C0 "k"`'],
+      ['at 1s append C0 "k" "apples,"', '`put`, `get C0 "k"`'],
     ],
     faults: [
       ["at 0s hold timers S1", localized("or `release timers`", "或 `release timers`")],

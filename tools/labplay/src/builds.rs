@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
 use lab::Error;
-use lab::build::scenario;
+use lab::build::scenario::{self, Subject};
 use lab::commands::{RecordedRun, record_test};
 use lab::kit::{Code, Kit};
 use lab::run::scenario::Runner;
@@ -38,6 +38,9 @@ pub(crate) struct Status {
     building: bool,
     /// Why the last build failed.
     errors: Option<String>,
+    /// What the last successful build can run.
+    #[serde(skip)]
+    subject: Option<Subject>,
     #[serde(skip)]
     pub(crate) latest: Option<Arc<Build>>,
 }
@@ -46,8 +49,8 @@ pub(crate) struct Status {
 pub(crate) struct Builds {
     task: Option<Task>,
     status: Mutex<Status>,
-    /// The files that the last build started with.
-    attempted: Mutex<Option<Sources>>,
+    /// The inputs of the last build. Locked during a build.
+    attempted: Mutex<Option<(Subject, Sources)>>,
     /// Each run of a scenario holds this for reading.
     running: RwLock<()>,
 }
@@ -59,7 +62,12 @@ impl Builds {
 
     /// A build that does not depend on the student's files.
     pub(crate) fn fixed(build: Build) -> Builds {
-        let status = Status { version: 1, latest: Some(build.into()), ..Status::default() };
+        let status = Status {
+            version: 1,
+            subject: Some(Subject::Service),
+            latest: Some(build.into()),
+            ..Status::default()
+        };
         Builds { status: status.into(), ..Builds::default() }
     }
 
@@ -67,17 +75,20 @@ impl Builds {
         lock(&self.status).clone()
     }
 
-    /// Builds the student's code if it has changed. Fails only if interrupted; other errors go into the status.
-    pub(crate) fn update(&self, kit: &Kit) -> Result<(), Error> {
+    /// Builds the student's code if it has changed, or if `subject` has. Fails only if interrupted; other errors go into
+    /// the status.
+    pub(crate) fn update(&self, kit: &Kit, subject: Option<Subject>) -> Result<(), Error> {
         let Some(task) = &self.task else { return Ok(()) };
+        let mut attempted = lock(&self.attempted);
+        let subject = subject.or(attempted.as_ref().map(|last| last.0)).unwrap_or(Subject::Raft);
         let sources = sources::read(kit.root(), &[]);
-        if lock(&self.attempted).replace(sources.clone()).is_some_and(|last| last == sources) {
+        if attempted.replace((subject, sources.clone())) == *attempted {
             return Ok(());
         }
         lock(&self.status).building = true;
         let mut log = String::new();
         let product = match task {
-            Task::BuildRunner => scenario::build(kit, Code::STUDENT, Some(&mut log))
+            Task::BuildRunner => scenario::build_for(kit, Code::STUDENT, subject, Some(&mut log))
                 .and_then(|built| Runner::install(kit, &built, Code::STUDENT.suffix))
                 .map(Product::Runner),
             Task::RunTest(run) => record_test(kit, run, &mut log).map(Product::Trace),
@@ -88,6 +99,7 @@ impl Builds {
             Ok(product) => {
                 status.version += 1;
                 status.errors = None;
+                status.subject = Some(subject);
                 status.latest = Some(Build { product, sources }.into());
             }
             Err(interrupted @ Error::Interrupted(_)) => return Err(interrupted),
@@ -96,9 +108,14 @@ impl Builds {
         Ok(())
     }
 
-    /// Like [`Runner::run`]. Returns `None` if there is no runner.
-    pub(crate) fn run(&self, scenario: &str) -> Option<Result<String, Error>> {
+    /// Like [`Runner::run`]. Returns `None` if the code that the scenario needs has never compiled.
+    pub(crate) fn run(&self, kit: &Kit, scenario: &str) -> Option<Result<String, Error>> {
         let _running = self.running.read();
+        // Lab 3 joins the build when a scenario gains clients, and leaves it if it might be what fails to compile.
+        let (needed, status) = (Some(Subject::of(scenario)), self.status());
+        if needed > status.subject || status.errors.is_some() {
+            self.update(kit, needed).ok().filter(|()| needed <= self.status().subject)?;
+        }
         let Product::Runner(runner) = &self.status().latest?.product else { return None };
         Some(runner.run("scenario", scenario))
     }

@@ -23,6 +23,7 @@ use std::thread;
 use std::time::Duration;
 
 use clap::Parser;
+use lab::build::scenario::Subject;
 use lab::commands::RecordedRun;
 use lab::exit::PASSED;
 use lab::kit::Kit;
@@ -54,6 +55,8 @@ struct Arguments {
     port: u16,
     #[arg(long, default_value_t = 5)]
     servers: u8,
+    #[arg(long)]
+    clients: Option<u8>,
     #[arg(long, default_value_t = 1)]
     seed: u64,
     #[arg(long)]
@@ -83,7 +86,7 @@ fn serve(arguments: &Arguments) -> Result<(), Error> {
     let url = http::listen(site.clone(), port).map_err(|error| {
         Error::Usage(format!("cannot listen on 127.0.0.1:{port}: {error}\nchoose another port with --port"))
     })?;
-    site.builds.update(&site.kit)?;
+    site.builds.update(&site.kit, Some(Subject::of(&scenario)))?;
     if let Some(file) = &arguments.scenario
         && let Some(mistake) = site.syntax_error(&scenario)
     {
@@ -92,7 +95,7 @@ fn serve(arguments: &Arguments) -> Result<(), Error> {
 
     let what = if !arguments.no_open && os::open_url(&url) { "opening" } else { "the cluster is at" };
     put(format_args!("{what} {url}\npress Ctrl-C to quit\n"));
-    while !interrupt::requested() && site.builds.update(&site.kit).is_ok() {
+    while !interrupt::requested() && site.builds.update(&site.kit, None).is_ok() {
         thread::sleep(POLL_INTERVAL);
     }
     site.builds.shut_down();
@@ -116,9 +119,12 @@ fn site(kit: Kit, arguments: &Arguments) -> Result<Site, Error> {
         _ => ("scenario", Builds::new(Task::BuildRunner)),
     };
     let name = scenario.as_deref().and_then(Path::file_name).map(|name| name.display().to_string());
+    let clients = arguments.clients.map(|count| format!("clients {count}\n")).unwrap_or_default();
     let scenario = match scenario {
         Some(file) => Scenario::File(file.clone()),
-        None => Scenario::New(format!("raftlab scenario 1\nseed {seed}\nservers {servers}\nduration 10s\n")),
+        None => Scenario::New(format!(
+            "raftlab scenario 1\nseed {seed}\nservers {servers}\n{clients}duration 10s\n"
+        )),
     };
     Ok(Site { kit, session: Session { kind, name, options: options.clone() }, scenario, builds })
 }

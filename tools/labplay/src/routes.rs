@@ -131,7 +131,7 @@ impl Site {
                 Product::Trace(trace) => (Content::Text, picture::embedded(trace)),
                 Product::Runner(_) => return Err(not_found()),
             },
-            ("POST", "run") => (Content::Json, self.builds.run(body).ok_or_else(not_built)??),
+            ("POST", "run") => (Content::Json, self.builds.run(&self.kit, body).ok_or_else(not_built)??),
             _ => return Err(not_found()),
         })
     }
@@ -144,6 +144,6 @@ impl Site {
 
     /// The first mistake in a scenario. Only the runner can parse it, so this needs a successful build.
     pub(crate) fn syntax_error(&self, scenario: &str) -> Option<SyntaxError> {
-        serde_json::from_str::<RunResult>(&self.builds.run(scenario)?.ok()?).ok()?.error
+        serde_json::from_str::<RunResult>(&self.builds.run(&self.kit, scenario)?.ok()?).ok()?.error
     }
 }

@@ -206,6 +206,18 @@ fn saving_rebuilds_and_a_compiler_error_keeps_the_last_build() {
 }
 
 #[test]
+fn lab_3_is_built_only_for_a_scenario_with_clients() {
+    let server = Server::start("// raft");
+    let lab_3 = server.kit.path().join("labkv/src/server.rs");
+    disk::write(&lab_3, "// broken").unwrap();
+    assert_eq!(server.post("run", "clients 1").0, 409);
+    assert_eq!(server.post("run", "").1, r#"{"trace":"// raft"}"#);
+    assert_eq!(server.json("build")["errors"], Value::Null);
+    disk::write(&lab_3, "// kv").unwrap();
+    assert_eq!(server.post("run", "clients 1").1, r#"{"trace":"// raft// kv"}"#);
+}
+
+#[test]
 fn code_that_the_grader_rejects_is_not_run() {
     let server = Server::start("static mut TERM: u64 = 0;");
     assert!(server.json("build")["errors"].as_str().unwrap().contains("labraft/src/raft.rs:1"));

@@ -47,6 +47,9 @@ pub struct PlayArguments {
     #[arg(long, value_name = "N", default_value_t = 5, conflicts_with = "run")]
     #[arg(value_parser = value_parser!(u8).range(1..=7))]
     servers: u8,
+    /// The number of clients in a new scenario, up to 3. With clients, the servers run lab 3.
+    #[arg(long, value_name = "N", conflicts_with = "run", value_parser = value_parser!(u8).range(0..=3))]
+    clients: Option<u8>,
     /// The seed. Default: that of the test's last failing run, or 1 for a new scenario.
     #[arg(long, value_name = "S", allow_negative_numbers = true, value_parser = parse_seed)]
     seed: Option<u64>,
@@ -124,6 +127,7 @@ pub fn play_with(
             .arg(format!("--servers={}", arguments.servers))
             .args(arguments.seed.map(|seed| format!("--seed={seed}"))),
     };
+    server.args(arguments.clients.map(|clients| format!("--clients={clients}")));
     server.args(arguments.port.map(|port| format!("--port={port}")));
     server.args(arguments.no_open.then_some("--no-open"));
     if let Some(Runner { program, options, .. }) = &runner {
