@@ -172,7 +172,7 @@ class ScenarioSession extends Session {
 
   extend() {
     const { page } = this;
-    if (!page || !this.canAct || page.run.duration >= DURATION_MAX) return false;
+    if (!page || !this.canAct || page.run.end >= DURATION_MAX) return false;
     this.enqueue(async () => {
       await this.execute(withRoomAfter(this.text, /** @type {Outcome} */ (page.run.scenario), page.player.time));
       page.togglePlayback();

@@ -22,6 +22,8 @@ const REACTION_TIME = 100;
 class Network {
   /** @type {Map<number, string>} By send event, a scenario's names, such as `S0->S1 AppendEntries reply 3`. */
   names = new Map();
+  /** @type {number[] | undefined} */
+  cachedSteps;
 
   /** @param {Run} run */
   constructor(run) {
@@ -96,6 +98,10 @@ class Network {
 
   /** The times at which stepping stops: after each change, once the messages that it caused are under way. */
   steps() {
+    return (this.cachedSteps ??= this.findSteps());
+  }
+
+  findSteps() {
     const { run } = this;
     const times = new Float64Array([
       ...run.changes.event.map((event) => run.at[event]),

@@ -93,10 +93,8 @@ class Run {
     /** The term of each RequestVote, and of each reply that grants one. */
     this.votes = new Map(facts.votes);
 
-    /** When the run ended, and the length of its timeline, which in a scenario continues after a failure. */
     this.end = Math.max(this.at.at(-1) ?? 0, this.verdict?.at_us ?? file.run.length_us, 1);
-    this.duration = Math.max(this.end, scenario?.header.duration_us ?? 0);
-    /** When it failed or ended. A history is checked afterwards, so events can follow its violation. */
+    /** When the run failed or ended. A history is checked afterwards, so events can follow its violation. */
     this.stop = this.verdict?.at_us ?? this.end;
     /** A scenario's actions that were not skipped, in the order of execution. */
     this.fired = (scenario?.actions ?? [])

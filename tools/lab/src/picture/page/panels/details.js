@@ -21,7 +21,7 @@ function details(page) {
     parts.push(html("p", {}, button(html("code", {}, writeInWords(run.variables.describe(write))), () => page.goToWrite(write), { class: "link" })));
   }
   // Any change on the way to a violation may be the mistake, so no rule is cited to justify it.
-  const isSuspect = run.verdict?.chain.includes(event);
+  const isSuspect = run.verdict?.chain.includes(event) || run.verdict?.told.some(([told]) => told === event);
   for (const { server, what, old, value, first, rule } of run.changesOf(event)) {
     const entries = value < first ? say(words.logGone, { first, last: old }) : say(words.logNew, { first, last: value });
     const change = what === WHAT.LOG ? entries : [old, value].map((one) => valueInWords(run, server, what, one)).join(" → ");

@@ -75,7 +75,7 @@ class Source {
     return location && button(html("code", {}, label), () => {
       this.visited = location;
       this.page.draw();
-    }, { class: "link", title: location });
+    }, { class: "link", title: location, "aria-current": location === this.visited && "true" });
   }
 
   /**

@@ -30,7 +30,7 @@ class Timeline {
     render(this.picture, page.revision, () => this.shapes(run));
     set(this.element, { "--now": this.x(time) });
     set(this.range, { hidden: page.mode !== "diagram", "--from": from, "--to": to });
-    set(this.slider, { max: run.duration, "aria-valuetext": clock }).valueAsNumber = time;
+    set(this.slider, { max: run.end, "aria-valuetext": clock }).valueAsNumber = time;
     byId("clock").textContent = clock;
     const toggle = isPlaying ? "pause" : "play";
     render(byId("transport"), toggle, () => [
@@ -42,7 +42,7 @@ class Timeline {
 
   /** @param {number} time */
   x(time) {
-    return `${(100 * time) / this.page.run.duration}%`;
+    return `${(100 * time) / this.page.run.end}%`;
   }
 
   /** @param {Run} run */
@@ -58,9 +58,9 @@ class Timeline {
       const name = height >= 8 ? run.names[node] : group && node === group.first + (group.servers >> 1) ? group.letter : "";
       if (name.length <= 3) shapes.push(svg("text", { x: -18, y: (lane + 0.5) * height }, name));
     });
-    const power = 10 ** Math.floor(Math.log10(run.duration / 6));
-    const tick = power * ([1, 2, 5].find((factor) => run.duration / (factor * power) <= 6) ?? 10);
-    for (let time = 0; time <= run.duration; time += tick) {
+    const power = 10 ** Math.floor(Math.log10(run.end / 6));
+    const tick = power * ([1, 2, 5].find((factor) => run.end / (factor * power) <= 6) ?? 10);
+    for (let time = 0; time <= run.end; time += tick) {
       shapes.push(svg("text", { x: this.x(time), y: bottom + 10 }, run.file.run.counts_lines ? String(time / 1e3) : `${time / 1e6} s`));
     }
     shapes.push(...run.fired.map(({ at }) => svg("circle", { cx: this.x(at), cy: -5, r: 3 })));
@@ -80,8 +80,8 @@ function timelineBars(run, nodes) {
   /** @type {(node: number, from: number, to: number, look: string, colour?: string, least?: number) => void} */
   const add = (node, from, to, look, colour = "", least = 0) => {
     const path = paths.get(look + colour) ?? { class: look, "--term": colour, d: "" };
-    const width = Math.max(((to - from) * TIMELINE_UNITS) / run.duration, least);
-    path.d += `M${((to * TIMELINE_UNITS) / run.duration).toFixed(1)} ${nodes.indexOf(node) + 0.5}h${(-width).toFixed(1)}`;
+    const width = Math.max(((to - from) * TIMELINE_UNITS) / run.end, least);
+    path.d += `M${((to * TIMELINE_UNITS) / run.end).toFixed(1)} ${nodes.indexOf(node) + 0.5}h${(-width).toFixed(1)}`;
     paths.set(look + colour, path);
   };
   for (const node of nodes) {
