@@ -25,6 +25,7 @@ before(async () => {
 });
 
 afterEach(async () => {
+  await tab.unrouteAll({ behavior: "wait" });
   await tab.context().close();
   assert.deepEqual(noise.splice(0), []);
 });

@@ -9,7 +9,7 @@ class Controls {
   name = "";
   command = html("input", { "aria-label": playWords.command, maxlength: 30, autocomplete: "off" });
   form = html("form", { class: "row" }, this.command, html("button", { class: "primary", "aria-keyshortcuts": "s" }, playWords.submit));
-  key = html("input", { "aria-label": playWords.key, placeholder: playWords.key, value: "k", maxlength: 30, size: 4 });
+  key = html("input", { "aria-label": playWords.key, placeholder: playWords.key, maxlength: 30, size: 4 });
   value = html("input", { "aria-label": playWords.value, placeholder: playWords.value, maxlength: 30, size: 12 });
   operations = html("div", { class: "stack" },
     html("div", { class: "row" }, this.key, this.value),
@@ -47,7 +47,7 @@ class Controls {
    * @param {Attributes} [attributes]
    */
   button(label, action, attributes) {
-    return button(label, () => this.session.act(() => action), attributes);
+    return button(label, () => this.session.act(() => action), { ...attributes, pointerenter: () => this.session.prefetch(action) });
   }
 
   /**
@@ -55,7 +55,7 @@ class Controls {
    * @param {Server[]} servers
    * @param {Outcome} outcome
    */
-  draw({ node, run, source, player }, servers, { supports }) {
+  draw({ node, run, source, player }, servers, { supports, actions }) {
     this.name = run.names[node];
     this.hint.hidden = !this.session.canAct;
     // The source panel needs the room.
@@ -66,6 +66,7 @@ class Controls {
     this.form.hidden = !supports.submit || clients.length > 0;
     this.operations.hidden = !client;
     if (client) {
+      this.key.defaultValue = actions.findLast(({ key }) => key)?.key ?? "k";
       render(this.faults, [client.name, client.isCutFrom, hasCuts], () => [this.links(client, servers, hasCuts)]);
       return;
     }

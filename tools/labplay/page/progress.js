@@ -2,7 +2,7 @@
 "use strict";
 
 /** A shorter period could be a few split votes. The state is sampled at the given interval. In microseconds. */
-const NO_PROGRESS = { least: 3e6, interval: 100e3 };
+const NO_PROGRESS = { least: 3e6, interval: 250e3 };
 
 /**
  * The first such period.

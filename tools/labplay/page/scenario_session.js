@@ -18,6 +18,8 @@ class ScenarioSession extends Session {
   todo = "";
   /** @type {ReturnType<typeof findLackOfProgress>} */
   lackOfProgress = null;
+  /** @type {{text: string, result: Promise<string>, isDone: boolean} | null} See `prefetch`. */
+  prefetched = null;
   controls = new Controls(this);
   panel = new ScenarioPanel(this);
 
@@ -60,6 +62,7 @@ class ScenarioSession extends Session {
 
   /** An edited file replaces the page's text, and Undo brings that back. */
   async refresh() {
+    this.prefetched = null;
     // A deleted file leaves the page's text as it is.
     const original = this.build.scenario || this.original === null ? await request("scenario") : this.original;
     const isReplaced = original !== this.original && original !== this.text && (await this.edit(original));
@@ -74,7 +77,7 @@ class ScenarioSession extends Session {
    */
   async execute(text, time) {
     const { draft, mistake, editor } = this.panel;
-    const outcome = JSON.parse(await request("run", { body: text }));
+    const outcome = JSON.parse(await (this.prefetched?.text === text ? this.prefetched.result : request("run", { body: text })));
     // A rebuild or a reload must not discard a draft.
     if (outcome.error || text !== this.text) {
       draft.value = text;
@@ -142,6 +145,19 @@ class ScenarioSession extends Session {
       page.view.node = page.node;
       await this.edit(withAction(this.text, scenario, time, describe(scenario, page)), time + REACTION_TIME);
     });
+  }
+
+  /**
+   * Runs an action while the pointer is on its button, because the run takes most of a click's time.
+   * @param {string} action
+   */
+  prefetch(action) {
+    const { page } = this;
+    if (!page?.run.scenario || page.player.isPlaying || this.prefetched?.isDone === false) return;
+    const text = withAction(this.text, page.run.scenario, page.player.time, action);
+    const prefetched = { text, result: request("run", { body: text }), isDone: false };
+    this.prefetched = prefetched;
+    Promise.allSettled([prefetched.result]).then(() => (prefetched.isDone = true));
   }
 
   /** @param {Action} action */

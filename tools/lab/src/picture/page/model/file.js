@@ -45,7 +45,7 @@
  *
  * @typedef {{line: number, text: string, what: string, verb: string, due_us: number, at_us: number | null,
  *   skipped: string | null, pending: boolean, nodes?: number[], leader: number | null, message: string | null,
- *   command: string | null, accepted: {index: number, term: number, command: string} | null}} Action
+ *   key?: string | null, command: string | null, accepted: {index: number, term: number, command: string} | null}} Action
  */
 
 /** The event kinds and their numeric codes in the file. */
