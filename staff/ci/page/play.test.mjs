@@ -224,7 +224,7 @@ test("a reload keeps the actions, the moment, a draft and the undo history", asy
   await tab.getByLabel("Scenario text").fill("a draft");
   const state = () => Promise.all([actions(), verdict(), tab.innerText("#clock"), tab.inputValue("#text")]);
   const before = await state();
-  await tab.waitForFunction("location.hash.includes(`t=${page.player.time / 1000}`)");
+  await tab.waitForFunction(() => location.hash.includes(`t=${Reflect.get(window, "page").player.time / 1000}`));
   await tab.reload();
   await idle();
   assert.deepEqual(await state(), before);

@@ -61,22 +61,22 @@ test("a released scenario opens, and an option for another kind of run is refuse
   }
 });
 
-test("saving reruns a test's seed, and markup in the source stays text", async () => {
-  await play(["2a::initial_election", "--seed", "18446744073709551615"], KIT);
-  assert.match(await tab.innerText("#verdict"), /start a thread/);
-  const [file, markup] = [`${KIT}/labraft/src/raft.rs`, "</pre><img src=x>"];
-  const edited = `raft.state.lock().commit_index = 7; // ${markup}\n        raft`;
-  writeFileSync(file, readFileSync(file, "utf8").replace(/todo!\("2A: start a thread.*/, edited));
-  await tab.locator("#verdict", { hasText: "return the current term" }).waitFor({ timeout: 300_000 });
-  assert.equal(await tab.innerText("#title"), "2a::initial_election, seed 18446744073709551615");
-  await value("commit_index").click();
-  assert.ok((await tab.innerText("#source mark")).endsWith(`= 7; // ${markup}`));
-  assert.equal(await tab.locator("img").count(), 0);
-});
-
 test("on the skeleton, the page plays a recorded election and says what to write", async () => {
   await play([], KIT);
   assert.match(await tab.innerText("#problems"), /recorded election[^]*raft\.rs:\d+/);
   await nextLeader();
   for (const part of ["#banner", "#controls", "#scenario"]) assert.ok(await tab.isHidden(part), part);
+});
+
+test("saving reruns a test's seed, and markup in the source stays text", async () => {
+  await play(["2a::initial_election", "--seed", "18446744073709551615"], KIT);
+  assert.match(await tab.innerText("#verdict"), /start a thread/);
+  const [file, markup] = [`${KIT}/labraft/src/raft.rs`, "</pre><img src=x>"];
+  const edited = `raft.state.lock().commit_index = 7; // ${markup}\n        raft`;
+  writeFileSync(file, readFileSync(file, "utf8").replace(/todo!\("2A: start a thread.*/, edited).replace(/todo!\("2A: return the current.*/, "(0, false)"));
+  await tab.locator("#verdict", { hasText: "liveness" }).waitFor({ timeout: 300_000 });
+  assert.equal(await tab.innerText("#title"), "2a::initial_election, seed 18446744073709551615");
+  await value("commit_index").click();
+  assert.ok((await tab.innerText("#source mark")).endsWith(`= 7; // ${markup}`));
+  assert.equal(await tab.locator("img").count(), 0);
 });

@@ -1,4 +1,4 @@
-//! Draws groups, shards and migrations in a static diagram, mirroring the interactive page (`page/group_lanes.js`).
+//! Draws groups, shards and migrations in a static diagram, mirroring the interactive page (`diagram/group_lanes.js`).
 
 use std::time::Duration;
 

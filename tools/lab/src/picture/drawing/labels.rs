@@ -1,6 +1,6 @@
 //! Tracks the space that text occupies in a static diagram, so that no two labels overlap.
 //!
-//! `page/labels.js` does the same for the page.
+//! `diagram/labels.js` does the same for the page.
 
 use std::cell::RefCell;
 use std::ops::Range;

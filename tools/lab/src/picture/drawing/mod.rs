@@ -1,4 +1,4 @@
-//! Draws part of a run as a static SVG diagram, mirroring the interactive page (`page/lanes.js`).
+//! Draws part of a run as a static SVG diagram, mirroring the interactive page (`diagram/lanes.js`).
 
 mod canvas;
 mod groups;

@@ -114,7 +114,7 @@ const words = {
     off: localized(
       "To see the real values, add `#[derive(Debug)]` to your state, and create its lock with `Mutex::watched(state)`.",
       "要查看真实的值，请给状态加上 `#[derive(Debug)]`，并用 `Mutex::watched(state)` 创建它的锁。"),
-    available: localized("This run did not record variables. Rerun it with `cargo lab play`.", "这次运行没有记录变量。请用 `cargo lab play` 重新运行。"),
+    available: localized("This run did not record variables. One that ends at a `todo!` never does.", "这次运行没有记录变量。停在 `todo!` 的运行不会记录变量。"),
     polled: localized("These are the values at the last call to `watch`.", "这些是上一次调用 `watch` 时的值。"),
     sampled: localized("The state is large, so some changes appear late and without their line.", "状态很大，有些变化会延迟出现，且没有行号。"),
     failed: localized("Watching failed: `Debug` panicked, printed, took a lock or ran too long.", "监视失败：`Debug` 发生了 panic、打印、加锁或运行过久。"),
