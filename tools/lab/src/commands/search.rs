@@ -34,7 +34,7 @@ pub struct SearchArguments {
     #[arg(value_name = "STAGE", value_parser = SEARCH_STAGES, ignore_case = true)]
     stage: Option<String>,
     /// The time budget.
-    #[arg(long, value_name = "N", default_value_t = 20, value_parser = value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "N", default_value_t = 60, value_parser = value_parser!(u32).range(1..))]
     seconds: u32,
     /// The number of servers, up to 7.
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = value_parser!(u8).range(1..=7))]
