@@ -312,7 +312,7 @@ fn an_append_whose_reply_is_lost_is_retried_and_executed_once() {
     let scenario = include_str!("../handouts/scenarios/lost-reply.scenario").parse().unwrap();
     let execution = run(&scenario, Recording::Details);
     let is_retry =
-        |site: &Site| matches!(site, Site::Sent(message) if message.to_string() == "C0->S0 PutAppend 2");
+        |site: &Site| matches!(site, Site::Sent(message) if message.to_string() == "C0->S1 PutAppend 1");
     assert!(execution.sites.iter().any(|(_, site)| is_retry(site)));
     assert!(results(&execution)[1].ends_with(r#"-> "apples,""#));
     assert_eq!((&execution.outcomes[2].nodes, &execution.outcomes[2].servers), (&vec![1, 4], &vec![0]));
@@ -422,6 +422,13 @@ fn a_search_makes_the_same_runs_with_any_number_of_workers() {
     let (code, report) = search(&["2a", "--seconds=600", "--jobs=1"]);
     assert!(code == Some(0) && report.starts_with("No violation in "), "{report}");
     assert_eq!(search(&["2a", "--seconds=600", "--jobs=5"]), (code, report));
+}
+
+#[test]
+fn a_search_of_the_service_finds_nothing_in_the_reference() {
+    let output = program(&["search", "3b", "--servers=1", "--seeds=1", "--seconds=600"], b"");
+    let report = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success() && !report.contains(" 0 of 0 "), "{report}");
 }
 
 #[test]

@@ -15,11 +15,12 @@ pub(super) const FAULTS: [&str; 3] = ["no faults", "one fault", "two faults"];
 /// What the runs of a pass contain.
 pub(super) fn name_pass((workload, kinds): Pass) -> String {
     let faults = if kinds == [Kind::Stall] { "a stalled thread" } else { FAULTS[kinds.len()] };
-    match workload {
-        Workload::Steady => faults.into(),
-        Workload::Failover if kinds.is_empty() => "failover".into(),
-        Workload::Failover => format!("failover and {faults}"),
-    }
+    let event = match workload {
+        Workload::Steady => return faults.into(),
+        Workload::Failover => "failover",
+        Workload::PowerFailure => "a power failure",
+    };
+    if kinds.is_empty() { event.into() } else { format!("{event} and {faults}") }
 }
 
 /// Lists the steps that fired, and then the violation.
@@ -61,10 +62,13 @@ pub(super) fn describe(
             }
             Action::Isolate(_) => format!("Fault: S{} is isolated.", isolated.insert(outcome.servers[0])),
             Action::HealAll => format!("S{} is reconnected.", isolated.take()?),
+            Action::Cut(one, other) => format!("{one} and {other} are partitioned."),
+            Action::HealLink(one, other) => format!("{one} and {other} are reconnected."),
             Action::Restart(server) => match step.trigger {
                 Some(Trigger::Server(_, Point::BeforeSave)) => {
                     format!("Fault: {server} crashes just before a save, and restarts.")
                 }
+                Some(Trigger::Leadership(_)) => format!("{server} loses power and restarts."),
                 Some(_) => format!("Fault: {server} crashes just after a save, and restarts."),
                 None => format!("Fault: {server} crashes and restarts."),
             },

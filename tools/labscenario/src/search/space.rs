@@ -16,16 +16,17 @@ use crate::support::Support;
 /// commands, and thus a snapshot.
 const OUTAGE: Duration = Duration::from_millis(100);
 
-/// A stall can outlast this many of its server's saves.
-const SAVES_PER_STALL: usize = 3;
+/// A stall can outlast this many of its server's saves. The service's runs are longer, so it gets fewer.
+const SAVES_PER_STALL: usize = 4;
+const SAVES_PER_SERVICE_STALL: usize = 2;
 
 /// A set of faults.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
     /// Any fault of the network, or a crash.
     External,
-    /// The external faults that a service can tell apart: those of a client's messages, and of whole servers.
-    Coarse,
+    /// A fault of a client's message, or of the server that has just replied.
+    Client,
     /// A thread stalls after an unlock.
     Stall,
 }
@@ -35,8 +36,8 @@ pub(super) type Pass = (Workload, &'static [Kind]);
 
 /// The passes of a search, in order.
 pub(super) fn passes(stage: Stage, servers: usize) -> impl Iterator<Item = Pass> {
-    use Kind::{Coarse, External, Stall};
-    use Workload::{Failover, Steady};
+    use Kind::{Client, External, Stall};
+    use Workload::{Failover, PowerFailure, Steady};
     const RAFT: &[Pass] = &[
         (Steady, &[]),
         (Steady, &[External]),
@@ -50,14 +51,17 @@ pub(super) fn passes(stage: Stage, servers: usize) -> impl Iterator<Item = Pass>
         (Steady, &[]),
         (Steady, &[External]),
         (Steady, &[Stall]),
+        (PowerFailure, &[]),
+        (PowerFailure, &[External]),
+        (PowerFailure, &[Stall]),
         (Failover, &[]),
         (Failover, &[External]),
         (Failover, &[Stall]),
-        (Steady, &[Coarse, Coarse]),
+        (Steady, &[Client, Client]),
     ];
     let all = if stage < Stage::Service { RAFT } else { SERVICE };
     // A failover needs a majority without the leader.
-    all.iter().copied().filter(move |&(workload, _)| workload == Steady || servers >= 3)
+    all.iter().copied().filter(move |&(workload, _)| workload != Failover || servers >= 3)
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -99,28 +103,27 @@ impl Candidate {
         workload: Workload,
         kind: Kind,
     ) -> BTreeSet<(Duration, Fault)> {
-        let mut faults = if kind == Kind::Stall { stalls(sites) } else { BTreeSet::new() };
-        for (at, site) in sites.iter().filter(|_| kind != Kind::Stall) {
+        if kind == Kind::Stall {
+            return stalls(
+                sites,
+                if stage < Stage::Service { SAVES_PER_STALL } else { SAVES_PER_SERVICE_STALL },
+            );
+        }
+        let mut faults = BTreeSet::new();
+        for &(at, ref site) in sites {
             match *site {
-                Site::Sent(ref message) => {
-                    faults.extend(
-                        self.faults_after(message, kind).into_iter().map(|fault| (after(*at), fault)),
-                    );
+                Site::Sent(ref message) if message.is_clients || kind == Kind::External => {
+                    faults.extend(self.faults_after(message).into_iter().map(|fault| (after(at), fault)));
                     // A server that fails to save has no other site.
-                    if let [Target::Server(sender), _] = message.ends()
-                        && stage >= Stage::Crashes
-                        && workload == Workload::Failover
-                    {
-                        faults.insert((after(*at), Fault::Restart(sender, None)));
+                    if !message.is_clients && stage >= Stage::Crashes && workload == Workload::Failover {
+                        faults.insert((after(at), Fault::Restart(message.from, None)));
                     }
                 }
-                Site::Saved(server) if stage >= Stage::Crashes => {
-                    faults.insert((after(*at), Fault::Restart(server, None)));
-                    if kind == Kind::External {
-                        let crash = |point| (before(*at), Fault::Restart(server, Some(point)));
-                        faults.extend([Point::BeforeSave, Point::AfterSave].map(crash));
-                    }
-                }
+                Site::Saved(server) if stage >= Stage::Crashes && kind == Kind::External => faults.extend([
+                    (before(at), Fault::Restart(server, Some(Point::BeforeSave))),
+                    (before(at), Fault::Restart(server, Some(Point::AfterSave))),
+                    (after(at), Fault::Restart(server, None)),
+                ]),
                 _ => {}
             }
         }
@@ -129,13 +132,15 @@ impl Candidate {
     }
 
     /// The faults that can strike while a message is in flight.
-    fn faults_after(&self, message: &MessageId, kind: Kind) -> Vec<Fault> {
-        let mut faults = Vec::new();
-        if !message.is_clients {
-            faults.push(Fault::Isolate(message.from));
-            faults.extend(message.is_reply.then_some(Fault::Isolate(message.to)));
-        }
-        if !self.intercepts(message) && (message.is_clients || kind == Kind::External) {
+    fn faults_after(&self, message: &MessageId) -> Vec<Fault> {
+        let MessageId { from, to, is_clients, is_reply, .. } = *message;
+        let mut faults = match (is_clients, is_reply) {
+            (false, false) => vec![Fault::Isolate(from)],
+            (false, true) => vec![Fault::Isolate(from), Fault::Isolate(to)],
+            (true, false) => Vec::new(),
+            (true, true) => vec![Fault::Isolate(from), Fault::Restart(from, None)],
+        };
+        if !self.intercepts(message) {
             faults.extend([Fault::Lose, Fault::Delay].map(|fault| fault(message.clone())));
             // A caller never sees a second reply.
             if !message.is_reply {
@@ -193,27 +198,33 @@ impl Candidate {
     }
 }
 
-/// The stalls that last until the server has handled its next message, or has made one of its next saves.
-fn stalls(sites: &[(Duration, Site)]) -> BTreeSet<(Duration, Fault)> {
-    // A thread that polls has many stalls that span the same saves and end together. Only the shortest is kept.
+/// The stalls that last until the server has handled its next message, or has made one of its next `saves`.
+fn stalls(sites: &[(Duration, Site)], saves: usize) -> BTreeSet<(Duration, Fault)> {
+    // A thread that polls has many unlocks between two events of its server. Only the last is kept.
+    let mut events = BTreeMap::new();
     let mut starts = BTreeMap::new();
     for (index, (at, site)) in sites.iter().enumerate() {
-        let Site::Unlocked(server, ref file, line) = *site else { continue };
+        let (server, file, line) = match *site {
+            Site::Unlocked(server, ref file, line) => (server, file, line),
+            Site::Sent(MessageId { is_clients: true, is_reply: false, .. }) => continue,
+            Site::Sent(MessageId { from: server, .. }) | Site::Received(server) | Site::Saved(server) => {
+                events.insert(server, index);
+                continue;
+            }
+        };
         let since_armed = sites[..=index].iter().rev().take_while(|(time, _)| *time >= before(*at));
         let ordinal = since_armed.filter(|(_, other)| other == site).count();
         let reachable =
             sites[index..].iter().take_while(|(time, _)| after(*time) - nearest(*at) <= *STALL.end());
         let ends = |event: Site, count| {
-            let (mut last, events) = (None, reachable.clone().filter(move |(_, other)| *other == event));
-            events
-                .map(|(time, _)| after(*time))
-                .filter(move |&end| last.replace(end) != Some(end))
-                .take(count)
+            let (mut last, later) = (None, reachable.clone().filter(move |(_, other)| *other == event));
+            later.map(|(time, _)| after(*time)).filter(move |&end| last.replace(end) != Some(end)).take(count)
         };
-        for end in ends(Site::Received(server), 1).chain(ends(Site::Saved(server), SAVES_PER_STALL)) {
-            let saves = sites[index..].iter().take_while(|(time, _)| *time < end);
-            let saves = saves.filter(|(_, other)| *other == Site::Saved(server)).count();
-            starts.insert((server, Unlock { file: file.clone(), line, ordinal }, end, saves), *at);
+        for end in ends(Site::Received(server), 1).chain(ends(Site::Saved(server), saves)) {
+            starts.insert(
+                (server, Unlock { file: file.clone(), line, ordinal }, end, events.get(&server).copied()),
+                *at,
+            );
         }
     }
     let stall =

@@ -49,6 +49,8 @@ pub(super) enum Workload {
     Steady,
     /// Also isolates a leader, which then has to catch up: by a snapshot, if the stage has them.
     Failover,
+    /// Like `Steady`, but then all servers crash, and restart from their disks.
+    PowerFailure,
 }
 
 /// Actions, by milliseconds of leadership. No fault comes after the last of them.
@@ -58,7 +60,9 @@ impl Workload {
     pub(super) fn scenario(self, stage: Stage, servers: usize, seed: u64) -> Scenario {
         let mut steps = Vec::new();
         if self == Workload::Failover && stage < Stage::Service {
-            // Two candidates compete in the first term, and a voter can crash between their requests.
+            // Two candidates compete in the first term, and a voter can crash between their requests. If both
+            // win, neither hears of the other.
+            steps.push(Step::new(Duration::ZERO, Action::Cut(Target::Server(0), Target::Server(1))));
             steps.extend(
                 [(0, 0), (3, 1)]
                     .map(|(at, server)| Step::new(at * MS, Action::Timeout(Target::Server(server)))),
@@ -70,6 +74,10 @@ impl Workload {
         };
         for (time, actions) in self.script(stage) {
             steps.extend(actions.into_iter().map(|action| after(time * MS, action)));
+        }
+        if self == Workload::PowerFailure {
+            let restart = |server| after(self.faults_until(stage), Action::Restart(Target::Server(server)));
+            steps.extend((0..servers).map(restart));
         }
         steps.retain(|step| stage >= Stage::Commands || !matches!(step.action, Action::Submit(..)));
         steps.push(after(self.faults_until(stage) + AFTERMATH, Action::Finish));
@@ -99,10 +107,11 @@ impl Workload {
         };
         match self {
             // The last command follows all faults, and releases late messages.
-            Workload::Steady => {
+            Workload::Steady | Workload::PowerFailure => {
                 vec![(50, submit("a")), (100, submit("b")), (150, submit("c")), (250, submit("d"))]
             }
             Workload::Failover => vec![
+                (50, vec![Action::HealLink(Target::Server(0), Target::Server(1))]),
                 (50, submit("ab")),
                 (100, isolate_leader()),
                 // These conflict with the next leader's snapshot, and extend beyond it.
@@ -123,7 +132,7 @@ impl Workload {
         let put = |client, number| invoke(client, Operation::Put(value(client, number)));
         let append = |client, number| invoke(client, Operation::Append(value(client, number)));
         match self {
-            Workload::Steady => vec![
+            Workload::Steady | Workload::PowerFailure => vec![
                 (50, vec![put(0, 11), get(1)]),
                 (100, vec![append(0, 12), append(1, 13), get(1)]),
                 (150, vec![put(1, 14), get(0)]),

@@ -1,8 +1,9 @@
 //! The methods for scenarios, which choose their own values and never wait for a client.
 
 use harness_core::limits::{AGREED_POLL, AGREED_WITHIN, APPLIED_WITHIN};
-use harness_core::{OperationKind, Step, rule};
+use harness_core::rule;
 use labcheck::check_kv;
+use labraft::Index;
 
 use super::{Client, KvCluster};
 use crate::history::Invocation;
@@ -42,7 +43,7 @@ impl KvCluster {
     }
 
     /// Checks that all queued operations return, that every key can be read, and that every server applies a new
-    /// write. There must be a client, and no faults.
+    /// write and still takes snapshots. There must be a client, and no faults.
     pub fn check_progress(&mut self) {
         while self.clients.iter().any(|client| !client.queue.borrow().is_empty()) {
             self.check_operations();
@@ -54,24 +55,34 @@ impl KvCluster {
         self.check_history();
         self.check_applied_everywhere();
         if let Some(limit) = self.checks.limit() {
-            self.fill_logs(limit);
+            self.check_compaction(limit, KvCluster::put);
+            self.check_compaction(limit, |kv, client, key| _ = kv.get(client, key));
         }
     }
 
-    /// Writes so much that a server which no longer takes snapshots fails [`KvCluster::check_results`].
-    fn fill_logs(&mut self, limit: usize) {
-        let step = Step { kind: OperationKind::Put, key: 0, size: Some(limit) };
+    /// Repeats an operation until the servers must take a snapshot, and checks that they do.
+    fn check_compaction(&mut self, limit: usize, operation: fn(&mut KvCluster, Client, &str)) {
+        let key = format!("{PROGRESS_KEY:.<limit$}");
         for _ in 0..=LOG_FACTOR_MAX {
-            let operation = self.history.borrow_mut().new_step(0, PROGRESS_KEY, step);
-            let pending = self.begin_operation(Client(0), operation);
-            self.wait(&pending);
+            let before = self.last_applied();
+            operation(self, Client(0), &key);
+            // From 3C on, a get needs no log entry.
+            if self.last_applied() == before {
+                return;
+            }
         }
         self.context().wait_until(2 * SNAPSHOT_WITHIN, AGREED_POLL, || !self.checks.has_long_log());
+        self.checks.check_no_snapshot_overdue();
+    }
+
+    /// The last index that any server has applied.
+    fn last_applied(&self) -> Index {
+        (0..self.servers.len()).map(|server| self.checks.last_applied(server)).max().unwrap_or(0)
     }
 
     fn check_applied_everywhere(&mut self) {
         let (checks, servers) = (self.checks.clone(), 0..self.servers.len());
-        let index = servers.clone().map(|server| checks.last_applied(server)).max().unwrap_or(0);
+        let index = self.last_applied();
         let lagging = || servers.clone().find(|&server| checks.last_applied(server) < index);
         for _ in 0..APPLIED_WITHIN.as_secs() / AGREED_WITHIN.as_secs() {
             if self.context().wait_until(AGREED_WITHIN, AGREED_POLL, || lagging().is_none()) {

@@ -179,6 +179,10 @@ impl ServiceChecks {
         self.snapshots.check_needed();
     }
 
+    pub(crate) fn check_no_snapshot_overdue(&self) {
+        self.snapshots.check_none_overdue();
+    }
+
     /// The log size in bytes at which servers take a snapshot; `None` if snapshots are disabled.
     pub fn limit(&self) -> Option<usize> {
         self.snapshots.limit
