@@ -16,7 +16,7 @@ const playWords = {
   notBuilt: localized("Your code could not be built or run.", "你的代码无法构建或运行。"),
   previousBuild: localized("The page shows the previous build.", "页面显示的是上一次构建。"),
   example: localized("This is a recorded election.", "这是一次录制好的选举。"),
-  writeFirst: localized("Your own cluster appears here once it can hold one. Write this first, and save:", "等你的集群能够选举，它就会出现在这里。先写这一处，然后保存："),
+  writeFirst: localized("Your own cluster appears here as soon as you save code that elects a leader.", "保存了能选出领导者的代码之后，你自己的集群就会出现在这里。"),
   noProgress: localized("No progress from {from} to {to}.", "从 {from} 到 {to} 没有进展。"),
   noLeader: localized("A majority is connected, but it has no leader.", "多数服务器相互连通，却没有领导者。"),
   noCommit: localized("{leader} leads a connected majority, but does not commit entry {index}.", "{leader} 领导着连通的多数派，却没有提交条目 {index}。"),
