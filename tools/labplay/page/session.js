@@ -37,6 +37,12 @@ class Session {
   page;
   /** @type {Map<string, string>} */
   sources = new Map();
+
+  /** True for a trace file, which any code may have recorded. */
+  get isRecording() {
+    return this.about.kind === "trace" && !this.about.options;
+  }
+
   /** `scenario` is the hash of the open file, unless that cannot be read. */
   build = { version: 0, building: true, errors: "", scenario: "" };
   /** Why the last poll failed. */
@@ -109,8 +115,8 @@ class Session {
   }
 
   drawStatus() {
-    const { connectionError, about: { kind, options }, build: { building, errors } } = this;
-    const state = connectionError ? "disconnected" : building ? "building" : errors ? "broken" : kind === "trace" && !options ? "recorded" : "running";
+    const { connectionError, about: { options }, build: { building, errors } } = this;
+    const state = connectionError ? "disconnected" : building ? "building" : errors ? "broken" : this.isRecording ? "recorded" : "running";
     render(set(this.status, { "data-state": state }), state, () => [say(playWords[state], { code: options.trim() || playWords.yourCode })]);
     const notices = this.notices();
     render(this.problems, notices, () => notices.map(({ tone, title, text, output, time }) => html("div", { class: `notice ${tone}` },

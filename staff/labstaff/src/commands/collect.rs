@@ -19,7 +19,7 @@ Combine the results of a class that was graded in shards.
 
 `cargo lab grade DIR --shard 3/16 --out OUT` grades the third of sixteen shards. Once all shards are done, this command \
 writes grades.json into OUT and prints the table, just as a single run would. If results are missing, it lists them \
-with their shards, and writes nothing. A result for other files, tests or options than those of the latest run counts as \
+with their shards, and writes nothing. A result for other files, options or kits than those of the latest run counts as \
 missing. Rerun those shards: submissions that already have results are skipped.
 
 With --metadata, it applies the penalties for late days and attempts, without regrading.

@@ -284,8 +284,12 @@ fn read_records(
                     Record::Trace { file } => next_trace = Some(file),
                     Record::Seed { seed, outcome, trace_hash, virtual_ms, measures } => {
                         let trace = next_trace.take().map(|file| PackedTrace::of(&file));
+                        // A seed is reported again, in full, after the rerun for its variables.
+                        let earlier = run.seeds.pop_if(|last| last.seed == seed);
                         run.seeds.push(SeedRun { seed, outcome, trace_hash, virtual_ms, measures, trace });
-                        after_seed();
+                        if earlier.is_none() {
+                            after_seed();
+                        }
                     }
                     Record::Finished { outcome, source } => {
                         next_trace.take().into_iter().for_each(|file| run.add_trace(&file));

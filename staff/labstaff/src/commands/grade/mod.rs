@@ -255,6 +255,13 @@ fn check_reuse(earlier: &Plan, plan: &Plan, arguments: &GradeArguments) -> Resul
             "--only must use the same tests and options as the other submissions: `{before}`"
         ));
     }
+    let both = earlier.assignment.as_ref().zip(plan.assignment.as_ref());
+    if arguments.only.is_some() && both.is_some_and(|(old, new)| old.tests_hash != new.tests_hash) {
+        say(&folded(
+            "warning: the kit has changed since the other submissions were graded, so their results no longer count.\n\
+             Undo the change and repeat this command, or grade the class again without --only.",
+        ));
+    }
     if !earlier.has_tests_of(plan) && !earlier.late.is_empty() && arguments.metadata.is_none() {
         return refuse(format!(
             "the results folder has late days for other tests:\n  {before}\nFor another assignment, name a new folder \

@@ -127,8 +127,16 @@ fn end_with_report(fatal: &Fatal) {
         None => (grader.fatal(&ended, &violation), ended),
     };
     send_trace(&request, trace);
-    send(&request, &seed_record(&ended, outcome.clone()));
-    send(&request, &Record::Finished { outcome, source: entry.source });
+    send_verdict(&request, &ended, outcome, &entry.source);
+}
+
+/// Sends the outcome of a test that ends with this run.
+fn send_verdict(request: &RunRequest, last: &SeedRun, outcome: Outcome, source: &str) {
+    // A median fails the test, but none of its seeds.
+    if last.outcome.is_err() || outcome == Outcome::Passed {
+        send(request, &seed_record(last, outcome.clone()));
+    }
+    send(request, &Record::Finished { outcome, source: source.into() });
 }
 
 fn send_trace(request: &RunRequest, trace: Option<TraceFile>) {
@@ -160,11 +168,9 @@ fn answer(run: RunSpec<'_>, request: &RunRequest, source: &str) {
         false => Traces::Failures,
     };
     let replay_suffix = format!("{}{}", keep_option(request.keep.as_deref()), request.replay_suffix);
-    let before_watching = |decided: Decided| {
+    let before_watching = |recorded: &SeedRun, decided: Decided| {
         // `cargo lab` uses the last verdict. This one remains if the rerun aborts, which no hook can intercept.
-        if decided.outcome != Outcome::Passed {
-            send(request, &Record::Finished { outcome: decided.outcome.clone(), source: source.into() });
-        }
+        send_verdict(request, recorded, decided.outcome.clone(), source);
         *DECIDED.lock() = Some(decided);
     };
     let grader =

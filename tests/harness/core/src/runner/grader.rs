@@ -42,7 +42,7 @@ pub(super) struct Grader<'a> {
     pub(super) replay_suffix: &'a str,
     pub(super) traces: Traces,
     /// Called before a rerun that records variables. Without it, there is no such rerun.
-    pub(super) before_watching: Option<&'a dyn Fn(Decided)>,
+    pub(super) before_watching: Option<&'a dyn Fn(&SeedRun, Decided)>,
 }
 
 /// The result of a seed, which must stand even if the rerun for its variables terminates the process.
@@ -106,9 +106,14 @@ impl Grader<'_> {
             };
             let trace = trace.or_else(|| {
                 let suffix = self.replay_suffix;
-                // `Debug` code could affect later seeds through a static.
-                let is_last = outcome == Outcome::Passed && seed == seeds.last;
-                let watched = is_last.then(|| self.watched(&seed_run, None, suffix)).flatten();
+                // `Debug` code may run only once the whole test has passed.
+                let has_passed = is_recorded
+                    && outcome == Outcome::Passed
+                    && seed == seeds.last
+                    && exceeded(test, &mut metrics)
+                        .iter()
+                        .all(|median| !median.violation.rule.is_owned_by(test));
+                let watched = has_passed.then(|| self.watched(&seed_run, None, suffix)).flatten();
                 self.trace_of(watched.as_ref().unwrap_or(&seed_run), suffix, None)
             });
             after_seed(&seed_run, Judged { outcome: outcome.clone(), trace });
@@ -260,7 +265,10 @@ impl Grader<'_> {
         let outcome = violation.map_or(Outcome::Passed, |violation| {
             failure(violation, report(self.run.test, recorded.seed, violation, RunDetails::default(), suffix))
         });
-        before_watching(Decided { outcome, violation: violation.cloned(), replay_suffix: suffix.into() });
+        before_watching(
+            recorded,
+            Decided { outcome, violation: violation.cloned(), replay_suffix: suffix.into() },
+        );
         let focus = violation.map_or(recorded.virtual_time, |violation| violation.at);
         Some(with_variables(self.run, Config::new(recorded.seed), recorded.clone(), focus))
     }

@@ -4,6 +4,7 @@
 /**
  * @typedef {object} Host What `cargo lab play` adds to the page. A page in a file has none of it.
  * @property {Map<string, string>} [sources] The text of source files, by path.
+ * @property {boolean} [isRecording] True if the run may come from other source files.
  * @property {(page: Page, servers: Server[]) => void} [draw]
  * @property {(one: number, other: number) => void} [toggleLink]
  * @property {(sent: number, status: string) => HTMLElement[]} [messageActions]

@@ -131,6 +131,7 @@ const words = {
     "本文件不含源码。要在这里看到代码，请用 `cargo lab play` 打开这次运行。"),
   assignedIn: localized("The field is assigned in:", "给该字段赋值的函数："),
   noLine: localized("The line of this change was not recorded.", "没有记录这次变化的行号。"),
+  otherSource: localized("These are your current files. Other code may have recorded this trace.", "这里显示的是你当前的文件，而这份执行轨迹可能是用别的代码录下的。"),
   noSuchSource: localized("This line is not in your files.", "这一行不在你的文件中。"),
   close: localized("Close", "关闭"),
 

@@ -41,10 +41,11 @@ class Source {
       this.close();
       page.draw();
     });
+    const caveat = () => (page.host.isRecording ? html("p", { class: "origin" }, words.otherSource) : "");
     const isNew = render(panel, [page.revision, write, event, this.visited], () => {
       if (event !== null) {
         const location = run.variables.locations.get(event) ?? "";
-        return [html("div", { class: "row" }, html("h2", {}, run.inWords(event)), close()), html("code", { class: "location" }, location), this.listing(location)];
+        return [html("div", { class: "row" }, html("h2", {}, run.inWords(event)), close()), html("code", { class: "location" }, location), caveat(), this.listing(location)];
       }
       if (write === null) return [];
       const described = run.variables.describe(write);
@@ -58,6 +59,7 @@ class Source {
         html("p", { class: "origin" }, this.link(location, location), html("span", {}, say(words.thread, { thread })),
           cause === null ? "" : button(say(words.handling, { event: run.inWords(cause) }), () => page.choose(cause), { class: "link" }),
           this.assignments(field, location)),
+        caveat(),
         this.listing(this.visited || location),
       ];
     });
