@@ -22,7 +22,7 @@ static SUPPORT: LazyLock<Support> = LazyLock::new(|| Support::detect(|_| eprintl
 
 /// Runs a scenario that must pass.
 fn run(scenario: &Scenario, record: Recording) -> Execution {
-    let execution = Runner::new("test", scenario, *SUPPORT, record).run();
+    let execution = Runner::new("test", scenario, *SUPPORT, record).without_variables().run();
     if let Some(failure) = &execution.failure {
         panic!("{}\n{scenario}", failure.report);
     }

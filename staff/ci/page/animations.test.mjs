@@ -7,7 +7,7 @@ import { axeSource, launch } from "./browser.mjs";
 
 /**
  * What each caption claims, so that a new recording cannot contradict it. A server is a follower (f), candidate (c),
- * leader (l) or down (d), with its term and its log. Applied commands are in upper case.
+ * leader (l) or down (d), with its term and its log. A command is its first letter, in upper case once applied.
  */
 const STEPS = {
   "about/election": [
@@ -22,6 +22,8 @@ const STEPS = {
     "l1 f1 f1 f1 f1", "l1x f1x f1 f1 f1", "d1x f2x f2 f2 l2", "d1x f2x f2 f2 l2y",
     "l3x f3x f3 f3 d2y", "l3x f3x f3x f3x d2y", "d3x f4x f4x f4x l4y", "d3x f4y f4y f4y l4y",
   ],
+  "3a-service/lost-reply": ["l1a f1 f1", "l1A f1a f1a", "l1A f1A f1A", "l1Aa f1A f1A", "l1AA f1AA f1AA", "l1AA f1AA f1AA"],
+  "3a-service/stale-read": ["l1U f1U f1U", "l1U f1U f1U", "l1U f2U l2U", "l1U f2UP l2UP", "l1U f2UP l2UP", "l1U f2UP l2UP"],
 };
 
 /** @type {import("playwright-core").Browser} */
@@ -43,7 +45,7 @@ async function open(chapter, options) {
 const summarize = (figure) => [...figure.querySelectorAll(".server")].map((server, id) => {
   const role = server.matches(".crashed") ? "d" : server.classList[1][0];
   const commands = [...figure.querySelectorAll(`tr:nth-child(${id + 2}) .entry span`)];
-  const log = commands.map((one) => (one.closest(".applied") ? one.textContent?.toUpperCase() : one.textContent));
+  const log = commands.map((one) => (one.closest(".applied") ? one.textContent?.toUpperCase() : one.textContent)?.[0]);
   return role + server.textContent?.match(/ (\d+)/)?.[1] + log.join("");
 }).join(" ");
 

@@ -77,6 +77,12 @@ impl Runner {
         Runner { run, twin: None, outcomes, sites }
     }
 
+    /// Omits the watched variables, which take most of the time of a recorded run.
+    #[must_use]
+    pub fn without_variables(self) -> Runner {
+        Runner { twin: None, ..self }
+    }
+
     /// Runs the scenario.
     pub fn run(self) -> Execution {
         self.execution(self.twin.as_ref().map_or_else(|| self.run.run(), |twin| self.run.run_watched(twin)))
