@@ -37,12 +37,6 @@ class Session {
   page;
   /** @type {Map<string, string>} */
   sources = new Map();
-
-  /** True for a trace file, which any code may have recorded. */
-  get isRecording() {
-    return this.about.kind === "trace" && !this.about.options;
-  }
-
   /** `scenario` is the hash of the open file, unless that cannot be read. */
   build = { version: 0, building: true, errors: "", scenario: "" };
   /** Why the last poll failed. */
@@ -57,6 +51,11 @@ class Session {
     this.about = about;
     byId("menu").before(this.status);
     byId("notices").prepend(this.problems);
+  }
+
+  /** True for a trace file, which any code may have recorded. */
+  get isRecording() {
+    return this.about.kind === "trace" && !this.about.options;
   }
 
   /**
