@@ -42,8 +42,10 @@ pub(super) struct Grader<'a> {
     pub(super) replay_suffix: &'a str,
     pub(super) traces: Traces,
     /// Called before a rerun that records variables. Without it, there is no such rerun.
-    pub(super) before_watching: Option<&'a dyn Fn(&SeedRun, Decided)>,
+    pub(super) before_watching: Option<BeforeWatching<'a>>,
 }
+
+type BeforeWatching<'a> = &'a dyn Fn(&SeedRun, Decided);
 
 /// The result of a seed, which must stand even if the rerun for its variables terminates the process.
 #[derive(Clone)]
