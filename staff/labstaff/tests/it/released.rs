@@ -33,6 +33,17 @@ fn a_trace_file_with_groups_shows_the_steps_of_its_moves() {
     assert!(shown.contains("FAIL  K0 has sent Delete(shard 4, no. 2) to X"), "{shown}");
 }
 
+/// The file is from commit 8b0af254.
+#[test]
+fn a_trace_file_with_variables_shows_their_changes() {
+    let output =
+        lab(&["trace", path(&workspace().join("staff/released/variables.trace")), "--field", "data"]);
+    let shown = String::from_utf8_lossy(&output.stdout);
+    for part in ["data = {}", r#"data["k"] = "a""#, r#"data["k"]: "a" -> "aa""#, "labkv/src/server.rs:156"] {
+        assert!(shown.contains(part), "{shown}");
+    }
+}
+
 #[test]
 fn grading_results_can_be_put_together_and_exported() {
     let folder = released_grades();
