@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::support::{code, hand_in, lab, lab_in, path, read};
+use crate::support::{code, hand_in, lab, lab_in, path, read, target};
 
 #[test]
 fn a_score_is_shown_only_if_the_archive_compiles_in_a_pristine_kit() {
@@ -13,7 +13,10 @@ fn a_score_is_shown_only_if_the_archive_compiles_in_a_pristine_kit() {
     let skeleton = read(&kit.join(raft));
     let submit = |addition: &str, has_score: bool, parts: &[&str]| {
         hand_in(kit, "", &[(raft, &format!("{skeleton}{addition}\n"))]);
-        let output = lab_in(kit, &["submit"]).env_remove("COLUMNS").output().expect("the command can be run");
+        let mut command = lab_in(kit, &["submit"]);
+        // Other tests reset the shared target folder, under a lock that this test does not hold.
+        command.env("CARGO_TARGET_DIR", target().join("submitting"));
+        let output = command.env_remove("COLUMNS").output().expect("the command can be run");
         let said = String::from_utf8_lossy(&output.stderr);
         assert!(code(&output) == 0 && parts.iter().all(|part| said.contains(part)), "{said}");
         assert_eq!(String::from_utf8_lossy(&output.stdout).contains("score"), has_score, "{said}");
