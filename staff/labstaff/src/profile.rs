@@ -12,6 +12,8 @@ const LONG_SWEEP: u64 = 200;
 pub(crate) enum Profile {
     /// For a few runs per build: crates that must be rebuilt after a patch are not optimized.
     Unoptimized,
+    /// For a bundle of bugs: only this package, which has all their copies, is not optimized.
+    UnoptimizedLab(&'static str),
     /// The profile that students use.
     Dev,
     /// For long sweeps: each lab and its part of the harness is optimized as a single codegen unit.
@@ -35,6 +37,9 @@ impl Profile {
                 let rebuilt = of_labs.chain(["harness".into()]);
                 rebuilt.flat_map(|name| [set(&name, "opt-level=0"), set(&name, "debug=false")]).collect()
             }
+            Profile::UnoptimizedLab(package) => ["opt-level=0", "debug=false", "incremental=false"]
+                .map(|setting| set(package, setting))
+                .into(),
             Profile::Dev => Vec::new(),
             Profile::Optimized => {
                 let settings = ["opt-level=2", "codegen-units=1", "incremental=false"];

@@ -14,7 +14,7 @@ use super::collection::Collection;
 use super::grader::{Grader, Options};
 use super::outcome::Outcome;
 use super::selection::{Selection, Subject};
-use super::{steps, table};
+use super::{benchmark, steps, table};
 use crate::journal::Journal;
 use crate::pool;
 use crate::profile::Profile;
@@ -36,33 +36,10 @@ struct Job<'a> {
     overlay: Overlay,
 }
 
-/// Jobs that one work tree runs consecutively.
+/// Jobs that share a build.
 struct Group<'a> {
     jobs: Vec<Job<'a>>,
-    /// Their shared build, if the group has several jobs.
-    bundle: Option<Bundle>,
-}
-
-/// Bundles the Raft variants among `jobs`, and gives every other job a group of its own.
-fn groups<'a>(tree: &WorkTree, jobs: Vec<Job<'a>>) -> Vec<Group<'a>> {
-    let mut groups = Vec::new();
-    let mut bundles: BTreeMap<[bool; 2], (Vec<Job<'a>>, Vec<Member>)> = BTreeMap::new();
-    for job in jobs {
-        let member = match job.subject {
-            Subject::Variant(variant) => Member::of(&variant.name, tree.files(), &job.overlay),
-            _ => None,
-        };
-        match member {
-            Some(member) => bundles.entry(member.flags()).or_default().extend([(job, member)]),
-            None => groups.push(Group { jobs: vec![job], bundle: None }),
-        }
-    }
-    for (jobs, members) in bundles.into_values() {
-        let bundle = (jobs.len() > 1).then(|| bundle::of(members));
-        // The first group runs alone. Bundles come next, so that their long builds overlap with other work.
-        groups.insert(groups.len().min(1), Group { jobs, bundle });
-    }
-    groups
+    bundle: Bundle,
 }
 
 struct Batch<'a> {
@@ -131,6 +108,8 @@ pub(crate) fn run(
     if !entries.is_empty() {
         table::write(kit, &Collection::read(catalog, kit)?.bugs, &entries)?;
     }
+    let measured = results.iter().filter_map(|(_, outcome)| outcome.as_ref()?.measurement.as_ref());
+    benchmark::publish(kit, &Vec::from_iter(measured))?;
     let failed =
         results.iter().filter(|(_, outcome)| !outcome.as_ref().is_some_and(|outcome| outcome.is_expected));
     let failed: Vec<String> = failed.map(|(subject, _)| subject.id()).collect();
@@ -167,34 +146,75 @@ impl Batch<'_> {
                 Subject::Step(_) => (false, steps::stage_of(&job.subject.id()).to_owned()),
                 _ => (true, String::new()),
             });
-            let count = (jobs.len() / SUBJECTS_PER_TREE).clamp(1, pool::cores().min(TREES_MAX));
-            let groups = groups(tree, jobs);
-            // The first group builds the dependencies, which the other trees then copy.
-            results.extend(self.run_group(tree, &groups[0])?);
-            let replicas: Vec<WorkTree> =
-                (1..count).map(|number| tree.replica(number)).collect::<Result<_, _>>()?;
-            let trees: Vec<&WorkTree> = [tree].into_iter().chain(&replicas).collect();
-            let graded = pool::map(&trees, &groups[1..], |tree, group| self.run_group(tree, group))?;
-            results.extend(graded.into_iter().flatten());
+            let (groups, mut alone) = self.bundle(tree, jobs);
+            for group in groups {
+                match self.run_together(tree, &group)? {
+                    Some(graded) => results.extend(graded),
+                    None => alone.extend(group.jobs),
+                }
+            }
+            results.extend(self.run_separately(tree, &alone)?);
         }
         Ok(results)
     }
 
-    fn run_group<'a>(&self, tree: &WorkTree, group: &Group<'a>) -> Result<Vec<Graded<'a>>, Error> {
-        let mut bundle = group.bundle.as_ref();
-        let run = |job: &Job<'a>| {
-            let done = self.done.load(Ordering::Relaxed);
-            self.progress.say(format!("{done} of {} graded, now {}", self.total, job.subject.id()));
-            let mut result = self.grader.grade(tree, job.subject, &job.overlay, bundle);
-            // A variant that fails to compile must not prevent the others from being graded.
-            if matches!(result, Err(Error::DoesNotCompile { .. })) && bundle.take().is_some() {
-                self.progress
-                    .make_room(|| say("the variants do not compile together; building each separately"));
-                result = self.grader.grade(tree, job.subject, &job.overlay, None);
+    /// Splits `jobs` into bundles, and the jobs that need a build of their own.
+    fn bundle<'a>(&self, tree: &WorkTree, jobs: Vec<Job<'a>>) -> (Vec<Group<'a>>, Vec<Job<'a>>) {
+        let (mut groups, mut alone) = (Vec::new(), Vec::new());
+        let mut kinds: BTreeMap<_, (Vec<Job<'a>>, Vec<Member>)> = BTreeMap::new();
+        for job in jobs {
+            let member = Member::of(&job.subject.id(), tree.files(), &job.overlay);
+            match member.filter(|_| self.grader.may_bundle(job.subject)) {
+                Some(member) => kinds.entry(member.kind()).or_default().extend([(job, member)]),
+                None => alone.push(job),
             }
-            self.record(job, result)
-        };
-        group.jobs.iter().map(run).collect()
+        }
+        for (mut jobs, members) in kinds.into_values() {
+            for members in members.chunks(members.len().div_ceil(members.len().div_ceil(bundle::MEMBERS_MAX)))
+            {
+                let jobs = Vec::from_iter(jobs.drain(..members.len()));
+                match Bundle::of(members, tree.files()).filter(|_| members.len() > 1) {
+                    Some(bundle) => groups.push(Group { jobs, bundle }),
+                    None => alone.extend(jobs),
+                }
+            }
+        }
+        (groups, alone)
+    }
+
+    /// Grades the members of a bundle. `None` if it does not compile, which must not prevent them from being graded.
+    fn run_together<'a>(&self, tree: &WorkTree, group: &Group<'a>) -> Result<Option<Vec<Graded<'a>>>, Error> {
+        let Group { jobs, bundle } = group;
+        // A bug's tests run one at a time, whereas a variant's already use every core.
+        let workers = if matches!(jobs[0].subject, Subject::Bug(_)) { pool::cores() } else { 1 };
+        let graded =
+            pool::map(&vec![(); workers], jobs, |(), job| match self.grade(tree, job, Some(bundle)) {
+                Err(error @ (Error::DoesNotCompile { .. } | Error::CompilerEnded { .. })) => Err(error),
+                result => self.record(job, result),
+            });
+        if let Err(Error::DoesNotCompile { .. } | Error::CompilerEnded { .. }) = graded {
+            self.progress.make_room(|| say("these do not compile together; building each separately"));
+            return Ok(None);
+        }
+        graded.map(Some)
+    }
+
+    fn run_separately<'a>(&self, tree: &WorkTree, jobs: &[Job<'a>]) -> Result<Vec<Graded<'a>>, Error> {
+        let Some((first, others)) = jobs.split_first() else { return Ok(Vec::new()) };
+        // The first job builds the dependencies, which the other trees then copy.
+        let mut results = vec![self.record(first, self.grade(tree, first, None))?];
+        let count = (jobs.len() / SUBJECTS_PER_TREE).clamp(1, pool::cores().min(TREES_MAX));
+        let replicas: Vec<WorkTree> =
+            (1..count).map(|number| tree.replica(number)).collect::<Result<_, _>>()?;
+        let trees: Vec<&WorkTree> = [tree].into_iter().chain(&replicas).collect();
+        results.extend(pool::map(&trees, others, |tree, job| self.record(job, self.grade(tree, job, None)))?);
+        Ok(results)
+    }
+
+    fn grade(&self, tree: &WorkTree, job: &Job<'_>, bundle: Option<&Bundle>) -> Result<Outcome, Error> {
+        let done = self.done.load(Ordering::Relaxed);
+        self.progress.say(format!("{done} of {} graded, now {}", self.total, job.subject.id()));
+        self.grader.grade(tree, job.subject, &job.overlay, bundle)
     }
 
     fn record<'a>(&self, job: &Job<'a>, result: Result<Outcome, Error>) -> Result<Graded<'a>, Error> {

@@ -7,7 +7,7 @@ use lab::build::{self, Binaries};
 use labgrading::{Catalog, Test};
 use lablauncher::code::SOLUTION;
 
-use super::bundle;
+use super::bundle::Bundle;
 use crate::profile::Profile;
 use crate::work_tree::{Overlay, WorkTree};
 
@@ -18,7 +18,7 @@ pub(super) struct Builder<'a> {
     pub(super) profile: Profile,
     pub(super) overlay: &'a Overlay,
     /// A bundle to build instead of `overlay`, and this implementation's name in it.
-    pub(super) bundle: Option<(&'a Overlay, &'a str)>,
+    pub(super) bundle: Option<(&'a Bundle, &'a str)>,
     /// The option appended to replay commands in reports to select this implementation.
     pub(super) replay_suffix: String,
 }
@@ -26,15 +26,23 @@ pub(super) struct Builder<'a> {
 impl Builder<'_> {
     /// Builds the binaries that contain `tests`. Compiler output is shown only if the build fails.
     pub(super) fn build(&self, tests: &[&Test]) -> Result<Binaries, Error> {
-        self.tree.lay_over(self.bundle.map_or(self.overlay, |(bundle, _)| bundle))?;
+        let binaries = match self.bundle {
+            Some((bundle, name)) => bundle.binaries(name, tests, || self.compile(&bundle.overlay, tests)),
+            None => self.compile(self.overlay, tests),
+        };
+        Ok(binaries?.replayed_with(&self.replay_suffix))
+    }
+
+    fn compile(&self, overlay: &Overlay, tests: &[&Test]) -> Result<Binaries, Error> {
+        self.tree.lay_over(overlay)?;
         let (kit, mut log) = (self.profile.configure(self.tree.kit()), String::new());
-        let binaries = build::stages_unchecked(self.catalog, &kit, tests, SOLUTION, Some(&mut log))
+        build::stages_unchecked(self.catalog, &kit, tests, SOLUTION, Some(&mut log))
             // If standard error is closed, the exit code still reports the result.
-            .inspect_err(|_| _ = std::io::stderr().write_all(log.as_bytes()))?;
-        let binaries = binaries.replayed_with(&self.replay_suffix);
-        Ok(match self.bundle {
-            Some((_, name)) => binaries.with_variable(bundle::VARIABLE, name),
-            None => binaries,
-        })
+            .inspect_err(|_| _ = std::io::stderr().write_all(log.as_bytes()))
+    }
+
+    /// A report of this implementation, as it reads without a bundle.
+    pub(super) fn with_original_paths(&self, report: &str) -> String {
+        self.bundle.map_or_else(|| report.into(), |(bundle, name)| bundle.with_original_paths(name, report))
     }
 }

@@ -1,6 +1,7 @@
 //! The bug collection. Each bug is a patch in `staff/bugs` or one of its subfolders, with these header lines:
 //!
 //! - `id` and `name`: as in the file name, e.g. `E01-vote-twice.patch`.
+//! - `aliases` (optional): other IDs that select it.
 //! - `stage`: the stage whose tests must catch it.
 //! - `class`: the class of failure that must reveal it: `safety`, `liveness` or `performance`.
 //! - `seeds`: the number of seeds within which it must be caught.
@@ -16,7 +17,7 @@ use lab::kit::Kit;
 use labgrading::{Catalog, Class};
 
 use super::design::Design;
-use super::patch::{Patch, patches_in};
+use super::patch::{Patch, Sources, patches_in};
 use super::variants::VARIANTS;
 use crate::folder::{entries, name_of};
 use crate::work_tree::Overlay;
@@ -28,6 +29,7 @@ pub(super) const BUGS: &str = "staff/bugs";
 #[derive(Clone, Debug)]
 pub(super) struct Bug {
     pub(super) id: String,
+    pub(super) aliases: Vec<String>,
     pub(super) name: String,
     pub(super) stage: String,
     pub(super) class: Class,
@@ -52,13 +54,31 @@ impl Bug {
         };
         let seeds = field("seeds")?.parse().map_err(|_| "'seeds' is not a number".to_owned())?;
         let (id, name, stage, report) = (field("id")?, field("name")?, field("stage")?, field("report").ok());
-        let violates = field("violates").unwrap_or_default().split_whitespace().map(String::from).collect();
-        Ok(Bug { id, name, stage, class, seeds, violates, report, patch })
+        let [aliases, violates] = ["aliases", "violates"]
+            .map(|key| field(key).unwrap_or_default().split_whitespace().map(String::from).collect());
+        Ok(Bug { id, aliases, name, stage, class, seeds, violates, report, patch })
+    }
+
+    /// Its ID and its aliases.
+    fn ids(&self) -> impl Iterator<Item = &str> {
+        self.aliases.iter().chain([&self.id]).map(String::as_str)
+    }
+
+    pub(super) fn has_id(&self, id: &str) -> bool {
+        self.ids().any(|own| own.eq_ignore_ascii_case(id))
     }
 
     /// The files with the bug applied.
     pub(super) fn overlay(&self, kit: &Kit) -> Result<Overlay, Error> {
-        let patched = self.patch.apply(kit)?;
+        self.on_design(kit, self.patch.apply(kit)?)
+    }
+
+    /// The design that the bug patches; empty for the reference.
+    pub(super) fn unpatched(&self, kit: &Kit) -> Result<Overlay, Error> {
+        self.on_design(kit, Sources::new())
+    }
+
+    fn on_design(&self, kit: &Kit, patched: Sources) -> Result<Overlay, Error> {
         match design_folder(kit, &self.patch)? {
             Some(folder) => Design::at(kit, &folder)?.overlay(kit, patched),
             None => Ok(patched.into_iter().collect()),
@@ -115,7 +135,7 @@ impl Collection {
 
     fn read_bug(&self, catalog: &Catalog, path: &Path) -> Result<Bug, String> {
         let bug = Bug::parse(Patch::read(path).map_err(|error| error.to_string())?)?;
-        if let Some(other) = self.bugs.iter().find(|other| other.id.eq_ignore_ascii_case(&bug.id)) {
+        if let Some(other) = self.bugs.iter().find(|other| bug.ids().any(|id| other.has_id(id))) {
             return Err(format!("{}.patch has the same id", name_of(&other.patch.path)));
         }
         match catalog.stage(&bug.stage) {
@@ -126,7 +146,7 @@ impl Collection {
 
     /// Looks up a bug by ID.
     pub(super) fn bug(&self, id: &str) -> Result<&Bug, Error> {
-        if let Some(bug) = self.bugs.iter().find(|bug| bug.id.eq_ignore_ascii_case(id)) {
+        if let Some(bug) = self.bugs.iter().find(|bug| bug.has_id(id)) {
             return Ok(bug);
         }
         match self.malformed.iter().find(|malformed| malformed.id.eq_ignore_ascii_case(id)) {

@@ -104,6 +104,19 @@ mod tests {
     }
 
     #[test]
+    fn no_stage_has_the_same_bug_twice_and_a_former_id_still_selects_it() {
+        let (catalog, kit) = (Catalog::load().unwrap(), Kit::find().unwrap());
+        let select = |name: &str| Selection::new(&catalog, &kit, &[name.into()], Shard::WHOLE).unwrap();
+        let mut seen = std::collections::BTreeMap::new();
+        for subject in select("bugs").subjects {
+            let Subject::Bug(bug) = subject else { continue };
+            let same = seen.insert((bug.overlay(&kit).unwrap().files, bug.stage), bug.id.clone());
+            assert_eq!(same, None, "delete {}, and list it in the other bug's `aliases`", bug.id);
+        }
+        assert!(select("c23").has_name("C22"));
+    }
+
+    #[test]
     fn a_new_bug_is_written_from_edited_files_and_checked() {
         let (catalog, folder) = (Catalog::load().unwrap(), tempfile::tempdir().unwrap());
         let (root, out) = (folder.path(), folder.path().join("out"));

@@ -11,6 +11,7 @@ use lab::run::traces::file_name;
 use labgrading::{Catalog, SeedRange, Test};
 use lablauncher::code::SOLUTION;
 
+use super::benchmark::Measurement;
 use super::builder::Builder;
 use super::bundle::Bundle;
 use super::collection::{Bug, replay_suffix};
@@ -48,11 +49,22 @@ pub(super) struct Grader<'a> {
 }
 
 impl Grader<'_> {
-    /// The profile for a subject's build. A bundle's build serves all of its variants.
-    pub(super) fn profile(&self, subject: &Subject, bundle: Option<&Bundle>) -> Profile {
-        let variants = bundle.map_or(1, |bundle| bundle.size);
+    /// False for steps, whose flags differ, and for bugs that run all tests, whose traces must name the real files.
+    pub(super) fn may_bundle(&self, subject: &Subject) -> bool {
         match subject {
-            Subject::Bug(bug) if self.options.reports_only || self.is_quick(bug) => Profile::Unoptimized,
+            Subject::Bug(bug) => self.options.reports_only || self.is_quick(bug),
+            Subject::Variant(_) => true,
+            Subject::Malformed(_) | Subject::Step(_) => false,
+        }
+    }
+
+    /// The profile for a subject's build. A bundle's build serves all of its members.
+    pub(super) fn profile(&self, subject: &Subject, bundle: Option<&Bundle>) -> Profile {
+        let variants = bundle.map_or(1, Bundle::size);
+        match subject {
+            Subject::Bug(_) if self.may_bundle(subject) => {
+                bundle.map_or(Profile::Unoptimized, |bundle| Profile::UnoptimizedLab(&bundle.lab.package))
+            }
             Subject::Bug(_) | Subject::Malformed(_) => Profile::Dev,
             Subject::Variant(_) => {
                 Profile::for_seeds(self.options.seeds.unwrap_or(VARIANT_SEEDS).saturating_mul(variants))
@@ -88,12 +100,17 @@ impl Grader<'_> {
         let (catalog, seeds) = (self.catalog, self.options.seeds);
         let profile = self.profile(subject, bundle);
         let id = subject.id();
-        let bundle = bundle.map(|bundle| (&bundle.overlay, id.as_str()));
+        let bundle = bundle.map(|bundle| (bundle, id.as_str()));
         let builder = |replay_suffix| Builder { catalog, tree, profile, overlay, bundle, replay_suffix };
         match subject {
             Subject::Bug(bug) => {
                 let grade = if self.options.reports_only { Self::report } else { Self::grade_bug };
-                grade(self, bug, &builder(replay_suffix(&bug.id)))
+                let builder = builder(replay_suffix(&bug.id));
+                let mut outcome = grade(self, bug, &builder)?;
+                if let Some(entry) = &mut outcome.entry {
+                    entry.example = builder.with_original_paths(&entry.example);
+                }
+                Ok(outcome)
             }
             Subject::Malformed(malformed) => Err(Error::Kit(malformed.why.clone())),
             Subject::Variant(variant) => {
@@ -152,6 +169,15 @@ impl Grader<'_> {
                 outcome.summary = detection.first.summary();
                 if !self.options.table && entry.test.as_deref() != recorded {
                     outcome.summary += &format!("; `cargo lab bugs {}` updates TABLE.md", bug.id);
+                }
+                if !self.options.quick {
+                    match Measurement::of(self.kit, bug, builder, &binaries, &detection.first)? {
+                        Ok(measurement) => outcome.measurement = Some(measurement),
+                        Err(reports) => {
+                            let summary = format!("NO REPORT from {}", detection.first.test);
+                            outcome = Outcome { reports, ..Outcome::new(false, summary) };
+                        }
+                    }
                 }
             }
             return Ok(Outcome { entry: self.options.table.then_some(entry), ..outcome });

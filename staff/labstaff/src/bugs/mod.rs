@@ -1,14 +1,16 @@
 //! Validates the tests against incorrect implementations that they must catch, and correct ones that they must pass.
 //!
 //! - A bug (`collection.rs`) must fail. `detection.rs` and `ranges.rs` grade it, and `table.rs` records the result.
+//!   `benchmark.rs` measures its report.
 //! - A variant (`variants.rs`) is an alternative correct design, and must pass.
 //! - A step (`steps.rs`) is an unfinished reference, and must pass exactly the checkpoints up to its task.
 //!
 //! Each is a patch (`patch/`) or a folder (`design.rs`) that is applied to a work tree and graded like a submission.
-//! `selection.rs` picks them, `batch.rs` schedules them, `bundle.rs` lets variants share a build, and `grader.rs`
+//! `selection.rs` picks them, `batch.rs` schedules them, `bundle/` lets them share a build, and `grader.rs`
 //! grades each one. `edit.rs` maintains the patches, and `single.rs` supports the other commands.
 
 mod batch;
+mod benchmark;
 mod builder;
 mod bundle;
 mod collection;

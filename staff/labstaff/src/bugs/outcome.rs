@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::benchmark::Measurement;
+
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) struct Outcome {
     /// True if a bug was caught, or if a variant or step passed the expected tests.
@@ -11,6 +13,8 @@ pub(super) struct Outcome {
     pub(super) reports: String,
     /// Present if a bug was graded by all requested tests.
     pub(super) entry: Option<TableEntry>,
+    /// Present if a bug's report was measured.
+    pub(super) measurement: Option<Measurement>,
 }
 
 /// A bug's entry in `TABLE.md` and `REPORTS.md`.
@@ -24,7 +28,7 @@ pub(super) struct TableEntry {
 
 impl Outcome {
     pub(super) fn new(is_expected: bool, summary: String) -> Outcome {
-        Outcome { is_expected, summary, reports: String::new(), entry: None }
+        Outcome { is_expected, summary, reports: String::new(), entry: None, measurement: None }
     }
 }
 

@@ -99,6 +99,9 @@ impl Selection {
         shard: Shard,
     ) -> Result<Selection, Error> {
         let Collection { bugs, malformed } = Collection::read(catalog, kit)?;
+        let resolve =
+            |name: &String| bugs.iter().find(|bug| bug.has_id(name)).map_or(name, |bug| &bug.id).clone();
+        let names = Vec::from_iter(names.iter().map(resolve));
         let mut all: Vec<Subject> = malformed.into_iter().map(Subject::Malformed).collect();
         all.extend(bugs.into_iter().map(Subject::Bug));
         all.extend(Variant::all(kit)?.into_iter().map(Subject::Variant));
@@ -119,7 +122,7 @@ impl Selection {
         if subjects.is_empty() {
             return Err(Error::Usage(format!("shard {number}/{of} is empty; use at most {total} shards")));
         }
-        Ok(Selection { subjects, names: names.to_vec() })
+        Ok(Selection { subjects, names })
     }
 
     /// True if this ID or group was named on the command line.

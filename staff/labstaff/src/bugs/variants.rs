@@ -148,10 +148,15 @@ impl Variant {
         if tests.is_empty() {
             return Ok(Outcome::new(true, "need not pass these stages".into()));
         }
-        let grades =
-            runner::all(&tests, &builder.build(&tests)?, |_| SeedRange { first: 1, last: seeds }, |_| {})?;
+        // A loss is a claim about the default seeds. Fewer seeds can miss the race that causes it.
+        let range = |test: &Test| {
+            let last = if losses.contains(&test.id.as_str()) { seeds.max(VARIANT_SEEDS) } else { seeds };
+            SeedRange { first: 1, last }
+        };
+        let grades = runner::all(&tests, &builder.build(&tests)?, range, |_| {})?;
         let results: Vec<_> = grades.0.iter().map(|grade: &Grade| (&grade.test, grade.failure())).collect();
-        Ok(must_pass(&results, &self.optional_stages(builder.catalog, kit)?, &losses, seeds))
+        let outcome = must_pass(&results, &self.optional_stages(builder.catalog, kit)?, &losses, seeds);
+        Ok(Outcome { reports: builder.with_original_paths(&outcome.reports), ..outcome })
     }
 }
 

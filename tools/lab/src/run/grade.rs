@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use labgrading::{Class, Evidence, FIRST_WAIT, FailureReport, OWN_MESSAGES, Outcome, SeedRange, Test};
+use labgrading::{Class, Evidence, FIRST_WAIT, FailureReport, OWN_MESSAGES, Outcome, SeedRange, Test, Usage};
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
@@ -75,6 +75,12 @@ impl Grade {
     /// The trace of the failing run, if any.
     pub fn trace(&self) -> Option<&PackedTrace> {
         self.run.trace().filter(|_| self.class().is_some())
+    }
+
+    /// The resources that the test's process used, if [`Usage::VARIABLE`] was set.
+    #[doc(hidden)]
+    pub fn usage(&self) -> Option<Usage> {
+        self.run.usage
     }
 
     /// The number of seeds that passed.

@@ -13,7 +13,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use labgrading::{
-    Class, Evidence, FailureReport, Outcome, Record, RunRequest, SeedRange, Test, Warning, early_exit,
+    Class, Evidence, FailureReport, Outcome, Record, RunRequest, SeedRange, Test, Usage, Warning, early_exit,
     parse_record,
 };
 use labtrace::TraceFile;
@@ -74,6 +74,8 @@ pub(crate) struct TestRun {
     pub(crate) has_died: bool,
     /// True if the test was not run.
     pub(crate) is_skipped: bool,
+    /// The resources that the process used, if they were requested.
+    pub(crate) usage: Option<Usage>,
 }
 
 impl TestRun {
@@ -101,6 +103,7 @@ impl TestRun {
             outcome,
             has_died: false,
             is_skipped: false,
+            usage: None,
         }
     }
 
@@ -212,6 +215,7 @@ pub(crate) fn run(
 /// A piece of output from a test process.
 enum ProcessOutput {
     Record(Record),
+    Usage(Usage),
     /// A line that is not a record.
     Printed(String),
     /// The process's entire standard error output.
@@ -233,8 +237,9 @@ fn listen(nonce: String, output: ChildStdout, errors: ChildStderr) -> Receiver<P
             }
             let line = String::from_utf8_lossy(&bytes).trim_end_matches(['\n', '\r']).to_owned();
             bytes.clear();
-            let heard = match parse_record(&nonce, &line) {
-                Some(record) => ProcessOutput::Record(record),
+            let record = parse_record(&nonce, &line).map(ProcessOutput::Record);
+            let heard = match record.or_else(|| Usage::from_line(&nonce, &line).map(ProcessOutput::Usage)) {
+                Some(output) => output,
                 None if printed > PRINTED_MAX => continue,
                 None => {
                     printed += line.len() as u64;
@@ -276,6 +281,7 @@ fn read_records(
             Ok(ProcessOutput::Printed(line)) if is_running && !line.is_empty() => run.printed.push(line),
             Ok(ProcessOutput::Printed(_)) => {}
             Ok(ProcessOutput::Errors(text)) => errors = text,
+            Ok(ProcessOutput::Usage(usage)) => run.usage = Some(usage),
             Ok(ProcessOutput::Record(record)) => {
                 is_running = !matches!(record, Record::Finished { .. });
                 match record {

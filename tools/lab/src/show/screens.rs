@@ -76,6 +76,7 @@ fn run(id: &str, outcome: Outcome) -> TestRun {
         warnings: Vec::new(),
         outcome,
         has_died: false,
+        usage: None,
         is_skipped: false,
     }
 }

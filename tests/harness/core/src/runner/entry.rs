@@ -7,7 +7,7 @@
 use std::io::{self, Write};
 use std::panic;
 
-use labgrading::{Catalog, Outcome, Record, RunRequest, SeedRange, Test, Warning, format_record};
+use labgrading::{Catalog, Outcome, Record, RunRequest, SeedRange, Test, Usage, Warning, format_record};
 use labrpc::{Fatal, on_fatal};
 use labtrace::TraceFile;
 use parking_lot::Mutex;
@@ -154,9 +154,13 @@ fn seed_record(seed_run: &SeedRun, outcome: Outcome) -> Record {
 }
 
 fn send(request: &RunRequest, record: &Record) {
+    let mut text = format_record(&request.nonce, record);
+    if matches!(record, Record::Finished { .. }) && std::env::var_os(Usage::VARIABLE).is_some() {
+        text.extend(Usage::of_this_process().map(|usage| usage.to_line(&request.nonce)));
+    }
     let mut out = io::stdout().lock();
     // An error means that the reader has closed the pipe.
-    let _ = out.write_all(format_record(&request.nonce, record).as_bytes()).and_then(|()| out.flush());
+    let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
 }
 
 fn answer(run: RunSpec<'_>, request: &RunRequest, source: &str) {
