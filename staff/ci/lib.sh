@@ -9,6 +9,8 @@ target=$(realpath -m "${CARGO_TARGET_DIR:-target}")
 tools=$target/tools
 work=$(mktemp -d)
 lab=
+# The last release, which this checkout must stay compatible with.
+release=8b0af254
 
 clean_up() {
     # shellcheck disable=SC2046
