@@ -12,7 +12,7 @@ use std::ffi::OsString;
 use std::path::Path;
 
 use lab::kit::Kit;
-use lab::os::disk;
+use lab::os::output::Output;
 use lab::run::traces::PackedTrace;
 use lab::terminal::progress::Progress;
 use lab::terminal::put;
@@ -94,11 +94,11 @@ fn trace_of(arguments: &Arguments) -> (&'static str, TraceFile) {
 
 fn save(arguments: &Arguments, rows: &[(&str, Row)], file: &Path) -> Result<(), Error> {
     if let Some(svg) = chart_of(arguments, rows).filter(|_| arguments.design.is_none() || is_svg(file)) {
-        disk::write(file, &svg)?;
+        Output::Recording.write(file, &svg)?;
         put(format_args!("\nwrote the chart to {}\n", file.display()));
     } else {
         let (design, trace) = trace_of(arguments);
-        PackedTrace::of(&trace.write()).write(file)?;
+        PackedTrace::of(&trace.write()).export(file)?;
         put(format_args!("\nwrote the trace of {design} on seed {} to {}\n", arguments.seed, file.display()));
         put("`cargo lab play`, `trace` and `draw` read this file\n");
     }

@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::path::Path;
 
 use lab::Error;
-use lab::os::disk;
+use lab::os::output::Output;
 use lab::terminal::put;
 use labtrace::{Kind, seconds};
 
@@ -40,7 +40,9 @@ pub(super) fn run(words: &[OsString]) -> Result<(), Error> {
     };
     let trace = record(&name, *program, &experiment.defaults(), SEED);
     if let Some(file) = words.get(1) {
-        return disk::write(Path::new(file), trace.write()).map_err(|error| Error::Usage(error.to_string()));
+        return Output::Recording
+            .write(Path::new(file), trace.write())
+            .map_err(|error| Error::Usage(error.to_string()));
     }
     let names = &trace.names;
     for row in trace.rows() {

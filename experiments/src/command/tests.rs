@@ -159,6 +159,18 @@ fn a_trace_is_not_saved_under_the_name_of_a_picture() {
 }
 
 #[test]
+fn no_output_replaces_a_source_file() {
+    let file = std::env::temp_dir().join(format!("{}.rs", lab::os::nonce()));
+    std::fs::write(&file, "my work").unwrap();
+    for name in ["redlock", "zookeeper-lock"] {
+        let error = super::run(&[name.into(), "--out".into(), file.clone().into()]).unwrap_err();
+        assert!(error.to_string().contains("is a source file"), "{error}");
+    }
+    assert_eq!(std::fs::read(&file).unwrap(), b"my work");
+    std::fs::remove_file(file).unwrap();
+}
+
+#[test]
 fn an_axis_covers_its_values_with_round_ticks() {
     for (values, expected) in [
         ([0.0, 930.0].as_slice(), "0 200 400 600 800 1000"),

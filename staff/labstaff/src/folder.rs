@@ -6,6 +6,9 @@ use std::path::{Path, PathBuf};
 use lab::Error;
 use walkdir::{DirEntry, WalkDir};
 
+/// The path of the variants folder within the kit.
+pub(crate) const VARIANTS: &str = "staff/variants";
+
 /// Everything under `folder`, sorted by name, with each folder before its contents. Links are not followed.
 pub(crate) fn below(folder: &Path) -> WalkDir {
     WalkDir::new(folder).min_depth(1).sort_by_file_name()

@@ -1,9 +1,16 @@
-//! Progress messages and warnings on standard error.
+//! Progress messages, warnings and questions on standard error.
 
-use std::io::Write;
+use std::io::{self, IsTerminal, Write};
 use std::path::Path;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::Duration;
 
-use lab::terminal::wrapped;
+use lab::Error;
+use lab::terminal::{interrupt, wrapped};
+
+/// How often the wait for an answer checks for Ctrl-C.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The number of names to list when space is limited.
 const NAMES_SHOWN: usize = 3;
@@ -16,6 +23,28 @@ pub(crate) fn say(text: &str) {
     }
     // Ignore the error if standard error is closed.
     let _ = writeln!(anstream::stderr(), "{text}");
+}
+
+/// States a `consequence`, and asks whether to continue. Returns false without a terminal, where nobody can answer.
+///
+/// # Errors
+///
+/// If the user declines.
+pub(crate) fn confirm(consequence: &str) -> Result<bool, Error> {
+    if cfg!(test) || !io::stdin().is_terminal() || !io::stderr().is_terminal() {
+        return Ok(false);
+    }
+    eprint!("{consequence}\nContinue? [y/N] ");
+    // A blocking read would not notice Ctrl-C.
+    let (sender, answers) = mpsc::channel();
+    thread::spawn(move || sender.send(io::stdin().lines().next().and_then(Result::ok).unwrap_or_default()));
+    loop {
+        match answers.recv_timeout(POLL_INTERVAL) {
+            Err(RecvTimeoutError::Timeout) if !interrupt::requested() => {}
+            Ok(answer) if ["y", "yes"].contains(&&*answer.trim().to_lowercase()) => return Ok(true),
+            _ => return Err(Error::Interrupted("cancelled; nothing was written".into())),
+        }
+    }
 }
 
 /// Wraps a message to 80 columns, leaving room for the prefix of an error. Continuation lines are indented.
@@ -40,11 +69,19 @@ pub(crate) fn quoted(path: &Path) -> String {
     quoted_for(cfg!(windows), &path.to_string_lossy())
 }
 
+/// Quotes the value of an option such as `--only=`, which may start with a dash.
+pub(crate) fn quoted_word(word: &str) -> String {
+    escaped(cfg!(windows), word)
+}
+
 fn quoted_for(is_windows: bool, path: &str) -> String {
+    escaped(is_windows, &format!("{}{path}", if path.starts_with('-') { "./" } else { "" }))
+}
+
+fn escaped(is_windows: bool, path: &str) -> String {
     let is_plain =
         |letter: char| letter.is_alphanumeric() || "/._-:".contains(letter) || (is_windows && letter == '\\');
     match path {
-        _ if path.starts_with('-') => quoted_for(is_windows, &format!("./{path}")),
         _ if path.chars().all(is_plain) => path.into(),
         // A final backslash would escape the quote.
         _ if is_windows => format!("\"{}\"", path.trim_end_matches('\\')),

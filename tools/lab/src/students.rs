@@ -93,7 +93,7 @@ pub fn is_graded(path: &str) -> bool {
 }
 
 /// True if students write the file at `path` as part of `lab`. The path is relative to the kit.
-pub(crate) fn is_of_lab(path: &str, lab: &Lab) -> bool {
+pub fn is_of_lab(path: &str, lab: &Lab) -> bool {
     lab.modules.iter().any(|module| is_of_module(path, module))
 }
 

@@ -109,6 +109,37 @@ fn a_file_that_does_not_parse_is_submitted_with_a_warning() {
 }
 
 #[test]
+fn a_later_lab_never_prevents_the_archive_and_an_overwritten_file_can_be_recovered() {
+    let kit = copy_of_the_kit();
+    let (client, archive) = (kit.path().join("labkv/src/client.rs"), kit.path().join("submission.tar.gz"));
+    let expect = |arguments: &[&str], exit, words: &str| {
+        let output = lab_in(kit.path(), arguments).output().expect("the command can be run");
+        let text = String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).into_owned();
+        assert!(code(&output) == exit && text.contains(words), "{text}");
+    };
+    expect(&["submit", "labraft"], 2, "needs no argument");
+    for content in [&b"static mut NEXT: u64 = 0;"[..], b"// J\xf6rg"] {
+        fs::write(&client, content).expect("it can be written");
+        expect(&["submit"], 0, "warning: lab 3 ");
+    }
+    fs::rename(&archive, &client).expect("the archive was written");
+    for (arguments, exit) in [(&["submit"][..], 0), (&["doctor"], 3), (&["test", "3a"], 2)] {
+        expect(arguments, exit, "tar -xzmf recovered.tar.gz labkv/src/client.rs");
+    }
+}
+
+#[test]
+fn earlier_output_of_each_format_is_replaced() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let file = folder.path().join("out");
+    for line in ["trace --save", "trace --shiviz", "draw --out", "view --no-open --out", "trace --save"] {
+        let mut command = lab_in(&workspace(), &Vec::from_iter(line.split(' ')));
+        let output = command.arg(&file).arg("handouts/runs/lock-line.trace").output().expect("it can be run");
+        assert_eq!(code(&output), 0, "{line}: {output:?}");
+    }
+}
+
+#[test]
 fn a_target_that_is_a_file_is_reported() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let file = folder.path().join("target");

@@ -11,6 +11,7 @@ mod marks;
 mod own_tests;
 mod stage_tests;
 mod test_items;
+mod untracked;
 pub mod version;
 
 use std::collections::BTreeMap;
@@ -20,6 +21,7 @@ use std::path::Path;
 use toml_edit::{Array, Value};
 
 use self::manifest::ROOT;
+pub use self::untracked::Untracked;
 
 /// File contents, keyed by path within the kit.
 pub type Files = BTreeMap<String, Vec<u8>>;
@@ -37,6 +39,9 @@ const PARTS: [&str; 10] = [
     "handouts",
     "tests",
 ];
+
+/// The files with which a course may pin its compiler.
+const TOOLCHAIN_FILES: [&str; 2] = ["rust-toolchain.toml", "rust-toolchain"];
 
 /// Excluded from those parts: the book's staff-only content, and the built book.
 const LEFT_OUT: &[&str] = &[
@@ -73,15 +78,27 @@ const START: &str = "{{start}}";
 ///
 /// If a file cannot be read, has unbalanced markers, or mentions the reference.
 pub fn files(root: &Path) -> Result<Files, String> {
+    files_and_untracked(root).map(|(files, _)| files)
+}
+
+/// Like [`files`], but also lists the files that Git does not track.
+///
+/// # Errors
+///
+/// As for [`files`].
+pub fn files_and_untracked(root: &Path) -> Result<(Files, Untracked), String> {
     let mut files = Files::new();
     let parts = parts(root)?;
     for part in &parts {
         read(root, part, &mut files)?;
     }
+    let mut untracked = untracked::remove(root, &mut files);
     let catalog = String::from_utf8_lossy(files.get(CATALOG).ok_or(format!("{CATALOG} is missing"))?);
     // The strings that matter here are ASCII, so this is enough to read UTF-16.
     let catalog = catalog.replace('\0', "");
-    for package in parts.iter().filter(|part| !PARTS.contains(&part.as_str())) {
+    for package in
+        parts.iter().filter(|part| !PARTS.iter().chain(&TOOLCHAIN_FILES).any(|other| other == part))
+    {
         own_tests::remove(&mut files, package, &catalog)?;
     }
     for (path, content) in &files {
@@ -93,7 +110,8 @@ pub fn files(root: &Path) -> Result<Files, String> {
     prune_lockfile(&mut files)?;
     files.extend(OF_STUDENT_KITS.map(|(path, text)| (path.into(), text.into())));
     begin_with(include_str!("texts/start.md"), &mut files);
-    Ok(files.into_iter().map(|(path, content)| (student_path(path), content)).collect())
+    untracked.included.retain(|path| files.contains_key(path));
+    Ok((files.into_iter().map(|(path, content)| (student_path(path), content)).collect(), untracked))
 }
 
 /// The path of a file in a student kit, where the licences share a folder.
@@ -109,6 +127,7 @@ fn student_path(path: String) -> String {
 pub fn with_reference(mut files: Files, root: &Path, from: &str, to: &str) -> Result<Files, String> {
     let mut reference = Files::new();
     read(root, from, &mut reference)?;
+    untracked::remove(root, &mut reference);
     // A module cannot be both `raft.rs` and `raft/mod.rs`.
     files.remove(&format!("{to}.rs"));
     files.extend(reference.into_iter().map(|(path, content)| (path.replacen(from, to, 1), content)));
@@ -172,6 +191,7 @@ pub fn parts(root: &Path) -> Result<Vec<String>, String> {
     read(root, ROOT, &mut files)?;
     let mut parts = members(root, manifest::members(&mut manifest::parse(ROOT, &files[ROOT])?)?)?;
     parts.extend(PARTS.map(str::to_owned));
+    parts.extend(TOOLCHAIN_FILES.into_iter().filter(|file| root.join(file).is_file()).map(str::to_owned));
     Ok(parts)
 }
 
@@ -253,7 +273,7 @@ fn read(root: &Path, path: &str, files: &mut Files) -> Result<(), String> {
 /// Checks that a file does not mention the reference.
 fn check_leaks(path: &str, content: &[u8]) -> Result<(), String> {
     let text = std::str::from_utf8(content).unwrap_or_default();
-    match leaks::find(text) {
+    match leaks::find(text, path.ends_with(".md")) {
         Some((number, line)) if !NOT_READ.contains(&path) => Err(format!(
             "{path} mentions the reference, which student kits do not include; rephrase it, or put it between the \
              markers `release: omit begin` and `release: omit end`. This is line {number} in the student \

@@ -14,6 +14,12 @@ pub fn has_uncommitted_changes(root: &Path) -> bool {
     git(root, &["--no-optional-locks", "status", "--porcelain", "--untracked-files=no", "--", "."]).is_some()
 }
 
+/// The commit of the kit in `root`, followed by `-dirty` if it has uncommitted changes.
+pub fn commit(root: &Path) -> Option<String> {
+    let commit = git(root, &["rev-parse", "--short=12", "HEAD"])?;
+    Some(if has_uncommitted_changes(root) { commit + "-dirty" } else { commit })
+}
+
 /// A file that changes with every commit and checkout, for a build script to watch.
 pub fn reflog(root: &Path) -> Option<PathBuf> {
     git(root, &["rev-parse", "--git-path", "logs/HEAD"])
@@ -22,7 +28,7 @@ pub fn reflog(root: &Path) -> Option<PathBuf> {
 }
 
 /// The output of a Git command; `None` if it fails or prints nothing.
-fn git(root: &Path, arguments: &[&str]) -> Option<String> {
+pub(super) fn git(root: &Path, arguments: &[&str]) -> Option<String> {
     let output = Command::new("git").current_dir(root).env("TZ", "UTC0").args(arguments).output().ok()?;
     let text = String::from_utf8(output.stdout).ok()?.trim().to_owned();
     (output.status.success() && !text.is_empty()).then_some(text)

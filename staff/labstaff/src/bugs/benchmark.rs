@@ -11,28 +11,16 @@ use lab::os::disk;
 use lab::run::runner;
 use lab::terminal::put;
 use labgrading::{SeedRange, Usage};
-use serde::{Deserialize, Serialize};
 
 use super::builder::Builder;
 use super::collection::Bug;
 use super::detection::Failure;
+use super::outcome::Measurement;
 use super::patch::changed_functions;
 use crate::stderr::say;
 
 /// The folder for the measured reports, within the target folder.
 const REPORTS: &str = "lab/reports";
-
-/// The report of the test that caught a bug.
-#[derive(Debug, Deserialize, Serialize)]
-pub(super) struct Measurement {
-    id: String,
-    lab: String,
-    report: String,
-    /// Whether the report names a line in a patched function. `None` if the patch changes no function.
-    is_located: Option<bool>,
-    /// The cost of the test, from its first seed to its report.
-    usage: Option<Usage>,
-}
 
 impl Measurement {
     /// Repeats the test that `caught` a bug, now with a full report. The inner error is what it printed instead.

@@ -18,8 +18,7 @@ use labgrading::{Catalog, Class};
 
 use super::design::Design;
 use super::patch::{Patch, Sources, patches_in};
-use super::variants::VARIANTS;
-use crate::folder::{entries, name_of};
+use crate::folder::{VARIANTS, entries, name_of};
 use crate::work_tree::Overlay;
 
 /// The path of the bug collection within the kit.

@@ -11,12 +11,11 @@ use lab::run::traces::file_name;
 use labgrading::{Catalog, SeedRange, Test};
 use lablauncher::code::SOLUTION;
 
-use super::benchmark::Measurement;
 use super::builder::Builder;
 use super::bundle::Bundle;
 use super::collection::{Bug, replay_suffix};
 use super::detection::{self, Detection};
-use super::outcome::{Outcome, TableEntry};
+use super::outcome::{Measurement, Outcome, TableEntry};
 use super::selection::{Selection, Subject};
 use super::variants::VARIANT_SEEDS;
 use super::{ranges, steps, table};

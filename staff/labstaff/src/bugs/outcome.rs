@@ -1,8 +1,7 @@
 //! The result of grading one bug, variant or step.
 
+use labgrading::Usage;
 use serde::{Deserialize, Serialize};
-
-use super::benchmark::Measurement;
 
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) struct Outcome {
@@ -24,6 +23,18 @@ pub(super) struct TableEntry {
     pub(super) test: Option<String>,
     /// Empty unless the bug's header asks for a report.
     pub(super) example: String,
+}
+
+/// The report of the test that caught a bug.
+#[derive(Debug, Deserialize, Serialize)]
+pub(super) struct Measurement {
+    pub(super) id: String,
+    pub(super) lab: String,
+    pub(super) report: String,
+    /// Whether the report names a line in a patched function. `None` if the patch changes no function.
+    pub(super) is_located: Option<bool>,
+    /// The cost of the test, from its first seed to its report.
+    pub(super) usage: Option<Usage>,
 }
 
 impl Outcome {

@@ -25,11 +25,8 @@ use super::builder::Builder;
 use super::design::Design;
 use super::outcome::Outcome;
 use super::patch::{Patch, Sources, patches_in, read_sources};
-use crate::folder::{entries, name_of};
+use crate::folder::{VARIANTS, entries, name_of};
 use crate::work_tree::Overlay;
-
-/// The path of the variants folder within the kit.
-pub(super) const VARIANTS: &str = "staff/variants";
 
 /// The default number of seeds for each variant.
 pub(super) const VARIANT_SEEDS: u64 = 20;

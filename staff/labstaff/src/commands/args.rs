@@ -44,7 +44,7 @@ impl Invocation {
         Invocation::of(&command().get_matches()).unwrap_or_else(|error| error.exit())
     }
 
-    fn of(matches: &ArgMatches) -> Result<Invocation, clap::Error> {
+    pub(super) fn of(matches: &ArgMatches) -> Result<Invocation, clap::Error> {
         Ok(match matches.subcommand() {
             None => Invocation::Status,
             Some(("test", test)) => {

@@ -7,6 +7,7 @@ use clap::{ArgGroup, Args};
 use lab::Error;
 use lab::commands::parse_count;
 use lab::kit::Kit;
+use lab::os::output::check_folder;
 use labgrading::Catalog;
 
 use crate::bugs::{self, Options, Selection};
@@ -129,6 +130,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, arguments: &BugsArguments) -> Re
         import,
         ..
     } = arguments;
+    traces.iter().chain(export).try_for_each(|folder| check_folder(folder))?;
     let every = arguments.every.map(|of| Shard { number: 1, of: of.get() });
     let shard = arguments.shard.or(every).unwrap_or(Shard::WHOLE);
     if names.iter().any(|name| name.eq_ignore_ascii_case(MUTANTS)) {

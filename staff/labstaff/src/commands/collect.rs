@@ -47,6 +47,7 @@ pub(crate) struct CollectArguments {
 /// Writes a summary of a results folder, provided it is complete. Returns false for a sweep with failing seeds.
 pub(crate) fn run(catalog: &Catalog, arguments: &CollectArguments) -> Result<bool, Error> {
     let out = &arguments.out;
+    lab::os::output::check_folder(out)?;
     let Some(mut plan) = Plan::read(out)? else {
         if let Some(has_passed) = sweep::collect(out)? {
             return Ok(has_passed);

@@ -8,6 +8,8 @@ mod coverage;
 mod export;
 mod grade;
 mod groups;
+#[cfg(test)]
+mod path_options;
 mod refresh;
 mod release;
 mod similar;
@@ -33,6 +35,10 @@ use crate::work_tree::WorkTree;
 /// Runs a command, and returns the exit code.
 pub(crate) fn run(asked: &Invocation) -> Result<u8, Error> {
     commands::watch_for_interrupts()?;
+    dispatch(asked)
+}
+
+fn dispatch(asked: &Invocation) -> Result<u8, Error> {
     let catalog = students::catalog()?;
     let build = |which: &WhichRun, kit: &Kit, test: &Test| build_one(catalog, kit, test, which);
     match asked {

@@ -5,20 +5,21 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use lab::kit::Kit;
-use lab::os::disk;
+use lab::os::{disk, output};
 use lab::terminal::put;
 use lab::{Error, students};
 
 use crate::stderr::{folded, say};
 use crate::submissions::submission::Submission;
-use crate::submissions::{discover, summary};
+use crate::submissions::{answers, discover, summary};
 
 /// The text of `cargo lab similar --help`.
 pub(crate) const HELP: &str = "\
 Prepare a class's submissions for JPlag, a plagiarism detector.
 
 This writes the files that `cargo lab grade` would take from each submission into OUT/submissions, and the \
-skeleton into OUT/skeleton, so that the starter code is not counted. It then prints the command to run. \
+skeleton into OUT/skeleton, so that the starter code is not counted. The kit's public answers, the reference and the complete \
+variants, join the submissions under names that start with `raftlab-`. It then prints the command to run. \
 JPlag (github.com/jplag/JPlag) needs Java, runs on your machine, and uploads nothing. Other detectors can use \
 the same folders.
 
@@ -40,7 +41,8 @@ pub(crate) struct SimilarArguments {
 /// Writes the folders, and prints the command.
 pub(crate) fn run(kit: &Kit, arguments: &SimilarArguments) -> Result<(), Error> {
     let out = &arguments.out;
-    if fs::read_dir(out).is_ok_and(|mut entries| entries.next().is_some()) {
+    output::check_folder(out)?;
+    if fs::read_dir(output::resolved(out)?).is_ok_and(|mut entries| entries.next().is_some()) {
         return Err(Error::Usage(format!("'{}' is not empty; name a new folder", out.display())));
     }
     let folder = &arguments.submissions;
@@ -60,12 +62,20 @@ pub(crate) fn run(kit: &Kit, arguments: &SimilarArguments) -> Result<(), Error> 
             count += 1;
         }
     }
+    for (name, files) in answers::designs(kit)? {
+        let mut folder = out.join("submissions").join(format!("raftlab-{name}"));
+        // A submission may have the same name.
+        while folder.exists() {
+            folder.as_mut_os_string().push("_");
+        }
+        files.iter().try_for_each(|file| disk::write(&folder.join(flat(&file.path)), &file.text))?;
+    }
     for file in kit.files_of(&students::modules().collect())? {
         disk::write(&out.join("skeleton").join(flat(&file.path)), &file.text)?;
     }
     let out = summary::near(out).display();
     put(format_args!(
-        "{count} submissions are in {out}/submissions. Compare them with\n  \
+        "{count} submissions are in {out}/submissions, with the kit's public answers.\nCompare them with\n  \
          java -jar jplag.jar -l rust -bc {out}/skeleton {out}/submissions\n"
     ));
     Ok(())

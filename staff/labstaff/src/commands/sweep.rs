@@ -86,6 +86,7 @@ struct Failed {
 
 /// Runs a shard. Returns true if every seed passed.
 pub(crate) fn sweep(catalog: &Catalog, kit: &Kit, arguments: &SweepArguments) -> Result<bool, Error> {
+    lab::os::output::check_folder(&arguments.out)?;
     let shard = arguments.shard.unwrap_or(Shard::WHOLE);
     let Some(seeds) = part_of(arguments.seeds, shard) else {
         return Err(Error::Usage(format!(

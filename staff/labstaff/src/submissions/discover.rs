@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use lab::Error;
 use lab::kit::{Code, Kit};
+use lab::os::output::{check_folder, resolved};
 use lab::students::labs;
 use lablauncher::code::SOLUTION;
 
@@ -49,6 +50,7 @@ pub(crate) fn places(kit: &Kit, submissions: &Path, out: Option<&Path>) -> Resul
         ));
     }
     let out = out.map_or_else(|| kit.target().join("lab").join("grades"), Path::to_owned);
+    check_folder(&out)?;
     if resolved(&out)?.starts_with(&folder) {
         return usage(format!(
             "the results cannot be written to '{}': it is inside the folder of submissions",
@@ -56,14 +58,6 @@ pub(crate) fn places(kit: &Kit, submissions: &Path, out: Option<&Path>) -> Resul
         ));
     }
     Ok((folder, out))
-}
-
-/// Resolves symlinks in the longest existing prefix of a path.
-fn resolved(path: &Path) -> Result<PathBuf, Error> {
-    let path = std::path::absolute(path).map_err(|error| Error::file("find", path, &error))?;
-    let existing = path.ancestors().find_map(|folder| Some((folder, folder.canonicalize().ok()?)));
-    let Some((folder, real)) = existing else { return Ok(path) };
-    Ok(real.join(path.strip_prefix(folder).expect("it is an ancestor")))
 }
 
 /// The folders and files of each submission, by its name.

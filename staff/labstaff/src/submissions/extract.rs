@@ -23,17 +23,20 @@ use crate::stderr::shortened;
 /// The maximum number of ignored files to list.
 const IGNORED_MAX: usize = 500;
 
-/// Returns the files to grade, or what the instructor must settle first; and the ignored files.
-pub(super) fn choose(
-    kit: &Kit,
-    mut contents: Contents,
-    needed: &BTreeSet<&str>,
-) -> (Result<Vec<GradedFile>, String>, Vec<Ignored>) {
+pub(super) struct Choice {
+    /// The files to grade, or what the instructor must settle first.
+    pub(super) files: Result<Vec<GradedFile>, String>,
+    pub(super) ignored: Vec<Ignored>,
+    /// The ignored files that may be other versions of a needed module.
+    pub(super) other_versions: Vec<String>,
+}
+
+pub(super) fn choose(kit: &Kit, mut contents: Contents, needed: &BTreeSet<&str>) -> Choice {
     let copies = KitCopies::take_from(kit, &mut contents);
     let sources = candidates::sources(&contents);
     let candidates = match candidates::find(kit, &sources) {
         Ok(candidates) => candidates,
-        Err(doubt) => return (Err(doubt), Vec::new()),
+        Err(doubt) => return Choice { files: Err(doubt), ignored: Vec::new(), other_versions: Vec::new() },
     };
     let selection = Selection { copies, sources: &sources, candidates: &candidates, needed };
     let chosen = selection.one_of_each();
@@ -47,7 +50,9 @@ pub(super) fn choose(
         Ok(selection.files(&chosen))
     });
     ignored.truncate(IGNORED_MAX);
-    (files, ignored)
+    let others = ignored.iter().filter(|file| selection.may_be_version(file));
+    let other_versions = others.map(|file| file.path.clone()).collect();
+    Choice { files, ignored, other_versions }
 }
 
 /// What the choice depends on.
@@ -111,6 +116,16 @@ impl<'a> Selection<'a> {
                 .main
                 .strip_prefix(root)
                 .is_some_and(|path| self.copies.working.contains(root) || is_in_crate(path))
+    }
+
+    /// True if an ignored file is part of a copy of a needed module, a backup of one, or an archive that may hold one.
+    fn may_be_version(&self, Ignored { path, why }: &Ignored) -> bool {
+        if let Some(copy) = self.candidates.iter().find(|one| one.files.values().any(|file| file == path)) {
+            return self.needed.contains(copy.module) && !copy.is_namesake;
+        }
+        let original = path.rfind(".rs").and_then(|end| by_name(&format!("{}.rs", &path[..end])));
+        UNOPENED.contains(why)
+            || (*why != KIT_FILE && original.is_some_and(|module| self.needed.contains(module)))
     }
 
     /// Fails if the work may be in an ignored file: one that could not be read, or any source if no work was found.

@@ -31,6 +31,7 @@ pub(super) fn page(report: &Report, details: &Details) -> String {
     let mut page = Page(String::new());
     page.put("h1", &format!("{}: {} points", report.name, report.out_of()));
     page.put("p", &report.describe());
+    report.provenance.ran_on.iter().for_each(|sentence| page.put("p", sentence));
     page.raw("<table>\n<tr><th>stage</th><th>points</th></tr>\n");
     for stage in &report.stages {
         let points = escape(&out_of(stage.points, stage.max_points));
@@ -70,6 +71,7 @@ pub(super) fn text(report: &Report, details: &Details) -> String {
     let mut text = format!("{}\n\nstatus   {}\n", report.name, report.describe());
     let mut put =
         |line: std::fmt::Arguments<'_>| text.write_fmt(line).expect("writing to a String cannot fail");
+    report.provenance.ran_on.iter().for_each(|sentence| put(format_args!("         {sentence}\n")));
     put(format_args!("points   {}\n", report.out_of()));
     for stage in &report.stages {
         let points = out_of(stage.points, stage.max_points);

@@ -4,7 +4,9 @@
 //! builds and runs them. `report.rs` summarizes one result, `results.rs` writes it, and `summary.rs` prints the table.
 //! `plan.rs`, `hidden_seeds.rs` and `late_days.rs` hold the data shared by all shards of a class.
 //! `feedback.rs` renders a result from its report and `details.rs`. `kit_hash.rs` decides which edits outdate it.
+//! `review.rs` and `answers.rs` find the results that the staff should look at.
 
+pub(crate) mod answers;
 mod archives;
 mod candidates;
 mod details;
@@ -24,6 +26,7 @@ pub(crate) mod plan;
 mod rebuild;
 pub(crate) mod report;
 pub(crate) mod results;
+pub(crate) mod review;
 #[cfg(test)]
 pub(crate) mod samples;
 pub(crate) mod submission;

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::ErrorKind;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use lab::Error;
@@ -50,6 +50,11 @@ pub(crate) struct Plan {
     /// The authors that the course system's metadata files name. An export needs them.
     #[serde(default, skip_serializing_if = "Submitters::is_empty")]
     pub(crate) submitters: Submitters,
+    /// The file that `--secret` named.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) secret: Option<PathBuf>,
+    /// The kit's commit in the latest run.
+    pub(crate) commit: Option<String>,
     /// `None` in a folder from a release that did not record it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) assignment: Option<Assignment>,
@@ -68,6 +73,9 @@ pub(crate) struct Assignment {
     pub(crate) inputs: BTreeMap<String, String>,
     /// See [`Author::is_merged`].
     pub(crate) merged: BTreeSet<String>,
+    /// For each submission, its files that equal a public answer, with that answer's path.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) copies: BTreeMap<String, BTreeMap<String, String>>,
 }
 
 impl Assignment {

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::files::{Moved, NOT_GRADED};
 use super::late_days::HandedIn;
 use super::outcome::{NotBuilt, Status, SubmissionOutcome};
+use super::review::BuildDoubt;
 use super::submission::Submission;
 use crate::stderr::shortened;
 
@@ -43,9 +44,31 @@ pub(crate) struct Report {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) moved: Vec<Moved>,
     pub(crate) ignored: Vec<Left>,
+    /// The ignored files that are other versions of a graded module.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) other_versions: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) build_doubts: Vec<BuildDoubt>,
+    /// The version of the student's compiler, if the submission records it.
+    pub(crate) students_compiler: Option<String>,
+    #[serde(flatten)]
+    pub(crate) provenance: Provenance,
+    /// The policy from which `points` were computed.
+    policy: Option<Policy>,
     pub(crate) look_at: Vec<Line>,
     pub(crate) stages: Vec<Score>,
     pub(crate) tests: Vec<Score>,
+}
+
+/// What a submission was graded with. Results of earlier releases lack it.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+pub(crate) struct Provenance {
+    /// The kit's commit, if it is in a Git repository.
+    pub(crate) commit: Option<String>,
+    /// The version of the grader's compiler.
+    pub(crate) compiler: Option<String>,
+    /// A sentence that says whose earlier labs the tests ran on, if they need any.
+    pub(crate) ran_on: Option<String>,
 }
 
 /// The protection that a submission ran under.
@@ -144,6 +167,11 @@ impl Report {
             files: submission.files.iter().map(|file| File::of(&file.path, &file.content)).collect(),
             moved: Vec::new(),
             ignored: Vec::new(),
+            other_versions: Vec::new(),
+            build_doubts: Vec::new(),
+            students_compiler: None,
+            provenance: Provenance::default(),
+            policy: None,
             look_at: lines_to_look_at(submission),
             stages,
             tests,
@@ -155,6 +183,8 @@ impl Report {
     /// Records the facts about a submission that can change without affecting its grade.
     pub(crate) fn annotate(&mut self, submission: &Submission) {
         self.moved = submission.files.iter().filter_map(Moved::of).collect();
+        self.other_versions.clone_from(&submission.other_versions);
+        self.students_compiler.clone_from(&submission.compiler);
         let ignored = submission.ignored.iter();
         self.ignored = ignored.map(|file| Left { path: file.path.clone(), why: file.why.into() }).collect();
     }
@@ -162,6 +192,7 @@ impl Report {
     /// Deducts points for late days and extra attempts, replacing any earlier deduction.
     pub(crate) fn deduct(&mut self, policy: &Policy, handed_in: HandedIn) {
         let HandedIn { days_late, attempts } = handed_in;
+        self.policy = Some(*policy);
         self.percent_off = policy.percent_off(days_late, attempts);
         let points: Option<u32> = self.tests.iter().map(|test| test.points).sum();
         self.points = points.map(|points| points - points * self.percent_off / 100);

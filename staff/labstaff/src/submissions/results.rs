@@ -22,7 +22,7 @@ use super::feedback::{self, FEEDBACK};
 use super::outcome::{Status, SubmissionOutcome};
 use super::plan::Plan;
 use super::report::Report;
-use super::{hidden_seeds, summary, unstarted};
+use super::{hidden_seeds, review, summary, unstarted};
 use crate::stderr::{folded, say, shortened};
 
 /// The name of the summary, without its extension.
@@ -134,6 +134,15 @@ pub(crate) fn print(
     } else {
         summary::show(catalog, reports, out);
     }
+    for (name, report) in plan.submissions.iter().zip(reports) {
+        review::notes(plan, out, name, report).iter().for_each(|note| say(&format!("\n{note}")));
+    }
+    for (name, copies) in plan.assignment.iter().flat_map(|assignment| &assignment.copies) {
+        let title =
+            format!("copy: {name} has files that equal public answers, apart from comments and layout:");
+        let files = copies.iter().map(|(file, answer)| format!("\n  {file} = {answer}"));
+        say(&format!("\n{}{}", folded(&title), String::from_iter(files)));
+    }
     plan.notice()
         .map(folded)
         .into_iter()
@@ -184,13 +193,19 @@ pub(crate) fn amend(
     save(out, name, report, &object.into())
 }
 
-/// Writes a result file, and the feedback that is rendered from it.
+/// Writes a result file, and the feedback that is rendered from it. Every change to a stored grade passes
+/// through here, and is listed.
 fn save(out: &Path, name: &str, report: &Report, object: &Value) -> Result<(), Error> {
     let details = Details::deserialize(object).map_err(|_| damaged(name))?;
     disk::write(&out.join(name).join(FEEDBACK), feedback::page(report, &details))?;
     disk::write(&out.join(format!("{name}.txt")), feedback::text(report, &details))?;
+    let stored = read(out, name).map(|stored| stored.out_of());
     // This file is written last because it marks the submission as graded.
-    disk::write(&out.join(format!("{name}.json")), pretty(object))
+    disk::write(&out.join(format!("{name}.json")), pretty(object))?;
+    if let Some(old) = stored.filter(|old| *old != report.out_of()) {
+        say(&format!("changed: {}: {old} -> {}", report.name, report.out_of()));
+    }
+    Ok(())
 }
 
 fn damaged(name: &str) -> Error {

@@ -4,11 +4,12 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use lab::Error;
+use lab::commands::submit::MANIFEST;
 use lab::kit::Kit;
 use lab::students::{is_of_module, labs, modules};
 use labgrading::bytes_hash;
 
-use super::files::{GradedFile, Ignored};
+use super::files::{GradedFile, Ignored, split};
 use super::{extract, unpack};
 
 /// The content of a submission.
@@ -20,15 +21,21 @@ pub(crate) struct Submission {
     pub(crate) ignored: Vec<Ignored>,
     /// Why it is unclear which files to grade, and what to do about it. There are then none.
     pub(crate) doubt: Option<String>,
+    /// The ignored files that are other versions of a needed module.
+    pub(crate) other_versions: Vec<String>,
+    /// The version of the compiler that `cargo lab submit` recorded.
+    pub(crate) compiler: Option<String>,
 }
 
 impl Submission {
     /// Reads the submission that consists of these folders and files, for tests that need the modules `needed`.
     pub(crate) fn read(kit: &Kit, places: &[PathBuf], needed: &BTreeSet<&str>) -> Result<Submission, Error> {
-        Ok(match extract::choose(kit, unpack::contents(places)?, needed) {
-            (Ok(files), ignored) => Submission { files, ignored, doubt: None },
-            (Err(doubt), ignored) => Submission { files: Vec::new(), ignored, doubt: Some(doubt) },
-        })
+        let contents = unpack::contents(places)?;
+        let mut manifests = contents.iter().filter(|(path, _)| split(path).1 == MANIFEST);
+        let compiler = manifests.find_map(|(_, content)| recorded_compiler(content.as_ref().ok()?));
+        let extract::Choice { files, ignored, other_versions } = extract::choose(kit, contents, needed);
+        let doubt = files.as_ref().err().cloned();
+        Ok(Submission { files: files.unwrap_or_default(), ignored, doubt, other_versions, compiler })
     }
 
     /// A hash of the graded files, or of the reason why there are none.
@@ -56,6 +63,10 @@ impl Submission {
         let modules = modules().filter(|module| is_handed_in(module));
         modules.flat_map(|module| [PathBuf::from(format!("{module}.rs")), PathBuf::from(module)]).collect()
     }
+}
+
+fn recorded_compiler(manifest: &[u8]) -> Option<String> {
+    Some(serde_json::from_slice::<serde_json::Value>(manifest).ok()?.get("compiler")?.as_str()?.into())
 }
 
 #[cfg(test)]

@@ -51,9 +51,6 @@ pub(crate) fn show(catalog: &Catalog, reports: &[Report], out: &Path) {
         };
         put(format_args!("{line}  {total:>7}  {word}{}\n", report.short_remarks()));
     }
-    for Report { name, note, .. } in reports.iter().filter(|report| report.status == Status::Skipped) {
-        put(format_args!("\n{}\n", folded(&format!("skipped {name}: {note}"))));
-    }
     let counts: Vec<String> = [
         Status::Graded,
         Status::DoesNotCompile,

@@ -119,7 +119,7 @@ fn an_untouched_kit_has_no_ignored_files() {
     let mut older = without_pristine.clone();
     older.extend(["handouts/src/about.md", "labraft/src/gone.rs"].map(|path| (path.into(), b"old".into())));
     for copy in [&*STUDENT_KIT, &without_pristine, &pristine::complete(older)] {
-        let Submission { ignored, files, doubt } = read("2a", &[("kit.tar", &archive::tar(copy))]);
+        let Submission { ignored, files, doubt, .. } = read("2a", &[("kit.tar", &archive::tar(copy))]);
         assert!(ignored.is_empty() && doubt.is_none(), "{ignored:?} {doubt:?}");
         assert_eq!(files.len(), modules().count());
     }

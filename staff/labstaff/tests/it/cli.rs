@@ -183,6 +183,8 @@ fn lab_4_is_handed_in_once_it_is_touched_and_does_not_hold_the_others_back() {
     fs::write(kit.join("labshard/src/remote.rs"), refused).expect("it can be written");
     assert_eq!(submit(), (0, true));
     fs::write(kit.join("labkv/src/client.rs"), refused).expect("it can be written");
+    assert_eq!(submit(), (0, true));
+    fs::write(kit.join("labraft/src/raft.rs"), refused).expect("it can be written");
     assert_eq!(submit(), (1, false));
 }
 
@@ -223,7 +225,7 @@ fn a_student_kit_is_not_written_over_anything_nor_from_a_kit_with_answers_in_it(
     let place = folder.path().join("kit");
     let copy = copy_of_the_kit();
     let handout = copy.path().join("handouts/src/0-setup.md");
-    fs::write(&handout, read(&handout) + "\nSee the\nreference.\n").expect("it can be written");
+    fs::write(&handout, read(&handout) + "\nSee staff/solutions.\n").expect("it can be written");
     refused(copy.path(), &place, 3, "handouts/src/0-setup.md mentions the reference");
     fs::write(&handout, "<!-- release: omit begin -->\n").expect("it can be written");
     let output = lab_in(copy.path(), &["release", path(&place)]).output().expect("the command can be run");

@@ -134,6 +134,32 @@ fn collecting_applies_late_days_and_keeps_them() {
 }
 
 #[test]
+fn a_changed_grade_is_listed_once_and_records_its_policy() {
+    let out = released_grades();
+    let table = out.path().join("late.csv");
+    fs::write(&table, "name,days_late\nann,10\n").expect("it can be written");
+    for expected in [&["changed: ann: 1/1 -> 0/1"][..], &[]] {
+        let output = lab(&["collect", path(out.path()), "--metadata", path(&table)]);
+        let text = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(Vec::from_iter(text.lines().filter(|line| line.starts_with("changed"))), expected);
+    }
+    assert_eq!(json(&out.path().join("ann.json"))["policy"]["percent_per_late_day"], 10);
+}
+
+#[test]
+fn regrading_one_submission_warns_of_the_results_that_it_outdates() {
+    let [class, out] = [(); 2].map(|()| tempfile::tempdir().expect("a folder can be created"));
+    hand_in(class.path(), "", &[("ann/essay.md", ""), ("bob/essay.md", "")]);
+    let grade = ["grade", path(class.path()), "2a", "--out", path(out.path()), "--only", "ann"];
+    said(&grade[..5]);
+    let warns =
+        || String::from_utf8_lossy(&lab(&grade).stderr).contains("the results of bob will no longer count");
+    assert!(!warns());
+    hand_in(class.path(), "bob", &[("raft.rs", "pub struct Raft;")]);
+    assert!(warns());
+}
+
+#[test]
 fn collecting_warns_of_shards_with_different_hidden_seeds() {
     let out = released_grades();
     let warns = |seed_prefix: &str| {

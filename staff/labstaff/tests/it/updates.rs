@@ -2,8 +2,9 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
-use crate::support::{code, lab_in, path, read, workspace};
+use crate::support::{code, copy_of_the_kit, hand_in, lab_in, path, read, workspace};
 
 /// Runs `cargo lab` in a folder, and checks its exit code and that its output contains `words`.
 #[track_caller]
@@ -64,4 +65,56 @@ fn an_update_is_published_into_the_folder_that_students_clone() {
     release(&["--update", "--force"], 0, "Commit and push");
     assert!(kit.join("labraft/src/raft.rs").is_file() && !kit.join("labraft/src/raft").exists());
     assert_eq!(read(&kit.join("README.md")), "our course");
+}
+
+#[test]
+fn an_update_leaves_out_stray_solutions_and_names_what_it_adds() {
+    let (staffs, kit) = (copy_of_the_kit(), tempfile::tempdir().expect("a folder can be created"));
+    let (staffs, kit) = (staffs.path(), kit.path());
+    for arguments in [["init", "--quiet"], ["add", "--all"]] {
+        assert!(
+            Command::new("git").current_dir(staffs).args(arguments).status().expect("Git runs").success()
+        );
+    }
+    expect(staffs, &["release", path(kit)], 0, "The student kit");
+    let strays = ["raft_mine.rs", "raft_mine/log.rs", "raft.rs.bak", "raft.rs~", "raft/old.rs", "../raft.rs"];
+    hand_in(staffs, "labraft/src", &strays.map(|file| (file, "mod log; // MY ANSWER")));
+    let added = ["handouts/src/policy.md", "rust-toolchain.toml", "labraft/src/timing.rs"];
+    hand_in(staffs, "", &added.map(|file| (file, "# Do not publish your solution.")));
+    hand_in(
+        staffs,
+        "labraft/src",
+        &[("lib.rs", &(read(&staffs.join("labraft/src/lib.rs")) + "mod timing;\n"))],
+    );
+
+    let output = expect(staffs, &["release", path(kit), "--update"], 0, "left out these untracked");
+    assert!(strays.iter().all(|file| output.contains(file.trim_start_matches('.'))), "{output}");
+    for file in added {
+        assert!(
+            output.contains(&format!("added {file}\n")) && output.contains(&format!("  {file}\n")),
+            "{output}"
+        );
+    }
+    for file in labgrading::files_under(kit).expect("it can be read") {
+        assert!(
+            !String::from_utf8_lossy(&fs::read(&file).expect("it can be read")).contains("MY ANSWER"),
+            "{file:?}"
+        );
+    }
+
+    let catalog = read(&staffs.join("tests/catalog.toml"));
+    let line = catalog.lines().find(|line| line.contains("\"many_elections\"")).expect("2A has this test");
+    let hidden = catalog.replace(line, &format!("# release: omit begin\n{line}\n# release: omit end"));
+    hand_in(
+        staffs,
+        "tests",
+        &[("catalog.toml", &hidden), ("raft_2a/hidden.rs", "pub fn many_elections(test: Graded) {}")],
+    );
+    expect(
+        staffs,
+        &["release", path(kit), "--update", "--force"],
+        2,
+        "`fn many_elections` in tests/raft_2a/hidden.rs",
+    );
+    assert!(!kit.join("tests/raft_2a/hidden.rs").exists());
 }

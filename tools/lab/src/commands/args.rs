@@ -160,8 +160,8 @@ pub enum Command {
     Torture(ClusterArguments),
     /// Pack your files for submission and show your latest score.
     Submit {
-        /// The archive to write.
-        #[arg(value_name = "FILE", default_value = "submission.tar.gz")]
+        /// The archive to write. Your source files are found automatically.
+        #[arg(value_name = "ARCHIVE", default_value = "submission.tar.gz")]
         archive: PathBuf,
     },
     /// Update to a newer kit, keeping your work.

@@ -7,8 +7,8 @@ use crate::kit::checksums::{self, Change};
 use crate::kit::identity::{IDENTITY, Identity};
 use crate::kit::pristine::{self, ORIGINAL};
 use crate::kit::{Kit, ungraded};
-use crate::os;
 use crate::terminal::{self, BAD, GOOD, fitted, painted, put};
+use crate::{os, students};
 
 /// The oldest compiler version that can build the kit, as (major, minor).
 const OLDEST_RUST: (u32, u32) = (1, 89);
@@ -28,7 +28,9 @@ pub(crate) fn examine(kit: &Kit) -> Result<bool, Error> {
     let remedies = remedies(kit).unwrap_or_default();
     let identity = pristine::released(kit, IDENTITY).and_then(|text| Identity::parse(text.as_bytes()));
     let identity = identity.map(|identity| Diagnosis { is_ok: true, text: identity.to_string() });
-    for finding in [rust()?, space(kit)].into_iter().chain(identity).chain(remedies).chain(files) {
+    for finding in
+        [rust()?, space(kit)].into_iter().chain(identity).chain(unreadable(kit)).chain(remedies).chain(files)
+    {
         let word = if finding.is_ok { painted(GOOD, "ok  ") } else { painted(BAD, "FAIL") };
         put(format_args!("{word}  {}\n", finding.text));
         all_ok &= finding.is_ok;
@@ -93,6 +95,12 @@ fn space(kit: &Kit) -> Diagnosis {
 #[cfg(not(unix))]
 fn space(_kit: &Kit) -> Diagnosis {
     Diagnosis { is_ok: true, text: "free disk space: not checked on this platform".into() }
+}
+
+/// The first of the student's files that cannot be read as source code, if any.
+fn unreadable(kit: &Kit) -> Option<Diagnosis> {
+    let error = kit.files_of(&students::modules().collect()).err()?;
+    Some(Diagnosis { is_ok: false, text: error.to_string().replace('\n', "\n      ") })
 }
 
 /// Says what to do about the changes that can affect the build, if there are any.

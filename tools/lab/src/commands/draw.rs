@@ -10,7 +10,7 @@ use crate::build::Binaries;
 use crate::error::Error;
 use crate::exit::PASSED;
 use crate::kit::Kit;
-use crate::os::disk;
+use crate::os::output::Output;
 use crate::picture;
 use crate::run::scenario::Runner;
 use crate::terminal::put;
@@ -55,9 +55,10 @@ pub fn draw_with(
     build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
     runner: Option<Runner>,
 ) -> Result<u8, Error> {
+    Output::Recording.check(&arguments.out)?;
     let (_, trace) = recorded(catalog, kit, &arguments.run, build, runner)?;
     let drawing = picture::draw(&trace, arguments.part.from, arguments.part.to)?;
-    disk::write(&arguments.out, drawing)?;
+    Output::Recording.write(&arguments.out, drawing)?;
     let is_svg = arguments.out.extension().is_some_and(|kind| kind.eq_ignore_ascii_case("svg"));
     let note = if is_svg { "" } else { "; it is an SVG file, so its name should end in .svg" };
     put(format_args!("wrote the diagram to {}{note}\n", arguments.out.display()));

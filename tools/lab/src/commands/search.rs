@@ -13,6 +13,7 @@ use crate::build::scenario::Subject;
 use crate::error::Error;
 use crate::exit::{FAILED, PASSED, UNDECIDED, WRONG_USAGE};
 use crate::kit::Kit;
+use crate::os::output::Output;
 use crate::run::scenario::{POLL_INTERVAL, Runner, SEARCH_STAGES};
 use crate::terminal::progress::Progress;
 use crate::terminal::{self, interrupt};
@@ -68,6 +69,7 @@ impl SearchArguments {
 /// If the binary cannot be built or started, or the search is interrupted. A counterexample is not an error.
 pub fn search(kit: &Kit, arguments: &SearchArguments, runner: Option<Runner>) -> Result<u8, Error> {
     let SearchArguments { stage, seconds, servers, seeds, jobs, out } = arguments;
+    out.iter().try_for_each(|file| Output::Scenario.check(file.as_ref()))?;
     let runner = or_students(kit, runner, arguments.subject())?;
     let mut command = runner.command("search");
     command.args(stage.as_deref().map(str::to_lowercase));

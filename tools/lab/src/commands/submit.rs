@@ -1,8 +1,10 @@
 //! `cargo lab submit`: packs the student's files into an archive that can be handed in.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::Path;
 
+use labgrading::text::decode;
 use labgrading::{Catalog, Lab, bytes_hash};
 use serde::{Deserialize, Serialize};
 
@@ -11,20 +13,22 @@ use crate::error::Error;
 use crate::kit::{Code, Kit, pristine, ungraded};
 use crate::lint;
 use crate::os::archive::{gzip, tar};
-use crate::os::disk;
+use crate::os::compiler_version;
+use crate::os::output::{self, Output};
 use crate::run::next_step::Work;
 use crate::run::saved_grades::{self, SavedGrades};
 use crate::students::{self, SourceFile};
 use crate::terminal::{self, BAD, DULL, fitted, labelled, put, say};
 
-/// The file in an archive that lists its contents.
-pub const MANIFEST: &str = "submission.json";
+pub use crate::os::output::MANIFEST;
 
 /// The contents of an archive. The points are only the student's last local score; grading reruns the tests.
 #[derive(Debug, Serialize)]
 struct Manifest {
     schema: &'static str,
     kit_version: &'static str,
+    /// The version of the student's compiler.
+    compiler: Option<String>,
     files: Vec<File>,
     stages: Vec<Points>,
     /// False if some files have changed since they were graded.
@@ -70,6 +74,7 @@ impl Points {
 /// Writes the archive, and prints its contents and the latest score. A deadline may be near, so the archive is
 /// written before any slow check, and no such check makes the command fail.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Error> {
+    check_argument(archive)?;
     let sources = sources(kit)?;
     let last = saved_grades::read(kit)?;
     let file = |source: &SourceFile| File::of(&source.path, source.text.as_bytes());
@@ -77,15 +82,20 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
     let manifest = Manifest {
         schema: "raftlab/submission/1",
         kit_version: env!("CARGO_PKG_VERSION"),
+        compiler: compiler_version(kit.root()),
         files: sources.iter().map(file).collect(),
         stages: counting.map(|stage| Points::of(catalog, &last, &stage.id)).collect(),
-        is_up_to_date: !Work::read(catalog, kit, &last, &[Code::STUDENT])?.has_old_grades(),
+        is_up_to_date: Work::read(catalog, kit, &last, &[Code::STUDENT])
+            .is_ok_and(|work| !work.has_old_grades()),
     };
     let list = serde_json::to_vec_pretty(&manifest).expect("a manifest consists of plain data");
     let mut files: BTreeMap<String, Vec<u8>> =
         sources.iter().map(|source| (source.path.clone(), source.text.clone().into_bytes())).collect();
     files.insert(MANIFEST.into(), list);
-    disk::write(archive, gzip(&tar(&files)))?;
+    Output::Submission.write(archive, gzip(&tar(&files)))?;
+    if !archive.extension().is_some_and(|extension| extension == "gz" || extension == "tgz") {
+        warn(&format!("{} is a .tar.gz archive of all your labs, despite its name", archive.display()));
+    }
     put(format_args!("{} contains\n", archive.display()));
     for File { path, bytes, .. } in &manifest.files {
         put(format_args!("  {path:<32}  {bytes:>7} bytes\n"));
@@ -115,6 +125,18 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, archive: &Path) -> Result<(), Er
         }
     }
     Ok(())
+}
+
+/// Rejects an argument that names the work to submit instead of the archive to write.
+fn check_argument(archive: &Path) -> Result<(), Error> {
+    if output::is_source(archive) || archive.is_dir() {
+        return Err(Error::Usage(format!(
+            "`submit` needs no argument: it finds your files itself\nAn argument names the archive to write. {} is unchanged.\n\
+             Run `cargo lab submit`, and hand in submission.tar.gz.",
+            archive.display()
+        )));
+    }
+    Output::Submission.check(archive)
 }
 
 fn warn(text: &str) {
@@ -154,25 +176,42 @@ fn warn_about_syntax(sources: &[SourceFile]) {
 ///
 /// # Errors
 ///
-/// If the code is rejected and would therefore score no points. For an optional lab this is only a warning, because
-/// the other labs are graded without it.
+/// If the first lab is rejected or unreadable, so that nothing would score points. For a later lab this is only a
+/// warning, because the labs below it are graded without it.
 fn sources(kit: &Kit) -> Result<Vec<SourceFile>, Error> {
     let is_untouched = |file: &SourceFile| pristine::released(kit, &file.path).as_ref() == Some(&file.text);
-    let (mut sources, mut refusals) = (Vec::new(), Vec::new());
+    let mut sources = Vec::new();
     for lab in students::labs() {
-        let files = kit.files_of(&lab.modules.iter().map(String::as_str).collect())?;
-        let refused = lint::refusals(&files);
-        if !students::is_optional_lab(lab) {
-            refusals.extend(refused);
-        } else if files.iter().all(is_untouched) {
+        let (modules, is_later) = (lab.modules.iter().map(String::as_str).collect(), lab.builds_on.is_some());
+        let files = match kit.files_of(&modules) {
+            Err(error) if is_later => {
+                warn(&format!("lab {} may get no points:\n{error}", lab.id));
+                kit.paths_of(&modules).into_iter().flatten().filter_map(|path| salvage(kit, path)).collect()
+            }
+            files => files?,
+        };
+        if students::is_optional_lab(lab) && files.iter().all(is_untouched) {
             continue;
-        } else if !refused.is_empty() {
-            say(format_args!("lab {} will get no points:\n{}", lab.id, lint::describe(&refused)));
+        }
+        match lint::refusals(&files) {
+            refused if refused.is_empty() => {}
+            refused if is_later => {
+                warn(&format!("lab {} will get no points:\n{}", lab.id, lint::describe(&refused)))
+            }
+            refused => return Err(Error::Refused(refused)),
         }
         sources.extend(files);
     }
     sources.sort_by(|one, other| one.path.cmp(&other.path));
-    if refusals.is_empty() { Ok(sources) } else { Err(Error::Refused(refusals)) }
+    Ok(sources)
+}
+
+/// Reads a file in any encoding, as the grader does. `None` if it holds no source code.
+fn salvage(kit: &Kit, path: String) -> Option<SourceFile> {
+    let file = kit.root().join(&path);
+    let bytes = fs::read(&file).ok().filter(|_| Output::of(&file).is_none())?;
+    let text = decode(&bytes).map_or_else(|| String::from_utf8_lossy(&bytes).into_owned(), |(text, _)| text);
+    Some(SourceFile { path, text })
 }
 
 fn score(manifest: &Manifest) -> String {

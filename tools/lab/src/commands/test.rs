@@ -130,7 +130,9 @@ pub(super) fn verdict(grades: &Grades) -> Result<u8, Error> {
     if let Some(grade) = grades.0.iter().find(|grade| grade.class() == Some(Class::KitFault)) {
         return Err(Error::kit_fault(&grade.test.id));
     }
-    Ok(if grades.points() == grades.max_points() { PASSED } else { FAILED })
+    // A test can be worth no points.
+    let has_failed = grades.0.iter().any(|grade| grade.is_judged() && grade.failure().is_some());
+    Ok(if has_failed { FAILED } else { PASSED })
 }
 
 #[cfg(test)]

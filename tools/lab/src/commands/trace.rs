@@ -10,7 +10,7 @@ use crate::build::Binaries;
 use crate::error::Error;
 use crate::exit::{FAILED, PASSED};
 use crate::kit::Kit;
-use crate::os::disk;
+use crate::os::output::Output;
 use crate::picture;
 use crate::run::scenario::Runner;
 use crate::show::{self, Filter};
@@ -98,12 +98,13 @@ pub fn trace_with(
     build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
     runner: Option<Runner>,
 ) -> Result<u8, Error> {
+    arguments.save.iter().chain(&arguments.shiviz).try_for_each(|file| Output::Recording.check(file))?;
     let (packed, trace) = recorded(catalog, kit, &arguments.run, build, runner)?;
     if let Some(file) = &arguments.save {
-        packed.write(file)?;
+        packed.export(file)?;
         put(format_args!("saved the run to {}; open it with cargo lab play {0}\n", file.display()));
     } else if let Some(file) = &arguments.shiviz {
-        disk::write(file, picture::shiviz(&trace))?;
+        Output::Recording.write(file, picture::shiviz(&trace))?;
         put(format_args!("wrote the ShiViz log to {}\n", file.display()));
     } else if !fields.field.is_empty() {
         put(show::fields(&trace, &fields.field, &arguments.filter(), terminal::width())?);

@@ -10,6 +10,7 @@ use crate::build::Binaries;
 use crate::error::Error;
 use crate::exit::PASSED;
 use crate::kit::Kit;
+use crate::os::output::Output;
 use crate::picture;
 use crate::run::scenario::Runner;
 
@@ -53,6 +54,7 @@ pub fn view_with(
     build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
     runner: Option<Runner>,
 ) -> Result<u8, Error> {
+    arguments.out.iter().try_for_each(|file| Output::Recording.check(file))?;
     let (packed, trace) = recorded(catalog, kit, &arguments.run, build, runner)?;
     picture::show(kit, &trace.run, &packed, arguments.out.as_deref(), !arguments.no_open)?;
     Ok(PASSED)

@@ -19,6 +19,7 @@ use labgrading::text::{Encoding, decode};
 use labgrading::{Catalog, Lab, Test, source_hash, sources_under};
 
 use crate::error::Error;
+use crate::os::output::Output;
 use crate::os::sandbox::Sandbox;
 use crate::students::{SourceFile, is_graded, is_of_module, up_to_lab};
 
@@ -102,6 +103,20 @@ fn not_utf8(path: &str, is_utf16: bool) -> Error {
     Error::Usage(format!(
         "{path} is {how}. Rust source files must be UTF-8: save the file again in that encoding"
     ))
+}
+
+/// The error for a source file that an earlier release's command has replaced with its output.
+fn overwritten(path: &str, output: Output) -> Error {
+    Error::Usage(match output {
+        Output::Submission => format!(
+            "{path} was overwritten by `cargo lab submit`\nIt is now an archive with your code in it. Do not save it in \
+             an editor.\nTo recover your code, run these in the kit's folder:\n  mv {path} recovered.tar.gz\n  \
+             tar -xzmf recovered.tar.gz {path}"
+        ),
+        _ => format!(
+            "{path} was overwritten by a command's output\nRestore it from Git, your editor's history, or your last submission."
+        ),
+    })
 }
 
 /// A copy of the kit, and the target folder in which cargo builds it.
@@ -191,19 +206,23 @@ impl Kit {
     ///
     /// If a file cannot be read.
     pub fn files_of(&self, modules: &BTreeSet<&str>) -> Result<Vec<SourceFile>, Error> {
-        let read = |path: String| {
-            let file = self.root.join(&path);
-            let bytes = std::fs::read(&file).map_err(|error| Error::file("read", &file, &error))?;
-            match decode(&bytes) {
-                Some((text, Encoding::Utf8 { .. })) => Ok(SourceFile { path, text }),
-                found => Err(not_utf8(&path, found.is_some())),
-            }
-        };
-        self.paths_of(modules)?.into_iter().map(read).collect()
+        self.paths_of(modules)?.into_iter().map(|path| self.read_source(path)).collect()
+    }
+
+    fn read_source(&self, path: String) -> Result<SourceFile, Error> {
+        let file = self.root.join(&path);
+        if let Some(output) = Output::of(&file) {
+            return Err(overwritten(&path, output));
+        }
+        let bytes = std::fs::read(&file).map_err(|error| Error::file("read", &file, &error))?;
+        match decode(&bytes) {
+            Some((text, Encoding::Utf8 { .. })) => Ok(SourceFile { path, text }),
+            found => Err(not_utf8(&path, found.is_some())),
+        }
     }
 
     /// The paths of the graded files of `modules`.
-    fn paths_of(&self, modules: &BTreeSet<&str>) -> Result<Vec<String>, Error> {
+    pub(crate) fn paths_of(&self, modules: &BTreeSet<&str>) -> Result<Vec<String>, Error> {
         let mut paths = Vec::new();
         for module in modules {
             let (folder, _) = module.rsplit_once('/').expect("every module is in a folder");

@@ -152,6 +152,10 @@ pub fn update(kit: &Kit, new: &Files, copy: &[u8], force: bool) -> Result<(), Er
     if plan.written.contains(&CATALOG) {
         put(format_args!("the tests or their points may have changed: see {CATALOG}\n"));
     }
+    // This list is never shortened, because an instructor must see everything that an update publishes.
+    for path in plan.written.iter().filter(|path| !old.contains_key(**path)) {
+        put(format_args!("added {path}\n"));
+    }
     put(list("removed tests:", &removed_tests(&old, new)));
     put(list("removed files:", &plan.removed));
     put(list("discarded your changes to these files, which affect grading:", &plan.discarded));

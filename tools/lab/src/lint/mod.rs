@@ -21,6 +21,8 @@ use std::fmt::{self, Display, Write as _};
 use self::names::Names;
 pub(crate) use self::references::references;
 use self::rules::{HASH_ORDER, OnFinding, RULES, Reason, Verdict, verdict_on};
+#[doc(hidden)]
+pub use self::tokens::normalized;
 use self::tokens::tokens_of;
 use crate::students::SourceFile;
 

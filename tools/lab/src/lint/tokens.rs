@@ -94,6 +94,27 @@ pub(super) fn tokens_of(text: &str) -> Option<Vec<Token>> {
     Some(tokens)
 }
 
+/// The tokens of a file, without those that depend on its comments or layout: doc comments, braces, commas and
+/// semicolons, which rustfmt adds and removes. `None` on a lexical error.
+pub fn normalized(text: &str) -> Option<Vec<String>> {
+    let tokens = tokens_of(text)?;
+    let texts = Vec::from_iter(tokens.iter().map(|token| token.text.as_str()));
+    let (mut kept, mut rest) = (Vec::new(), &texts[..]);
+    loop {
+        rest = match rest {
+            ["#", "[", "doc", "=", _, "]", rest @ ..] | ["#", "!", "[", "doc", "=", _, "]", rest @ ..] => {
+                rest
+            }
+            ["{" | "}" | "," | ";", rest @ ..] => rest,
+            [text, rest @ ..] => {
+                kept.push(text.replace('\r', ""));
+                rest
+            }
+            [] => return Some(kept),
+        };
+    }
+}
+
 fn mark(text: &str, line: usize) -> Token {
     Token { kind: Kind::Mark, text: text.into(), line }
 }

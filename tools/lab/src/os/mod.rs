@@ -4,6 +4,7 @@ pub mod archive;
 pub(crate) mod browser;
 pub mod disk;
 mod exec;
+pub mod output;
 pub(crate) mod process_group;
 pub mod sandbox;
 pub(crate) mod transaction;
@@ -23,4 +24,10 @@ pub fn nonce() -> String {
 /// A command that runs the Rust compiler.
 pub(crate) fn rustc() -> std::process::Command {
     std::process::Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()))
+}
+
+/// The version of the compiler that builds the kit in `root`, such as `1.95.0`.
+pub fn compiler_version(root: &std::path::Path) -> Option<String> {
+    let output = rustc().current_dir(root).arg("--version").output().ok()?;
+    Some(String::from_utf8_lossy(&output.stdout).split_whitespace().nth(1)?.into())
 }

@@ -15,6 +15,7 @@ use labtrace::Run;
 
 use crate::error::Error;
 use crate::kit::Kit;
+use crate::os::output::Output;
 use crate::os::{browser, disk};
 use crate::run::traces::{PackedTrace, file_name};
 use crate::terminal::put;
@@ -46,9 +47,10 @@ pub(crate) fn show(
 ///
 /// If it cannot be written.
 pub fn write_page(kit: &Kit, name: &str, page: &str, file: Option<&Path>, open: bool) -> Result<(), Error> {
-    let file = file.map_or_else(|| kit.target().join("lab").join("pages").join(name), Path::to_owned);
-    disk::write(&file, page)?;
-    let what = if open && browser::open(&file) { "opening" } else { "the diagram is in" };
+    let default = kit.target().join("lab").join("pages").join(name);
+    file.map_or_else(|| disk::write(&default, page), |file| Output::Recording.write(file, page))?;
+    let file = file.unwrap_or(&default);
+    let what = if open && browser::open(file) { "opening" } else { "the diagram is in" };
     put(format_args!("{what} {}\n", file.display()));
     Ok(())
 }

@@ -12,6 +12,7 @@ use crate::error::Error;
 use crate::kit::Kit;
 use crate::os::archive::{gunzip, gzip, read_file};
 use crate::os::disk;
+use crate::os::output::Output;
 
 /// The maximum size of a trace in bytes, both packed and unpacked. That is 512 bytes for each event of the longest
 /// trace; a typical event takes 50.
@@ -81,6 +82,15 @@ impl PackedTrace {
     /// If the file cannot be written.
     pub fn write(&self, file: &Path) -> Result<(), Error> {
         disk::write(file, &self.0)
+    }
+
+    /// Writes the trace to a file that the user has named.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Output::write`].
+    pub fn export(&self, file: &Path) -> Result<(), Error> {
+        Output::Recording.write(file, &self.0)
     }
 }
 

@@ -131,7 +131,7 @@ struct TestEntry {
 /// # Errors
 ///
 /// The first error: the text is not TOML; a field is missing, unknown or of the wrong type; a name is a duplicate or
-/// not a valid function name; a test has no points or no seeds; or tasks and checkpoints do not match.
+/// not a valid function name; a test has no seeds; or tasks and checkpoints do not match.
 pub(super) fn parse(text: &str) -> Result<Catalog, CatalogError> {
     let file = File::read(text)?;
     let labs = file.lab.map_or_else(|| Ok(released::labs()), |entries| labs(text, entries))?;
@@ -227,8 +227,8 @@ fn mistake_in(test: &Test, catalog: &Catalog) -> Option<String> {
         Some(format!("'{name}' is not a valid name for a test function"))
     } else if catalog.test(&test.id).is_some() {
         Some(format!("there are two tests called {}", test.id))
-    } else if test.points == 0 || test.seeds == 0 {
-        Some(format!("{} needs at least one point and one seed", test.id))
+    } else if test.seeds == 0 {
+        Some(format!("{} needs at least one seed", test.id))
     } else if test.task == Some(0) {
         Some("tasks are numbered from 1".into())
     } else if test.is_checkpoint && test.task.is_none() {
@@ -286,7 +286,7 @@ tests = [
         refused(r#"{ name = "re_election", title = "again" }"#, "there are two tests called 2a::re_election");
         refused(r#"{ name = "vote_table", title = "again" }"#, "there are two tests called 2a::vote_table");
         refused(r#"{ name = "2a::x", title = "" }"#, "'2a::x' is not a valid name for a test function");
-        refused(r#"{ name = "x", title = "", points = 0 }"#, "2a::x needs at least one point and one seed");
+        refused(r#"{ name = "x", title = "", seeds = 0 }"#, "2a::x needs at least one seed");
         refused(r#"{ name = "x" }"#, "missing field `title`");
         refused(
             r#"{ name = "x", title = "", pionts = 2 }"#,

@@ -83,3 +83,18 @@ fn the_folders_of_later_releases_open_whole() {
         }
     }
 }
+
+#[test]
+fn a_source_file_is_not_taken_for_a_folder() {
+    let folder = TempDir::new().unwrap();
+    let file = folder.path().join("raft.rs");
+    fs::write(&file, "my work").unwrap();
+    for words in [&["cluster", "--data"][..], &["cluster", "--fresh", "--data"], &["torture", "--out"]] {
+        let output = Command::new(LABNODE).args(words).arg(&file).output().unwrap();
+        assert!(
+            !output.status.success() && String::from_utf8_lossy(&output.stderr).contains("raft.rs"),
+            "{output:?}"
+        );
+        assert_eq!(fs::read(&file).unwrap(), b"my work");
+    }
+}

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use lab::Error;
 use lab::run::grade::NotJudged;
+use labgrading::Class;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -23,6 +24,8 @@ pub(super) struct Graded {
     /// The reason for a deduction; empty if there was none.
     #[serde(default)]
     taken_off: String,
+    /// Whose earlier labs the tests ran on.
+    ran_on: Option<String>,
     #[serde(default)]
     input: String,
     #[serde(default)]
@@ -53,8 +56,9 @@ pub(super) struct TestResult {
     #[serde(default)]
     pub(super) title: String,
     pub(super) points: Option<u32>,
-    /// 0 if the test does not apply to the submission.
+    /// 0 if the test does not apply to the submission, or only gives feedback.
     pub(super) max_points: u32,
+    class: Option<Class>,
     #[serde(default)]
     pub(super) passed: bool,
     #[serde(default)]
@@ -107,7 +111,7 @@ fn read<T: DeserializeOwned>(out: &Path, name: &str) -> Result<T, Error> {
 impl Graded {
     /// The tests that apply to the submission; none if it has no score.
     pub(super) fn judged(&self) -> impl Iterator<Item = &TestResult> {
-        self.tests.iter().filter(|test| test.max_points > 0 && self.score().is_some())
+        self.tests.iter().filter(|test| test.class != Some(Class::NotJudged) && self.score().is_some())
     }
 
     /// The grade as a fraction of the maximum. `None` if nothing was graded, which is different from zero.
@@ -160,7 +164,8 @@ impl Graded {
         let status = self.status.replace('-', " ");
         let note = if self.remark().is_empty() { String::new() } else { format!(": {}", self.remark()) };
         let errors = if self.errors.is_empty() { String::new() } else { format!("\n\n{}", self.errors) };
-        format!("{status}{note}{errors}")
+        let ran_on = self.ran_on.as_ref().map(|sentence| format!("\n{sentence}")).unwrap_or_default();
+        format!("{status}{note}{ran_on}{errors}")
     }
 }
 

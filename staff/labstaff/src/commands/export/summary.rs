@@ -10,7 +10,7 @@ use crate::stderr::{folded, shortened};
 use crate::submissions::files::{KIT_FILE, may_be_work};
 use crate::submissions::late_days::Matches;
 use crate::submissions::plan::Plan;
-use crate::submissions::{results, unstarted};
+use crate::submissions::{results, review, unstarted};
 
 pub(super) const ADVICE: &str = "To enter these, pass --names FILE, a CSV file with the columns submission and \
     student (an ID, a login or an email address), or a roster of Classroom 50 or GitHub Classroom. An empty student \
@@ -35,6 +35,8 @@ pub(super) struct Summary {
     lines: BTreeMap<Topic, Vec<String>>,
     /// The warning about stages that are probably not due.
     unstarted: Option<String>,
+    /// The results that may be too low, each with the command that regrades it.
+    reviews: Vec<String>,
     /// The last line.
     pub(super) totals: String,
 }
@@ -55,6 +57,9 @@ impl Summary {
         summary.extend(Topic::Note, by_id);
         for graded in class {
             let name = &graded.name;
+            if let Some(report) = reports.iter().find(|report| report.name == *name) {
+                summary.reviews.extend(review::notes(plan, out, name, report));
+            }
             match graded.score() {
                 None => summary.add(Topic::Skipped, format!("{name}: {}", graded.outcome())),
                 Some(0.0) => summary.add(Topic::Zero, format!("{name}: {}", graded.outcome())),
@@ -98,7 +103,7 @@ impl fmt::Display for Summary {
         if self.count(Topic::Unmatched) > 0 {
             writeln!(f, "{}", folded(ADVICE))?;
         }
-        self.unstarted.iter().try_for_each(|warning| writeln!(f, "{warning}"))?;
+        self.reviews.iter().chain(&self.unstarted).try_for_each(|warning| writeln!(f, "{warning}"))?;
         f.write_str(&self.totals)
     }
 }

@@ -9,19 +9,23 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use lab::Error;
-use lab::kit::Kit;
+use lab::kit::{Code, Kit};
+use lab::os::compiler_version;
 use labgrading::{Catalog, Test, bytes_hash};
 use lablauncher::code;
+use labrelease::student_kit::version;
 
 use crate::roster::systems;
-use crate::stderr::{folded, say};
+use crate::stderr::{confirm, folded, say, shortened};
+use crate::submissions::answers::Answers;
 use crate::submissions::discover::Submissions;
 use crate::submissions::grader::{Grader, Grading};
 use crate::submissions::hidden_seeds::Secret;
 use crate::submissions::late_days::{self, HandedIn};
 use crate::submissions::outcome::SubmissionOutcome;
 use crate::submissions::plan::{Assignment, Plan, Shard};
-use crate::submissions::report::Report;
+use crate::submissions::report::{Provenance, Report};
+use crate::submissions::review::BuildDoubt;
 use crate::submissions::submission::Submission;
 use crate::submissions::{discover, hidden_tests, kit_hash, results, summary};
 use crate::work_tree::{WorkTree, read_kit};
@@ -30,7 +34,14 @@ pub(crate) use self::args::{GradeArguments, HELP};
 
 /// Grades a class, or one shard of it.
 pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> Result<(), Error> {
-    let class = Class::open(catalog, kit, arguments, |left_out| Ok(kit_hash::of(&read_kit(kit, left_out)?)))?;
+    let provenance = Provenance {
+        commit: version::commit(kit.root()),
+        compiler: compiler_version(kit.root()),
+        ran_on: None,
+    };
+    let class = Class::open(catalog, kit, arguments, provenance, |left_out| {
+        Ok(kit_hash::of(&read_kit(kit, left_out)?))
+    })?;
     let (code, Class { plan, out, .. }) = (arguments.code(), &class);
     let secret = Secret::of(out, arguments.secret.as_deref(), plan.seed_derivation)?;
     let tree = WorkTree::of(kit, &class.left_out)?;
@@ -66,6 +77,7 @@ pub(super) struct Class<'a> {
     /// The submission that `--only` selects.
     only: Option<String>,
     handed_in: BTreeMap<String, HandedIn>,
+    provenance: Provenance,
 }
 
 impl<'a> Class<'a> {
@@ -74,6 +86,7 @@ impl<'a> Class<'a> {
         catalog: &'a Catalog,
         kit: &'a Kit,
         arguments: &'a GradeArguments,
+        provenance: Provenance,
         hash_kit: impl FnOnce(&[PathBuf]) -> Result<String, Error>,
     ) -> Result<Class<'a>, Error> {
         let tests = code::select(catalog, arguments.code(), &arguments.names)?;
@@ -91,6 +104,8 @@ impl<'a> Class<'a> {
             shards: arguments.shard.unwrap_or(Shard::WHOLE).of,
             submitters: systems::submitters(&folder, &names),
             submissions: names,
+            secret: arguments.secret.clone(),
+            commit: provenance.commit.clone(),
             asked: arguments.describe(),
             assignment: Some(assignment(
                 catalog,
@@ -107,6 +122,7 @@ impl<'a> Class<'a> {
         let earlier = Plan::read(&out)?;
         if let Some(earlier) = &earlier {
             check_reuse(earlier, &plan, arguments)?;
+            only.iter().try_for_each(|only| confirm_outdating(&out, earlier, &plan, only))?;
             // `--only` keeps the other results, which have no hashes in an older folder.
             plan.assignment.take_if(|_| only.is_some() && earlier.assignment.is_none());
         }
@@ -117,6 +133,7 @@ impl<'a> Class<'a> {
         results::prepare(&out, fresh && secret.is_none())?;
         plan.write(&out)?;
         let hidden = hidden_tests::among(kit, &tests);
+        let provenance = Provenance { ran_on: ran_on(catalog, arguments.code(), &tests), ..provenance };
         Ok(Class {
             catalog,
             kit,
@@ -129,6 +146,7 @@ impl<'a> Class<'a> {
             plan,
             only,
             handed_in,
+            provenance,
         })
     }
 
@@ -191,19 +209,32 @@ impl<'a> Class<'a> {
                     grader.prepare()?;
                 }
                 pace.begin();
-                grader.grade(name, &submission).map_err(|error| pace.ended(error, out))?
+                let (mut report, outcome) =
+                    grader.grade(name, &submission).map_err(|error| pace.ended(error, out))?;
+                let compiler = self.provenance.compiler.as_deref();
+                report.build_doubts = BuildDoubt::of(&outcome, &submission, self.arguments.code(), compiler);
+                (report, outcome)
             }
             Err(error) => {
                 let outcome = SubmissionOutcome::KitTrouble(error.to_string());
                 (Report::of(catalog, &self.tests, name, &Submission::default(), &outcome), outcome)
             }
         };
-        (report.graded_as, report.input) = (hash, input);
+        (report.graded_as, report.input, report.provenance) = (hash, input, self.provenance.clone());
         report.deduct(&catalog.policy, handed_in);
         results::write(out, name, &report, &outcome, self.arguments.pages, &self.hidden, before.as_ref())?;
         pace.step(&report);
         Ok(())
     }
+}
+
+/// Tells a student whose earlier labs `tests` run on; `None` if they need none.
+fn ran_on(catalog: &Catalog, code: Code, tests: &[&Test]) -> Option<String> {
+    let labs = tests.iter().map(|test| catalog.up_to_lab(test.lab())).find(|labs| labs.len() > 1)?;
+    Some(match code == Code::STUDENT {
+        true => format!("The tests ran on your own {}.", labs[0].title),
+        false => code.about_given.trim().into(),
+    })
 }
 
 /// Hashes the tests and all submissions, including those of other shards, which may never run.
@@ -231,11 +262,12 @@ fn assignment(
         ..Assignment::default()
     };
     let needed = arguments.code().needed_modules(catalog, tests);
-    let mut since = Instant::now();
+    let (answers, mut since) = (Answers::default(), Instant::now());
     for (name, places) in submissions {
-        assignment
-            .inputs
-            .insert(name.clone(), assignment.hash(Submission::read(kit, places, &needed).ok().as_ref()));
+        let submission = Submission::read(kit, places, &needed).ok();
+        assignment.inputs.insert(name.clone(), assignment.hash(submission.as_ref()));
+        let copies = submission.map(|submission| answers.copies(kit, &submission, tests));
+        assignment.copies.extend(copies.filter(|files| !files.is_empty()).map(|files| (name.clone(), files)));
         assignment.merged.extend(discover::is_merged(places).then(|| name.clone()));
         if since.elapsed() > Duration::from_secs(2) {
             say(&format!("read {} of {} submissions", assignment.inputs.len(), submissions.len()));
@@ -255,13 +287,6 @@ fn check_reuse(earlier: &Plan, plan: &Plan, arguments: &GradeArguments) -> Resul
             "--only must use the same tests and options as the other submissions: `{before}`"
         ));
     }
-    let both = earlier.assignment.as_ref().zip(plan.assignment.as_ref());
-    if arguments.only.is_some() && both.is_some_and(|(old, new)| old.tests_hash != new.tests_hash) {
-        say(&folded(
-            "warning: the kit has changed since the other submissions were graded, so their results no longer count.\n\
-             Undo the change and repeat this command, or grade the class again without --only.",
-        ));
-    }
     if !earlier.has_tests_of(plan) && !earlier.late.is_empty() && arguments.metadata.is_none() {
         return refuse(format!(
             "the results folder has late days for other tests:\n  {before}\nFor another assignment, name a new folder \
@@ -270,6 +295,34 @@ fn check_reuse(earlier: &Plan, plan: &Plan, arguments: &GradeArguments) -> Resul
     }
     if has_changed && !arguments.fresh {
         say(&folded(&format!("the results in this folder were for `{before}`; this run is for `{asked}`")));
+    }
+    Ok(())
+}
+
+/// Asks before regrading `only` makes other results stop counting. Without a terminal, warns instead.
+fn confirm_outdating(out: &Path, earlier: &Plan, plan: &Plan, only: &str) -> Result<(), Error> {
+    let Some((old, new)) = earlier.assignment.as_ref().zip(plan.assignment.as_ref()) else { return Ok(()) };
+    let is_outdated = |name: &&String| {
+        let result = results::read(out, name);
+        *name != only
+            && result.is_some_and(|it| earlier.accepts(name, &it.input) && !plan.accepts(name, &it.input))
+    };
+    let outdated = Vec::from_iter(plan.submissions.iter().filter(is_outdated));
+    if outdated.is_empty() {
+        return Ok(());
+    }
+    let cause = match &earlier.commit {
+        _ if old.tests_hash == new.tests_hash => "their files have changed".into(),
+        Some(commit) => format!("the kit has changed since they were graded, at commit {commit}"),
+        None => "the kit has changed since they were graded".into(),
+    };
+    let text = folded(&format!(
+        "warning: the results of {} will no longer count, because {cause}.\n\
+         Undo the change and repeat this command, or grade the class again without --only.",
+        shortened(&outdated)
+    ));
+    if !confirm(&text)? {
+        say(&text);
     }
     Ok(())
 }

@@ -11,7 +11,8 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use lab::kit::identity::{Course, Identity};
 use lab::kit::{Kit, pristine};
-use lab::os::{archive, disk};
+use lab::os::archive;
+use lab::os::output::Output;
 use lab::students::up_to_lab;
 use lab::{Error, terminal};
 use labgrading::{Catalog, Lab};
@@ -47,7 +48,11 @@ a kit that is older or belongs to another course. To publish an update into the 
 command with --update. If that would add a solution, the command asks first. Without a terminal, or with --force, it \
 proceeds, and ends with a warning and the command that undoes it.
 
-Nothing is written if the catalogue lists a test that has no function. A warning names each stage that is left out \
+Untracked backups, and untracked Rust files that a lab does not compile, are left out. Every other untracked file \
+is named.
+
+Nothing is written if the catalogue lists a test that has no function, or if the kit would contain the function of a \
+hidden test. A warning names each stage that is left out \
 although a required stage builds on it.";
 
 #[derive(Args, Debug)]
@@ -87,12 +92,14 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
     let place = std::path::absolute(named).map_err(|error| Error::file("find", named, &error))?;
     let pack = packer(&place);
     let published = arguments.update.then(|| pristine::read(&place)).transpose()?;
-    if pack.is_none() && published.is_none() {
-        check_place(kit, &place)?;
+    match pack {
+        _ if arguments.update => {}
+        Some(_) => Output::Kit.check(&place)?,
+        None => check_place(kit, &place)?,
     }
     let start = first_lab(catalog, arguments)?;
     let files = files(catalog, kit, start, arguments.as_it_is)?;
-    check_course(&files, start)?;
+    check_course(catalog, &files, start)?;
     let course = match &arguments.course {
         Some(name) => Course::Named(name.clone()),
         None => published.as_ref().and_then(Identity::of).map_or(Course::Unnamed, |identity| identity.course),
@@ -112,7 +119,7 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
         return Ok(());
     }
     match pack {
-        Some(pack) => disk::write(&place, pack(&files))?,
+        Some(pack) => Output::Kit.write(&place, pack(&files))?,
         None => labrelease::write(&place, &files)?,
     }
     let given = match &start.map(dependencies).unwrap_or_default()[..] {
@@ -146,10 +153,11 @@ fn publish(place: &Path, files: &Files, identity: &Identity, force: bool) -> Res
     Ok(())
 }
 
-/// Checks that the kit has every test in its catalogue, and warns about stages that are needed but left out.
-fn check_course(files: &Files, start: Option<&Lab>) -> Result<(), Error> {
+/// Checks that the kit has every test in its catalogue and no hidden one, and warns about stages that are needed but left out.
+fn check_course(staffs: &Catalog, files: &Files, start: Option<&Lab>) -> Result<(), Error> {
     let catalog = Catalog::read(&catalog_text(files))?;
     test_functions::check(&catalog, files)
+        .and_then(|()| test_functions::check_hidden(staffs, &catalog, files))
         .map_err(|why| Error::Usage(format!("{why}\nnothing was written")))?;
     let given: Vec<&str> = start.into_iter().flat_map(dependencies).map(|lab| lab.id.as_str()).collect();
     for warning in prerequisites::warnings(&catalog, &given) {
@@ -195,7 +203,15 @@ fn dependencies(lab: &Lab) -> Vec<&'static Lab> {
 /// The kit files for a course that starts at lab `start`, or at the beginning if `start` is `None`.
 fn files(catalog: &Catalog, kit: &Kit, start: Option<&Lab>, as_it_is: bool) -> Result<Files, Error> {
     let (root, failed) = (kit.root(), |why| Error::Kit(format!("{why}\nnothing was written")));
-    let mut files = student_kit::files(root).map_err(failed)?;
+    let (mut files, untracked) = student_kit::files_and_untracked(root).map_err(failed)?;
+    for (title, paths) in [
+        ("left out these untracked backups and uncompiled sources:", untracked.left_out),
+        ("warning: these files are not in Git, but students will get them:", untracked.included),
+    ] {
+        if !paths.is_empty() {
+            say(&format!("{title}\n  {}", paths.join("\n  ")));
+        }
+    }
     if !as_it_is {
         labrelease::check(&files)?;
     }

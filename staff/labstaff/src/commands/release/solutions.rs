@@ -1,21 +1,13 @@
 //! Keeps an update from adding solutions unnoticed. Once students have pulled them, that cannot be undone.
 
-use std::io::{self, IsTerminal};
 use std::path::Path;
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::thread;
-use std::time::Duration;
 
 use lab::Error;
 use lab::students::{is_of_module, labs, modules};
-use lab::terminal::interrupt;
 use labgrading::find_todos;
 use labrelease::Files;
 
-use crate::stderr::quoted;
-
-/// How often the wait for an answer checks for Ctrl-C.
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
+use crate::stderr::{self, quoted};
 
 /// The students' modules in which `new` leaves less to write than `old`.
 pub(super) fn added(old: &Files, new: &Files) -> Vec<&'static str> {
@@ -36,20 +28,7 @@ fn todos(kit: &Files, module: &str) -> Option<usize> {
 ///
 /// Unless the user agrees.
 pub(super) fn confirm(modules: &[&str]) -> Result<bool, Error> {
-    if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
-        return Ok(false);
-    }
-    eprint!("This update gives students the solution of:\n  {}\nContinue? [y/N] ", modules.join("\n  "));
-    // A blocking read would not notice Ctrl-C.
-    let (sender, answers) = mpsc::channel();
-    thread::spawn(move || sender.send(io::stdin().lines().next().and_then(Result::ok).unwrap_or_default()));
-    loop {
-        match answers.recv_timeout(POLL_INTERVAL) {
-            Err(RecvTimeoutError::Timeout) if !interrupt::requested() => {}
-            Ok(answer) if ["y", "yes"].contains(&&*answer.trim().to_lowercase()) => return Ok(true),
-            _ => return Err(Error::Interrupted("cancelled; nothing was written".into())),
-        }
-    }
+    stderr::confirm(&format!("This update gives students the solution of:\n  {}", modules.join("\n  ")))
 }
 
 /// The warning that the kit at `place`, which was `old`, now has the solutions of `modules`.

@@ -1,4 +1,5 @@
 //! Checks that each test in the catalogue has a function. Otherwise its whole stage would not compile for students.
+//! A hidden test must have none.
 //!
 //! The check parses the stage's files, which takes far less time than building them.
 
@@ -24,6 +25,46 @@ pub(super) fn check(catalog: &Catalog, files: &Files) -> Result<(), String> {
     }
 }
 
+/// Checks that `files` lack the function of each test that only the staff's catalogue lists.
+pub(super) fn check_hidden(staffs: &Catalog, released: &Catalog, files: &Files) -> Result<(), String> {
+    let mut leaks = String::new();
+    for test in staffs.tests.iter().filter(|test| released.test(&test.id).is_none()) {
+        // Another stage may have a public test of the same name.
+        let namesakes = released.tests.iter().filter(|other| other.function() == test.function());
+        let public = Vec::from_iter(namesakes.filter_map(|other| released.stage(other.stage())).map(path_of));
+        for (path, content) in
+            files.iter().filter(|(path, _)| !public.iter().any(|stage| path.starts_with(stage)))
+        {
+            if defines_test(&String::from_utf8_lossy(content), test.function()) {
+                leaks += &format!("\n  {}: `fn {}` in {path}", test.id, test.function());
+            }
+        }
+    }
+    match leaks.is_empty() {
+        true => Ok(()),
+        false => Err(format!(
+            "students would get the code of hidden tests:{leaks}\nPut each function between the lines\n  \
+             // release: omit begin\n  // release: omit end"
+        )),
+    }
+}
+
+/// True if `text` has a function of this name that takes a `Graded`, even in a comment or a macro.
+fn defines_test(text: &str, name: &str) -> bool {
+    text.match_indices(name).any(|(start, _)| {
+        let parameters = text[start + name.len()..].split(')').next().unwrap_or_default().trim_start();
+        text[..start].trim_end().ends_with("fn")
+            && parameters.starts_with('(')
+            && parameters.contains("Graded")
+    })
+}
+
+/// The folder of a stage's tests, or its file without the extension.
+fn path_of(stage: &Stage) -> String {
+    let tests = if stage.package == "harness" { "tests".into() } else { format!("{}/tests", stage.package) };
+    format!("{tests}/{}", stage.binary)
+}
+
 /// A module of a test binary.
 struct Module {
     file: String,
@@ -32,8 +73,7 @@ struct Module {
 
 /// The root module of a stage's binary, and its module `rules`, which holds the checkpoints.
 fn modules_of(stage: &Stage, files: &Files) -> Result<(Module, Module), String> {
-    let tests = if stage.package == "harness" { "tests".into() } else { format!("{}/tests", stage.package) };
-    let binary = format!("{tests}/{}", stage.binary);
+    let binary = path_of(stage);
     let mut root = Module::read([format!("{binary}/main.rs"), format!("{binary}.rs")], files)?;
     let folder = root.file.rsplit_once('/').map_or("", |(folder, _)| folder);
     let declared = root.items.iter_mut().find_map(|item| match item {

@@ -54,7 +54,8 @@ impl Course {
     /// Like [`Course::grade`], but is interrupted after `limit` submissions.
     pub(super) fn grade_until(&self, limit: usize, options: &str) -> Result<usize, Error> {
         let (kit, arguments) = (samples::kit(), self.parse(&format!("@class --out @out {options}")));
-        let class = grade::Class::open(catalog()?, &kit, &arguments, |_| Ok(String::new()))?;
+        let class =
+            grade::Class::open(catalog()?, &kit, &arguments, Default::default(), |_| Ok(String::new()))?;
         let mut grader = FakeGrader { tests: &class.tests, left: limit };
         class.grade(&mut grader)?;
         Ok(limit - grader.left)

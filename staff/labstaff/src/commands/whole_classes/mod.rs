@@ -7,3 +7,4 @@ mod course;
 mod matching;
 mod random;
 mod reuse;
+mod review;

@@ -1,0 +1,62 @@
+//! Decides which of the files that Git does not track belong in a student kit.
+//!
+//! An instructor who has tried a lab may have left a solution beside the skeleton. A committed file is always released.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use super::Files;
+use super::version::git;
+
+/// The extensions that editors, merge tools and people give to backups.
+const BACKUPS: [&str; 9] = ["bak", "backup", "old", "orig", "rej", "save", "swo", "swp", "tmp"];
+
+/// The untracked files in the folders from which a student kit is made.
+#[derive(Debug, Default)]
+#[non_exhaustive]
+pub struct Untracked {
+    /// Backups, and Rust files in a lab's crate that are not compiled.
+    pub left_out: Vec<String>,
+    /// The others. Empty outside a Git repository, where this would be every file.
+    pub included: Vec<String>,
+}
+
+/// Removes the untracked files that are not meant for students.
+pub(super) fn remove(root: &Path, files: &mut Files) -> Untracked {
+    let listed = git(root, &["ls-files", "-z"]);
+    let tracked = BTreeSet::from_iter(listed.iter().flat_map(|paths| paths.split('\0')));
+    let untracked = files.keys().filter(|path| !tracked.contains(path.as_str())).cloned();
+    let (left_out, included): (Vec<_>, _) =
+        untracked.partition(|path| is_backup(path) || is_stray(path, files));
+    files.retain(|path, _| !left_out.contains(path));
+    Untracked { left_out, included: if listed.is_some() { included } else { Vec::new() } }
+}
+
+fn is_backup(path: &str) -> bool {
+    let has_extension = |name: &str| name.split('.').skip(1).any(|part| BACKUPS.contains(&part));
+    path.to_lowercase()
+        .split('/')
+        .any(|name| name.ends_with(['~', '#']) || name.contains(".rs.") || has_extension(name))
+}
+
+/// True for a Rust file in a lab's crate that is neither a target of cargo nor one of the crate's modules.
+fn is_stray(path: &str, files: &Files) -> bool {
+    let Some((package, inside)) = path.split_once('/') else { return false };
+    let targets = ["build.rs", "src/lib.rs", "src/main.rs", "src/bin/", "tests/", "examples/", "benches/"];
+    let is_module = package.starts_with("lab") && !targets.iter().any(|target| inside.starts_with(target));
+    if !is_module || !path.to_lowercase().ends_with(".rs") {
+        return false;
+    }
+    let module = path.trim_end_matches("/mod.rs").trim_end_matches(".rs");
+    let (folder, name) = module.rsplit_once('/').unwrap_or_default();
+    // The quoted forms are those of `#[path]` and `include!`.
+    let uses = [format!("mod {name};"), format!("\"{name}.rs\""), format!("/{name}.rs\"")];
+    let is_use =
+        |line: &str| !line.trim_start().starts_with("//") && uses.iter().any(|text| line.contains(text));
+    let declares = |parent: &String| {
+        parent != path
+            && files.get(parent).is_some_and(|code| String::from_utf8_lossy(code).lines().any(is_use))
+    };
+    let parents = [".rs", "/mod.rs", "/lib.rs", "/main.rs"].map(|end| format!("{folder}{end}"));
+    !parents.iter().any(|parent| declares(parent) && !is_stray(parent, files))
+}

@@ -1,0 +1,70 @@
+//! What the staff is asked to look at: doubtful losses of points, and copies of public answers.
+
+use std::fs;
+
+use super::course::Course;
+use crate::submissions::samples::{kit_file, tar_gz};
+
+const WORK: &[u8] = b"pub struct Raft;";
+
+#[test]
+fn an_ignored_version_is_listed_only_beside_lost_points() {
+    for (path, content, points, is_listed) in [
+        ("raft.rs", WORK, "3", true),
+        ("labraft/src/raft2.rs", WORK, "0", true),
+        ("labraft/src/raft.rs.bak", WORK, "3", true),
+        ("raftlab/labraft/src/raft.rs", WORK, "3", true),
+        ("submission.tar.gz", &tar_gz(&[("labraft/src/raft.rs", WORK)]), "0", true),
+        ("raft.rs", WORK, "1000", false),
+        ("raft.rs", &kit_file("labraft/src/raft.rs"), "3", false),
+        ("labraft/tests/raft.rs", b"fn my_test() {}", "3", false),
+        ("server.rs", b"pub struct KvServer;", "3", false),
+    ] {
+        let (course, other) = (Course::new(), format!("ann lee/{path}"));
+        course.hand_in(&[
+            ("ann lee/Cargo.toml", b""),
+            ("ann lee/labraft/src/raft.rs", points.as_bytes()),
+            (&other, content),
+        ]);
+        course.grade("2a").unwrap();
+        let summary = course.export("csv", "").unwrap().1.replace('"', "'");
+        assert_eq!(summary.contains("review: ann lee"), is_listed, "{path}: {summary}");
+        assert_eq!(summary.contains("--only='ann lee'"), is_listed, "{summary}");
+    }
+}
+
+#[test]
+fn a_copied_answer_of_the_graded_lab_is_recorded_for_the_staff_only() {
+    let answer = "staff/variants/sleeping_ticker/raft.rs";
+    let original = String::from_utf8(kit_file(answer)).unwrap();
+    let disguised = original.replace("/// ", "// Mine: ").replace("    ", "\t").replace('\n', "\r\n");
+    let changed = original.replacen(" > ", " >= ", 1);
+    for (code, stage, is_noted) in
+        [(&disguised, "2a", true), (&disguised, "3a", false), (&changed, "2a", false)]
+    {
+        let course = Course::new();
+        course.hand_in(&[("ann/raft.rs", code.as_bytes())]);
+        course.grade(stage).unwrap();
+        for file in labgrading::files_under(&course.path("out")).unwrap() {
+            let names_answer = fs::read_to_string(&file).unwrap().contains(answer);
+            assert_eq!(names_answer, is_noted && file.ends_with("class.json"), "{file:?}");
+        }
+    }
+}
+
+#[test]
+fn feedback_names_the_raft_that_was_used() {
+    for (options, sentence) in [("3a", "your own Raft"), ("3a --raft reference", "the reference Raft")] {
+        let course = Course::new();
+        course.hand_in(&[("ann/server.rs", b"pub struct KvServer;")]);
+        course.grade(options).unwrap();
+        let files =
+            ["out/ann.txt", "out/ann/index.html"].map(|file| fs::read_to_string(course.path(file)).unwrap());
+        assert!(
+            files
+                .iter()
+                .chain([&course.export("gradescope", "").unwrap().0])
+                .all(|text| text.contains(sentence))
+        );
+    }
+}

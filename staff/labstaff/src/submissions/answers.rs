@@ -1,0 +1,78 @@
+//! The answers that anyone can read in the kit's repository, and copies of them in submissions.
+//!
+//! A copy is reported only to the staff, so it is stored in the plan and never in a student's result.
+
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+use std::fs;
+
+use lab::Error;
+use lab::kit::Kit;
+use lab::lint::normalized;
+use lab::students::{SourceFile, is_of_lab, labs, modules};
+use labgrading::{Test, sources_under};
+use lablauncher::code::REFERENCE;
+
+use super::submission::Submission;
+use crate::folder::{VARIANTS, entries, name_of};
+
+/// Files with fewer tokens, such as a list of modules, can be equal by chance.
+const TOKENS_MIN: usize = 100;
+
+/// The files of the reference and of each complete variant, by its name.
+pub(crate) fn designs(kit: &Kit) -> Result<BTreeMap<String, Vec<SourceFile>>, Error> {
+    // A course may have deleted these folders.
+    let variants = entries(&kit.root().join(VARIANTS)).unwrap_or_default();
+    let folders = variants.into_iter().map(|folder| (name_of(&folder), folder));
+    let folders = folders.chain([("reference".into(), kit.root().join(REFERENCE))]);
+    let mut designs = BTreeMap::<_, Vec<_>>::new();
+    for (name, folder) in folders.filter(|(_, folder)| folder.is_dir()) {
+        for file in sources_under(&folder).map_err(|error| Error::file("read", &folder, &error))? {
+            let content = fs::read(&file).map_err(|error| Error::file("read", &file, &error))?;
+            let path = file.strip_prefix(kit.root()).unwrap_or(&file).to_string_lossy().replace('\\', "/");
+            let text = String::from_utf8_lossy(&content).into_owned();
+            designs.entry(name.clone()).or_default().push(SourceFile { path, text });
+        }
+    }
+    Ok(designs)
+}
+
+/// The path of each answer, by its tokens. They are read on first use.
+#[derive(Default)]
+pub(crate) struct Answers(OnceCell<BTreeMap<Vec<String>, String>>);
+
+impl Answers {
+    /// Maps each copied file to the answer that it equals. Only the labs of `tests` count, because a course may hand
+    /// out the earlier ones.
+    pub(crate) fn copies(
+        &self,
+        kit: &Kit,
+        submission: &Submission,
+        tests: &[&Test],
+    ) -> BTreeMap<String, String> {
+        let graded =
+            Vec::from_iter(labs().iter().filter(|lab| tests.iter().any(|test| test.lab() == lab.id)));
+        let files =
+            submission.files.iter().filter(|file| graded.iter().any(|lab| is_of_lab(&file.path, lab)));
+        let copies = files.filter_map(|file| {
+            let tokens = tokens(&String::from_utf8_lossy(&file.content))?;
+            Some((file.path.clone(), self.0.get_or_init(|| index(kit)).get(&tokens)?.clone()))
+        });
+        copies.collect()
+    }
+}
+
+fn index(kit: &Kit) -> BTreeMap<Vec<String>, String> {
+    let files = designs(kit).unwrap_or_default().into_values().flatten();
+    let mut answers = BTreeMap::from_iter(files.filter_map(|file| Some((tokens(&file.text)?, file.path))));
+    // A course may provide an answer in place of a skeleton.
+    for provided in kit.files_of(&modules().collect()).iter().flatten().filter_map(|file| tokens(&file.text))
+    {
+        answers.remove(&provided);
+    }
+    answers
+}
+
+fn tokens(code: &str) -> Option<Vec<String>> {
+    normalized(code).filter(|tokens| tokens.len() >= TOKENS_MIN)
+}

@@ -1,0 +1,181 @@
+//! Writes to a path that the user has named, without destroying their work.
+//!
+//! A mistyped argument can name any file, so a file is replaced only if it is empty, or its content shows that one of
+//! the kit's commands wrote it.
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::{Component, Path, PathBuf};
+
+use flate2::read::GzDecoder;
+
+use super::disk;
+use crate::error::Error;
+
+/// The extensions of source files, manifests and chapters.
+const SOURCES: [&str; 4] = ["rs", "toml", "lock", "md"];
+
+/// The number of bytes from which a file's format is recognized.
+const HEAD: u64 = 1024;
+
+/// What a command writes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Output {
+    /// A trace, a page, a diagram or a log. It can be generated again, so any output may replace it.
+    Recording,
+    /// A scenario.
+    Scenario,
+    /// The archive of a student's files.
+    Submission,
+    /// The archive of a student kit.
+    Kit,
+}
+
+impl Output {
+    /// Checks that this output may be written to `file`. A command calls this before it starts a slow build.
+    ///
+    /// # Errors
+    ///
+    /// If `file` is a folder, a source file, or any other file that may hold work.
+    pub fn check(self, file: &Path) -> Result<(), Error> {
+        let real = resolved(file)?;
+        let why = match fs::metadata(&real) {
+            Ok(found) if found.is_dir() => "is a folder",
+            Ok(found) if found.len() == 0 => return Ok(()),
+            Ok(_) if is_source(file) => "is a source file, and would be overwritten",
+            Ok(_) => match Output::of(&real) {
+                Some(earlier) if earlier == self || earlier == Output::Recording => return Ok(()),
+                _ => "exists, and is not earlier output of this command",
+            },
+            Err(_) if is_source(file) => "is the name of a source file",
+            Err(_) => return Ok(()),
+        };
+        Err(Error::Usage(format!("{} {why}\nNothing was written. Name a new file.", file.display())))
+    }
+
+    /// Writes `file` atomically, if [`Output::check`] allows it.
+    ///
+    /// # Errors
+    ///
+    /// If it does not, or if the file cannot be written.
+    pub fn write(self, file: &Path, content: impl AsRef<[u8]>) -> Result<(), Error> {
+        self.check(file)?;
+        // Renaming a new file into place would replace a pipe or a device.
+        if fs::metadata(file).is_ok_and(|found| !found.is_file()) {
+            return fs::write(file, content).map_err(|error| Error::file("write", file, &error));
+        }
+        disk::write(file, content)
+    }
+
+    /// The kind of output in a file, if it holds any.
+    pub(crate) fn of(file: &Path) -> Option<Output> {
+        let head = |source: &mut dyn Read| {
+            let mut bytes = Vec::new();
+            source.take(HEAD).read_to_end(&mut bytes).ok().map(|_| bytes)
+        };
+        let open = || File::open(file).ok();
+        let bytes = head(&mut GzDecoder::new(open()?)).or_else(|| head(&mut open()?))?;
+        let text = String::from_utf8_lossy(&bytes);
+        let is_page = text.starts_with("<!doctype html>") && text.contains("script-src 'sha256-");
+        if is_page
+            || ["{\"format\":\"raftlab trace\"", "<svg ", "(?<host>"]
+                .iter()
+                .any(|start| text.starts_with(start))
+        {
+            return Some(Output::Recording);
+        }
+        if text.starts_with("raftlab scenario ") {
+            return Some(Output::Scenario);
+        }
+        // The kit's archives have no entries for folders, and their first path is at a fixed offset.
+        let is_tar = bytes.get(257..262) == Some(b"ustar");
+        let first_path = if is_tar { &bytes[..] } else { bytes.strip_prefix(b"PK\x03\x04")?.get(26..)? };
+        if first_path.starts_with(b"raftlab/.cargo/config.toml") {
+            return Some(Output::Kit);
+        }
+        let mut archive = tar::Archive::new(GzDecoder::new(open()?).take(super::archive::SIZE_MAX));
+        let mut entries = archive.entries().ok()?.map_while(Result::ok);
+        entries.any(|entry| *entry.path_bytes() == *MANIFEST.as_bytes()).then_some(Output::Submission)
+    }
+}
+
+/// The file in a submission's archive that lists its contents.
+pub const MANIFEST: &str = "submission.json";
+
+/// Checks that a command may write its files into `folder`.
+///
+/// # Errors
+///
+/// If it is a file.
+pub fn check_folder(folder: &Path) -> Result<(), Error> {
+    if resolved(folder)?.is_file() {
+        return Err(Error::Usage(format!(
+            "{} is a file\nNothing was written. Name a folder.",
+            folder.display()
+        )));
+    }
+    Ok(())
+}
+
+/// True if `file`, or the file that it links to, is named like source code, a manifest or a chapter.
+pub(crate) fn is_source(file: &Path) -> bool {
+    let has_extension = |path: &Path| {
+        path.extension().is_some_and(|own| SOURCES.iter().any(|source| own.eq_ignore_ascii_case(source)))
+    };
+    has_extension(file) || resolved(file).is_ok_and(|real| has_extension(&real))
+}
+
+/// The absolute path, without links or `..`, that `path` leads to once its missing folders have been created.
+///
+/// # Errors
+///
+/// If the path is empty, or the current folder is unknown.
+pub fn resolved(path: &Path) -> Result<PathBuf, Error> {
+    let mut real = PathBuf::new();
+    for part in std::path::absolute(path).map_err(|error| Error::file("find", path, &error))?.components() {
+        match part {
+            Component::ParentDir => _ = real.pop(),
+            Component::Normal(name) => {
+                real = real.join(name).canonicalize().unwrap_or_else(|_| real.join(name))
+            }
+            root => real.push(root),
+        }
+    }
+    Ok(real)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::os::archive::{gzip, tar};
+
+    #[test]
+    fn only_an_empty_file_or_earlier_output_is_replaced() {
+        let folder = tempfile::tempdir().unwrap();
+        let archive =
+            |paths: &[&str]| gzip(&tar(&paths.iter().map(|&path| (path.into(), vec![1])).collect()));
+        let submission = archive(&["labraft/src/raft.rs", MANIFEST]);
+        let all = [Output::Recording, Output::Scenario, Output::Submission, Output::Kit];
+        for (name, content, allowed) in [
+            ("empty", Vec::new(), &all[..]),
+            ("run", gzip(br#"{"format":"raftlab trace"}"#), &all),
+            ("mine.scenario", b"raftlab scenario 1\n".into(), &[Output::Scenario]),
+            ("ann.tar.gz", submission.clone(), &[Output::Submission]),
+            ("kit.tgz", archive(&["raftlab/.cargo/config.toml"]), &[Output::Kit]),
+            ("bob.tar.gz", archive(&["raft.rs"]), &[]),
+            ("raft.RS", submission, &[]),
+            ("raft.rs.bak", b"fn vote() {}".into(), &[]),
+            ("page.html", include_bytes!("../picture/page/page.html").into(), &[]),
+        ] {
+            for kind in all {
+                let file = folder.path().join(name);
+                fs::write(&file, &content).unwrap();
+                let is_written =
+                    kind.write(&folder.path().join(format!("{name}-{kind:?}/../{name}")), "new").is_ok();
+                assert_eq!(is_written, allowed.contains(&kind), "{kind:?} over {name}");
+                assert_eq!(fs::read(file).unwrap() != content, is_written);
+            }
+        }
+    }
+}
