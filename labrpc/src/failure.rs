@@ -92,7 +92,7 @@ pub enum Cause {
         /// The thread's stack frames in the code under test, if available, innermost first.
         frames: Vec<String>,
     },
-    /// The test failed the run by calling [`crate::World::fail`].
+    /// The test failed the run by calling [`crate::World::fail`], or the run exceeded [a limit](crate::limits).
     Stopped {
         /// The test's message.
         message: String,
@@ -184,8 +184,8 @@ impl Display for Cause {
             }
             Cause::Stuck { place, blocked: false, frames } => {
                 write!(f, "{} is in an endless loop{}", place.thread, at_frames(frames))?;
-                // Only on Linux can the watchdog tell a loop from a blocked thread.
-                if !cfg!(target_os = "linux") {
+                // Elsewhere, the watchdog cannot tell a loop from a blocked thread.
+                if !cfg!(any(target_os = "linux", windows)) {
                     f.write_str(", or is blocked on a lock or channel from std")?;
                 }
                 write!(f, "\n  its last call into labrpc was at {}", place.line)
@@ -225,7 +225,7 @@ impl Display for Stuck {
     }
 }
 
-fn at_frames(frames: &[String]) -> String {
+pub(crate) fn at_frames(frames: &[String]) -> String {
     match frames {
         [] => String::new(),
         [first, outer @ ..] => {

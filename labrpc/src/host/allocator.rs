@@ -12,6 +12,8 @@ use std::ptr;
 
 use parking_lot::Mutex;
 
+use super::meter::Meter;
+
 /// The alignment of cached blocks, and the step between their sizes. The smallest block has room for a pointer.
 const STEP: usize = 8;
 
@@ -21,10 +23,11 @@ const CLASSES: usize = 64;
 /// The maximum total size of the free blocks in one class, which limits a cache to 32 MiB.
 const CLASS_BYTES_MAX: usize = 512 * 1024;
 
-/// A global allocator that speeds up simulations. Outside them, it forwards every request to [`System`].
+/// A global allocator that speeds up simulations, and enforces their [memory limit](crate::limits::Limits).
+/// Outside them, it forwards every request to [`System`].
 ///
-/// Use it only on platforms with native thread-local storage, such as Linux and macOS. Elsewhere, accessing a
-/// thread-local may itself allocate.
+/// Use it only on platforms with native thread-local storage, such as Linux, macOS and Windows with MSVC.
+/// Elsewhere, accessing a thread-local may itself allocate.
 #[derive(Clone, Copy, Debug)]
 pub struct CachingAllocator;
 
@@ -90,12 +93,12 @@ fn block_of(class: usize) -> Layout {
 unsafe impl GlobalAlloc for CachingAllocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         // SAFETY: the caller guarantees that the size is not zero.
-        let Some(class) = class_of(layout) else { return unsafe { System.alloc(layout) } };
+        let Some(class) = class_of(layout) else { return unsafe { Metered.alloc(layout) } };
         CACHE.with(|cache| {
             let FreeList { first, room } = cache[class].get();
             if first.is_null() {
                 // SAFETY: no class has size zero.
-                return unsafe { System.alloc(block_of(class)) };
+                return unsafe { Metered.alloc(block_of(class)) };
             }
             // SAFETY: `dealloc` wrote this pointer when it added the block to the list.
             let next = unsafe { first.cast::<*mut u8>().read() };
@@ -106,12 +109,12 @@ unsafe impl GlobalAlloc for CachingAllocator {
 
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
         // SAFETY: the block came from the system allocator, with this layout.
-        let Some(class) = class_of(layout) else { return unsafe { System.dealloc(block, layout) } };
+        let Some(class) = class_of(layout) else { return unsafe { Metered.dealloc(block, layout) } };
         CACHE.with(|cache| {
             let FreeList { first, room } = cache[class].get();
             if room == 0 {
                 // SAFETY: the block came from the system allocator, with its class's layout.
-                return unsafe { System.dealloc(block, block_of(class)) };
+                return unsafe { Metered.dealloc(block, block_of(class)) };
             }
             // SAFETY: the caller has given up the block, whose size and alignment suffice for a pointer.
             unsafe { block.cast::<*mut u8>().write(first) };
@@ -123,7 +126,7 @@ unsafe impl GlobalAlloc for CachingAllocator {
         // SAFETY: the caller guarantees that the size is not zero, and a new block is valid for that size.
         unsafe {
             if class_of(layout).is_none() {
-                return System.alloc_zeroed(layout);
+                return Metered.alloc_zeroed(layout);
             }
             let block = self.alloc(layout);
             if !block.is_null() {
@@ -139,7 +142,7 @@ unsafe impl GlobalAlloc for CachingAllocator {
         unsafe {
             let new_layout = Layout::from_size_align_unchecked(new_size, layout.align());
             if class_of(layout).is_none() && class_of(new_layout).is_none() {
-                return System.realloc(block, layout, new_size);
+                return Metered.realloc(block, layout, new_size);
             }
             let moved = self.alloc(new_layout);
             if !moved.is_null() {
@@ -148,6 +151,34 @@ unsafe impl GlobalAlloc for CachingAllocator {
             }
             moved
         }
+    }
+}
+
+/// The system allocator, behind the current run's meter. A cached block counts until it is returned to the system.
+struct Metered;
+
+// SAFETY: every request goes to the system allocator unchanged.
+unsafe impl GlobalAlloc for Metered {
+    #[inline(never)]
+    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
+        Meter::add(layout.size() as isize);
+        unsafe { System.alloc(layout) }
+    }
+
+    #[inline(never)]
+    unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
+        Meter::add(-(layout.size() as isize));
+        unsafe { System.dealloc(block, layout) }
+    }
+
+    unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
+        Meter::add(layout.size() as isize);
+        unsafe { System.alloc_zeroed(layout) }
+    }
+
+    unsafe fn realloc(&self, block: *mut u8, layout: Layout, new_size: usize) -> *mut u8 {
+        Meter::add(new_size as isize - layout.size() as isize);
+        unsafe { System.realloc(block, layout, new_size) }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Finds the code under test in a backtrace. Linux only.
+//! Finds the code under test in a backtrace.
 
 use std::backtrace::Backtrace;
 
@@ -6,23 +6,23 @@ use crate::location::tidy;
 
 /// Returns the source lines of the current thread's stack frames, innermost first, excluding frames in labrpc or in a
 /// library.
-pub(super) fn students_frames() -> Vec<String> {
-    const SHOWN: usize = 3;
+pub(crate) fn own_frames() -> Vec<String> {
     let trace = Backtrace::force_capture().to_string();
     let places = trace.lines().filter_map(|line| line.trim().strip_prefix("at "));
-    let own = places.map(|place| tidy(place.strip_prefix("./").unwrap_or(place))).filter(|place| {
+    let own = places.map(|place| tidy(place).trim_start_matches("./").to_owned()).filter(|place| {
         // Paths that start with `src/` belong to this crate when it is built from its own directory.
-        let others = place.starts_with("/rustc/") || place.contains("/.cargo/registry/");
-        place.contains(".rs:") && !others && !place.contains("labrpc/src/") && !place.starts_with("src/")
+        let others = ["/rustc/", "/rustlib/", "/.cargo/registry/", "labrpc/src/"]
+            .iter()
+            .any(|path| place.contains(path));
+        place.contains(".rs:") && !others && !place.starts_with("src/")
     });
-    let mut frames: Vec<String> = Vec::new();
-    for place in own {
-        if frames.last() != Some(&place) {
-            frames.push(place);
-        }
-        if frames.len() == SHOWN {
-            break;
-        }
-    }
+    let mut frames = Vec::from_iter(own);
+    frames.dedup();
     frames
+}
+
+/// The first few of [`own_frames`].
+pub(super) fn students_frames() -> Vec<String> {
+    const SHOWN: usize = 3;
+    own_frames().into_iter().take(SHOWN).collect()
 }

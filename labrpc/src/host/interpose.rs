@@ -8,9 +8,6 @@
 //! - `pthread_create` fails the run, because a real thread would run outside the simulation.
 //! - `nanosleep` and `clock_nanosleep` fail the run, because they would block all servers in real time.
 //! - `write` adds printed output to the trace, if the run is recorded.
-//!
-//! On other platforms, nothing is intercepted, and a run that depends on one of these calls is detected only if it
-//! gives a different result when repeated.
 
 #![allow(unsafe_code)]
 
@@ -19,15 +16,10 @@ use std::ptr;
 use std::sync::atomic::{AtomicPtr, Ordering};
 
 use super::frames::students_frames;
+use super::virtual_os::{self, simulation};
 use super::watchdog::is_ending;
-use crate::current::Current;
-use crate::kernel::{Kernel, current};
+use crate::kernel::Kernel;
 use crate::sim::here;
-
-/// Returns the kernel if the caller is simulated code, and `None` if it is labrpc itself.
-fn simulation() -> Option<Current<Kernel>> {
-    current().filter(|kernel| !kernel.is_outside())
-}
 
 /// Looks up the named function in the C library and caches it in `found`. Returns null if it does not exist.
 fn original(name: &CStr, found: &AtomicPtr<c_void>) -> *mut c_void {
@@ -45,13 +37,12 @@ fn original(name: &CStr, found: &AtomicPtr<c_void>) -> *mut c_void {
 /// Same as for the libc function: `buffer` must be valid for `length` bytes.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn getrandom(buffer: *mut c_void, length: usize, flags: c_uint) -> isize {
-    match simulation().and_then(|_| here()) {
+    match virtual_os::random_bytes(length) {
         // SAFETY: the caller guarantees that the buffer is valid.
         None => unsafe { libc::syscall(libc::SYS_getrandom, buffer, length, flags) as isize },
-        Some(sim) => {
+        Some(bytes) => {
             // SAFETY: the caller guarantees that the buffer is valid.
-            let bytes = unsafe { std::slice::from_raw_parts_mut(buffer.cast::<u8>(), length) };
-            sim.fill_random(bytes);
+            unsafe { buffer.cast::<u8>().copy_from(bytes.as_ptr(), length) };
             length as isize
         }
     }
@@ -82,7 +73,7 @@ type ClockGettime = unsafe extern "C" fn(libc::clockid_t, *mut libc::timespec) -
 #[unsafe(no_mangle)]
 unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, time: *mut libc::timespec) -> c_int {
     let shown = matches!(clock, libc::CLOCK_MONOTONIC | libc::CLOCK_REALTIME | libc::CLOCK_BOOTTIME);
-    match simulation().filter(|_| shown) {
+    match virtual_os::now().filter(|_| shown) {
         None => {
             // The C library reads the clock without a system call, and a real server reads it many times per request.
             static REAL: AtomicPtr<c_void> = AtomicPtr::new(ptr::null_mut());
@@ -95,8 +86,7 @@ unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, time: *mut libc::time
                 }
             }
         }
-        Some(kernel) => {
-            let now = std::time::Duration::from_nanos(kernel.local_now());
+        Some(now) => {
             // SAFETY: the caller guarantees that `time` is valid.
             unsafe {
                 time.write(libc::timespec {

@@ -1,22 +1,34 @@
 //! The real operating system underneath a simulation.
 //!
-//! `interpose.rs` hides it from simulated code. `allocator.rs` saves most calls to its allocator. The other files use
-//! it to detect and locate stuck threads.
+//! `interpose.rs` hides it from simulated code on Linux; `macos.rs` and `windows.rs` hide its randomness and clocks.
+//! `allocator.rs` saves most calls to its allocator, and `meter.rs` counts the others. `parent.rs` ends an orphaned
+//! process. The other files detect and locate stuck threads.
 
 mod allocator;
-#[cfg(target_os = "linux")]
 mod frames;
 #[cfg(target_os = "linux")]
 mod interpose;
+#[cfg(target_os = "macos")]
+mod macos;
+mod meter;
 #[cfg(target_os = "linux")]
 mod os_thread;
+mod parent;
 #[cfg(target_os = "linux")]
 mod signals;
+mod virtual_os;
 mod watchdog;
+#[cfg(windows)]
+mod windows;
 
 pub(crate) use self::allocator::CacheLoan;
 pub use self::allocator::CachingAllocator;
+pub(crate) use self::frames::own_frames;
+pub(crate) use self::meter::Meter;
+pub use self::meter::unmetered;
+pub use self::parent::{PARENT_VARIABLE, exit_with_parent};
 #[cfg(target_os = "linux")]
 pub(crate) use self::signals::HandlerStack;
+pub(crate) use self::virtual_os::intercept_std;
 pub(crate) use self::watchdog::Watched;
 pub use self::watchdog::{Fatal, on_fatal};

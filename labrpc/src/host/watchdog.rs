@@ -9,8 +9,8 @@
 //! - Its OS thread slept repeatedly, for more time than passed on the virtual clock. This indicates a real-time wait,
 //!   such as a timeout on a std channel, in a loop that does call into labrpc.
 //!
-//! Only Linux provides this information about another thread. On other platforms, a simulation is stuck once it has
-//! not called into labrpc for 15 seconds of real time, by default.
+//! Windows has the first of these checks. Otherwise, outside Linux, a simulation is stuck once it has not called into
+//! labrpc for 15 seconds of real time, by default.
 //!
 //! A stuck thread cannot be unwound, so the watchdog terminates the process. The report goes to the hook set with
 //! [`on_fatal`].
@@ -56,7 +56,8 @@ type Hook = Box<dyn Fn(&Fatal) + Send + Sync>;
 
 static HOOK: OnceLock<Hook> = OnceLock::new();
 
-/// Sets a hook for failures that terminate the process: infinite loops, real locks and stack overflows.
+/// Sets a hook for failures that terminate the process: infinite loops, real locks, stack overflows, and
+/// exceeding a memory limit.
 ///
 /// The process exits when the hook returns. Only the first call has an effect. Without a hook, the failure
 /// goes to standard error.
@@ -71,7 +72,6 @@ pub fn on_fatal(hook: impl Fn(&Fatal) + Send + Sync + 'static) {
 /// True once the process is about to exit. All further output is part of the report.
 static IS_ENDING: AtomicBool = AtomicBool::new(false);
 
-#[cfg(target_os = "linux")]
 pub(super) fn is_ending() -> bool {
     IS_ENDING.load(Ordering::Relaxed)
 }
@@ -104,6 +104,8 @@ pub(super) struct Vitals {
     cpu_limit: Duration,
     #[cfg(target_os = "linux")]
     thread: super::os_thread::OsThread,
+    #[cfg(windows)]
+    thread: super::windows::OsThread,
 }
 
 thread_local! {
@@ -146,6 +148,8 @@ impl Watched {
             cpu_limit: config.stuck_after,
             #[cfg(target_os = "linux")]
             thread: super::os_thread::OsThread::current(),
+            #[cfg(windows)]
+            thread: super::windows::OsThread::current(),
         });
         start();
         WATCHED.lock().unwrap_or_else(PoisonError::into_inner).push(vitals.clone());
@@ -174,6 +178,7 @@ fn start() {
 mod platform {
     use std::sync::{Arc, PoisonError};
     use std::thread;
+    use std::time::Duration;
 
     use super::{LOOK_EVERY, Vitals, WATCHED, end_process};
     use crate::failure::{Cause, Failure};
@@ -186,28 +191,51 @@ mod platform {
         (BY_DEFAULT * vitals.cpu_limit.div_duration_f64(crate::constants::STUCK_AFTER)).ceil() as u32
     }
 
+    #[cfg(windows)]
+    fn cpu_time(vitals: &Vitals) -> Option<Duration> {
+        vitals.thread.cpu_time()
+    }
+
+    #[cfg(not(windows))]
+    fn cpu_time(_: &Vitals) -> Option<Duration> {
+        None
+    }
+
+    /// Observations of a simulation since its progress count last changed.
+    struct Sample {
+        vitals: Arc<Vitals>,
+        beats: u64,
+        cpu_then: Option<Duration>,
+        cpu: Option<Duration>,
+        /// The number of consecutive checks at which it had not visibly used the CPU.
+        idle: u32,
+    }
+
+    impl Sample {
+        fn take(vitals: Arc<Vitals>, earlier: &[Sample]) -> Sample {
+            let (beats, cpu) = (vitals.pulse.beats(), cpu_time(&vitals));
+            let last = earlier.iter().find(|last| Arc::ptr_eq(&last.vitals, &vitals) && last.beats == beats);
+            let idle = last.filter(|last| last.cpu == cpu).map_or(0, |last| last.idle + 1);
+            Sample { vitals, beats, cpu_then: last.map_or(cpu, |last| last.cpu_then), cpu, idle }
+        }
+    }
+
     pub(super) fn watch() {
-        // Each simulation, its last progress count, and the number of checks since that count changed.
-        let mut samples: Vec<(Arc<Vitals>, u64, u32)> = Vec::new();
+        let mut samples = Vec::new();
         loop {
             thread::sleep(LOOK_EVERY);
             let watched = WATCHED.lock().unwrap_or_else(PoisonError::into_inner).clone();
-            let sample = |vitals: Arc<Vitals>| {
-                let beats = vitals.pulse.beats();
-                let unchanged =
-                    samples.iter().find(|(other, last, _)| Arc::ptr_eq(other, &vitals) && *last == beats);
-                let checks = unchanged.map_or(0, |(.., checks)| checks + 1);
-                (vitals, beats, checks)
-            };
-            samples = watched.into_iter().map(sample).collect();
-            if let Some((vitals, ..)) =
-                samples.iter().find(|(vitals, _, checks)| *checks >= checks_max(vitals))
-            {
-                let line =
-                    vitals.pulse.last_operation.load().map_or("an unknown line".into(), location::line);
-                let place = Place { thread: "a thread".into(), line };
-                let cause = Cause::Stuck { place, blocked: false, frames: Vec::new() };
-                end_process(&vitals.fatal(Failure { at: vitals.pulse.now(), cause }));
+            samples = watched.into_iter().map(|vitals| Sample::take(vitals, &samples)).collect();
+            for Sample { vitals, cpu_then, cpu, idle, .. } in &samples {
+                let loops =
+                    cpu.zip(*cpu_then).map(|(now, then)| now.saturating_sub(then) >= vitals.cpu_limit);
+                if loops == Some(true) || *idle >= checks_max(vitals) {
+                    let line =
+                        vitals.pulse.last_operation.load().map_or("an unknown line".into(), location::line);
+                    let place = Place { thread: "a thread".into(), line };
+                    let cause = Cause::Stuck { place, blocked: loops == Some(false), frames: Vec::new() };
+                    end_process(&vitals.fatal(Failure { at: vitals.pulse.now(), cause }));
+                }
             }
         }
     }

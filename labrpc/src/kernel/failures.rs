@@ -151,6 +151,11 @@ impl Kernel {
         self.threads.borrow().get(id).map(|thread| ThreadInfo { node: thread.node, role: thread.name.role() })
     }
 
+    /// False if the caller has interrupted the kernel in the middle of a change to its threads.
+    pub(crate) fn can_describe(&self) -> bool {
+        !self.is_outside() && self.threads.try_borrow().is_ok()
+    }
+
     /// Describes the running thread for a report.
     pub(crate) fn describe_me(&self) -> String {
         self.describe(|words| words.thread(self.me()))

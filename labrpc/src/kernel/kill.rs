@@ -29,11 +29,15 @@ static LEFT_BEHIND: AtomicUsize = AtomicUsize::new(0);
 
 impl Kernel {
     /// Destroys all threads, leaving the tester's threads until last. Call this once the run has ended.
-    pub(crate) fn destroy_all(&self) {
+    /// Unless `may_leak` is set, none is spared.
+    pub(crate) fn destroy_all(&self, may_leak: bool) {
         for is_meant in [|node| node != NodeId::TESTER, |_| true] {
             let (spared, others) = self.kill(|thread| is_meant(thread.node));
             self.unwind(others);
-            if self.watcher().is_some_and(|watcher| watcher.awaits_release()) || !self.leave_behind(&spared) {
+            if !may_leak
+                || self.watcher().is_some_and(|watcher| watcher.awaits_release())
+                || !self.leave_behind(&spared)
+            {
                 self.unwind(spared);
             }
         }
@@ -95,8 +99,17 @@ impl Kernel {
         true
     }
 
+    /// Makes `thread` run `task` when it is killed, while its stack is still intact.
+    pub(crate) fn before_kill(&self, thread: ThreadId, task: impl FnOnce() + 'static) {
+        self.before_kill.set(Some((thread, Box::new(task))));
+    }
+
     /// Unwinds the running thread, which is being killed.
     pub(super) fn raise_kill(&self) -> ! {
+        match self.before_kill.take() {
+            Some((thread, task)) if thread == self.me() => task(),
+            other => self.before_kill.set(other),
+        }
         let raised = self.running.swallowed.get() + 1;
         self.running.swallowed.set(raised);
         if raised > SWALLOWED_CRASHES_MAX {

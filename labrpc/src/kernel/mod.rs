@@ -25,6 +25,7 @@ mod threads;
 mod timers;
 mod wait_queue;
 mod watching;
+mod work;
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeMap;
@@ -38,6 +39,7 @@ use self::running::Running;
 use self::termination::Termination;
 use self::threads::ThreadTable;
 use self::timers::Timers;
+use self::work::Work;
 use crate::constants::PREEMPTION_MEANS;
 use crate::current::{Current, Entered, Slot};
 use crate::hash::RunHash;
@@ -52,6 +54,7 @@ pub(crate) use self::progress::ProgressCounter;
 pub(crate) use self::running::Mode;
 pub(crate) use self::threads::{Holder, ThreadId, ThreadName, Waiting, Woken};
 pub(crate) use self::wait_queue::WaitQueue;
+pub(crate) use self::work::Activity;
 
 /// The run settings that are relevant to the kernel.
 pub(crate) struct Settings {
@@ -104,8 +107,11 @@ pub(crate) struct Kernel {
     /// A task queued by the thread that just yielded. Runs before the next thread.
     errand: Cell<Option<Errand>>,
     termination: Termination,
+    /// A task that a thread runs on its own stack when it is killed.
+    before_kill: Cell<Option<(ThreadId, Errand)>>,
     /// Number of crashed threads that were destroyed without unwinding.
     spared: Cell<usize>,
+    work: Work,
     steps: Cell<u64>,
     switches: Cell<u64>,
     /// The `at` and `way` of a pending [`Turn`](crate::Turn).
@@ -168,7 +174,9 @@ impl Kernel {
             stalled_until: Cell::new(0),
             errand: Cell::new(None),
             termination: Termination::new(settings.allow_unwritten),
+            before_kill: Cell::new(None),
             spared: Cell::new(0),
+            work: Work::unlimited(),
             steps: Cell::new(0),
             switches: Cell::new(0),
             turn: Cell::new(settings.turn),

@@ -14,7 +14,7 @@ use super::Network;
 use super::call_table::{CallId, Outcome, Packet};
 use crate::handlers::{Handlers, Reply};
 use crate::ids::NodeId;
-use crate::kernel::{ThreadName, Waiting};
+use crate::kernel::{Activity, ThreadName, Waiting};
 use crate::location::CallSite;
 use crate::message::{Body, Leg, LossReason};
 use crate::nodes::Moment;
@@ -31,6 +31,7 @@ impl Network {
         body: &dyn Body,
         at: CallSite,
     ) -> Option<Packet> {
+        self.kernel.charge(Activity::Call { kind, to }, 1, bytes.len(), at);
         let from = self.nodes.incarnation(self.kernel.my_node());
         let id = self.calls.borrow_mut().insert(self.kernel.me(), from, to);
         let _waiter = Waiter { network: self, id };
@@ -41,7 +42,10 @@ impl Network {
             let outcome = self.calls.borrow_mut().take_outcome(id);
             match outcome {
                 Outcome::Pending => self.kernel.block(Waiting::Reply { request: kind, from: to }, at, None),
-                Outcome::Answered(reply) => return Some(reply),
+                Outcome::Answered(reply) => {
+                    self.kernel.charge(Activity::Call { kind, to }, 0, reply.bytes.len(), at);
+                    return Some(reply);
+                }
                 Outcome::Unanswered => {
                     self.tell(&What::Unanswered { from, to, call: id.number, kind });
                     return None;

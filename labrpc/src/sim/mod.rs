@@ -5,6 +5,7 @@
 
 mod log;
 mod run;
+mod seeding;
 mod watching;
 mod world;
 
@@ -23,7 +24,8 @@ use crate::record::{Recorder, What};
 use crate::streams::{Purpose, Stream};
 use crate::units::nanos;
 
-pub use self::run::{Report, run, run_with_panics};
+pub use self::run::{Diagnostics, Report, run, run_with_limits, run_with_panics};
+pub use self::seeding::is_std_seeded;
 pub use self::world::{NoResult, World};
 
 /// The parts of a simulation.
@@ -36,7 +38,6 @@ pub(crate) struct Sim {
     pub(crate) net: Rc<Network>,
     pub(crate) disks: Disks,
     /// Supplies random bytes to code that requests them from the OS, on platforms where labrpc can intercept that.
-    #[cfg_attr(not(target_os = "linux"), expect(dead_code))]
     system_random: RefCell<Stream>,
     /// The line that is being printed. `eprintln!` writes it in pieces.
     #[cfg_attr(not(target_os = "linux"), expect(dead_code))]
@@ -102,7 +103,6 @@ impl Sim {
     }
 
     /// Fills `bytes` for code that asks the operating system for random bytes.
-    #[cfg(target_os = "linux")]
     pub(crate) fn fill_random(&self, bytes: &mut [u8]) {
         let mut random = self.system_random.borrow_mut();
         for chunk in bytes.chunks_mut(8) {

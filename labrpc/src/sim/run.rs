@@ -1,19 +1,22 @@
 //! Runs a simulation and reports its outcome.
 
+use std::cell::Cell;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 
 use super::log::listen;
-use super::{Sim, World, here};
+use super::{Sim, World, here, is_std_seeded};
 use crate::config::{Config, Recording};
-use crate::failure::Failure;
+use crate::failure::{Cause, Failure};
 #[cfg(target_os = "linux")]
 use crate::host::HandlerStack;
-use crate::host::{CacheLoan, Watched};
+use crate::host::{CacheLoan, Meter, Watched, own_frames};
 use crate::ids::NodeId;
 use crate::kernel::{ThreadName, install_panic_hook};
+use crate::limits::{Limits, Overrun};
 use crate::record::Trace;
 use crate::thread_info::ThreadPanic;
 
@@ -40,6 +43,25 @@ pub struct Report<T> {
     pub unwritten: Vec<Failure>,
 }
 
+/// What is known about a run besides its [`Report`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Diagnostics {
+    /// Each panic with its thread, in order. This includes the `todo!`s that were reached.
+    pub panics: Vec<ThreadPanic>,
+    /// The units of [work](Limits) that the run did.
+    pub work: u64,
+    /// The limit that ended the run, if one did.
+    pub overrun: Option<Overrun>,
+    /// If a recorded run with limits ran out of virtual time: the test's stack frames with debug information, innermost first.
+    pub test_frames: Vec<String>,
+    /// The nodes that were paused at the end.
+    pub paused: Vec<NodeId>,
+}
+
+/// A run that holds more memory than this, in bytes, unwinds all its threads at the end, so that it leaks none.
+const LEAK_MAX: isize = 8 << 20;
+
 /// Runs `test` in a new simulation and waits for it to finish.
 ///
 /// The run ends when `test` returns. All other threads are then destroyed, wherever they are, and their destructors
@@ -61,21 +83,38 @@ pub fn run_with_panics<T: Send + 'static>(
     config: &Config,
     test: impl FnOnce(World) -> T + Send + 'static,
 ) -> (Report<T>, Vec<ThreadPanic>) {
-    run_boxed(config, Box::new(test))
+    let (report, diagnostics) = run_with_limits(config, Limits::NONE, test);
+    (report, diagnostics.panics)
+}
+
+/// Like [`run`], but fails a run that exceeds the `limits`.
+///
+/// # Panics
+///
+/// If called inside a simulation, or if there is a bug in labrpc.
+pub fn run_with_limits<T: Send + 'static>(
+    config: &Config,
+    limits: Limits,
+    test: impl FnOnce(World) -> T + Send + 'static,
+) -> (Report<T>, Diagnostics) {
+    assert!(here().is_none(), "a simulation cannot be started inside a simulation");
+    // The first call runs the self-test, which must precede every other run.
+    is_std_seeded();
+    run_on_new_thread(config, limits, Box::new(test))
 }
 
 /// Takes a boxed closure so that all tests share one compiled copy of this function.
-fn run_boxed<T: Send + 'static>(
+pub(super) fn run_on_new_thread<T: Send + 'static>(
     config: &Config,
+    limits: Limits,
     test: Box<dyn FnOnce(World) -> T + Send>,
-) -> (Report<T>, Vec<ThreadPanic>) {
-    assert!(here().is_none(), "a simulation cannot be started inside a simulation");
+) -> (Report<T>, Diagnostics) {
     install_panic_hook();
     // Each run gets a new OS thread, because thread-local state, such as std's hash map keys and the panic count,
     // must not leak from one run to the next.
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().name("simulation".into());
-        let spawned = thread.spawn_scoped(scope, || run_here(config, test));
+        let spawned = thread.spawn_scoped(scope, || run_here(config, limits, test));
         let joined = spawned.expect("the operating system can start one more thread").join();
         joined.unwrap_or_else(|payload| std::panic::resume_unwind(payload))
     })
@@ -83,30 +122,65 @@ fn run_boxed<T: Send + 'static>(
 
 fn run_here<T: Send + 'static>(
     config: &Config,
+    limits: Limits,
     test: impl FnOnce(World) -> T + 'static,
-) -> (Report<T>, Vec<ThreadPanic>) {
-    let _cache = CacheLoan::new();
+) -> (Report<T>, Diagnostics) {
+    let is_recorded = config.record != Recording::Off;
+    // Cached blocks would move between the run and its recording without passing the meter.
+    let _cache = (!is_recorded).then(CacheLoan::new);
     let sim = Sim::new(config);
     let kernel = &sim.kernel;
     let entered = sim.enter();
     let watched = Watched::new(config, kernel.pulse().clone());
     #[cfg(target_os = "linux")]
     let _handler_stack = HandlerStack::new();
-    let listening = (config.record != Recording::Off).then(listen);
+    let listening = is_recorded.then(listen);
     let result = Arc::new(Mutex::new(None));
     let slot = result.clone();
     let main = kernel.spawn(NodeId::TESTER, ThreadName::Given("test".into()), move || {
         let value = test(World::new());
         *slot.lock() = Some(value);
     });
-    kernel.run(main);
+    kernel.set_limits(limits);
+    let memory = Meter::run(limits.memory, || kernel.run(main));
+    if let Ok(f) = std::env::var("LAB_TEMP") {
+        use std::io::Write;
+        std::fs::File::options()
+            .append(true)
+            .create(true)
+            .open(f)
+            .unwrap()
+            .write_all(
+                format!(
+                    "{} {} {} {} {} {} {} {}\n",
+                    std::env::var("LAB_VARIANT").unwrap_or("-".into()),
+                    config.label,
+                    config.seed,
+                    kernel.work(),
+                    kernel.ops(),
+                    kernel.now() / 1000000000,
+                    memory,
+                    kernel.steps()
+                )
+                .as_bytes(),
+            )
+            .unwrap();
+    } // TEMP
     sim.record.close();
     // The rest is cleanup rather than part of the run, so it may depend on earlier runs in this process.
     let (trace_hash, failure) = (sim.hash.get(), kernel.take_failure());
     let (virtual_time, steps, switches) =
         (Duration::from_nanos(kernel.now()), kernel.steps(), kernel.switches());
     let threads = kernel.spawned();
-    kernel.destroy_all();
+    let (paused, test_frames) = (sim.nodes.paused(), Rc::new(Cell::default()));
+    if is_recorded
+        && limits != Limits::NONE
+        && matches!(failure, Some(Failure { cause: Cause::TimeLimit { .. }, .. }))
+    {
+        let frames = test_frames.clone();
+        kernel.before_kill(main, move || frames.set(own_frames()));
+    }
+    kernel.destroy_all(memory < LEAK_MAX);
     drop((listening, watched, entered));
     let outcome = match failure {
         Some(failure) => Err(failure),
@@ -124,5 +198,6 @@ fn run_here<T: Send + 'static>(
         trace: sim.record.take_trace(&nodes),
         nodes,
     };
-    (report, kernel.take_panics())
+    let (panics, work, overrun) = (kernel.take_panics(), kernel.work(), kernel.overrun());
+    (report, Diagnostics { panics, work, overrun, test_frames: test_frames.take(), paused })
 }

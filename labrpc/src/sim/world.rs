@@ -158,6 +158,11 @@ impl World {
         self.sim().kernel.started_on(node)
     }
 
+    /// Counts an operation of the workload that writes this many `bytes`. It raises the run's [budget](crate::limits::Limits).
+    pub fn note_operation(&self, bytes: usize) {
+        self.sim().kernel.note_operation(bytes);
+    }
+
     /// Returns the node's waiting threads, oldest first.
     pub fn waiting_threads(&self, node: NodeId) -> Vec<Stuck> {
         self.thread_dump(node).into_iter().map(|thread| thread.stuck).collect()
@@ -203,6 +208,11 @@ impl World {
     /// queued.
     pub fn pause(&self, node: NodeId) {
         self.sim().nodes.set_paused(node, true);
+    }
+
+    /// Returns true while a node is paused.
+    pub fn is_paused(&self, node: NodeId) -> bool {
+        self.sim().nodes.paused().contains(&node)
     }
 
     /// Resumes the threads of a paused node.

@@ -155,8 +155,8 @@ pub struct Warning {
     pub seen: String,
 }
 
-/// The seed determines the iteration order of std's hash tables only on Linux. Elsewhere, a correct server that
-/// serializes such a table diverges when a run is repeated, so divergence is not treated as a failure.
+/// True if the seed is certain to determine the iteration order of std's hash tables. On other platforms,
+/// `labrpc::is_std_seeded` decides that at run time.
 pub const IS_HASH_ORDER_FIXED: bool = cfg!(target_os = "linux");
 
 /// The name of a metric that is present if the servers use custom messages. In that case, the test checked only the

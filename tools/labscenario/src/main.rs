@@ -16,7 +16,7 @@ use labtrace::{TraceFile, Verdict, micros, seconds};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-#[cfg(any(target_os = "linux", target_os = "macos"))]
+#[cfg(any(target_os = "linux", target_os = "macos", target_env = "msvc"))]
 #[global_allocator]
 static ALLOCATOR: labrpc::CachingAllocator = labrpc::CachingAllocator;
 
@@ -78,6 +78,7 @@ enum Mode {
 
 fn main() -> ExitCode {
     let Arguments { mode, options } = Arguments::parse();
+    labrpc::exit_with_parent();
     let result = match mode {
         Mode::Run { name } => run(&name),
         Mode::Check { file, strict } => check(file, strict, options),
@@ -216,7 +217,12 @@ fn execute(runner: Runner, report: impl Fn(&Execution) + Clone + Send + Sync + '
 /// Probes the code in a child process, so that the scenario still runs if the probe hits an endless loop.
 /// If the child dies, reports that as the failure of the run `name`, and exits.
 fn probe(name: &str) -> Result<Support, String> {
-    let output = std::env::current_exe().and_then(|program| Command::new(program).arg("probe").output());
+    let output = std::env::current_exe().and_then(|program| {
+        Command::new(program)
+            .env(labrpc::PARENT_VARIABLE, std::process::id().to_string())
+            .arg("probe")
+            .output()
+    });
     let output = output.map_err(|error| format!("cannot start a trial run: {error}"))?;
     let printed = String::from_utf8_lossy(&output.stdout);
     serde_json::from_str(printed.lines().last().unwrap_or_default()).map_err(|_| {

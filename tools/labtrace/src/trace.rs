@@ -51,6 +51,8 @@ pub struct Trace {
     /// The changes to watched variables since the start of the run, in order.
     pub(crate) updates: Vec<Update>,
     pub(crate) watching: Watching,
+    /// What the recording lacks, and why.
+    pub(crate) omissions: Vec<String>,
 }
 
 /// The first time that a thread sent or saved something after a stall.
@@ -117,6 +119,20 @@ impl Trace {
     /// What was unusual about the run at time `at`, as clauses: recorded facts and drifting clocks.
     pub fn setup_at(&self, at: Duration) -> Vec<String> {
         self.setup.describe(at, &self.names)
+    }
+
+    /// Records what a finished trace lacks. It also becomes the last event, so that every view of the trace shows it.
+    pub fn note_omission(&mut self, text: &str) {
+        let at = self.events.last().map_or(Duration::ZERO, |last| last.at);
+        self.events.push(Event { at, node: 0, text: text.into(), deed: EventKind::Note });
+        self.sources
+            .push(Source { serial: self.sources.last().map_or(0, |last| last.serial + 1), line: None });
+        self.omissions.push(text.into());
+    }
+
+    /// What the recording lacks, and why.
+    pub fn omissions(&self) -> &[String] {
+        &self.omissions
     }
 
     /// True if a node is a server.
@@ -230,7 +246,12 @@ impl Writer {
         link(updates);
         // A run may fail before all its groups have been created.
         let servers = self.trace.servers.min(names.len().saturating_sub(1));
-        Trace { names, servers, ..self.trace }
+        let (kept, total) = (self.trace.events.len(), self.added());
+        let mut trace = Trace { names, servers, ..self.trace };
+        if kept < total {
+            trace.note_omission(&format!("only the last {kept} of this run's {total} events were kept"));
+        }
+        trace
     }
 
     /// Adds an event and returns its index. For a server in a group, names such as `S1` in `text` are rewritten for

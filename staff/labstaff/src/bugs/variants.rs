@@ -31,6 +31,9 @@ use crate::work_tree::Overlay;
 /// The default number of seeds for each variant.
 pub(super) const VARIANT_SEEDS: u64 = 20;
 
+/// A variant must stay below the limits on every run by this factor.
+const HEADROOM: &str = "3";
+
 #[derive(Debug)]
 pub(super) struct Variant {
     pub(super) name: String,
@@ -150,7 +153,12 @@ impl Variant {
             let last = if losses.contains(&test.id.as_str()) { seeds.max(VARIANT_SEEDS) } else { seeds };
             SeedRange { first: 1, last }
         };
-        let grades = runner::all(&tests, &builder.build(&tests)?, range, |_| {})?;
+        let grades = runner::all(
+            &tests,
+            &builder.build(&tests)?.with_variable("LAB_HEADROOM", HEADROOM),
+            range,
+            |_| {},
+        )?;
         let results: Vec<_> = grades.0.iter().map(|grade: &Grade| (&grade.test, grade.failure())).collect();
         let outcome = must_pass(&results, &self.optional_stages(builder.catalog, kit)?, &losses, seeds);
         Ok(Outcome { reports: builder.with_original_paths(&outcome.reports), ..outcome })

@@ -4,12 +4,15 @@ use std::time::Duration;
 
 use labrpc::{NodeId, World, thread};
 
+use crate::run_limits;
+
 /// A deadline in the [running time](World::running_time) of some nodes. It passes once each of them has had the
-/// whole limit.
+/// whole limit, or once faults have extended it by [`EXTENSION_MAX`](crate::limits::EXTENSION_MAX).
 #[derive(Clone, Debug)]
 pub struct Deadline {
     world: World,
     ends: Vec<(NodeId, Duration)>,
+    latest: Duration,
 }
 
 impl Deadline {
@@ -18,12 +21,14 @@ impl Deadline {
         // The tester's running time is virtual time, so a deadline without nodes does not pass early.
         let nodes = [NodeId::TESTER].into_iter().chain(nodes);
         let ends = nodes.map(|node| (node, world.running_time(node) + limit)).collect();
-        Deadline { world: world.clone(), ends }
+        Deadline { world: world.clone(), ends, latest: world.now() + limit + run_limits::extension_max() }
     }
 
     /// True once every node has run for longer than the limit.
     pub fn has_passed(&self) -> bool {
-        self.ends.iter().all(|&(node, end)| self.world.running_time(node) > end)
+        // A test that waits for a node that it has paused must not blame that node.
+        let is_overdue = |node| self.world.now() > self.latest && !self.world.is_paused(node);
+        self.ends.iter().all(|&(node, end)| self.world.running_time(node) > end || is_overdue(node))
     }
 
     /// Evaluates `condition` every `poll` until it is true. Returns false if the deadline passes first.

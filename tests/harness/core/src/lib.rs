@@ -24,6 +24,7 @@ mod observers;
 mod probes;
 mod profile;
 mod recorder;
+mod run_limits;
 mod task;
 mod variables;
 mod workload;

@@ -269,3 +269,18 @@ pub const TRANSACTION_TIME: &str = "transaction_s";
 /// The limit on the median. It allows [`OPERATION_TIME_MAX`] for each of five log entries: two Prepares, a Decide and two
 /// Resolves.
 pub const TRANSACTION_TIME_MAX: Duration = Duration::from_millis(165);
+
+/// The work that any run may do, in the units of [`labrpc::limits::Limits`].
+pub const WORK_BASE: u64 = 100_000;
+
+/// The further work for each second of virtual time, which covers heartbeats.
+pub const WORK_PER_SECOND: u64 = 600;
+
+/// The further work for each command or client operation.
+pub const WORK_PER_OPERATION: u64 = 200;
+
+/// The heap memory that a run may hold, in megabytes.
+pub const MEMORY_MAX_MB: u64 = 400;
+
+/// The most by which stalls and slow disks extend a time limit. An overloaded server always has a stalled thread.
+pub const EXTENSION_MAX: Duration = Duration::from_secs(180);

@@ -77,7 +77,7 @@ impl Observer for Recorder {
         if matches!(event.what, What::NodeStarted { .. }) {
             self.trace.lock().named(self.world.names());
         }
-        {
+        labrpc::unmetered(|| {
             let mut text = self.text.borrow_mut();
             text.clear();
             let mut trace = self.trace.lock();
@@ -86,7 +86,7 @@ impl Observer for Recorder {
             if trace.added() > before {
                 self.variables.event(&mut trace, event.what);
             }
-        }
+        });
         // A check may end the run, in which case this never returns.
         self.next.observe(event);
     }

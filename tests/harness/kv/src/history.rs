@@ -47,6 +47,15 @@ impl Invocation {
         }
     }
 
+    /// The size of the key and the values.
+    pub fn bytes(&self) -> usize {
+        let value = match &self.input {
+            KvInput::Get => "",
+            KvInput::Put(value) | KvInput::Append(value) => value,
+        };
+        self.key.len() + value.len() + self.expected.as_ref().map_or(0, String::len)
+    }
+
     /// The call formatted as source code, without the receiver: `get("k1")`.
     pub fn call(&self) -> String {
         let Invocation { key, input, expected, .. } = self;

@@ -34,6 +34,7 @@ impl Client {
         let begun = world.now();
         self.call_log.context.probe_operation(operation.name());
         let has_transactions = self.call_log.transactions.is_some();
+        self.call_log.context.world().note_operation(operation.bytes());
         let id = (!has_transactions).then(|| self.history.borrow_mut().invoked(operation, self.node, begun));
         let invoked: BTreeMap<GroupId, _> =
             self.checks.iter().map(|(&group, checks)| (group, checks.invoked(self.node))).collect();

@@ -94,7 +94,7 @@ pub fn describe(refusals: &[Finding]) -> String {
 
 /// Warns about uses of wall-clock time, OS threads and locks, for which the simulator provides replacements.
 pub(crate) fn warnings(files: &[SourceFile]) -> Vec<String> {
-    warnings_for(files, labgrading::IS_HASH_ORDER_FIXED)
+    warnings_for(files, labgrading::IS_HASH_ORDER_FIXED && cfg!(target_arch = "x86_64"))
 }
 
 fn warnings_for(files: &[SourceFile], is_hash_order_fixed: bool) -> Vec<String> {

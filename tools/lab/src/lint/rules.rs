@@ -75,7 +75,7 @@ pub(super) const RULES: [(&str, Verdict); 43] = [
     ("include_bytes", Note("includes another file")),
 ];
 
-/// Additional warnings for platforms on which the simulator cannot fix the iteration order of std's hash tables.
+/// Additional warnings for platforms on which a seed may not give std's hash tables the same order as on x86-64 Linux.
 pub(super) const HASH_ORDER: [(&str, Verdict); 2] = [
     ("std::collections::HashMap", Warn(UNORDERED, "std::collections::BTreeMap")),
     ("std::collections::HashSet", Warn(UNORDERED, "std::collections::BTreeSet")),
@@ -137,7 +137,7 @@ const RANDOM: Reason = Reason {
              Use `labrpc::rng`, which is derived from the seed.",
 };
 
-const UNORDERED: &str = "iterates in random order on this platform, so seeds may not replay";
+const UNORDERED: &str = "may iterate in another order on the grader's machine";
 const STOPS: &str = "blocks all servers in real time";
 const UNSEEN: &str = "starts a thread outside the simulator";
 const CLOCK: &str = "reads the machine's clock, not the server's";

@@ -31,3 +31,10 @@ pub fn compiler_version(root: &std::path::Path) -> Option<String> {
     let output = rustc().current_dir(root).arg("--version").output().ok()?;
     Some(String::from_utf8_lossy(&output.stdout).split_whitespace().nth(1)?.into())
 }
+
+/// A command for a program that runs simulations, and that ends with this process: see `labrpc::exit_with_parent`.
+pub(crate) fn worker(program: &std::path::Path) -> std::process::Command {
+    let mut command = std::process::Command::new(program);
+    command.env("LAB_PARENT", std::process::id().to_string());
+    command
+}

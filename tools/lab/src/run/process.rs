@@ -21,9 +21,9 @@ use labtrace::TraceFile;
 use super::binaries::Binaries;
 use crate::error::Error;
 use crate::os::sandbox::Task;
-use crate::os::{nonce, process_group};
+use crate::os::{nonce, process_group, worker};
 use crate::run::traces::PackedTrace;
-use crate::terminal::interrupt;
+use crate::terminal::{self, interrupt};
 
 /// The maximum number of output bytes kept per process, so that endless output cannot exhaust memory.
 const PRINTED_MAX: u64 = 4 << 20;
@@ -40,6 +40,9 @@ pub(crate) const HUNG_MAX: usize = 3;
 
 /// The time limit for a binary to start running its tests, which normally takes milliseconds.
 const START: Duration = Duration::from_secs(120);
+
+/// Without a progress line, a running test is named after this time, and again whenever its time has doubled.
+const NAMED_AFTER: Duration = Duration::from_secs(15);
 
 /// The environment variable that names an emulator, such as `wine`, for tests that were cross-compiled.
 const RUNNER: &str = "LAB_TEST_RUNNER";
@@ -275,7 +278,12 @@ fn read_records(
     // A trace arrives in a separate record, just before its seed's record.
     let mut next_trace: Option<String> = None;
     let (mut is_running, mut has_ended) = (false, false);
+    let (start, mut notice_due) = (Instant::now(), NAMED_AFTER);
     loop {
+        if start.elapsed() >= notice_due && !terminal::can_rewrite() {
+            terminal::say(format_args!("{} has been running for {} s", test.id, start.elapsed().as_secs()));
+            notice_due *= 2;
+        }
         match heard.recv_timeout(SILENCE) {
             // libtest prints before and after the test, and each record begins with a newline.
             Ok(ProcessOutput::Printed(line)) if is_running && !line.is_empty() => run.printed.push(line),
@@ -357,7 +365,9 @@ fn start(test: &Test, binaries: &Binaries, order: &RunRequest) -> Result<Child, 
             command.arg(program);
             command
         }
-        None => Command::new(program),
+        // A sandbox may have its own process IDs.
+        None if binaries.sandbox.is_some() => Command::new(program),
+        None => worker(program),
     };
     // Backtraces show paths relative to the current folder.
     command.current_dir(&binaries.root);

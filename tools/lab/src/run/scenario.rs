@@ -112,7 +112,7 @@ impl Runner {
     }
 
     pub(crate) fn command(&self, subcommand: &str) -> Command {
-        let mut command = Command::new(&self.program);
+        let mut command = crate::os::worker(&self.program);
         command.args([subcommand, "--options", &self.options]);
         command
     }

@@ -17,7 +17,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use labgrading::{Class, IS_HASH_ORDER_FIXED};
+use labgrading::Class;
 use labtrace::Verdict;
 
 use self::report::FAULTS;
@@ -264,7 +264,7 @@ impl Explorer<'_> {
         let at_first = FAULTS[candidate.faults.len()];
         let run = |candidate: &Candidate| Worker::default().run(candidate, self.support, Wanted::default());
         let (mut failure, mut outcomes) = run(&candidate)?.failure.ok_or_else(|| {
-            let question = match IS_HASH_ORDER_FIXED {
+            let question = match labrpc::is_std_seeded() {
                 true => "does a `static` keep state between runs?",
                 false => "does your code iterate over a `HashMap` or `HashSet`, or use a `static`?",
             };

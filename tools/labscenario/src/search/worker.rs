@@ -107,6 +107,7 @@ impl Process {
         let mut command = Command::new(std::env::current_exe()?);
         let mut child = command
             .arg("worker")
+            .env(labrpc::PARENT_VARIABLE, std::process::id().to_string())
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::null())

@@ -115,6 +115,8 @@ pub const THREADS_END: Rule =
     performance("threads eventually exit", "").owned_by(&["2b::count", "3a::concurrent", "4b::under_load"]);
 // These two have no owner, because a run cannot continue once it has exhausted the simulator's threads or steps.
 pub const THREADS_ARE_BOUNDED: Rule = performance("the number of threads stays bounded", "");
+pub const WORK_IS_BOUNDED: Rule = performance("calls and saves stay in proportion to the workload", "");
+pub const MEMORY_IS_BOUNDED: Rule = performance("memory stays in proportion to the workload", "");
 pub const NO_POLLING: Rule = performance("threads wait without polling", "");
 pub const CRASH_AT_ANY_MOMENT: Rule = safety("a server can crash at any moment", "");
 pub const REPEATABLE: Rule = safety("a run is a function of its seed", "");

@@ -55,6 +55,7 @@ impl Entry {
         kit_panics::install_hook();
         let run = RunSpec { test: &self.test, scenario: &self.scenario, keep: None };
         if let Some(request) = &request {
+            labrpc::exit_with_parent();
             (self.confine)();
             return answer(run, request, &self.source);
         }

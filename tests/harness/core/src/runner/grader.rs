@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::iter;
 
-use labgrading::{FailureReport, IS_HASH_ORDER_FIXED, Outcome, SeedRange, Warning};
-use labrpc::Config;
+use labgrading::{FailureReport, Outcome, SeedRange, Warning};
+use labrpc::{Config, is_std_seeded};
 use labtrace::{Explanation, TraceFile, Verdict};
 
 use super::kit_panics;
@@ -96,7 +96,7 @@ impl Grader<'_> {
                     for (name, value) in measured {
                         metrics.entry(name.clone()).or_default().push((*value, seed));
                     }
-                    if IS_HASH_ORDER_FIXED && seed % REPEAT_EVERY == seeds.first % REPEAT_EVERY {
+                    if is_std_seeded() && seed % REPEAT_EVERY == seeds.first % REPEAT_EVERY {
                         self.check_repeatable(&seed_run)
                     } else {
                         Judged::passed()
@@ -134,7 +134,7 @@ impl Grader<'_> {
 
     /// Reruns a failed seed, and reports the violation without the events that led to it.
     fn verdict(self, first: &SeedRun, violation: &Violation) -> Judged {
-        if IS_HASH_ORDER_FIXED && run_seed(self.run, first.seed).trace_hash != first.trace_hash {
+        if is_std_seeded() && run_seed(self.run, first.seed).trace_hash != first.trace_hash {
             return self.not_repeatable(first.seed);
         }
         self.describe(first, violation, None, None, self.replay_suffix)
@@ -146,7 +146,7 @@ impl Grader<'_> {
     fn explain(self, first: &SeedRun, violation: &Violation) -> Judged {
         let again = record_seed(self.run, first.seed);
         if again.trace_hash != first.trace_hash {
-            return match IS_HASH_ORDER_FIXED {
+            return match is_std_seeded() {
                 true => self.not_repeatable(first.seed),
                 false => self.unreplayable(first, violation, again),
             };
@@ -193,12 +193,12 @@ impl Grader<'_> {
         let budget =
             if self.run.scenario.style.is_script() { Budget::OF_A_MODEL } else { Budget::OF_A_FAILURE };
         // The first run counts, so that one which has exhausted its steps is not repeated.
-        let budget = Budget { steps: budget.steps.saturating_sub(first.steps), ..budget };
+        let budget = Budget { steps: budget.steps.saturating_sub(first.cost), ..budget };
         shrink(faults, budget, |plan| {
-            let SeedRun { outcome, steps, .. } =
+            let SeedRun { outcome, cost, .. } =
                 try_variation(RunSpec { keep: Some(plan), ..self.run }, first, None);
             let is_alike = |other: Violation| other.rule == violation.rule;
-            Attempt { fails_alike: outcome.is_err_and(is_alike), steps }
+            Attempt { fails_alike: outcome.is_err_and(is_alike), steps: cost }
         })
     }
 

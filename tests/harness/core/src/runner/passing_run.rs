@@ -62,7 +62,7 @@ pub(super) fn passing_run(
     if violation.rule.class != Class::Safety || run.scenario.style != Style::Cluster {
         return None;
     }
-    let mut steps = failed.steps;
+    let mut steps = failed.cost;
     for before in BEFORE.into_iter().take_while(|before| *before < violation.at) {
         let at = violation.at - before;
         for way in 1..=WAYS {
@@ -70,7 +70,7 @@ pub(super) fn passing_run(
                 return None;
             }
             let other = try_variation(run, failed, Some(Turn { at, way }));
-            steps += other.steps;
+            steps += other.cost;
             let passed =
                 other.outcome.ok().and_then(|_| record_diverging(run, failed.seed, Turn { at, way }).trace);
             if let Some(divergence) = passed.and_then(|passed| trace.divergence(&passed, at, history)) {

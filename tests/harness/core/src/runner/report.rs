@@ -120,6 +120,9 @@ pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: R
         put(&format!("  {title}"));
         lines.iter().for_each(|line| put(&format!("    {line}")));
     }
+    for omission in details.trace.iter().flat_map(|trace| trace.omissions()) {
+        wrap(&format!("  note      {omission}"), 12).iter().for_each(|line| put(line));
+    }
     text
 }
 

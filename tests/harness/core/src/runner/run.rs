@@ -5,8 +5,9 @@ use std::mem;
 use std::panic::{self, AssertUnwindSafe};
 use std::time::Duration;
 
-use labgrading::{IS_HASH_ORDER_FIXED, Scope, Test};
+use labgrading::{Scope, Test};
 use labrpc::constants::{UNREACHABLE_LAB2, UNREACHABLE_LAB3};
+use labrpc::limits::Overrun;
 use labrpc::{Config, Fatal, Recording, Report, ThreadInfo, Turn};
 use labtrace::variables::Watching;
 use labtrace::{Run, Trace, TraceFile, Verdict};
@@ -14,14 +15,18 @@ use parking_lot::Mutex;
 
 use super::kit_panics;
 use super::scenario::{Scenario, Style};
-use super::simulator_failure::{not_started, violation_of};
+use super::simulator_failure::{not_started, violation_of, violation_of_limit, violation_of_run};
 use crate::context::{Context, Outputs};
 use crate::fault_selection::FaultSelection;
 use crate::recorder::OpenTrace;
 use crate::rule::{self, Rule};
+use crate::run_limits;
 use crate::variables::Budget;
 use crate::violation::Violation;
 use crate::warnings::Warnings;
+
+/// No call takes fewer steps, so only large messages make a run cost more than its steps.
+const STEPS_PER_UNIT: u64 = 3;
 
 /// A test to run.
 #[derive(Clone, Copy)]
@@ -49,6 +54,8 @@ pub(super) struct SeedRun {
     pub(super) virtual_time: Duration,
     /// The number of simulation steps.
     pub(super) steps: u64,
+    /// What the run counts against the budgets for explaining a failure, in steps.
+    pub(super) cost: u64,
     /// The trace, if the run was recorded.
     pub(super) trace: Option<Trace>,
     /// The storm's faults, each with its number.
@@ -60,7 +67,11 @@ pub(super) struct SeedRun {
 impl SeedRun {
     /// The run that a fatal failure has cut short, and its violation.
     pub(super) fn of_fatal(fatal: &Fatal) -> (SeedRun, Violation) {
-        let violation = violation_of(&fatal.failure, ThreadInfo::current().map(|thread| thread.node));
+        let node = ThreadInfo::current().map(|thread| thread.node);
+        let violation = match Overrun::current() {
+            Some(overrun) => violation_of_limit(&fatal.failure, &overrun, node),
+            None => violation_of(&fatal.failure, node),
+        };
         let ended = SeedRun {
             seed: fatal.seed,
             outcome: Err(violation.clone()),
@@ -68,6 +79,7 @@ impl SeedRun {
             trace_hash: 0,
             virtual_time: violation.at,
             steps: 0,
+            cost: 0,
             trace: recorded_so_far(),
             faults: Vec::new(),
             enforced: None,
@@ -79,6 +91,7 @@ impl SeedRun {
     pub(super) fn is_watchable(&self) -> bool {
         self.trace.as_ref().is_some_and(|trace| trace.watching() == Watching::Available)
             && !is_unwritten(&self.outcome)
+            && !is_runaway(&self.outcome)
     }
 
     /// The trace file, if the run was recorded. `options` are those that replay it.
@@ -157,9 +170,14 @@ pub(super) fn with_variables(
     let rerun = simulate(run, config, enforced, Some(budget));
     let mut recorded = REPEATED.lock().take().expect("only a fatal failure takes it");
     let is_same = (rerun.trace_hash, rerun.virtual_time) == (recorded.trace_hash, recorded.virtual_time);
-    // Where a hash map's order is random, runs also diverge without a fault in `Debug`.
-    if let Some(trace) = recorded.trace.as_mut().filter(|_| is_same || IS_HASH_ORDER_FIXED) {
-        trace.add_variables(rerun.trace.filter(|_| is_same));
+    match &mut recorded.trace {
+        // Where a hash map's order is random, runs also diverge without a fault in `Debug`.
+        Some(trace) if !is_same && !labrpc::is_std_seeded() => trace.note_omission(
+            "variables are missing because the run did not replay: on this machine, the seed does not control `HashMap` \
+             or std's clocks",
+        ),
+        Some(trace) => trace.add_variables(rerun.trace.filter(|_| is_same)),
+        None => {}
     }
     recorded
 }
@@ -195,7 +213,7 @@ fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>, watching: 
     *RECORDED.lock() = (config.record != Recording::Off).then(|| outputs.trace.clone());
     let shared = outputs.clone();
     let report = panic::catch_unwind(AssertUnwindSafe(|| {
-        labrpc::run_with_panics(&config, move |world| {
+        labrpc::run_with_limits(&config, run_limits::of_simulator(), move |world| {
             body(&Context::new(world, servers, scope, decoder, shared))
         })
     }));
@@ -206,19 +224,37 @@ fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>, watching: 
     let faults = mem::take(&mut *outputs.faults.listed.lock());
     let trace = mem::take(&mut *outputs.trace.lock());
     match report {
-        Ok((Report { outcome, trace_hash, virtual_time, steps, nodes, .. }, panics)) => {
-            let trace = (config.record != Recording::Off).then(|| trace.finish(nodes));
+        Ok((Report { outcome, trace_hash, virtual_time, steps, nodes, .. }, diagnostics)) => {
             let outcome = outcome.map(|()| metrics).map_err(|failure| {
-                let node =
-                    panics.iter().find(|panic| panic.failure == failure).map(|panic| panic.thread.node);
-                let violation = found.unwrap_or_else(|| violation_of(&failure, node));
-                not_started(&violation, &panics).filter(|_| config.allow_unwritten).unwrap_or(violation)
+                let violation = found.unwrap_or_else(|| violation_of_run(&failure, &diagnostics, &nodes));
+                not_started(&violation, &diagnostics.panics)
+                    .filter(|_| config.allow_unwritten)
+                    .unwrap_or(violation)
             });
             let outcome = match missing.filter(|_| !is_unwritten(&outcome)) {
                 Some(missing) => Err(Violation { at: virtual_time, ..missing }),
                 None => outcome,
             };
-            SeedRun { seed, outcome, warnings, trace_hash, virtual_time, steps, trace, faults, enforced }
+            let mut trace = (config.record != Recording::Off).then(|| trace.finish(nodes));
+            let mut cost = steps.max(STEPS_PER_UNIT * diagnostics.work);
+            if is_runaway(&outcome) {
+                cost = u32::MAX.into();
+                trace
+                    .iter_mut()
+                    .for_each(|trace| trace.note_omission("this run is too large to shrink or to watch"));
+            }
+            SeedRun {
+                seed,
+                outcome,
+                warnings,
+                trace_hash,
+                virtual_time,
+                steps,
+                cost,
+                trace,
+                faults,
+                enforced,
+            }
         }
         Err(_) => SeedRun {
             seed,
@@ -227,6 +263,7 @@ fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>, watching: 
             trace_hash: 0,
             virtual_time: Duration::ZERO,
             steps: 0,
+            cost: 0,
             trace: None,
             faults,
             enforced,
@@ -249,4 +286,11 @@ fn recorded_so_far() -> Option<Trace> {
 /// True if a run has ended at a `todo!`.
 fn is_unwritten<T>(outcome: &Result<T, Violation>) -> bool {
     outcome.as_ref().is_err_and(|violation| violation.rule == rule::STAGE_WRITTEN)
+}
+
+/// True if a run has used up a resource, so that repeating it is expensive.
+fn is_runaway<T>(outcome: &Result<T, Violation>) -> bool {
+    outcome
+        .as_ref()
+        .is_err_and(|violation| [rule::WORK_IS_BOUNDED, rule::THREADS_ARE_BOUNDED].contains(&violation.rule))
 }

@@ -1,7 +1,8 @@
 //! Turns a failure that the simulator reports, such as a panic or a deadlock, into a violation.
 
 use labgrading::{Catalog, Unwritten};
-use labrpc::{Cause, Failure, NodeId, ThreadPanic, ThreadRole};
+use labrpc::limits::Overrun;
+use labrpc::{Cause, Diagnostics, Failure, NodeId, ThreadPanic, ThreadRole};
 
 use super::kit_panics;
 use crate::nodes::server_of;
@@ -65,6 +66,47 @@ pub(super) fn violation_of(failure: &Failure, node: Option<NodeId>) -> Violation
     let line = line_of(&failure.cause).map(str::to_owned);
     let violation = Violation::new(rule, expected, said).with(Details { line, by, ..Details::default() });
     Violation { at: failure.at, ..violation }
+}
+
+/// The violation for a run that `failure` has ended at one of its limits. `node` is that of the running thread.
+pub(super) fn violation_of_limit(failure: &Failure, overrun: &Overrun, node: Option<NodeId>) -> Violation {
+    let (rule, expected, node, line) = match overrun {
+        Overrun::Work { repeated, .. } => (
+            rule::WORK_IS_BOUNDED,
+            "a pause before a retry, and no message or save that keeps growing",
+            repeated.first().map(|most| most.node),
+            repeated.first().map(|most| &most.line),
+        ),
+        Overrun::Memory { place, frames, .. } => (
+            rule::MEMORY_IS_BOUNDED,
+            "no collection or queue that keeps growing",
+            node,
+            frames.first().or(Some(&place.line)),
+        ),
+        _ => return violation_of(failure, node),
+    };
+    let by = node.filter(|&node| node != NodeId::TESTER).map(server_of);
+    let details = Details { line: line.cloned(), by, ..Details::default() };
+    Violation { at: failure.at, ..Violation::new(rule, expected, overrun).with(details) }
+}
+
+/// The violation for a run that has returned with `failure`. `names` are those of its nodes.
+pub(super) fn violation_of_run(failure: &Failure, diagnostics: &Diagnostics, names: &[String]) -> Violation {
+    let Diagnostics { panics, overrun, test_frames, paused, .. } = diagnostics;
+    if let Some(overrun) = overrun {
+        return violation_of_limit(failure, overrun, None);
+    }
+    let node = panics.iter().find(|panic| panic.failure == *failure).map(|panic| panic.thread.node);
+    let mut violation = violation_of(failure, node);
+    if matches!(failure.cause, Cause::TimeLimit { .. }) {
+        let line = test_frames.iter().find(|line| !kit_panics::is_kit_code(line));
+        violation.seen.extend(line.map(|line| format!("\n  the test was waiting at {line}")));
+        let paused = paused.iter().map(|node| &names[node.0 as usize]);
+        violation
+            .seen
+            .extend(paused.map(|name| format!("\n  the test had paused {name}, and had not resumed it")));
+    }
+    violation
 }
 
 /// Returns what the student must implement for a `todo!` at `line`, and where. An optional function's default body is

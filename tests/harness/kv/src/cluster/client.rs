@@ -72,6 +72,7 @@ impl ClientNode {
     pub(super) fn perform(&self, history: &RefCell<History>, operation: &Invocation) -> Option<String> {
         let world = self.context.world();
         let code = self.code.lock().clone().expect("a client that was started has code");
+        self.context.world().note_operation(operation.bytes());
         let begun = self.checks.invoked(self.node);
         let called = world.now();
         let id = history.borrow_mut().invoked(operation, self.node, called);

@@ -35,6 +35,9 @@ impl CallLog {
         plain: Option<String>,
         run: impl FnOnce() -> Returned,
     ) -> Returned {
+        if plain.is_none() {
+            self.context.world().note_operation(labrpc::codec::encode(operations).len());
+        }
         let (is_plain, call) = (plain.is_some(), self.invoked(node, operations, plain));
         let result = run();
         let mut history = self.observed().history.borrow_mut();

@@ -39,13 +39,15 @@ function listenToKeys(page) {
     const { key, ctrlKey, shiftKey } = event;
     const target = /** @type {HTMLElement} */ (event.target);
     isTabbing ||= key === "Tab";
-    if (event.altKey || event.metaKey || document.querySelector(":popover-open")) return;
+    // macOS reserves Ctrl with an arrow. Elsewhere, Alt with an arrow leaves the page.
+    const isOptionArrow = event.altKey && key.startsWith("Arrow") && navigator.userAgent.includes("Macintosh");
+    if ((event.altKey && !isOptionArrow) || event.metaKey || document.querySelector(":popover-open")) return;
     if (target.matches("input:not([type=range], [type=checkbox]), textarea, select, pre")) return key === "Escape" && target.blur();
     const isInList = target.id === "events";
     const direction = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: isInList ? -1 : 0, ArrowDown: isInList ? 1 : 0 }[key];
     const shortcut = field("singleKeys").checked && !ctrlKey && shortcutFor(page, key.toLowerCase());
     if (direction && shiftKey && page.mode === "cluster") page.seek(page.player.time + (direction * page.run.network.latency) / 2);
-    else if (direction) step(page, direction, isInList ? "event" : shiftKey ? "message" : ctrlKey ? "change" : undefined);
+    else if (direction) step(page, direction, isInList ? "event" : shiftKey ? "message" : ctrlKey || isOptionArrow ? "change" : undefined);
     else if (key === " " && !target.matches(isTabbing ? "button, summary, [type=checkbox]" : "[type=checkbox]")) page.togglePlayback();
     else if (key === "Escape") page.deselect();
     else if (shortcut) shortcut();

@@ -114,7 +114,7 @@ const words = {
     off: localized(
       "To see the real values, add `#[derive(Debug)]` to your state, and create its lock with `Mutex::watched(state)`.",
       "要查看真实的值，请给状态加上 `#[derive(Debug)]`，并用 `Mutex::watched(state)` 创建它的锁。"),
-    available: localized("This run did not record variables. One that ends at a `todo!` never does.", "这次运行没有记录变量。停在 `todo!` 的运行不会记录变量。"),
+    available: localized("This run did not record variables: it ended at a `todo!` or a limit, or it did not replay identically.", "这次运行没有记录变量：它停在了 `todo!` 或某个上限，或者无法原样重放。"),
     polled: localized("These are the values at the last call to `watch`.", "这些是上一次调用 `watch` 时的值。"),
     sampled: localized("The state is large, so some changes appear late and without their line.", "状态很大，有些变化会延迟出现，且没有行号。"),
     failed: localized("Watching failed: `Debug` panicked, printed, took a lock or ran too long.", "监视失败：`Debug` 发生了 panic、打印、加锁或运行过久。"),
@@ -227,7 +227,7 @@ const words = {
     ["0 … 6", localized("in the cluster, select a server", "在集群视图中选择服务器")],
     ["← →", localized("step by the selected unit", "按所选单位步进")],
     ["Shift ← →", localized("step by message; in the cluster, a small step", "按消息步进；在集群视图中为一小步")],
-    ["Ctrl ← →", localized("step by state change", "按状态变化步进")],
+    ["Ctrl ← →", localized("step by state change (Option on a Mac)", "按状态变化步进（Mac 上用 Option）")],
     ["n p", localized("next or previous fault or check", "下一个和上一个故障或检查")],
     ["x", localized("go to the failure", "转到失败处")],
     ["c e", localized("go to this event's cause, or its next effect", "该事件的起因，它的下一个后果")],

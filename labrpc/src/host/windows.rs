@@ -1,0 +1,148 @@
+//! The calls to Windows: std's hash keys and clocks, a thread's CPU time, and the end of another process.
+//!
+//! This is one of the few files with `unsafe` code. std calls a DLL's function through a slot in the program's import
+//! table, `__imp_NAME`. Replacing the slots at run time needs nothing special from the linker.
+
+#![allow(unsafe_code)]
+
+use std::mem::transmute;
+use std::os::windows::io::{AsRawHandle, HandleOrNull, OwnedHandle, RawHandle};
+use std::sync::Once;
+use std::sync::atomic::AtomicPtr;
+use std::sync::atomic::Ordering::SeqCst;
+use std::time::Duration;
+
+use super::virtual_os;
+
+/// Hundreds of nanoseconds, as the low and the high half.
+type FileTime = [u32; 2];
+
+// With this declaration, the slot exists even if std stops using it.
+#[link(name = "bcryptprimitives", kind = "raw-dylib")]
+unsafe extern "system" {
+    #[expect(dead_code)]
+    fn ProcessPrng(buffer: *mut u8, length: usize) -> i32;
+}
+
+#[link(name = "kernel32")]
+unsafe extern "system" {
+    safe fn GetCurrentThreadId() -> u32;
+    safe fn OpenProcess(access: u32, inherit: i32, id: u32) -> HandleOrNull;
+    safe fn OpenThread(access: u32, inherit: i32, id: u32) -> HandleOrNull;
+    safe fn QueryPerformanceFrequency(ticks: &mut i64) -> i32;
+    fn GetThreadTimes(
+        thread: RawHandle,
+        created: &mut FileTime,
+        exited: &mut FileTime,
+        system: &mut FileTime,
+        user: &mut FileTime,
+    ) -> i32;
+    fn VirtualProtect(at: *mut *mut (), size: usize, new: u32, old: &mut u32) -> i32;
+    fn WaitForSingleObject(handle: RawHandle, milliseconds: u32) -> u32;
+}
+
+unsafe extern "system" {
+    static __imp_ProcessPrng: AtomicPtr<()>;
+    static __imp_QueryPerformanceCounter: AtomicPtr<()>;
+    static __imp_GetSystemTimePreciseAsFileTime: AtomicPtr<()>;
+}
+
+static REAL_RANDOM: AtomicPtr<()> = AtomicPtr::new(std::ptr::null_mut());
+static REAL_COUNTER: AtomicPtr<()> = AtomicPtr::new(std::ptr::null_mut());
+static REAL_DATE: AtomicPtr<()> = AtomicPtr::new(std::ptr::null_mut());
+
+/// Routes std's calls through the functions below. A slot that cannot be replaced makes the self-test fail.
+pub(super) fn replace_imports() {
+    const PAGE_READWRITE: u32 = 4;
+    static REPLACED: Once = Once::new();
+    // SAFETY: each slot is an aligned pointer, is written only while its page is writable, and gets a function with the
+    // signature of the one that it held.
+    REPLACED.call_once(|| unsafe {
+        for (slot, real, own) in [
+            (&__imp_ProcessPrng, &REAL_RANDOM, random as *mut ()),
+            (&__imp_QueryPerformanceCounter, &REAL_COUNTER, counter as *mut ()),
+            (&__imp_GetSystemTimePreciseAsFileTime, &REAL_DATE, date as *mut ()),
+        ] {
+            let mut protection = 0;
+            if VirtualProtect(slot.as_ptr(), size_of_val(slot), PAGE_READWRITE, &mut protection) != 0 {
+                real.store(slot.load(SeqCst), SeqCst);
+                slot.store(own, SeqCst);
+                VirtualProtect(slot.as_ptr(), size_of_val(slot), protection, &mut 0);
+            }
+        }
+    });
+}
+
+unsafe extern "system" fn random(buffer: *mut u8, length: usize) -> i32 {
+    type Real = unsafe extern "system" fn(*mut u8, usize) -> i32;
+    // SAFETY: the real function has this signature, and the caller guarantees that the buffer is valid.
+    unsafe {
+        let Some(bytes) = virtual_os::random_bytes(length) else {
+            return transmute::<*mut (), Real>(REAL_RANDOM.load(SeqCst))(buffer, length);
+        };
+        buffer.copy_from(bytes.as_ptr(), length);
+    }
+    1
+}
+
+unsafe extern "system" fn counter(ticks: *mut i64) -> i32 {
+    type Real = unsafe extern "system" fn(*mut i64) -> i32;
+    /// Here, an `Instant` cannot be negative. On Linux, subtracting a timeout from the first one is fine.
+    const UPTIME: Duration = Duration::from_secs(365 * 86_400);
+    // SAFETY: the real function has this signature, and the caller guarantees that `ticks` is valid.
+    unsafe {
+        let Some(now) = virtual_os::now() else {
+            return transmute::<*mut (), Real>(REAL_COUNTER.load(SeqCst))(ticks);
+        };
+        let mut per_second = 0;
+        QueryPerformanceFrequency(&mut per_second);
+        ticks.write(((UPTIME + now).as_nanos() * per_second as u128 / 1_000_000_000) as i64);
+    }
+    1
+}
+
+unsafe extern "system" fn date(time: *mut FileTime) {
+    type Real = unsafe extern "system" fn(*mut FileTime);
+    /// Windows counts from 1601, and a simulation starts in 1970.
+    const UNIX_EPOCH: Duration = Duration::from_secs(11_644_473_600);
+    // SAFETY: the real function has this signature, and the caller guarantees that `time` is valid.
+    unsafe {
+        match virtual_os::now().map(|now| (UNIX_EPOCH + now).as_nanos() / 100) {
+            Some(ticks) => time.write([ticks as u32, (ticks >> 32) as u32]),
+            None => transmute::<*mut (), Real>(REAL_DATE.load(SeqCst))(time),
+        }
+    }
+}
+
+/// An OS thread whose CPU time another thread can read.
+#[derive(Debug)]
+pub(super) struct OsThread(Option<OwnedHandle>);
+
+impl OsThread {
+    pub(super) fn current() -> OsThread {
+        const THREAD_QUERY_LIMITED_INFORMATION: u32 = 0x800;
+        OsThread(OpenThread(THREAD_QUERY_LIMITED_INFORMATION, 0, GetCurrentThreadId()).try_into().ok())
+    }
+
+    pub(super) fn cpu_time(&self) -> Option<Duration> {
+        let [created, exited, system, user] = &mut [FileTime::default(); 4];
+        // SAFETY: the handle is open.
+        let result =
+            unsafe { GetThreadTimes(self.0.as_ref()?.as_raw_handle(), created, exited, system, user) };
+        let time =
+            |[low, high]: FileTime| Duration::from_nanos(100 * (u64::from(high) << 32 | u64::from(low)));
+        (result != 0).then(|| time(*system) + time(*user))
+    }
+}
+
+/// Blocks until a process has ended. Returns false at once if it may not be waited for.
+pub(super) fn wait_for_exit(id: u32) -> bool {
+    const SYNCHRONIZE: u32 = 0x10_0000;
+    /// The error for an ID that no process has.
+    const ERROR_INVALID_PARAMETER: i32 = 87;
+    match OwnedHandle::try_from(OpenProcess(SYNCHRONIZE, 0, id)) {
+        // SAFETY: the handle is open.
+        Ok(process) => unsafe { WaitForSingleObject(process.as_raw_handle(), u32::MAX) == 0 },
+        Err(_) => std::io::Error::last_os_error().raw_os_error() == Some(ERROR_INVALID_PARAMETER),
+    }
+}
