@@ -169,6 +169,7 @@ service's state, so a snapshot must contain both.",
 
 /// A server receives a snapshot from another server and becomes leader. Then a client retries an append that the
 /// snapshot covers.
+/// Finally, leaders are re-elected while work from their earlier term is pending.
 fn retry_after_install(test: Graded) {
     test.with_service(3, LIMIT, |kv| {
         kv.explain(
@@ -223,6 +224,7 @@ the whole state: the data, and the sessions that record executed operations.",
             }
         }
         kv.check_log_sizes();
+        kv.re_elections();
     });
 }
 

@@ -29,6 +29,7 @@ fn read_speed(test: Graded) {
 }
 
 /// All servers restart, and clients read while the services are still replaying the log. Threads stall at random.
+/// Finally, leaders are re-elected while work from their earlier term is pending.
 fn reads_after_restart(test: Graded) {
     const STALLS: Stalls = Stalls { one_in: 50, span: Duration::from_millis(20)..Duration::from_millis(200) };
     test.with_service(3, None, |kv| {
@@ -47,6 +48,7 @@ fn reads_after_restart(test: Graded) {
             kv.heal();
             kv.stop_work(&busy);
         }
+        kv.re_elections();
     });
 }
 

@@ -19,6 +19,8 @@ pub(crate) struct WaitQueue {
     others: parking_lot::Mutex<Vec<ThreadId>>,
     /// The length of `others`, which can be read without taking the lock.
     others_len: AtomicUsize,
+    /// How often `others` has been emptied. It spares each of many woken threads a search for its old entry.
+    generation: AtomicUsize,
 }
 
 impl Default for WaitQueue {
@@ -33,6 +35,7 @@ impl WaitQueue {
             first: AtomicU64::new(0),
             others: parking_lot::Mutex::new(Vec::new()),
             others_len: AtomicUsize::new(0),
+            generation: AtomicUsize::new(0),
         }
     }
 
@@ -62,7 +65,7 @@ impl WaitQueue {
         } else {
             self.first.store(thread.to_bits(), Ordering::Relaxed);
         }
-        PlaceInQueue { queue: self, thread }
+        PlaceInQueue { queue: self, thread, generation: self.generation.load(Ordering::Relaxed) }
     }
 
     /// Wakes every thread in the queue.
@@ -80,6 +83,7 @@ impl WaitQueue {
     }
 
     fn wake_others(&self, kernel: &Kernel) {
+        self.generation.fetch_add(1, Ordering::Relaxed);
         self.change_others(|others| others.drain(..).for_each(|thread| kernel.wake(thread)));
     }
 
@@ -133,12 +137,13 @@ impl WaitQueue {
 pub(crate) struct PlaceInQueue<'a> {
     queue: &'a WaitQueue,
     thread: ThreadId,
+    generation: usize,
 }
 
 impl Drop for PlaceInQueue<'_> {
     #[inline]
     fn drop(&mut self) {
-        if self.queue.is_occupied() {
+        if self.queue.is_occupied() && self.queue.generation.load(Ordering::Relaxed) == self.generation {
             self.queue.leave(self.thread);
         }
     }

@@ -1,4 +1,4 @@
-//! Counts a run's calls and disk writes, and ends a run that exceeds its [budget](Limits).
+//! Counts a run's calls, disk writes and waits for locks, and ends a run that exceeds its [budget](Limits).
 //!
 //! Keeping a tally by line would slow every run down, so it starts only when most of the budget is spent.
 
@@ -21,6 +21,9 @@ const UNIT: u64 = 1 << 24;
 const BYTES_PER_UNIT: u64 = 1_000;
 const UNITS_PER_WORKLOAD: u64 = 20;
 
+/// An unlock wakes all waiters, so the waits grow with the square of the threads that contend for a lock.
+const LOCK_WAITS_PER_UNIT: u64 = 64;
+
 /// The number of activities that a report names.
 const SHOWN: usize = 3;
 
@@ -28,6 +31,7 @@ const SHOWN: usize = 3;
 pub(crate) enum Activity {
     Call { kind: &'static str, to: NodeId },
     DiskWrite,
+    LockWait,
 }
 
 struct Tally {
@@ -49,8 +53,10 @@ pub(super) struct Work {
 }
 
 impl Work {
-    fn cost(&self, count: u64, bytes: u64) -> u64 {
-        count * UNIT + bytes * self.cost_per_byte.get()
+    #[inline]
+    fn cost(&self, activity: Activity, count: u64, bytes: u64) -> u64 {
+        let each = if matches!(activity, Activity::LockWait) { UNIT / LOCK_WAITS_PER_UNIT } else { UNIT };
+        count * each + bytes * self.cost_per_byte.get()
     }
 
     pub(super) fn unlimited() -> Work {
@@ -93,9 +99,6 @@ impl Kernel {
     pub(crate) fn work(&self) -> u64 {
         self.work.spent.get() / UNIT
     }
-    pub(crate) fn ops(&self) -> u64 {
-        self.work.operations.get()
-    } // TEMP
 
     pub(crate) fn overrun(&self) -> Option<Overrun> {
         self.work.overrun.borrow().clone()
@@ -109,7 +112,7 @@ impl Kernel {
     /// Charges the running thread for `count` activities and their `bytes`. Does not return if the budget is spent.
     #[inline]
     pub(crate) fn charge(&self, activity: Activity, count: u64, bytes: usize, at: CallSite) {
-        self.work.spent.update(|spent| spent.saturating_add(self.work.cost(count, bytes as u64)));
+        self.work.spent.update(|spent| spent.saturating_add(self.work.cost(activity, count, bytes as u64)));
         if self.work.spent.get() > self.work.threshold.get() {
             self.check_budget(activity, count, bytes as u64, at);
         }
@@ -138,24 +141,28 @@ impl Kernel {
     }
 
     fn costliest(&self) -> Vec<Repeated> {
-        let cost = |tally: &Tally| self.work.cost(tally.count, tally.bytes);
+        let cost = |((_, activity, _), tally): &((_, Activity, _), Tally)| {
+            self.work.cost(*activity, tally.count, tally.bytes)
+        };
         let mut all = Vec::from_iter(self.work.tallies.take());
-        all.sort_by_key(|(_, tally)| Reverse(cost(tally)));
-        let (notable, nodes) = (cost(&all[0].1) / 10, self.node_model());
-        let shown = all.iter().take(SHOWN).filter(|(_, tally)| cost(tally) >= notable);
+        all.sort_by_key(|one| Reverse(cost(one)));
+        let (notable, nodes) = (cost(&all[0]) / 10, self.node_model());
+        let shown = all.iter().take(SHOWN).filter(|one| cost(one) >= notable);
         Vec::from_iter(shown.map(|&((node, activity, at), Tally { since, count, bytes })| {
             let action = match activity {
                 Activity::Call { kind, to } => format!("called {kind} on {}", nodes.name(to)),
                 Activity::DiskWrite => "wrote to its disk".into(),
+                Activity::LockWait => "had threads wait for a lock".into(),
             };
             // The tally may have begun between a call and its reply.
             let count = count.max(1);
             let times = if count == 1 { "once".into() } else { format!("{count} times") };
+            let size =
+                if bytes == 0 { String::new() } else { format!(", with {} bytes on average", bytes / count) };
             let description = format!(
-                "{} {action} {times} in the last {:.3} s, with {} bytes on average",
+                "{} {action} {times} in the last {:.3} s{size}",
                 nodes.name(node),
                 Duration::from_nanos(self.now() - since).as_secs_f64(),
-                bytes / count
             );
             Repeated { node, line: line(at), description }
         }))

@@ -143,29 +143,6 @@ fn run_here<T: Send + 'static>(
     });
     kernel.set_limits(limits);
     let memory = Meter::run(limits.memory, || kernel.run(main));
-    if let Ok(f) = std::env::var("LAB_TEMP") {
-        use std::io::Write;
-        std::fs::File::options()
-            .append(true)
-            .create(true)
-            .open(f)
-            .unwrap()
-            .write_all(
-                format!(
-                    "{} {} {} {} {} {} {} {}\n",
-                    std::env::var("LAB_VARIANT").unwrap_or("-".into()),
-                    config.label,
-                    config.seed,
-                    kernel.work(),
-                    kernel.ops(),
-                    kernel.now() / 1000000000,
-                    memory,
-                    kernel.steps()
-                )
-                .as_bytes(),
-            )
-            .unwrap();
-    } // TEMP
     sim.record.close();
     // The rest is cleanup rather than part of the run, so it may depend on earlier runs in this process.
     let (trace_hash, failure) = (sim.hash.get(), kernel.take_failure());

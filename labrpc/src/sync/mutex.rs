@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 
 use crossbeam_utils::atomic::AtomicCell;
 
-use crate::kernel::{self, Holder, Kernel, Mode, StallPoint, ThreadId, WaitQueue, Waiting};
+use crate::kernel::{self, Activity, Holder, Kernel, Mode, StallPoint, ThreadId, WaitQueue, Waiting};
 use crate::location::CallSite;
 use crate::watcher::{AccessKind, ValueId};
 
@@ -169,6 +169,7 @@ impl<T: ?Sized> Mutex<T> {
             if let Some(holder) = holder {
                 kernel.check_for_cycle(&[holder], at);
             }
+            kernel.charge(Activity::LockWait, 1, 0, at);
             self.waiters.wait(kernel, Waiting::Lock { holder }, at, None);
         }
     }

@@ -4,7 +4,7 @@ use std::fmt::{self, Debug};
 use std::ops::{Deref, DerefMut};
 use std::panic::Location;
 
-use crate::kernel::{self, Holder, Mode, StallPoint, ThreadId, WaitQueue, Waiting};
+use crate::kernel::{self, Activity, Holder, Mode, StallPoint, ThreadId, WaitQueue, Waiting};
 use crate::location::CallSite;
 
 /// A reader-writer lock, which allows any number of concurrent readers or a single writer.
@@ -115,6 +115,7 @@ impl<T: ?Sized> RwLock<T> {
             }
             kernel.check_for_cycle(&holders, at);
             let holder = holders.first().copied();
+            kernel.charge(Activity::LockWait, 1, 0, at);
             self.waiters.wait(&kernel, Waiting::Lock { holder }, at, None);
         }
     }

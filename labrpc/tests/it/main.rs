@@ -9,6 +9,7 @@ mod diagnostics;
 mod fifo;
 mod golden;
 mod hazards;
+mod limits;
 mod network;
 mod nodes;
 mod outside;
@@ -22,6 +23,9 @@ use std::time::Duration;
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Config, Handlers, NodeId, Peer, Report, Request, World};
 use serde::{Deserialize, Serialize};
+
+#[global_allocator]
+static ALLOCATOR: labrpc::CachingAllocator = labrpc::CachingAllocator;
 
 /// A request that carries a number, which the reply echoes.
 #[derive(Debug, Serialize, Deserialize)]

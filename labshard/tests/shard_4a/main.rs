@@ -62,6 +62,7 @@ fn unreliable(test: Graded) {
 }
 
 /// Each group's leader is partitioned from its followers. Clients can still reach it, and must find the new leader.
+/// Finally, leaders are re-elected while work from their earlier term is pending.
 fn leaders_change(test: Graded) {
     test.with_groups(TWO, |store| {
         store.open(&[X, Y]);
@@ -75,6 +76,7 @@ fn leaders_change(test: Graded) {
             store.stop_work(busy);
             store.heal();
         }
+        store.re_elections();
     });
 }
 

@@ -9,7 +9,7 @@ mod rules;
 
 use std::time::Duration;
 
-use harness::shard::{Setup, ShardCluster, X, Y, Z};
+use harness::shard::{Retried, Setup, ShardCluster, X, Y, Z};
 use harness::{Graded, Load, MOVE_PAUSE};
 use labrpc::{Effect, InFlight, Leg, Moment, Request};
 use labshard::{DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, SHARDS};
@@ -115,6 +115,7 @@ fn waits_for_group(test: Graded) {
 }
 
 /// The leaders of the old and the new group crash while persisting a migration step or replying to it.
+/// Finally, shards move between a request and its retry.
 fn leaders_crash(test: Graded) {
     test.with_groups(TWO, |store| {
         let controller = store.open(&[X]);
@@ -136,6 +137,7 @@ fn leaders_crash(test: Graded) {
             store.heal();
         }
         store.stop_work(busy);
+        store.retry_across_migrations(Retried::Operations);
     });
 }
 

@@ -6,7 +6,7 @@ mod rules;
 
 use std::time::Duration;
 
-use harness::shard::{LIST, Setup, ShardCluster, X, Y, Z};
+use harness::shard::{LIST, Retried, Setup, ShardCluster, X, Y, Z};
 use harness::{Graded, rule};
 use labshard::SHARDS;
 
@@ -44,6 +44,7 @@ fn controller_crashes(test: Graded) {
 
 /// A controller is paused in the middle of a change, and resumes after two more changes. Its stale requests have no
 /// effect.
+/// Finally, shards move on between a migration step and its retry.
 fn controller_comes_back(test: Graded) {
     test.with_groups(TWO, |store| {
         let slow = store.open(&[X, Y]);
@@ -56,6 +57,7 @@ fn controller_comes_back(test: Graded) {
         });
         store.wait(change);
         store.stop_work(busy);
+        store.retry_across_migrations(Retried::MigrationSteps);
     });
 }
 
@@ -141,6 +143,7 @@ fn content_deleted(test: Graded) {
 
 /// All servers crash in the middle of each change and restart from their snapshots. On odd seeds, they crash again
 /// before they have recovered. Then old migration steps are resent.
+/// Finally, leaders are re-elected while work from their earlier term is pending.
 fn all_restart(test: Graded) {
     test.with_groups(TWO, |store| {
         let controller = store.open(&[X, Y]);
@@ -159,6 +162,7 @@ fn all_restart(test: Graded) {
             store.repeat_steps(10);
         }
         store.stop_work(busy);
+        store.re_elections();
     });
 }
 

@@ -126,7 +126,7 @@ fn check_snapshot<'a>(
     recover: fn(&mut GroupScript<'a>),
     story: &str,
 ) -> GroupScript<'a> {
-    let mut group = GroupScript::serving(script, &[1, 2, 3]);
+    let mut group = GroupScript::for_snapshots(script, &[1, 2, 3]);
     let write = append_to(2, "b", 0xc2, 1);
     group.execute(&append_to(1, "a", 0xc1, 1));
     group.execute(&write);
@@ -159,7 +159,7 @@ fn check_snapshot<'a>(
 /// Frequent restarts do not make the log grow, and snapshots do not pile up while the log is reapplied.
 pub(super) fn numbers_after_restart(test: Graded) {
     test.with_group_script(LIMIT, |script| {
-        let mut group = GroupScript::serving(script, &[1]);
+        let mut group = GroupScript::for_snapshots(script, &[1, 2]);
         group.give_away(1, 2);
         group.make_snapshot();
         group.restart();
@@ -167,7 +167,6 @@ pub(super) fn numbers_after_restart(test: Graded) {
         let story =
             "shard 1 moved away in config 2, S0 restarted from a snapshot, and a stale Install for config 1 arrived";
         group.check_not_here(1, rule::SHARDS_IN_SNAPSHOT, story);
-        group.install(2, 1, &Content::default());
         group.check_idle_requests(2, 1);
         group.check_compaction(|number, value| put_to(2, value, 0xc2, number));
     });
@@ -176,7 +175,7 @@ pub(super) fn numbers_after_restart(test: Graded) {
 /// A snapshot contains no values from shards that have moved away.
 pub(super) fn content_leaves_disk(test: Graded) {
     test.with_group_script(LIMIT, |script| {
-        let mut group = GroupScript::serving(script, &[1]);
+        let mut group = GroupScript::for_snapshots(script, &[1]);
         group.execute(&append_to(1, "moved away", 0xc1, 1));
         group.give_away(1, 2);
         group.make_snapshot();

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use harness::shard::{GroupScript, ShardCluster, append, append_to, attempt_of, expect, get};
+use harness::shard::{GroupScript, LONG_OUTAGE_MS, ShardCluster, append, append_to, attempt_of, expect, get};
 use harness::{Graded, RequestCase, rule};
 use labrpc::{Effect, Leg};
 use labshard::transactions::Decision::{Abort, Commit};
@@ -151,7 +151,7 @@ pub(super) fn resolves_before_next(test: Graded) {
         }
         let next = vec![store.unique_append("other1"), store.unique_append("other5")];
         let calls = store.begin_transactions(&client, vec![store.appends(&[1, 5]), next]);
-        store.sleep_ms(10_000);
+        store.sleep_ms(if store.seed() % 10 < 2 { LONG_OUTAGE_MS } else { 10_000 });
         store.heal();
         _ = store.wait(calls);
     });

@@ -6,7 +6,7 @@ mod rules;
 
 use std::time::Duration;
 
-use harness::shard::{Client, Decisions, Job, Returned, Setup, ShardCluster, X, Y, Z};
+use harness::shard::{Client, Decisions, Job, Retried, Returned, Setup, ShardCluster, X, Y, Z};
 use harness::{Graded, Load};
 use labshard::transactions::{DecideArgs, PrepareArgs, ResolveArgs};
 
@@ -53,6 +53,7 @@ fn during_migrations(test: Graded) {
 
 /// A coordinator is paused after each of its messages in turn, while all shards move to the other group. On even seeds,
 /// another client then reads the keys.
+/// Finally, shards move between a request and its retry.
 fn in_doubt_moves(test: Graded) {
     const MESSAGES_MAX: u32 = 20;
     test.with_transactions(TWO, Decisions::Recorded, |store| {
@@ -67,6 +68,7 @@ fn in_doubt_moves(test: Graded) {
                 break;
             }
         }
+        store.retry_across_migrations(Retried::Transactions);
     });
 }
 

@@ -63,7 +63,7 @@ pub(super) fn decisions_move(test: Graded) {
 pub(super) fn restart_keeps_transactions(test: Graded) {
     test.with_participant_script(LIMIT, |script| {
         check_snapshot(
-            GroupScript::serving(script, &[1]),
+            GroupScript::for_snapshots(script, &[1]),
             GroupScript::restart,
             "S0 restarted from a snapshot",
         );
@@ -74,7 +74,7 @@ pub(super) fn restart_keeps_transactions(test: Graded) {
 pub(super) fn snapshot_replaces_state(test: Graded) {
     test.with_participant_script(LIMIT, |script| {
         let story = "S0 fell behind and received a snapshot";
-        check_snapshot(GroupScript::serving(script, &[1]), GroupScript::next_server, story);
+        check_snapshot(GroupScript::for_snapshots(script, &[1]), GroupScript::next_server, story);
     });
 }
 

@@ -8,6 +8,7 @@ mod policy;
 mod released;
 mod stage;
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 use std::time::Duration;
 
@@ -16,7 +17,7 @@ use serde::{Deserialize, Serialize};
 pub use self::file::CatalogError;
 pub use self::lab::Lab;
 use self::lab::lab_of;
-pub use self::policy::{Credit, Policy};
+pub use self::policy::{Credit, Policy, Precautions};
 pub use self::stage::{Requirement, Scope, Stage};
 
 /// All stages and their tests, in course order.
@@ -114,6 +115,16 @@ impl Test {
     }
 }
 
+/// The catalogue that this crate was built with.
+const TEXT: &str = include_str!(concat!(env!("OUT_DIR"), "/catalog.toml"));
+
+impl Precautions {
+    /// The setting of each test in the kit's catalogue, by ID. Empty if [`Catalog::load`] fails.
+    pub fn load() -> BTreeMap<String, Precautions> {
+        file::precautions(TEXT).unwrap_or_default()
+    }
+}
+
 impl Catalog {
     /// The kit's catalogue.
     ///
@@ -121,7 +132,7 @@ impl Catalog {
     ///
     /// Returns the first error in the built-in file.
     pub fn load() -> Result<Catalog, CatalogError> {
-        Catalog::read(include_str!(concat!(env!("OUT_DIR"), "/catalog.toml")))
+        Catalog::read(TEXT)
     }
 
     /// Parses the text of a catalogue file.

@@ -234,6 +234,14 @@ impl Writer {
         &self.trace
     }
 
+    /// Drops the oldest events until at most `count` remain. No more can be added afterwards.
+    #[doc(hidden)]
+    pub fn keep_last(&mut self, count: usize) {
+        while self.trace.events.len() > count {
+            self.trace.forget_half();
+        }
+    }
+
     /// Completes the trace of a run with these nodes.
     pub fn finish(mut self, names: Vec<String>) -> Trace {
         let Trace { updates, sources, .. } = &mut self.trace;

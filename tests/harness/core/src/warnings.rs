@@ -1,11 +1,11 @@
 //! Violations that do not end a run: excessive costs, harmless departures from the contract, and missing precautions.
 //!
 //! The run continues so that such a violation cannot hide a real bug. Only the test that owns the rule fails because
-//! of it; every other test reports a warning. A precaution ends the run, except in the tests in `tolerant_tests.txt`.
+//! of it; every other test reports a warning. A precaution ends the run, unless the catalogue says otherwise.
 
 use std::sync::Arc;
 
-use labgrading::Test;
+use labgrading::Precautions;
 use parking_lot::Mutex;
 
 use crate::rule::Rule;
@@ -23,16 +23,13 @@ pub(crate) struct Warnings {
 }
 
 impl Warnings {
-    pub(crate) fn new(test: &Test, enforced: Option<Rule>) -> Warnings {
-        Warnings { enforced, tolerates_precautions: is_tolerant(&test.id), first: Arc::default() }
+    pub(crate) fn new(precautions: Precautions, enforced: Option<Rule>) -> Warnings {
+        Warnings { enforced, tolerates_precautions: precautions == Precautions::Warn, first: Arc::default() }
     }
 
     /// True if a run continues after violating `rule`.
     pub(crate) fn tolerates(&self, rule: Rule) -> bool {
-        if rule.is_precaution() {
-            return self.tolerates_precautions;
-        }
-        !rule.owners().is_empty() && self.enforced != Some(rule)
+        rule.is_tolerated(self.tolerates_precautions) && self.enforced != Some(rule)
     }
 
     pub(crate) fn contains(&self, rule: Rule) -> bool {
@@ -45,28 +42,5 @@ impl Warnings {
 
     pub(crate) fn take(&self) -> Vec<Violation> {
         std::mem::take(&mut self.first.lock())
-    }
-}
-
-fn is_tolerant(id: &str) -> bool {
-    let Some((stage, name)) = id.split_once("::") else { return false };
-    let lines = include_str!("tolerant_tests.txt").lines();
-    lines
-        .filter_map(|line| line.strip_prefix(stage)?.strip_prefix(' '))
-        .any(|names| names.split(' ').any(|listed| listed == name))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::is_tolerant;
-
-    #[test]
-    fn checkpoints_crash_tests_scenarios_and_a_courses_tests_enforce_precautions() {
-        for id in
-            ["2c::vote_is_saved", "2c::persist1", "2d::fault_storm", "scenario", "3a::our_own", "3x::basic"]
-        {
-            assert!(!is_tolerant(id), "{id}");
-        }
-        assert!(["2c::unreliable_agree", "3a::basic", "3b::fault_storm"].into_iter().all(is_tolerant));
     }
 }

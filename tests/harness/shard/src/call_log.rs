@@ -425,7 +425,13 @@ impl CallLog {
                 continue;
             }
             let verdict = self.migrations.borrow_mut().add(by, line);
-            let verdict = verdict.or_else(|violation| self.context.tolerate(violation));
+            // The test's own configurations move whichever shards it needs.
+            let is_exempt = |violation: &Violation| {
+                self.name(message.to) == CONFIG_NODE && !violation.rule.owners().is_empty()
+            };
+            let verdict = verdict.or_else(|violation| {
+                if is_exempt(&violation) { Ok(()) } else { self.context.tolerate(violation) }
+            });
             let next = self.migrations().done + 1;
             let missing = self.migrations().missing(next);
             verdict.unwrap_or_else(|violation| self.fail(violation, missing.map(|request| request.shard)));

@@ -17,6 +17,8 @@ mod timeline;
 // Fake servers, scripted peers and generated inputs.
 mod fake_servers;
 mod keys;
+mod re_elections;
+mod retries;
 mod script;
 mod step_stalls;
 
@@ -55,6 +57,7 @@ pub use self::clients::Client;
 pub use self::controllers::Controller;
 use self::fake_servers::FakeServers;
 use self::lines_in_flight::LinesInFlight;
+pub use self::retries::{LONG_OUTAGE_MS, Retried};
 pub use self::script::{GroupScript, append_to, put_to};
 use self::step_stalls::StepStalls;
 use self::transactions::Transactions;

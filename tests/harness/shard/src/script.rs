@@ -78,6 +78,12 @@ impl GroupScript<'_> {
         group
     }
 
+    /// Like [`GroupScript::serving`], for a script that calls [`GroupScript::make_snapshot`]. That needs one more shard,
+    /// which no controller would install once a later configuration has begun.
+    pub fn for_snapshots<'a>(script: &'a mut ServiceScript, shards: &[ShardId]) -> GroupScript<'a> {
+        GroupScript::serving(script, &[shards, &[FILLED]].concat())
+    }
+
     /// Retries Install until it is acknowledged.
     pub fn install(&self, shard: ShardId, number: u64, content: &Content) {
         self.ask(&InstallArgs { shard, number, content: content.clone() });

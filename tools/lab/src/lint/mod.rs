@@ -324,8 +324,7 @@ mod tests {
         assert_eq!(
             warnings_for(&files, false),
             [
-                "raft.rs:1: `std::collections::HashMap` iterates in random order on this platform, so seeds may not \
-              replay; use `std::collections::BTreeMap`"
+                "raft.rs:1: `std::collections::HashMap` may iterate in another order on the grader's machine; use `std::collections::BTreeMap`"
             ]
         );
     }

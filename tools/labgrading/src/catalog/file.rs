@@ -1,5 +1,6 @@
 //! Parses `tests/catalog.toml`, in which each test specifies only what differs from the defaults.
 
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::error::Error;
 use std::fmt::{self, Display};
@@ -8,6 +9,7 @@ use std::ops::Range;
 use serde::Deserialize;
 use toml::Spanned;
 
+use super::policy::Precautions;
 use super::{Catalog, Lab, Policy, Requirement, Scope, Stage, Test, lab_of, released};
 
 /// An error in the catalogue, and the line that contains it.
@@ -85,6 +87,7 @@ struct Defaults {
     seeds: u64,
     time_limit_s: u64,
     step_limit: u64,
+    precautions: Option<Precautions>,
 }
 
 #[derive(Deserialize)]
@@ -104,6 +107,7 @@ struct StageEntry {
     scope: Option<Scope>,
     requires: Option<Vec<Requirement>>,
     defaults: Defaults,
+    checkpoint_precautions: Option<Precautions>,
     #[serde(default)]
     checkpoints: Vec<TestEntry>,
     tests: Vec<TestEntry>,
@@ -123,6 +127,7 @@ struct TestEntry {
     seeds: Option<u64>,
     time_limit_s: Option<u64>,
     step_limit: Option<u64>,
+    precautions: Option<Precautions>,
     task: Option<u32>,
 }
 
@@ -164,6 +169,24 @@ pub(super) fn parse(text: &str) -> Result<Catalog, CatalogError> {
 pub(super) fn extensions(text: &str, lab: &str) -> Result<Vec<String>, CatalogError> {
     let entry = File::read(text)?.lab.into_iter().flatten().find(|entry| entry.id == lab);
     Ok(entry.and_then(|entry| entry.extensions).unwrap_or_else(|| released::extensions(lab)))
+}
+
+/// The setting of each test, by ID.
+pub(super) fn precautions(text: &str) -> Result<BTreeMap<String, Precautions>, CatalogError> {
+    let (file, mut settings) = (File::read(text)?, BTreeMap::new());
+    for stage in &file.stage {
+        let of_checkpoints = stage.checkpoint_precautions.or(file.checkpoint_defaults.precautions);
+        for (entries, default) in
+            [(&stage.checkpoints, of_checkpoints), (&stage.tests, stage.defaults.precautions)]
+        {
+            for TestEntry { name, precautions, .. } in entries {
+                let (stage, name) = (stage.id.get_ref(), name.get_ref());
+                let setting = precautions.or(default).unwrap_or_else(|| released::precautions(stage, name));
+                settings.insert(format!("{stage}::{name}"), setting);
+            }
+        }
+    }
+    Ok(settings)
 }
 
 /// Converts the file's lab entries. Each lab may build on an earlier one.
@@ -290,7 +313,7 @@ tests = [
         refused(r#"{ name = "x" }"#, "missing field `title`");
         refused(
             r#"{ name = "x", title = "", pionts = 2 }"#,
-            "unknown field `pionts`, expected one of `name`, `title`, `points`, `seeds`, `time_limit_s`, `step_limit`, `task`",
+            "unknown field `pionts`, expected one of `name`, `title`, `points`, `seeds`, `time_limit_s`, `step_limit`, `precautions`, `task`",
         );
         refused(r#"{ name = "x", title = "", task = 0 }"#, "tasks are numbered from 1");
         refused(r#"{ name = "x", title = "", points = "2" }"#, "invalid type: string \"2\", expected u32");
@@ -390,5 +413,32 @@ tests = [
         let entry = r#"{ name = "x", title = "", task = 3 }"#;
         let error = parse(&format!("{STAGE}    {entry},\n]\n")).unwrap_err().to_string();
         assert_eq!(error, r#"tests/catalog.toml, line 4: no test passes after task 2: id = "2a""#);
+    }
+
+    #[test]
+    fn precautions_come_from_the_test_then_its_stage_then_the_released_list() {
+        let settings = |default: &str| {
+            let limits = "points = 1, seeds = 1, time_limit_s = 1, step_limit = 1";
+            let text = format!(
+                r#"checkpoint_defaults = {{ {limits} }}
+                [[stage]]
+                id = "3a"
+                title = ""
+                chapter = ""
+                binary = ""
+                defaults = {{ {limits}{default} }}
+                tests = [
+                    {{ name = "basic", title = "" }},
+                    {{ name = "our_own", title = "" }},
+                    {{ name = "speed", title = "", precautions = "enforce" }},
+                ]"#
+            );
+            Vec::from_iter(
+                precautions(&text).unwrap().into_values().map(|setting| setting == Precautions::Warn),
+            )
+        };
+        assert_eq!(settings(""), [true, false, false]);
+        assert_eq!(settings(r#", precautions = "warn""#), [true, true, false]);
+        assert_eq!(settings(r#", precautions = "enforce""#), [false; 3]);
     }
 }

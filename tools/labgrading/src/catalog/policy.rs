@@ -29,6 +29,18 @@ pub enum Credit {
     ShareOfSeeds,
 }
 
+/// What a test does about a missing save that has caused no harm yet.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Precautions {
+    /// It fails.
+    #[default]
+    Enforce,
+    /// It warns, and continues.
+    Warn,
+}
+
 impl Policy {
     /// The percentage to deduct from a submission's score.
     pub fn percent_off(&self, late_days: u32, attempts: u32) -> u32 {

@@ -1,6 +1,7 @@
 //! Defaults for catalogues from earlier releases, which omit settings that used to be built into the kit.
 
 use super::lab::Lab;
+use super::policy::Precautions;
 use super::stage::{Requirement, Scope};
 
 /// The default labs, for a catalogue that lists none.
@@ -49,4 +50,13 @@ pub(super) fn requires(stage: &str) -> Vec<Requirement> {
         "3c" => vec![in_raft, read_index("labkv", "server.rs", "3C: call `self.raft.read_index()` in `get`")],
         _ => Vec::new(),
     }
+}
+
+/// The setting of a test that has none, and no default.
+pub(super) fn precautions(stage: &str, name: &str) -> Precautions {
+    let lines = include_str!("released_warnings.txt").lines();
+    let mut names = lines
+        .filter_map(|line| line.strip_prefix(stage)?.strip_prefix(' '))
+        .flat_map(|names| names.split(' '));
+    if names.any(|listed| listed == name) { Precautions::Warn } else { Precautions::Enforce }
 }

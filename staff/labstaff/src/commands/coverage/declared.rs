@@ -63,8 +63,15 @@ impl Declarations {
                 None => expanded.push(entry.clone()),
             }
         }
-        Ok(expanded)
+        Ok(expanded.iter().flat_map(|entry| combinations(entry)).collect())
     }
+}
+
+/// Expands each `{a|b}` in an entry.
+fn combinations(entry: &str) -> Vec<String> {
+    let parts = entry.split_once('{').and_then(|(before, rest)| Some((before, rest.split_once('}')?)));
+    let Some((before, (choices, after))) = parts else { return vec![entry.into()] };
+    choices.split('|').flat_map(|choice| combinations(&format!("{before}{choice}{after}"))).collect()
 }
 
 fn missing(what: &str) -> Error {

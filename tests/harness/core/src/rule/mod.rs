@@ -63,7 +63,7 @@ impl Rule {
     }
 
     /// Marks a rule about saving before sending, whose violation does harm only if the server then crashes. The tests
-    /// in `tolerant_tests.txt` report it as a warning, and continue.
+    /// with `precautions = "warn"` report it as a warning, and continue.
     pub const fn precaution(self) -> Rule {
         Rule { is_precaution: true, ..self }
     }
@@ -71,6 +71,11 @@ impl Rule {
     /// True for a [precaution](Rule::precaution).
     pub const fn is_precaution(self) -> bool {
         self.is_precaution
+    }
+
+    /// True if a run continues after violating it, in a test in which precautions do or do not only warn.
+    pub const fn is_tolerated(self, precautions_warn: bool) -> bool {
+        if self.is_precaution { precautions_warn } else { !self.owners.is_empty() }
     }
 
     /// The IDs of the tests that own the rule; empty if it applies to every test alike.

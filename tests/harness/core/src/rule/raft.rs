@@ -86,7 +86,12 @@ pub const TIMEOUT_DOES_NOT_GROW: Rule =
     performance("a follower's election timeout does not grow with past elections", "Raft 5.2")
         .owned_by(&["2a::leadership_ends"]);
 pub const NO_NEEDLESS_ELECTION: Rule =
-    liveness("no server starts an election while the leader is healthy", "Raft 5.2");
+    performance("no server starts an election while the leader is healthy", "Raft 5.2")
+        .owned_by(&["2a::quiet_cluster"]);
+pub const STABLE_UNDER_LOAD: Rule =
+    performance("a burst of commands causes no election", "Raft 5.2").owned_by(&["2b::concurrent_starts"]);
+pub const STABLE_WITH_DEAD_PEERS: Rule =
+    performance("an unreachable minority causes no election", "Raft 5.2").owned_by(&["2b::dead_peers"]);
 pub const HEARTBEAT_HOLDS_OFF: Rule =
     liveness("a server that hears from its leader does not start an election", "Raft 5.2");
 pub const MISMATCH_HOLDS_OFF: Rule = liveness(

@@ -33,6 +33,11 @@ pub const WRITE_REPLY_IS_EMPTY: Rule =
         .owned_by(&["4a::installed_shard_serves"]);
 pub const OLD_NUMBER_IGNORED: Rule =
     safety("a stale or duplicate migration step has no effect", "contract of `ShardService`");
+pub const NUMBERS_ARE_PER_SHARD: Rule = contract(
+    "a step is stale only if its own shard has a higher configuration number",
+    "contract of `ShardService`",
+)
+.owned_by(&["4b::old_delete_ignored"]);
 pub const MISMATCHED_STEP_IGNORED: Rule = contract(
     "a Freeze or Delete that does not match the shard's status and configuration number has no effect",
     "contract of `freeze` and `delete`",

@@ -7,7 +7,9 @@
 use std::io::{self, Write};
 use std::panic;
 
-use labgrading::{Catalog, Outcome, Record, RunRequest, SeedRange, Test, Usage, Warning, format_record};
+use labgrading::{
+    Catalog, Outcome, Precautions, Record, RunRequest, SeedRange, Test, Usage, Warning, format_record,
+};
 use labrpc::{Fatal, on_fatal};
 use labtrace::TraceFile;
 use parking_lot::Mutex;
@@ -49,11 +51,17 @@ impl Entry {
     ///
     /// If it is run directly and fails.
     pub fn run(self) {
+        let precautions = Precautions::load().remove(&self.test.id).unwrap_or_default();
+        self.run_with(precautions);
+    }
+
+    /// Like [`Entry::run`], but does not parse the catalogue for the test's setting.
+    pub fn run_with(self, precautions: Precautions) {
         let request = std::env::var_os(REQUEST_ON_STDIN).map(|_| read_request());
         *RUNNING.lock() = Some((self.clone(), request.clone()));
         on_fatal(end_with_report);
         kit_panics::install_hook();
-        let run = RunSpec { test: &self.test, scenario: &self.scenario, keep: None };
+        let run = RunSpec { precautions, ..RunSpec::new(&self.test, &self.scenario) };
         if let Some(request) = &request {
             labrpc::exit_with_parent();
             (self.confine)();
@@ -77,7 +85,7 @@ impl Entry {
 ///
 /// If the scenario fails.
 pub fn repeat_report(test: &Test, scenario: &Scenario) -> Option<String> {
-    let run = RunSpec { test, scenario, keep: None };
+    let run = RunSpec::new(test, scenario);
     let first = run_seed(run, 1);
     assert!(first.outcome.is_ok(), "the script fails: {:?}", first.outcome);
     let grader = Grader { run, replay_suffix: "", traces: Traces::None, before_watching: None };
@@ -116,7 +124,7 @@ fn end_with_report(fatal: &Fatal) {
         }
         return;
     };
-    let run = RunSpec { test: &entry.test, scenario: &entry.scenario, keep: None };
+    let run = RunSpec::new(&entry.test, &entry.scenario);
     let grader = Grader {
         run,
         replay_suffix: &request.replay_suffix,

@@ -379,7 +379,7 @@ mod tests {
             }),
         };
         let catalog = Catalog::load().unwrap();
-        let run = RunSpec { test: &catalog.tests[0], scenario: &scenario, keep: None };
+        let run = RunSpec::new(&catalog.tests[0], &scenario);
         let grader = Grader { run, replay_suffix: "", traces: Traces::None, before_watching: None };
         let first = run_seed(run, 1);
         match grader.unreplayable(&first, first.outcome.as_ref().unwrap_err(), record_seed(run, 1)).outcome {

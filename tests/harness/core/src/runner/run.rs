@@ -5,7 +5,7 @@ use std::mem;
 use std::panic::{self, AssertUnwindSafe};
 use std::time::Duration;
 
-use labgrading::{Scope, Test};
+use labgrading::{Precautions, Scope, Test};
 use labrpc::constants::{UNREACHABLE_LAB2, UNREACHABLE_LAB3};
 use labrpc::limits::Overrun;
 use labrpc::{Config, Fatal, Recording, Report, ThreadInfo, Turn};
@@ -28,6 +28,9 @@ use crate::warnings::Warnings;
 /// No call takes fewer steps, so only large messages make a run cost more than its steps.
 const STEPS_PER_UNIT: u64 = 3;
 
+/// The events that are kept of a run that has exhausted its budget. Earlier ones would only repeat them.
+const RUNAWAY_EVENTS: usize = 20_000;
+
 /// A test to run.
 #[derive(Clone, Copy)]
 pub(super) struct RunSpec<'a> {
@@ -37,6 +40,14 @@ pub(super) struct RunSpec<'a> {
     pub(super) scenario: &'a Scenario,
     /// The numbers of the storm faults to keep; `None` keeps all.
     pub(super) keep: Option<&'a [usize]>,
+    pub(super) precautions: Precautions,
+}
+
+impl<'a> RunSpec<'a> {
+    /// A run with all its faults, which enforces the precautions.
+    pub(super) fn new(test: &'a Test, scenario: &'a Scenario) -> RunSpec<'a> {
+        RunSpec { test, scenario, keep: None, precautions: Precautions::Enforce }
+    }
 }
 
 /// The result of a run.
@@ -208,8 +219,11 @@ fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>, watching: 
     let servers = servers.on(run.test, seed);
     let selection = FaultSelection { numbers: run.keep.map(<[usize]>::to_vec), ..FaultSelection::default() };
     let trace = Trace::new(servers, scope >= Scope::Disk, style != Style::ServiceScript);
-    let outputs =
-        Outputs { warnings: Warnings::new(run.test, enforced), watching, ..Outputs::new(trace, selection) };
+    let outputs = Outputs {
+        warnings: Warnings::new(run.precautions, enforced),
+        watching,
+        ..Outputs::new(trace, selection)
+    };
     *RECORDED.lock() = (config.record != Recording::Off).then(|| outputs.trace.clone());
     let shared = outputs.clone();
     let report = panic::catch_unwind(AssertUnwindSafe(|| {
@@ -222,7 +236,7 @@ fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>, watching: 
     let mut metrics = mem::take(&mut *outputs.metrics.lock());
     metrics.extend(outputs.probes.take());
     let faults = mem::take(&mut *outputs.faults.listed.lock());
-    let trace = mem::take(&mut *outputs.trace.lock());
+    let mut trace = mem::take(&mut *outputs.trace.lock());
     match report {
         Ok((Report { outcome, trace_hash, virtual_time, steps, nodes, .. }, diagnostics)) => {
             let outcome = outcome.map(|()| metrics).map_err(|failure| {
@@ -235,6 +249,9 @@ fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>, watching: 
                 Some(missing) => Err(Violation { at: virtual_time, ..missing }),
                 None => outcome,
             };
+            if is_runaway(&outcome) {
+                trace.keep_last(RUNAWAY_EVENTS);
+            }
             let mut trace = (config.record != Recording::Off).then(|| trace.finish(nodes));
             let mut cost = steps.max(STEPS_PER_UNIT * diagnostics.work);
             if is_runaway(&outcome) {

@@ -76,7 +76,7 @@ impl Standalone {
     }
 
     fn spec(&self) -> RunSpec<'_> {
-        RunSpec { test: &self.test, scenario: &self.scenario, keep: None }
+        RunSpec::new(&self.test, &self.scenario)
     }
 
     /// The result of a run that cannot return. Call this from the hook of [`labrpc::on_fatal`].

@@ -8,6 +8,7 @@ mod causal_path;
 mod client;
 mod coverage;
 mod diagnosis;
+mod re_elections;
 mod request_log;
 mod scenarios;
 mod stalls;

@@ -23,6 +23,8 @@ pub(crate) struct ClusterState {
     is_readable: bool,
     /// False once a server has relied on an entry that is not on its disk.
     trusts_disks: bool,
+    /// True once a sole voter has committed an unsaved entry. Neither a save nor a message shows such commits.
+    pub(super) has_hidden_commits: bool,
     pub(crate) observed: ObservedEntries,
     pub(crate) commits: CommitHistory,
     /// `None` if the membership is fixed, or the servers use custom messages.
@@ -97,6 +99,7 @@ impl ClusterState {
             scope,
             is_readable: true,
             trusts_disks: true,
+            has_hidden_commits: false,
             observed: ObservedEntries::default(),
             commits: CommitHistory::new(servers),
             configurations: initial.map(Configurations::new),
@@ -115,14 +118,23 @@ impl ClusterState {
 
     /// True if every commit is observed before any server can learn of it.
     pub(crate) fn knows_commits(&self) -> bool {
-        self.is_readable && self.trusts_disks
+        self.is_readable && !self.has_hidden_commits
     }
 
-    /// Stops deriving logs and commits from the disks, which would report a missing save as harm. A lost commit still
-    /// shows when a different command is applied at its index.
-    pub(super) fn distrust_disks(&mut self) {
+    /// True if the disks show the servers' logs. Otherwise logs and commits are derived from messages.
+    pub(crate) fn knows_logs(&self) -> bool {
+        self.scope >= Scope::Disk && self.trusts_disks
+    }
+
+    /// Continues from messages, as before 2C, because the disks would make a missing save look like harm.
+    pub(super) fn distrust_disks(&mut self) -> Result<(), Violation> {
         self.trusts_disks = false;
-        self.configurations.iter_mut().for_each(|configurations| configurations.checks_changes = false);
+        let acknowledged = self.matched.iter().flat_map(|(term, ends)| {
+            ends.iter().copied().enumerate().filter(move |(_, last)| last.term == *term)
+        });
+        Vec::from_iter(acknowledged)
+            .into_iter()
+            .try_for_each(|(server, last)| self.accept_with_leader(server, last))
     }
 
     /// True if every snapshot is observed before it can reach another server. The harness cannot observe the
@@ -209,15 +221,17 @@ impl ClusterState {
             RaftEvent::Started { of, started, command } => {
                 let entry = entry_id(started.index, started.term);
                 self.observed.learn_started(of.server, entry, command)?;
-                if self.scope < Scope::Disk {
-                    // Servers do not persist anything at this stage, so a leader accepts an entry by appending it.
+                if !self.knows_logs() {
+                    // No save shows it, so a leader accepts an entry by appending it.
                     return self.accept(of.server, entry);
                 }
                 Ok(())
             }
             // A single server is a majority on its own, and may apply a command before `start` returns.
             RaftEvent::Applied { .. } if self.servers == 1 && self.scope < Scope::Disk => Ok(()),
-            RaftEvent::Applied { by, message: ApplyMsg::Command { index, command } } if self.trusts_disks => {
+            RaftEvent::Applied { by, message: ApplyMsg::Command { index, command } }
+                if self.knows_commits() =>
+            {
                 self.check_applied(by.server, *index, command)
             }
             RaftEvent::Saved { by, state, kept, snapshot } if self.scope >= Scope::Disk => {
@@ -247,7 +261,7 @@ impl ClusterState {
         self.observed.note_leader(args.term, from.server)?;
         self.learn(from.server, previous_entry(args), &args.entries)?;
         let last = last_sent_entry(args);
-        if self.scope < Scope::Disk && last.term == args.term {
+        if !self.knows_logs() && last.term == args.term {
             // The message may be sent before `start` returns.
             self.accept(from.server, last)?;
         }
@@ -261,10 +275,13 @@ impl ClusterState {
         if last.term != args.term {
             return Ok(());
         }
+        if !self.knows_logs() {
+            return self.accept_with_leader(server, last);
+        }
         let is_stored = self.disks[server].state.current_term >= last.term && self.disks[server].holds(last);
         let is_past =
             self.has_lapsed(server, last.term) && !args.entries.is_empty() && !self.commits.holds(last);
-        if self.scope < Scope::Disk || is_stored || is_past {
+        if is_stored || is_past {
             return self.accept(server, last);
         }
         Ok(())
@@ -297,8 +314,17 @@ impl ClusterState {
         configurations.learn(by, previous, entries, |entry| self.commits.holds(entry))
     }
 
+    /// Records that a follower has accepted `entry`, which its leader must then have too.
+    fn accept_with_leader(&mut self, follower: ServerId, entry: EntryId) -> Result<(), Violation> {
+        self.observed
+            .leader_of(entry.term)
+            .into_iter()
+            .chain([follower])
+            .try_for_each(|server| self.accept(server, entry))
+    }
+
     pub(super) fn accept(&mut self, server: ServerId, entry: EntryId) -> Result<(), Violation> {
-        if !self.trusts_disks {
+        if self.has_hidden_commits {
             return Ok(());
         }
         self.commits.accept(&self.observed, self.configurations.as_ref(), server, entry)
@@ -307,7 +333,7 @@ impl ClusterState {
     /// Tries to justify a commit up to `index` by showing that *all* servers have stored those entries, which
     /// is safe in any term (Raft 5.4.2). On success, adds them to the commit history.
     pub(crate) fn commit_what_all_have(&mut self, index: Index) -> Result<bool, Violation> {
-        if self.scope >= Scope::Disk {
+        if self.knows_logs() {
             for index in self.commits.last() + 1..=index {
                 let terms: Vec<Option<Term>> =
                     self.disks.iter().map(|disk| term_at(&disk.state, index)).collect();
@@ -335,7 +361,7 @@ impl ClusterState {
 
     /// The term of an entry in a server's persisted log, in stages that check disks.
     pub(crate) fn term_on_disk(&self, server: ServerId, index: Index) -> Option<Term> {
-        let disk = self.disks.get(server).filter(|_| self.scope >= Scope::Disk)?;
+        let disk = self.disks.get(server).filter(|_| self.knows_logs())?;
         term_at(&disk.state, index)
     }
 
@@ -343,7 +369,7 @@ impl ClusterState {
     /// replies.
     pub(crate) fn holders(&self, entry: EntryId) -> Vec<ServerId> {
         let stores = |server: &ServerId| {
-            if self.scope >= Scope::Disk {
+            if self.knows_logs() {
                 self.disks[*server].holds(entry)
             } else {
                 self.matched.iter().any(|(_, ends)| ends[*server].index >= entry.index)

@@ -64,7 +64,7 @@ impl ClusterState {
     }
 
     /// The violated precaution, if entry `index`, which `server` treats as committed, lacks only its leader's save.
-    /// This spoils the commit history, which is not used after either result.
+    /// That leader then counts as having the entry.
     fn missing_save(&mut self, server: ServerId, index: Index) -> Option<Violation> {
         if self.scope < Scope::Disk {
             return None;
@@ -75,7 +75,13 @@ impl ClusterState {
             None => self.servers == 1,
         };
         let (leader, unsaved) = match is_sole_voter && saved.index < index {
-            true => (server, index),
+            true => {
+                self.has_hidden_commits = true;
+                self.configurations
+                    .iter_mut()
+                    .for_each(|configurations| configurations.checks_changes = false);
+                (server, index)
+            }
             false => self.commits.last_accepted().into_iter().find_map(|entry| {
                 let leader =
                     self.observed.leader_of(entry.term).filter(|&leader| !self.disks[leader].holds(entry))?;
@@ -83,7 +89,9 @@ impl ClusterState {
                 (self.commits.last() >= index).then_some((leader, entry.index))
             })?,
         };
-        self.distrust_disks();
+        if let Err(harm) = self.distrust_disks() {
+            return Some(harm);
+        }
         Some(Violation::new(
             rule::SAVED_BEFORE_COMMIT,
             format!("S{leader} saves an entry before it counts itself towards that entry's majority"),
@@ -137,7 +145,7 @@ impl ClusterState {
         let by = if accepted.is_empty() { "" } else { "only " };
         // From 2C on, the leader's own replica counts once it is durable.
         let unsaved = self.latest_leader.filter(|(now, leader)| {
-            *now == term && self.scope >= Scope::Disk && !self.holders(entry).contains(leader)
+            *now == term && self.knows_logs() && !self.holders(entry).contains(leader)
         });
         let unsaved = unsaved.map(|(_, leader)| format!("; the leader, S{leader}, has not persisted it"));
         let seen = format!(

@@ -8,7 +8,7 @@
 //! been truncated in between. It skips a voter that heard from a leader in between, or that had yet to reply to a
 //! leader's message.
 
-use harness_core::{Incarnation, Scope, Violation, rule};
+use harness_core::{Incarnation, Violation, rule};
 use labraft::{EntryId, ServerId, Term};
 
 use super::cluster_state::ClusterState;
@@ -73,6 +73,7 @@ impl ElectionRestriction {
                 self.show(from.server, args.term, last_sent_entry(args));
             }
             RaftEvent::Crashed { incarnation } => {
+                *place_of(&mut self.shown, incarnation.server) = Shown::default();
                 self.unanswered.retain(|(voter, _)| *voter != incarnation);
                 self.asked.retain(|asked| asked.voter != incarnation);
             }
@@ -82,7 +83,7 @@ impl ElectionRestriction {
     }
 
     fn last_of(&self, voter: ServerId, cluster: &ClusterState) -> EntryId {
-        if cluster.scope >= Scope::Disk {
+        if cluster.knows_logs() {
             return cluster.disks[voter].last();
         }
         match self.shown.get(voter) {

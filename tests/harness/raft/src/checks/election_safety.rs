@@ -161,7 +161,7 @@ impl JustifiedWin {
             None if granted.len() >= majority(servers) => return Ok(()),
             None => (rule::MAJORITY_OF_VOTES, format!("at least {} of {servers} votes", majority(servers))),
             // The leader may have a configuration that it has not saved.
-            Some(_) if !cluster.knows_commits() => return Ok(()),
+            Some(_) if !cluster.knows_logs() => return Ok(()),
             Some(configurations) => match configurations.at_election(term, cluster.disks[leader].last()) {
                 Some(voters) if !is_majority_of(voters, granted) => {
                     (rule::MAJORITY_OF_VOTERS, format!("votes from {}", quorum_of(voters)))

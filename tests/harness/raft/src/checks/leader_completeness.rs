@@ -3,7 +3,7 @@
 //! A leader is checked when it sends its first message, before it can overwrite anything, and again whenever an entry
 //! turns out to have been committed in a previous term.
 
-use harness_core::{Scope, Violation, rule};
+use harness_core::{Violation, rule};
 use labraft::{EntryId, Index, PersistentState, ServerId, Term};
 
 use super::cluster_state::{ClusterState, holds};
@@ -80,7 +80,7 @@ impl LeaderCompleteness {
         }
         self.first_message(from.server, request.term(), cluster)?;
         let RaftRequest::Append(args) = request else { return Ok(()) };
-        if cluster.scope >= Scope::Disk {
+        if cluster.knows_logs() {
             return Ok(());
         }
         let carried = (args.prev_log_index + 1..).zip(&args.entries);
@@ -101,7 +101,12 @@ impl LeaderCompleteness {
     pub(super) fn after_commit(&mut self, cluster: &ClusterState) -> Result<(), Violation> {
         let new = self.judged + 1..=cluster.commits.last();
         self.judged = cluster.commits.last();
-        self.leaders.iter().try_for_each(|(term, leader)| leader.check(*term, cluster, new.clone()))
+        // A log that was read from a disk may have lacked unsaved entries.
+        let mut known = self
+            .leaders
+            .iter()
+            .filter(|(_, leader)| cluster.knows_logs() || matches!(leader.log, Log::Last(_)));
+        known.try_for_each(|(term, leader)| leader.check(*term, cluster, new.clone()))
     }
 
     fn first_message(
@@ -113,7 +118,7 @@ impl LeaderCompleteness {
         if self.leaders.get(term).is_some() {
             return Ok(());
         }
-        let log = if cluster.scope >= Scope::Disk {
+        let log = if cluster.knows_logs() {
             Log::Saved(cluster.disks[leader].state.clone())
         } else {
             // Nothing is known about the log of a leader that has not requested votes, so it may be the most up to

@@ -206,7 +206,7 @@ impl Checks {
         let cluster = &mut self.cluster;
         // The run continues after a harmless violation, so the remaining checks must still see the event.
         let mut defer = |violation: Violation| {
-            if violation.rule.owners().is_empty() && !(self.is_tolerant && violation.rule.is_precaution()) {
+            if !violation.rule.is_tolerated(self.is_tolerant) {
                 return Err(violation);
             }
             self.warning = Some(violation);
@@ -231,13 +231,13 @@ impl Checks {
         if let Some(rejections) = &mut self.rejections {
             rejections.on_event(seen)?;
         }
-        if let Some(durability) = self.of_disks.as_mut().filter(|_| cluster.knows_commits())
+        if let Some(durability) = self.of_disks.as_mut().filter(|_| cluster.knows_logs())
             && let Err(violation) = durability.on_event(seen, cluster)
         {
-            if matches!(seen, RaftEvent::ReplyLeft { request, .. } if request.is_leaders()) {
-                cluster.distrust_disks();
-            }
             defer(violation)?;
+            if matches!(seen, RaftEvent::ReplyLeft { request, .. } if request.is_leaders()) {
+                cluster.distrust_disks()?;
+            }
         }
         if let Some(states) = &mut self.of_snapshots {
             states.on_event(seen, cluster).or_else(&mut defer)?;

@@ -79,22 +79,29 @@ impl Cluster {
     /// Waits until all connected servers follow one leader and delayed messages have arrived. Then checks that
     /// no server starts an election within `span`.
     pub fn check_quiet(&mut self, span: Duration) {
-        self.check_quiet_while(span, |_, _| ());
+        self.check_quiet_while(rule::NO_NEEDLESS_ELECTION, span, |_, _| ());
     }
 
-    /// Like [`Cluster::check_quiet`], but calls `work` with the leader at the start of `span`.
-    pub(crate) fn check_quiet_while(&mut self, span: Duration, work: impl FnOnce(&mut Cluster, ServerId)) {
+    /// Like [`Cluster::check_quiet`], but calls `work` with the leader before `span`, and cites `rule`.
+    pub fn check_quiet_while(
+        &mut self,
+        rule: rule::Rule,
+        span: Duration,
+        work: impl FnOnce(&mut Cluster, ServerId),
+    ) {
         let leader = self.check_settled();
         self.sleep(QUIET_AFTER);
         let start = self.now();
-        let term = self.check_terms();
+        // A needless election may have begun in the meantime, so the terms can differ.
+        let states = self.connected_voters().into_iter().filter_map(|server| self.get_state(server));
+        let term = states.map(|(term, _)| term).min().unwrap_or(0);
         work(self, leader);
         self.sleep(span);
         let connected = self.connected_voters();
         let stand = self.monitor.elections(|elections| elections.election_after(start, &connected));
         if let Some((at, server, new_term)) = stand {
             let violation = Violation::new(
-                rule::NO_NEEDLESS_ELECTION,
+                rule,
                 format_args!("the cluster stays in term {term}, because there were no failures"),
                 format_args!(
                     "S{server} started an election in term {new_term} at t={:.3}s, although there were no \
@@ -102,7 +109,7 @@ impl Cluster {
                     at.as_secs_f64()
                 ),
             );
-            self.end_run(Violation { at, ..violation });
+            return self.context().report(Violation { at, ..violation });
         }
         self.context().note_checked(format_args!("term {term} is stable"));
     }

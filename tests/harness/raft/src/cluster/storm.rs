@@ -82,7 +82,7 @@ impl Cluster {
         }
         self.wait_until_fault_free();
         let is_loaded = self.has_commands() && self.world().seed().is_multiple_of(LOADED);
-        self.check_quiet_while(QUIET_FOR, |cluster, leader| {
+        self.check_quiet_while(harness_core::rule::NO_NEEDLESS_ELECTION, QUIET_FOR, |cluster, leader| {
             if is_loaded {
                 cluster.keep_busy(leader);
             }

@@ -21,13 +21,20 @@ fn an_unsaved_vote_hides_no_other_violation() {
 }
 
 #[test]
-fn an_unsaved_entry_can_be_committed_but_not_lost() {
+fn an_unsaved_entry_can_be_committed_but_hides_no_other_violation() {
     let request = append(0, 1, (0, 0), &[(1, "a")]);
     let sent = || run().elect(0, 1, &[]).send(0, &request);
-    let by_follower = sent().accept(1, &request).warns(rule::SAVED_BEFORE_ANSWER).apply(0, 1, "a");
-    let by_leader = sent().save(1, 1, None, &[(1, "a")]).accept(1, &request).apply(0, 1, "a");
-    for run in [by_follower, by_leader.warns(rule::SAVED_BEFORE_COMMIT)] {
-        let run = run.apply(1, 1, "a").elect(0, 2, &[]).send(0, &heartbeat(0, 2));
-        run.apply(2, 1, "b").violates(rule::STATE_MACHINE_SAFETY, "at index 1");
+    let by_follower = || sent().accept(1, &request).warns(rule::SAVED_BEFORE_ANSWER).apply(0, 1, "a");
+    let by_leader = || {
+        sent()
+            .save(1, 1, None, &[(1, "a")])
+            .accept(1, &request)
+            .apply(0, 1, "a")
+            .warns(rule::SAVED_BEFORE_COMMIT)
+    };
+    for run in [&by_follower as &dyn Fn() -> Run, &by_leader] {
+        run().apply(1, 1, "a").apply(2, 1, "b").violates(rule::STATE_MACHINE_SAFETY, "at index 1");
+        let next = append(0, 1, (1, 1), &[(1, "b")]);
+        run().send(0, &next).apply(0, 2, "b").violates(rule::COMMITTED_BY_MAJORITY, "entry 2");
     }
 }

@@ -1,0 +1,100 @@
+//! The limits on work and memory, and on a worker's lifetime.
+
+use std::process::Command;
+
+use labrpc::limits::{Limits, Overrun};
+use labrpc::sync::{Arc, Mutex};
+use labrpc::{Config, World, thread};
+
+use crate::{echo, echo_server, ms, start_plain};
+
+/// Runs `test` within 200 units, and describes its costliest activity if it exceeds them.
+fn overrun(test: fn(World)) -> Option<String> {
+    let mut limits = Limits::NONE;
+    (limits.work, limits.work_per_second, limits.work_per_operation) = (200, 10, 2);
+    let (report, diagnostics) = labrpc::run_with_limits(&Config::new(1), limits, test);
+    let unlimited = labrpc::run(&Config::new(1), test);
+    assert!(unlimited.outcome.is_ok());
+    assert_eq!(report.trace_hash == unlimited.trace_hash, diagnostics.overrun.is_none());
+    let Overrun::Work { repeated, .. } = diagnostics.overrun? else { panic!("memory is not limited") };
+    Some(repeated[0].description.clone())
+}
+
+fn call_often(world: &World, after_each: impl Fn()) {
+    let server = echo_server(world, "S0");
+    for n in 0..300 {
+        echo(server, n);
+        after_each();
+    }
+}
+
+#[test]
+fn a_retry_without_a_pause_is_named() {
+    let activity = overrun(|world| call_often(&world, || ())).expect("it exceeds the budget");
+    assert!(activity.contains("called Echo on S0"), "{activity}");
+}
+
+#[test]
+fn the_budget_grows_with_time_and_with_the_workload() {
+    assert_eq!(overrun(|world| call_often(&world, || thread::sleep(ms(100)))), None);
+    assert_eq!(overrun(|world| call_often(&world, || world.note_operation(1))), None);
+}
+
+#[test]
+fn contention_for_a_lock_is_work() {
+    let activity = overrun(|_| {
+        let lock = Arc::new(Mutex::new(()));
+        for lock in vec![lock; 400] {
+            thread::spawn(move || {
+                let _guard = lock.lock();
+                thread::sleep(ms(1));
+            });
+        }
+        thread::sleep(ms(1_000));
+    });
+    assert!(activity.expect("it exceeds the budget").contains("wait for a lock"));
+}
+
+/// Makes [`worker`] run, and names what it does.
+const TASK: &str = "LABRPC_WORKER";
+const WORKER: [&str; 3] = ["--exact", "limits::worker", "--nocapture"];
+
+#[test]
+fn worker() {
+    match std::env::var(TASK).as_deref() {
+        Ok("allocate") => {
+            let mut limits = Limits::NONE;
+            limits.memory = 5_000_000;
+            labrpc::run_with_limits(&Config::new(1), limits, |world| {
+                start_plain(&world, world.add_node("S0"), || {
+                    _ = std::hint::black_box(vec![vec![1_u8; 1_000]; 10_000])
+                });
+            });
+        }
+        Ok("linger") => {
+            labrpc::exit_with_parent();
+            std::thread::sleep(ms(60_000));
+        }
+        _ => {}
+    }
+}
+
+#[test]
+fn exceeding_the_memory_limit_names_the_node() {
+    let program = std::env::current_exe().expect("this program has a path");
+    let output = Command::new(program).args(WORKER).env(TASK, "allocate").output().expect("it can be run");
+    let text = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && text.contains("5 MB") && text.contains("node S0"), "{text}");
+}
+
+#[cfg(unix)]
+#[test]
+fn a_worker_ends_when_its_parent_is_killed() {
+    let program = std::env::current_exe().expect("this program has a path");
+    let script = format!("{}=$$ \"$0\" \"$@\" & kill -9 $$", labrpc::PARENT_VARIABLE);
+    // The worker shares the pipe, so this waits for it too.
+    let output =
+        Command::new("sh").args(["-c", &script]).arg(program).args(WORKER).env(TASK, "linger").output();
+    let text = String::from_utf8(output.expect("it can be run").stdout).expect("it is text");
+    assert!(text.contains("running 1 test") && !text.contains("test result"), "{text}");
+}

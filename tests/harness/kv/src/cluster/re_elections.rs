@@ -1,0 +1,63 @@
+//! The clients of lab 3 for [`harness_raft::re_elections`].
+
+use std::ops::DerefMut;
+
+use harness_raft::{Access, Clients, Cluster, re_elections};
+use labraft::ServerId;
+use labrpc::NodeId;
+
+use super::{Client, KvCluster, Pending};
+
+const KEY: &str = "re";
+
+struct Pool<'a> {
+    kv: &'a mut KvCluster,
+    /// Each client with its last operation, the latest one last.
+    clients: Vec<(Client, Pending)>,
+}
+
+impl Clients for Pool<'_> {
+    fn cluster(&mut self) -> impl DerefMut<Target = Cluster> {
+        &mut self.kv.servers
+    }
+
+    fn begin(&mut self, access: Access, _: ServerId) -> Option<NodeId> {
+        let idle = self.clients.iter().rposition(|(_, operation)| operation.is_over());
+        let client = idle.map_or_else(|| self.kv.new_client(), |place| self.clients.remove(place).0);
+        let operation = match access {
+            Access::Read => self.kv.begin_get(client, KEY),
+            Access::Write => self.kv.begin_append(client, KEY),
+        };
+        self.clients.push((client, operation));
+        Some(self.kv.node(client))
+    }
+
+    fn is_done(&mut self) -> bool {
+        self.clients.last().is_some_and(|(_, operation)| operation.is_over())
+    }
+
+    fn finish(&mut self) {
+        for access in [Access::Write, Access::Read] {
+            self.begin(access, 0);
+            self.clients
+                .iter()
+                .filter(|(_, operation)| !operation.is_over())
+                .for_each(|(_, operation)| _ = self.kv.wait(operation));
+        }
+    }
+}
+
+impl KvCluster {
+    /// Re-elects leaders while handlers and messages from their earlier term are pending.
+    pub fn re_elections(&mut self) {
+        self.heal();
+        self.check_results();
+        self.explain(
+            "
+This test re-elects a deposed leader while handlers from its earlier term still
+wait. Another leader may have replaced their entries. That an index is applied
+on a leader does not prove that it holds the handler's own operation.",
+        );
+        re_elections(&mut Pool { kv: self, clients: Vec::new() });
+    }
+}
