@@ -53,6 +53,9 @@ pub use self::server::KvServer;
 /// The hash of the files this crate was built from.
 pub const SOURCE_HASH: &str = env!("LABKV_SOURCE");
 
+#[doc(hidden)]
+pub const SOURCE_FILES: &str = env!("LABKV_FILES");
+
 /// True if the student's service calls Raft's `read_index` (3C).
 pub const HAS_READ_INDEX: bool = cfg!(has_read_index);
 

@@ -9,7 +9,7 @@ use labrpc::Request;
 use serde::{Deserialize, Serialize};
 
 /// A client ID: any number that is unique to the client.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 pub struct ClientId(pub u64);
 
 /// A client reads the value of a key.
@@ -90,6 +90,16 @@ impl Request for SwapArgs {
 }
 
 // The formats below appear in traces and reports.
+
+impl Serialize for ClientId {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        // Among watched variables, an ID looks as it does in messages.
+        if serializer.is_human_readable() && labrpc::watching::is_formatting() {
+            return serializer.collect_str(&format_args!("{self:?}"));
+        }
+        serializer.serialize_newtype_struct("ClientId", &self.0)
+    }
+}
 
 impl Debug for ClientId {
     /// Prints the ID in hexadecimal, shortening a long one to four digits.

@@ -91,7 +91,7 @@ pub fn sleep(span: Duration) {
             let at = Location::caller();
             if kernel.step(at) == Mode::Normal {
                 let deadline = kernel.deadline(span);
-                kernel.block(Waiting::Event("its sleep to end"), at, Some(deadline));
+                kernel.block(Waiting::Sleep, at, Some(deadline));
             }
         }
     }
@@ -213,7 +213,7 @@ impl<T> Completion<T> {
 
     /// Waits for the thread to end, and takes its result. Returns `Running` if `deadline` passes first.
     pub(crate) fn wait(&self, kernel: &Kernel, at: CallSite, deadline: Option<Nanos>) -> Progress<T> {
-        let waiting = Waiting::Event("another thread to end");
+        let waiting = Waiting::Join;
         loop {
             match self.take() {
                 Progress::Running => {}

@@ -1,4 +1,4 @@
-//! The interface through which a test sees watched values.
+//! The interface through which a test sees watched values, waits, and the statements that run.
 
 use std::fmt::Debug;
 use std::ops::Range;
@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use crate::ids::NodeId;
 use crate::location::CallSite;
+use crate::thread_info::ThreadRole;
 
 /// Receives every access to a watched value. It runs on the accessing thread, and must not block.
 pub trait Watcher {
@@ -21,6 +22,77 @@ pub trait Watcher {
     /// True if a thread may have changed a value since the watcher last saw it. At the end of the run, every thread
     /// is then unwound, which releases its locks.
     fn awaits_release(&self) -> bool;
+
+    /// Called when the thread with this serial number starts, waits, wakes up or exits.
+    fn thread(&self, _serial: u32, _event: ThreadEvent) {}
+
+    /// Called before a thread runs a statement of a [`traced`](crate::traced) function.
+    fn statement(&self, _serial: u32, _function: &'static Function, _index: usize) {}
+}
+
+/// A thread's serial number, and a line that it has reached.
+pub type ThreadAt = (u32, CallSite);
+
+/// A change in a thread's state.
+#[derive(Clone, Debug)]
+pub enum ThreadEvent {
+    /// It was created, by this thread if it is not a handler.
+    Spawned(NodeId, ThreadRole, Option<ThreadAt>),
+    /// It begins to wait at this line.
+    Blocked(WaitKind, CallSite),
+    /// Another thread has ended its wait. The line is that of the other's last operation.
+    Woken(ThreadAt),
+    /// It runs again. True if the wait has timed out.
+    Resumed(bool),
+    /// Its function has returned.
+    Exited,
+}
+
+/// What a thread waits for.
+#[derive(Clone, Copy, Debug)]
+#[allow(missing_docs)]
+pub enum WaitKind {
+    /// With the holder, and the line at which that took the lock.
+    Lock(Option<ThreadAt>),
+    Reply(NodeId),
+    FullChannel,
+    Message,
+    Select,
+    Notification,
+    Join,
+    Sleep,
+    Disk,
+    Stall,
+}
+
+/// A [`traced`](crate::traced) function.
+#[derive(Debug)]
+#[allow(missing_docs)]
+pub struct Function {
+    pub name: &'static str,
+    pub file: &'static str,
+    pub last_line: usize,
+    /// In source order; never empty.
+    pub statements: &'static [Statement],
+}
+
+/// A statement or a match arm. It refers to others by their index in its function.
+#[derive(Debug)]
+pub struct Statement {
+    /// Its first line.
+    pub line: usize,
+    /// The line on which its last write ends.
+    pub last_line: usize,
+    /// The statement that contains it.
+    pub parent: Option<usize>,
+    /// The first statement of its block.
+    pub block: usize,
+    /// The first statement of its function or closure.
+    pub body: usize,
+    /// True if it decides which statement runs next.
+    pub is_condition: bool,
+    /// The fields that it assigns, lends mutably, or modifies through a method of std's collections.
+    pub writes: &'static [&'static str],
 }
 
 /// A log inside a watched value.
@@ -38,7 +110,7 @@ pub trait WatchedLog {
 /// Identifies a watched value on its node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ValueId {
-    /// The value in a mutex.
+    /// The value in a lock.
     Mutex(u32),
     /// The value of this type that is passed to `watch`.
     Type(&'static str),
@@ -79,6 +151,8 @@ pub struct Provenance {
     pub cause: Option<u32>,
     /// The line that sent the last message which the thread has received on a channel.
     pub sender: Option<CallSite>,
+    /// The serial number of the thread that sent it.
+    pub sending_thread: u32,
     /// The thread's last access to a watched value or, failing that, its first lock.
     pub last_access: Option<CallSite>,
 }

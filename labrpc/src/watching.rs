@@ -8,13 +8,16 @@ use std::any::type_name;
 use std::fmt::Debug;
 use std::panic::Location;
 
-use crate::kernel;
-pub use crate::watcher::{Access, AccessKind, Provenance, ValueId, WatchedLog, Watcher};
+use crate::kernel::{self, Probing};
+pub use crate::watcher::{
+    Access, AccessKind, Function, Provenance, Statement, ThreadAt, ThreadEvent, ValueId, WaitKind,
+    WatchedLog, Watcher,
+};
 
 /// Shows the fields of `state` in reports and traces, for a design without a lock.
 ///
-/// Call it once per iteration of the loop that owns the state. Each change since the previous call is attributed to
-/// the line of this call, so further calls, such as one at the end of each handler, give more precise lines.
+/// Call it once per iteration of the loop that owns the state. Outside [`traced`](crate::traced) code, each change since
+/// the previous call is attributed to the line of this call.
 ///
 /// It does nothing in a graded run or outside a simulation.
 #[track_caller]
@@ -38,4 +41,25 @@ pub fn log_placeholder(log: &dyn WatchedLog) -> String {
 /// Formats a source location as `path:line`, with forward slashes.
 pub fn source_line(at: &Location<'_>) -> String {
     format!("{}:{}", crate::location::tidy(at.file()), at.line())
+}
+
+/// Simplifies the path of a source file, as [`source_line`] does.
+pub fn source_file(path: &str) -> String {
+    crate::location::tidy(path)
+}
+
+/// What [`traced`](crate::traced) inserts before each statement.
+#[inline(always)]
+pub fn probe(function: &'static Function, index: usize) {
+    // This ABI cannot unwind, so a call adds no cleanup code to its caller.
+    #[cold]
+    #[inline(never)]
+    extern "C" fn fire(function: &'static Function, index: usize) {
+        if let Some(kernel) = kernel::current() {
+            kernel.probe(function, index);
+        }
+    }
+    if Probing::is_enabled() {
+        fire(function, index);
+    }
 }

@@ -67,6 +67,9 @@ use self::transactions::{
 /// The hash of the files this crate was built from.
 pub const SOURCE_HASH: &str = env!("LABSHARD_SOURCE");
 
+#[doc(hidden)]
+pub const SOURCE_FILES: &str = env!("LABSHARD_FILES");
+
 /// One server of a group. It serves the installed shards, and never reads the configuration log or contacts another
 /// group.
 ///

@@ -164,7 +164,7 @@ impl<'a> Select<'a> {
             }
             let tokens: Vec<_> = self.simulated.iter().map(|end| end.expect()).collect();
             let places: Vec<_> = self.simulated.iter().map(|end| end.queue().join(kernel.me())).collect();
-            let woken = kernel.block(Waiting::Event("one of several channels to be ready"), at, deadline);
+            let woken = kernel.block(Waiting::Select, at, deadline);
             drop((places, tokens));
             if woken == Woken::TimedOut {
                 return self.choose_ready(kernel);

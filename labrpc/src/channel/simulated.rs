@@ -10,8 +10,6 @@ use crate::kernel::{self, Kernel, Mode, WaitQueue, Waiting, Woken};
 use crate::location::CallSite;
 use crate::units::Nanos;
 
-const A_MESSAGE: Waiting = Waiting::Event("a message on a channel");
-
 /// The state that both ends of a channel share.
 pub(super) struct SimChannel<T> {
     state: parking_lot::Mutex<State<T>>,
@@ -38,14 +36,15 @@ struct Message<T> {
     value: T,
     /// On a rendezvous channel, the offer's ID if its sender is waiting.
     offer: Option<u64>,
-    /// The sender's line and cause, which become the receiver's provenance.
+    /// The sender's line, cause and serial number, which become the receiver's provenance.
     at: CallSite,
     cause: Option<u32>,
+    thread: u32,
 }
 
 impl<T> Message<T> {
     fn new(kernel: &Kernel, value: T, offer: Option<u64>, at: CallSite) -> Message<T> {
-        Message { value, offer, at, cause: kernel.provenance().cause }
+        Message { value, offer, at, cause: kernel.provenance().cause, thread: kernel.running_serial() }
     }
 }
 
@@ -188,7 +187,7 @@ impl<T> SimChannel<T> {
                 Err(TryRecvError::Empty) => {}
             }
             let waiting = WaitingReceiver::new(self);
-            let woken = self.receivers.wait(kernel, A_MESSAGE, at, deadline);
+            let woken = self.receivers.wait(kernel, Waiting::Message, at, deadline);
             drop(waiting);
             if woken == Woken::TimedOut {
                 return self.take(kernel).map_err(|_| RecvTimeoutError::Timeout);
@@ -214,7 +213,9 @@ impl<T> SimChannel<T> {
             }
         };
         self.senders.wake_all(kernel);
-        kernel.update_provenance(|own| (own.sender, own.cause) = (Some(message.at), message.cause));
+        kernel.update_provenance(|own| {
+            (own.sender, own.cause, own.sending_thread) = (Some(message.at), message.cause, message.thread)
+        });
         Ok(message.value)
     }
 

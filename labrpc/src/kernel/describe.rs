@@ -32,16 +32,20 @@ impl Describer<'_> {
     pub(super) fn waiting(&self, thread: &SimThread) -> Option<WaitingThread> {
         let (waiting, at, since) = match thread.state {
             State::Blocked { waiting, at, since } => (waiting, at, since),
-            State::Stalled { at, since } => {
-                (Waiting::Event("a CPU core (stalled by the operating system)"), at, since)
-            }
+            State::Stalled { at, since } => (Waiting::Stall, at, since),
             State::Ready | State::Killed => return None,
         };
+        let other = |what: &str| (WaitReason::Other, what.to_owned(), None);
         let (reason, waiting_for, holder) = match waiting {
             Waiting::Lock { holder } => (WaitReason::Lock, "a lock".into(), holder),
             Waiting::FullChannel => (WaitReason::FullChannel, "room in a channel".into(), None),
-            Waiting::Disk => (WaitReason::Other, "its disk write to finish".into(), None),
-            Waiting::Event(event) => (WaitReason::Other, event.into(), None),
+            Waiting::Disk => other("its disk write to finish"),
+            Waiting::Message => other("a message on a channel"),
+            Waiting::Select => other("one of several channels to be ready"),
+            Waiting::Notification => other("a notification on a condition variable"),
+            Waiting::Join => other("another thread to end"),
+            Waiting::Sleep => other("its sleep to end"),
+            Waiting::Stall => other("a CPU core (stalled by the operating system)"),
             Waiting::Reply { request, from } => {
                 let reply = format!("the reply to its {request} call to {}", self.nodes.name(from));
                 (WaitReason::Reply(from), reply, None)

@@ -54,6 +54,7 @@ pub(crate) use self::progress::ProgressCounter;
 pub(crate) use self::running::Mode;
 pub(crate) use self::threads::{Holder, ThreadId, ThreadName, Waiting, Woken};
 pub(crate) use self::wait_queue::WaitQueue;
+pub(crate) use self::watching::Probing;
 pub(crate) use self::work::Activity;
 
 /// The run settings that are relevant to the kernel.
@@ -96,6 +97,7 @@ pub(crate) struct Kernel {
     is_fifo: Cell<bool>,
     node_model: OnceCell<Weak<dyn NodeModel>>,
     watcher: OnceCell<Rc<dyn Watcher>>,
+    probing: OnceCell<Probing>,
     /// True while any node is paused or slow, in which case threads that become ready may have to wait.
     may_delay: Cell<bool>,
     /// True while a running thread can stall.
@@ -168,6 +170,7 @@ impl Kernel {
             is_fifo: Cell::new(false),
             node_model: OnceCell::new(),
             watcher: OnceCell::new(),
+            probing: OnceCell::new(),
             may_delay: Cell::new(false),
             may_stall: Cell::new(false),
             may_drift: Cell::new(false),

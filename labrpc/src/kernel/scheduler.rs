@@ -26,6 +26,7 @@ use crate::ids::NodeId;
 use crate::location::CallSite;
 use crate::streams;
 use crate::units::Nanos;
+use crate::watcher::ThreadEvent;
 
 const OPERATION_NANOS: Nanos = OPERATION_COST.as_nanos() as Nanos;
 const POLL_NANOS: Nanos = POLL.as_nanos() as Nanos;
@@ -154,7 +155,9 @@ impl Kernel {
         self.threads.borrow_mut().get_mut(me).expect("the thread is running").state = state;
         self.stalled_until.set(until.max(self.stalled_until.get()));
         self.set_timer(until, Action::Ready(me));
+        self.tell_watcher(|| (me, Waiting::Stall.begins(at)));
         self.suspend(Yielded::Paused);
+        self.tell_watcher(|| (me, ThreadEvent::Resumed(true)));
     }
 
     /// Returns true if another thread is ready or a timer is due.
@@ -182,8 +185,10 @@ impl Kernel {
             Some(due) if self.may_drift.get() => self.convert_or_hold(due),
             deadline => deadline,
         };
+        self.tell_watcher(|| (self.me(), waiting.begins(at)));
         let woken = self.wait(waiting, at, deadline);
-        if matches!(waiting, Waiting::Event(_)) {
+        self.tell_watcher(|| (self.me(), ThreadEvent::Resumed(woken == Woken::TimedOut)));
+        if waiting.is_for_new_work() {
             self.update_provenance(|provenance| provenance.cause = None);
         }
         if woken == Woken::TimedOut && self.may_stall.get() {
@@ -236,6 +241,7 @@ impl Kernel {
     /// Makes a blocked thread ready. Does nothing if the thread is not blocked: it may already have been
     /// woken or killed.
     pub(crate) fn wake(&self, thread: ThreadId) {
+        self.note_wake_up(thread);
         self.end_wait(thread, Woken::Notified, |_| true);
     }
 
@@ -258,6 +264,7 @@ impl Kernel {
             self.threads.borrow_mut().get_mut(thread).expect("it was just inserted").priority =
                 priorities.draw();
         }
+        self.tell_watcher(|| (thread, self.spawn_event(thread)));
         self.hash.mix(u64::from(thread.serial) << 32 | u64::from(node.0));
         self.make_ready(thread, node);
         if self.threads.borrow().living() == THREADS_MAX {
@@ -479,9 +486,9 @@ fn run_thread(door: Door, first: Resume, body: impl FnOnce()) {
         let _ = panic::catch_unwind(AssertUnwindSafe(|| drop(body)));
         return;
     }
-    if let Err(payload) = panic::catch_unwind(AssertUnwindSafe(body))
-        && !payload.is::<KillToken>()
-    {
-        kernel.fail_by_panic(payload.as_ref());
+    match panic::catch_unwind(AssertUnwindSafe(body)) {
+        Ok(()) => kernel.tell_watcher(|| (kernel.me(), ThreadEvent::Exited)),
+        Err(payload) if payload.is::<KillToken>() => {}
+        Err(payload) => kernel.fail_by_panic(payload.as_ref()),
     }
 }

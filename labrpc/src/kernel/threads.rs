@@ -49,8 +49,18 @@ pub(crate) enum Waiting {
     Disk,
     /// A reply from another node to a request of this kind.
     Reply { request: &'static str, from: NodeId },
-    /// Anything else, worded to follow "waiting for" in a report, such as `its sleep to end`.
-    Event(&'static str),
+    /// A message on a channel.
+    Message,
+    /// One of several channels.
+    Select,
+    /// A condition variable.
+    Notification,
+    /// The end of another thread.
+    Join,
+    /// The end of a sleep.
+    Sleep,
+    /// The end of a stall.
+    Stall,
 }
 
 /// The thread that holds a lock, and the line at which it took the lock.

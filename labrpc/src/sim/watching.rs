@@ -2,8 +2,10 @@
 
 use std::panic::Location;
 use std::rc::Rc;
+use std::time::Duration;
 
 use super::World;
+use crate::units::nanos;
 use crate::watcher::{Provenance, Watcher};
 
 #[doc(hidden)]
@@ -30,5 +32,28 @@ impl World {
     /// Sets the running thread's [`Provenance::cause`].
     pub fn set_cause(&self, cause: u32) {
         self.sim().kernel.update_provenance(|provenance| provenance.cause = Some(cause));
+    }
+
+    /// The serial number of the running thread, or 0.
+    pub fn running_thread(&self) -> u32 {
+        self.sim().kernel.running_serial()
+    }
+
+    /// Makes [`World::function_at`] know the functions that are called from now on.
+    pub fn follow_functions(&self) {
+        self.sim().kernel.follow_probes();
+    }
+
+    /// The name of the [`traced`](crate::traced) function that contains a line.
+    pub fn function_at(&self, at: &Location<'_>) -> Option<&'static str> {
+        self.sim().kernel.function_at(at)
+    }
+
+    /// Wakes a thread at time `at`, if it is then waiting on a condition variable. The run is the same until then.
+    pub fn wake_spuriously(&self, thread: u32, at: Duration) {
+        let world = self.clone();
+        self.sim()
+            .kernel
+            .after(nanos(at.saturating_sub(self.now())), move || world.sim().kernel.wake_spuriously(thread));
     }
 }

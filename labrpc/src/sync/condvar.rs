@@ -150,7 +150,7 @@ impl Condvar {
         // The thread joins the queue before it releases the lock, so it cannot miss a notification.
         let place = self.waiters.join(kernel.me());
         guard.released(kernel, at, || {
-            woken = kernel.block(Waiting::Event("a notification on a condition variable"), at, deadline);
+            woken = kernel.block(Waiting::Notification, at, deadline);
             drop(place);
         });
         WaitTimeoutResult(woken == Woken::TimedOut)

@@ -6,6 +6,8 @@
 mod condvar;
 mod mutex;
 mod rwlock;
+mod serialized;
+mod watch;
 
 pub use self::condvar::{Condvar, WaitTimeoutResult};
 pub use self::mutex::{Mutex, MutexGuard};

@@ -3,13 +3,16 @@
 use std::fmt::{self, Debug};
 use std::ops::{Deref, DerefMut};
 use std::panic::Location;
-use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use crossbeam_utils::atomic::AtomicCell;
+use serde::Serialize;
 
+use super::watch::Watch;
 use crate::kernel::{self, Activity, Holder, Kernel, Mode, StallPoint, ThreadId, WaitQueue, Waiting};
 use crate::location::CallSite;
-use crate::watcher::{AccessKind, ValueId};
+use crate::watcher::AccessKind;
+use crate::watching::is_formatting;
 
 /// After a notification on a condition variable, before the thread reacquires the lock.
 const AFTER_WAKE_UP: StallPoint = StallPoint { words: "after it woke up at", weight: 1 };
@@ -32,15 +35,6 @@ pub struct MutexGuard<'a, T: ?Sized> {
     mutex: &'a Mutex<T>,
     /// `None` only while the lock is released during a wait on a condition variable.
     inner: Option<parking_lot::MutexGuard<'a, T>>,
-}
-
-/// How to format the value of a watched mutex. It does not mention the value's type, because that would prevent unsized
-/// coercion.
-#[derive(Clone, Copy)]
-struct Watch {
-    id: u32,
-    /// Casts a pointer to the value back to the type with which the mutex was created.
-    as_debug: fn(*const ()) -> *const dyn Debug,
 }
 
 /// The last thread to acquire a lock, and the line at which it did so. Meaningless while the lock is free.
@@ -79,21 +73,23 @@ impl<T> Mutex<T> {
 
     /// Like [`Mutex::new`], but reports and traces show each change to a field of `value`, with the line that made it.
     ///
-    /// A change inside a method of `T` is attributed to the line that calls the method through the guard. `Debug` runs
+    /// Outside [`traced`](crate::traced) code, a change inside a method of `T` gets the line of the call. `Debug` runs
     /// only when a run is repeated for diagnosis, never in a graded run or outside a simulation.
     #[track_caller]
     pub fn watched(value: T) -> Mutex<T>
     where
         T: Debug + 'static,
     {
-        // Unique within the process, because a mutex in a static outlives its run.
-        static CREATED: AtomicU32 = AtomicU32::new(0);
-        let Some(kernel) = kernel::current().filter(|kernel| kernel.watcher().is_some()) else {
-            return Mutex::new(value);
-        };
-        let id = CREATED.fetch_add(1, Ordering::Relaxed);
-        kernel.access(ValueId::Mutex(id), AccessKind::Sample, Location::caller(), &value);
-        Mutex { watch: Some(Watch { id, as_debug: |value| value.cast::<T>() }), ..Mutex::new(value) }
+        Mutex { watch: Watch::of_debug(&value), ..Mutex::new(value) }
+    }
+
+    /// Like [`Mutex::watched`], but reads the fields through `Serialize`, so that `T` needs no `Debug`.
+    #[track_caller]
+    pub fn watched_via_serde(value: T) -> Mutex<T>
+    where
+        T: Serialize + 'static,
+    {
+        Mutex { watch: Watch::of_serialize(&value), ..Mutex::new(value) }
     }
 
     /// Consumes the mutex and returns the value.
@@ -196,8 +192,6 @@ impl<'a, T: ?Sized> MutexGuard<'a, T> {
         self.inner = Some(self.mutex.lock_contended(kernel, Mode::Normal, at));
     }
 
-    /// Shows the value to the run's watcher. Only the guard can do so: at any other time, such as during a call into
-    /// labrpc, a mutable reference to the value may exist.
     #[inline]
     fn access(&self, kind: AccessKind, at: CallSite) {
         if self.mutex.watch.is_some() {
@@ -208,20 +202,10 @@ impl<'a, T: ?Sized> MutexGuard<'a, T> {
     #[cold]
     #[expect(unsafe_code)]
     fn access_watched(&self, kind: AccessKind, at: CallSite) {
-        let (Some(watch), Some(inner), Some(kernel)) = (self.mutex.watch, &self.inner, kernel::current())
-        else {
-            return;
-        };
-        // SAFETY: the pointer comes from a shared reference that outlives `value`. `as_debug` restores the type with
-        // which this mutex was created. The value still has that type: a mutex is invariant in `T`, and unsized
-        // coercion changes neither the value nor its address.
-        let value = unsafe { &*(watch.as_debug)(std::ptr::from_ref::<T>(inner).cast()) };
-        // An access from another file than the lock's is in a wrapper around the guard, which serves every caller.
-        let is_callers = self.mutex.holder.at.load().is_some_and(|locked| locked.file() == at.file());
-        if is_callers {
-            kernel.update_provenance(|own| own.last_access = Some(at));
+        if let (Some(watch), Some(inner)) = (self.mutex.watch, &self.inner) {
+            // SAFETY: both come from the same mutex.
+            unsafe { watch.access::<T>(inner, kind, at, self.mutex.holder.at.load()) }
         }
-        kernel.access(ValueId::Mutex(watch.id), kind, at, value);
     }
 
     /// Returns parking_lot's guard, for waiting on its condition variable.
@@ -279,7 +263,8 @@ impl<T> From<T> for Mutex<T> {
 
 impl<T: Debug + ?Sized> Debug for Mutex<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.inner.fmt(f)
+        // Inside a watched value, this would change whenever another thread holds it.
+        if is_formatting() { f.write_str("..") } else { self.inner.fmt(f) }
     }
 }
 

@@ -4,8 +4,11 @@ use std::fmt::{self, Debug};
 use std::ops::{Deref, DerefMut};
 use std::panic::Location;
 
+use super::watch::Watch;
 use crate::kernel::{self, Activity, Holder, Mode, StallPoint, ThreadId, WaitQueue, Waiting};
 use crate::location::CallSite;
+use crate::watcher::AccessKind;
+use crate::watching::is_formatting;
 
 /// A reader-writer lock, which allows any number of concurrent readers or a single writer.
 ///
@@ -15,6 +18,8 @@ pub struct RwLock<T: ?Sized> {
     waiters: WaitQueue,
     /// The threads that hold the lock, in a simulation.
     holders: parking_lot::Mutex<Vec<Holder>>,
+    /// Set only by [`RwLock::watched`], in a run that has a watcher.
+    watch: Option<Watch>,
     inner: parking_lot::RwLock<T>,
 }
 
@@ -29,6 +34,8 @@ pub struct RwLockReadGuard<'a, T: ?Sized> {
 #[must_use = "a lock is released when its guard is dropped"]
 pub struct RwLockWriteGuard<'a, T: ?Sized> {
     inner: parking_lot::RwLockWriteGuard<'a, T>,
+    watch: Option<Watch>,
+    locked_at: CallSite,
     _hold: Hold<'a>,
 }
 
@@ -61,8 +68,18 @@ impl<T> RwLock<T> {
         RwLock {
             waiters: WaitQueue::new(),
             holders: parking_lot::Mutex::new(Vec::new()),
+            watch: None,
             inner: parking_lot::RwLock::new(value),
         }
+    }
+
+    /// Like [`RwLock::new`], but watched like [`Mutex::watched`](super::Mutex::watched).
+    #[track_caller]
+    pub fn watched(value: T) -> RwLock<T>
+    where
+        T: Debug + 'static,
+    {
+        RwLock { watch: Watch::of_debug(&value), ..RwLock::new(value) }
     }
 
     /// Consumes the lock and returns the value.
@@ -84,7 +101,7 @@ impl<T: ?Sized> RwLock<T> {
     pub fn write(&self) -> RwLockWriteGuard<'_, T> {
         let (inner, hold) =
             self.acquire(Location::caller(), || self.inner.write(), || self.inner.try_write());
-        RwLockWriteGuard { inner, _hold: hold }
+        RwLockWriteGuard { inner, watch: self.watch, locked_at: Location::caller(), _hold: hold }
     }
 
     /// Returns the value without locking: `&mut self` guarantees exclusive access.
@@ -102,6 +119,7 @@ impl<T: ?Sized> RwLock<T> {
         let hold = |thread| Hold { holders: &self.holders, waiters: &self.waiters, thread };
         let Some(kernel) = kernel::current() else { return (acquire(), hold(None)) };
         let mode = kernel.step(at);
+        kernel.update_provenance(|own| own.last_access = own.last_access.or(Some(at)));
         loop {
             if let Some(guard) = try_acquire() {
                 let thread = kernel.me();
@@ -129,16 +147,37 @@ impl<T: ?Sized> Deref for RwLockReadGuard<'_, T> {
     }
 }
 
+impl<T: ?Sized> RwLockWriteGuard<'_, T> {
+    #[track_caller]
+    #[expect(unsafe_code)]
+    fn access(&self, kind: AccessKind) {
+        if let Some(watch) = self.watch {
+            // SAFETY: both come from the same lock.
+            unsafe { watch.access::<T>(&self.inner, kind, Location::caller(), Some(self.locked_at)) }
+        }
+    }
+}
+
+impl<T: ?Sized> Drop for RwLockWriteGuard<'_, T> {
+    fn drop(&mut self) {
+        self.access(AccessKind::Release);
+    }
+}
+
 impl<T: ?Sized> Deref for RwLockWriteGuard<'_, T> {
     type Target = T;
 
+    #[track_caller]
     fn deref(&self) -> &T {
+        self.access(AccessKind::Read);
         &self.inner
     }
 }
 
 impl<T: ?Sized> DerefMut for RwLockWriteGuard<'_, T> {
+    #[track_caller]
     fn deref_mut(&mut self) -> &mut T {
+        self.access(AccessKind::Write);
         &mut self.inner
     }
 }
@@ -151,7 +190,8 @@ impl<T: Default> Default for RwLock<T> {
 
 impl<T: Debug + ?Sized> Debug for RwLock<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.inner.fmt(f)
+        // Inside a watched value, this would change whenever another thread holds it.
+        if is_formatting() { f.write_str("..") } else { self.inner.fmt(f) }
     }
 }
 

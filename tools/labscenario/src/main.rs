@@ -23,7 +23,7 @@ static ALLOCATOR: labrpc::CachingAllocator = labrpc::CachingAllocator;
 /// The exit code if the scenario could not be run.
 const NOT_RUN: u8 = 2;
 
-/// The exit code if a search ran out of time, or could not continue.
+/// The exit code if a search ran out of time or could not continue, or if a retest is inconclusive.
 const UNDECIDED: u8 = 4;
 
 /// The error if lab 3 is needed, but was not built.
@@ -59,6 +59,9 @@ enum Mode {
         /// Fail if an action is skipped
         #[arg(long)]
         strict: bool,
+        /// Give no verdict if a fault is skipped
+        #[arg(long)]
+        retest: bool,
     },
     /// Search for a scenario that fails. Prints lines that begin with `progress: `, and then the report
     Search {
@@ -79,9 +82,14 @@ enum Mode {
 fn main() -> ExitCode {
     let Arguments { mode, options } = Arguments::parse();
     labrpc::exit_with_parent();
+    harness_core::source_files::register(&[
+        labraft::SOURCE_FILES,
+        #[cfg(feature = "kv")]
+        labkv::SOURCE_FILES,
+    ]);
     let result = match mode {
         Mode::Run { name } => run(&name),
-        Mode::Check { file, strict } => check(file, strict, options),
+        Mode::Check { file, strict, retest } => check(file, strict, retest, options),
         Mode::Search { search: parameters, out } => search(&parameters, out, &options),
         Mode::Worker => {
             serve_search();
@@ -118,13 +126,31 @@ fn run(name: &str) -> Result<ExitCode, String> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn check(file: String, strict: bool, options: String) -> Result<ExitCode, String> {
+fn check(file: String, strict: bool, retest: bool, options: String) -> Result<ExitCode, String> {
     let text = File::open(&file).and_then(read).map_err(|error| format!("cannot read {file}: {error}"))?;
     let scenario: Scenario = text.parse().map_err(|error| format!("{file}, {error}"))?;
     if scenario.clients > 0 && !cfg!(feature = "kv") {
         return Err(NO_CLIENTS.into());
     }
     let runner = Runner::new(&file, &scenario, probe(&file)?, Recording::Details);
+    let is_fault = |step: &Step| {
+        matches!(
+            step.action,
+            Action::Stall(..)
+                | Action::Drop(_)
+                | Action::Hold(_)
+                | Action::Duplicate(_)
+                | Action::Deliver(_)
+                | Action::Crash(_)
+                | Action::Restart(_)
+                | Action::Isolate(_)
+        )
+    };
+    let required = Vec::from_iter(scenario.steps.iter().map(|step| retest && is_fault(step)));
+    let misses_fault = move |outcomes: &[Outcome]| {
+        outcomes.iter().zip(&required).any(|(outcome, &is_required)| is_required && outcome.skip.is_some())
+    };
+    let is_inconclusive = misses_fault.clone();
     let execution = execute(runner, move |Execution { hash, failure, outcomes, .. }| {
         for (step, outcome) in scenario.steps.iter().zip(outcomes) {
             // After a failure, a step that was still waiting needs no warning.
@@ -145,6 +171,10 @@ fn check(file: String, strict: bool, options: String) -> Result<ExitCode, String
         print(&match failure {
             Some(failure) => format!("{}  hash      {hash:016x}\n{replay}", failure.report),
             None if skipped(outcomes) == 0 => format!("PASS {run}"),
+            None if is_inconclusive(outcomes) => format!(
+                "INCONCLUSIVE {run}\n  No rule was violated, but a fault was skipped, so the bug may still be there.\n  \
+                 Run cargo lab search again."
+            ),
             None if strict => format!(
                 "FAIL {run}  ({count})\n  No rule was violated, but --strict requires every action to run.\n{replay}"
             ),
@@ -152,7 +182,11 @@ fn check(file: String, strict: bool, options: String) -> Result<ExitCode, String
         });
     });
     let has_failed = execution.failure.is_some() || (strict && skipped(&execution.outcomes) > 0);
-    Ok(if has_failed { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+    Ok(match has_failed {
+        true => ExitCode::FAILURE,
+        false if misses_fault(&execution.outcomes) => ExitCode::from(UNDECIDED),
+        false => ExitCode::SUCCESS,
+    })
 }
 
 fn skipped(outcomes: &[Outcome]) -> usize {
@@ -174,7 +208,7 @@ fn search(search: &Search, out: Option<String>, options: &str) -> Result<ExitCod
         fs::write(&file, scenario)
             .map_err(|error| format!("cannot write {file}: {error}; choose another file with --out"))?;
         let play = format!("cargo lab play {}{options}", quoted(&file));
-        print(&format!("  replay    {play}\n  retest    {play} --check"));
+        print(&format!("  replay    {play}\n  retest    {play} --retest"));
     }
     Ok(match ending {
         Ending::Exhausted => ExitCode::SUCCESS,

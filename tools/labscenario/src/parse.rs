@@ -292,10 +292,16 @@ impl<'a> Words<'a> {
         let (server, word) = (self.target()?, self.take());
         // Reports also print the folder and the column.
         let mut parts = file_name(word).split(':');
-        let (file, line) = parts
+        let place = |place: &str| match place.parse() {
+            Ok(line) => Some((line, None)),
+            Err(_) => place
+                .starts_with(|first: char| first.is_alphabetic() || first == '_')
+                .then(|| (0, Some(place.to_owned()))),
+        };
+        let (file, (line, function)) = parts
             .next()
-            .zip(parts.next().and_then(|line| line.parse().ok()))
-            .ok_or_else(|| expected("a line that takes a lock, such as `raft.rs:120`", word))?;
+            .zip(parts.next().and_then(place))
+            .ok_or_else(|| expected("a line or a function that takes a lock, such as `raft.rs:120`", word))?;
         let ordinal = match self.peek().eq_ignore_ascii_case("for") {
             true => 1,
             false => self.expect("`for`, or the unlock's number", ordinal)?,
@@ -303,7 +309,7 @@ impl<'a> Words<'a> {
         self.keyword("for")?;
         Ok(Action::Stall(
             server,
-            Unlock { file: file.into(), line, ordinal },
+            Unlock { file: file.into(), line, function, ordinal },
             within("stall", self.time()?, STALL)?,
         ))
     }

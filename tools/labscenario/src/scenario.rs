@@ -143,15 +143,17 @@ pub enum Operation {
     Append(String),
 }
 
-/// Identifies the release of a lock by the source line that took it.
+/// Identifies the release of a lock by the source line or the function that took it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct Unlock {
     /// The file's name, without its folder.
     pub file: String,
-    /// The line.
+    /// The line; 0 if there is a `function`.
     pub line: u32,
-    /// Its position among the server's further unlocks of this line, counting from 1.
+    /// A traced function. Unlike a line, it survives an edit.
+    pub function: Option<String>,
+    /// Its position among the server's further unlocks of this line or function, counting from 1.
     pub ordinal: usize,
 }
 
@@ -361,7 +363,8 @@ impl Display for Step {
                     .chain(operation.value())
                     .try_for_each(|text| write!(f, " {}", Value::from(text.as_str())))
             }
-            Action::Stall(server, Unlock { file, line, ordinal }, span) => {
+            Action::Stall(server, Unlock { file, line, function, ordinal }, span) => {
+                let line = function.clone().unwrap_or(line.to_string());
                 let ordinal = if *ordinal > 1 { format!(" {ordinal}") } else { String::new() };
                 write!(f, " {server} {file}:{line}{ordinal} for {span:?}")
             }

@@ -7,15 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use harness_core::Context;
+use harness_core::source_files::is_students;
 use labraft::ServerId;
 use labrpc::NodeId;
+use labrpc::watching::source_line;
 
 use crate::events::{Site, Sites};
 use crate::outcome::Outcomes;
 use crate::scenario::{Unlock, file_name};
-
-/// The kit's own locks are no use to a student, so the search ignores them.
-const KIT_CODE: [&str; 3] = ["labrpc/", "tests/harness/", "labraft/src/persister.rs"];
 
 /// A stall that waits for its unlock, whose ordinal counts down.
 pub(crate) struct Stall {
@@ -65,11 +64,14 @@ impl Stalls {
     /// Returns how long the running thread stalls, if at all.
     fn unlocked(&self, node: NodeId, at: &Location<'_>) -> Option<Duration> {
         let (server, now) = (self.context.nodes().server_on(node)?, self.context.world().now());
-        if self.sites.wanted.for_stalls && !KIT_CODE.iter().any(|code| path_of(at).starts_with(code)) {
-            self.sites.note(now, Site::Unlocked(server, file_name(at.file()).into(), at.line()));
+        let (file, function) = (file_name(at.file()), self.context.world().function_at(at));
+        if self.sites.wanted.for_stalls && is_students(at.file()) {
+            self.sites.note(now, Site::Unlocked(server, file.into(), at.line(), function.map(String::from)));
         }
         let count_down = |Stall { server: meant, unlock, .. }: &mut Stall| {
-            if (*meant, unlock.line) == (server, at.line()) && unlock.file == file_name(at.file()) {
+            let is_here =
+                unlock.function.as_deref().map_or(unlock.line == at.line(), |name| Some(name) == function);
+            if *meant == server && is_here && unlock.file == file {
                 unlock.ordinal -= 1;
             }
             unlock.ordinal == 0
@@ -78,15 +80,9 @@ impl Stalls {
         for Stall { step, span, .. } in self.armed.borrow_mut().extract_if(.., count_down) {
             let outcome = &mut self.outcomes.lock()[step];
             outcome.set(Ok(now));
-            outcome.source = Some(format!("{}:{}", path_of(at), at.line()));
+            outcome.source = Some(source_line(at));
             longest = longest.max(Some(span));
         }
         longest
     }
-}
-
-/// The path from the kit's root. A `#[path]` attribute may have led back there.
-fn path_of(at: &Location<'_>) -> String {
-    let path = at.file().replace('\\', "/");
-    path.rsplit("../../").next().unwrap_or_default().into()
 }

@@ -56,6 +56,11 @@ impl Tester {
         context.world().enable_interception();
         let (sender, triggered) = channel::unbounded();
         let events = Rc::new(Events::new(context.world().clone(), scenario.servers, sender, sites.clone()));
+        if sites.wanted.for_stalls
+            || scenario.steps.iter().any(|step| matches!(step.action, Action::Stall(..)))
+        {
+            context.world().follow_functions();
+        }
         let monitor = Monitor::install_for_safety(context);
         monitor.observe_after(events.clone());
         Tester {

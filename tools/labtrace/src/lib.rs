@@ -13,7 +13,7 @@
 //!
 //! ```text
 //! file/                            the trace file
-//! explanation/                     the changes to variables that a report shows
+//! explanation/                     the changes, threads and statements that a report shows
 //! divergence                       where two runs diverge
 //! anomalies                        unusual behaviour that the events prove
 //! commands                         which operation a log command contains
@@ -25,7 +25,8 @@
 //! trace                            all events in order, and how they are recorded
 //! evidence                         what the events prove about a server, and what they leave open
 //! groups  shards                   which servers form a group, and which shards they own
-//! variables                        the changes to watched variables
+//! meaning  write_text              what a field stands for, and how its changes read
+//! variables  execution             the changes to watched variables; the threads' waits and statements
 //! event  outline  setup            the events, and what was unusual about the run
 //! ```
 
@@ -38,11 +39,14 @@ mod describe;
 mod divergence;
 mod event;
 mod evidence;
+#[doc(hidden)]
+pub mod execution;
 mod explanation;
 mod file;
 mod focus;
 mod group_table;
 mod groups;
+mod meaning;
 mod memory;
 mod outline;
 mod row;
@@ -57,6 +61,7 @@ mod trace;
 #[doc(hidden)]
 pub mod variables;
 mod watching;
+mod write_text;
 
 pub use self::causal_history::{CausalHistory, FailurePoint};
 pub use self::describe::{Line, cut, in_columns, seconds};
@@ -66,6 +71,7 @@ pub use self::event::{
 };
 pub use self::file::{Operation, Run, ShardTimeline, StateSpan, TraceFile, Unreadable, Verdict};
 pub use self::groups::{Group, renamed};
+pub use self::meaning::Subject;
 pub use self::outline::{Entries, Outline};
 pub use self::row::{Kind, Row};
 pub use self::shards::{ShardChange, ShardEvent, ShardOwnership};
@@ -75,4 +81,6 @@ pub use self::trace::{Linearization, Trace, Writer};
 pub use self::commands::has_marks;
 pub use self::compat::*;
 #[doc(hidden)]
-pub use self::explanation::{Explanation, Question};
+pub use self::explanation::{Explanation, Question, Symptom};
+#[doc(hidden)]
+pub use self::file::{Diagnosis, Path};

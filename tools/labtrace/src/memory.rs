@@ -6,9 +6,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::event::{EventKind, Index, Term};
+use crate::meaning::Subject;
 use crate::server_state::{Log, Role};
 use crate::trace::Trace;
-use crate::variables::{Field, LIST, MAP, RAFT, Update, Write};
+use crate::variables::{Field, LIST, MAP, Update, Write};
 
 /// The real values in a server's memory; `None` for one that is not watched.
 #[derive(Clone, Debug, Default)]
@@ -46,10 +47,8 @@ impl Memories {
         let first_node = trace.updates.first().map(|update| update.node);
         let updates =
             trace.updates.iter().filter(|update| update.is_initial && Some(update.node) == first_node);
-        let mut fields: Vec<&[Write]> = updates
-            .flat_map(Update::by_field)
-            .filter(|writes| writes[0].field.owner.starts_with(RAFT))
-            .collect();
+        let mut fields: Vec<&[Write]> =
+            updates.flat_map(Update::by_field).filter(|writes| writes[0].field.is_rafts()).collect();
         // Of two fields with one name, the more deeply nested is a copy, such as the last value that was saved.
         fields.sort_by_key(|writes| {
             writes[0].field.name.trim_start_matches("persistent.").matches('.').count()
@@ -88,17 +87,16 @@ impl Memories {
 /// What a field with these initial values stands for.
 fn meaning(writes: &[Write], trace: &Trace) -> Option<Meaning> {
     let field = &writes[0].field;
-    Some(match (field.short_name(), writes[0].new.as_deref()?) {
-        (_, "Follower") => Meaning::Role,
-        ("current_term", _) => Meaning::Term,
-        ("term", _) if field.name == "term" => Meaning::Term,
-        ("voted_for", _) => Meaning::Vote,
-        ("commit_index", _) => Meaning::Commit,
-        ("last_applied", _) => Meaning::Applied,
-        ("last_included", _) => Meaning::Covered,
-        ("log", MAP) if has_terms(field, trace) => Meaning::Log(0),
+    Some(match (field.standard(), writes[0].new.as_deref()?) {
+        (_, initial) if field.is_role(initial) => Meaning::Role,
+        (Some(Subject::Term), _) => Meaning::Term,
+        (Some(Subject::Vote), _) => Meaning::Vote,
+        (Some(Subject::Commit), _) => Meaning::Commit,
+        (Some(Subject::Applied), _) => Meaning::Applied,
+        (Some(Subject::Snapshot), _) => Meaning::Covered,
+        (Some(Subject::Log), MAP) if has_terms(field, trace) => Meaning::Log(0),
         // Positions in the student's own list tell the indexes only until it is compacted.
-        ("log", LIST) if has_terms(field, trace) && !has_snapshots(trace) => {
+        (Some(Subject::Log), LIST) if has_terms(field, trace) && !has_snapshots(trace) => {
             let has_sentinel = writes.get(1).and_then(|first| term_in(first.new.as_ref()?)) == Some(0);
             Meaning::Log(Index::from(!has_sentinel))
         }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::event::{Direction, Event, EventKind, Index, Message, Payload, Saved, Stall, WITHOUT_SNAPSHOT};
+use crate::execution::{Execution, Involvement};
 use crate::groups::{Group, PLAIN, renamed};
 use crate::outline::Outline;
 use crate::server_state::ServerStates;
@@ -51,6 +52,10 @@ pub struct Trace {
     /// The changes to watched variables since the start of the run, in order.
     pub(crate) updates: Vec<Update>,
     pub(crate) watching: Watching,
+    pub(crate) execution: Execution,
+    pub(crate) involved: Involvement,
+    /// The lines of a report that prove a lost wake-up.
+    pub(crate) lost_wake_up: Vec<String>,
     /// What the recording lacks, and why.
     pub(crate) omissions: Vec<String>,
 }
@@ -171,7 +176,7 @@ impl Trace {
     }
 
     /// The nodes that `text` mentions, in order.
-    pub(crate) fn nodes_named_in(&self, text: &str) -> impl Iterator<Item = usize> {
+    fn nodes_named_in(&self, text: &str) -> impl Iterator<Item = usize> {
         let words = text.split(|next: char| !next.is_alphanumeric());
         words.filter_map(|word| self.names.iter().position(|name| name == word))
     }

@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::write_text::{abridged, summarize};
+
 /// The owner of a Raft server's variables.
 pub const RAFT: &str = "raft";
 
@@ -64,6 +66,11 @@ impl Field {
     pub fn short_name(&self) -> &str {
         self.name.rsplit('.').next().unwrap_or_default()
     }
+
+    /// The field names in its path, outermost first: `shards` and `data` for `shards[1].data`.
+    pub fn segments(&self) -> impl DoubleEndedIterator<Item = &str> {
+        self.name.split('.').filter_map(|segment| segment.split('[').next())
+    }
 }
 
 /// A change to a field or to one of its elements. Values are `Debug` text.
@@ -76,6 +83,17 @@ pub struct Write {
     pub old: Option<Arc<str>>,
     /// `None` if it was removed.
     pub new: Option<Arc<str>>,
+    /// On an update's first write to a list whose length it changes. It is filled in with `old`.
+    pub splice: Option<Splice>,
+}
+
+/// Replaces `removed` elements from position `start` on with `added` others, and leaves the last `kept`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Splice {
+    pub start: usize,
+    pub removed: usize,
+    pub added: usize,
+    pub kept: usize,
 }
 
 /// The changes that one execution of a source line made.
@@ -91,6 +109,9 @@ pub struct Update {
     pub thread: String,
     /// `path:line`, if known.
     pub line: Option<Arc<str>>,
+    /// The statements that ran and may have made it; `line` is the last. If there is none, `line` only borrowed the state.
+    pub statements: Vec<Arc<str>>,
+    pub activation: Option<usize>,
     /// The event that the thread was handling.
     pub cause: Option<usize>,
     /// True for the values with which a server starts or restarts.
@@ -106,22 +127,52 @@ pub(crate) struct Source {
     pub(crate) line: Option<Arc<str>>,
 }
 
+/// A field's own value, and those of its elements.
+type Elements = BTreeMap<Option<Arc<str>>, Arc<str>>;
+
 /// Fills in the old value of each write.
 pub(crate) fn link(updates: &mut [Update]) {
-    type Elements = BTreeMap<Option<Arc<str>>, Arc<str>>;
     let mut values: BTreeMap<(usize, Arc<Field>), Elements> = BTreeMap::new();
     for Update { node, is_initial, writes, .. } in updates {
         if let (true, Some(first)) = (*is_initial, writes.first()) {
             values.retain(|(of, field), _| of != node || field.owner != first.field.owner);
         }
-        for write in writes {
-            let elements = values.entry((*node, write.field.clone())).or_default();
-            write.old = elements.remove(&write.key);
-            if write.key.is_none() && !std::mem::take(elements).is_empty() {
-                write.old = Some("..".into());
+        for writes in writes.chunk_by_mut(|one, next| Arc::ptr_eq(&one.field, &next.field)) {
+            let elements = values.entry((*node, writes[0].field.clone())).or_default();
+            let before = elements.len();
+            for write in writes.iter_mut() {
+                write.old = elements.remove(&write.key);
+                if write.key.is_none() && !std::mem::take(elements).is_empty() {
+                    write.old = Some("..".into());
+                }
+                elements.extend(write.new.clone().map(|new| (write.key.clone(), new)));
             }
-            elements.extend(write.new.clone().map(|new| (write.key.clone(), new)));
+            if before != elements.len() && elements.get(&None).is_some_and(|kind| **kind == *LIST) {
+                writes[0].splice = Splice::of(writes, elements, before.saturating_sub(1));
+            }
         }
+    }
+}
+
+impl Splice {
+    /// What `writes` did to a list of `old_length` elements, which is now `list`.
+    fn of(writes: &[Write], list: &Elements, old_length: usize) -> Option<Splice> {
+        let position = |write: &Write| write.key.as_ref()?.parse::<usize>().ok();
+        let new = |at: usize| list.get(&Some(at.to_string().into()));
+        let old = |at| {
+            writes
+                .binary_search_by_key(&Some(at), position)
+                .map_or(new(at), |found| writes[found].old.as_ref())
+        };
+        let start = position(&writes[0])?;
+        let (before, after) = (start..old_length, start..list.len() - 1);
+        let kept = before
+            .clone()
+            .rev()
+            .zip(after.clone().rev())
+            .take_while(|&(from, to)| old(from) == new(to))
+            .count();
+        Some(Splice { start, removed: before.len() - kept, added: after.len() - kept, kept })
     }
 }
 
@@ -130,101 +181,4 @@ impl Update {
     pub fn by_field(&self) -> impl Iterator<Item = &[Write]> {
         self.writes.chunk_by(|one, next| Arc::ptr_eq(&one.field, &next.field))
     }
-}
-
-impl Write {
-    /// Such as `match_index[4]: 0 -> 3`. Each value is abridged to `width` characters.
-    pub fn describe(&self, width: usize) -> String {
-        let name = self.name();
-        let [key, old, new] =
-            [&self.key, &self.old, &self.new].map(|text| Some(abridged(text.as_ref()?, width)));
-        let place = key.as_ref().map_or(name.into(), |key| format!("{name}[{key}]"));
-        if let Some(fields) = self.changed_fields(width) {
-            return format!("{place}{fields}");
-        }
-        // A set's member has no value, and a log entry shows its own index.
-        let member = |value: &Option<String>| match (value.as_deref()?, &key) {
-            ("", _) => key.clone(),
-            (entry, _) => self.entry_id().map(|_| entry.to_owned()),
-        };
-        match (member(&old), member(&new), &old, &new) {
-            (Some(old), Some(new), ..) => format!("{name}: {old} -> {new}"),
-            (None, Some(new), ..) => format!("{name}: added {new}"),
-            (Some(old), None, ..) => format!("{name}: removed {old}"),
-            (.., Some(old), Some(new)) => format!("{place}: {old} -> {new}"),
-            (.., None, Some(new)) => format!("{place} = {new}"),
-            (.., None) => format!("{place}: removed"),
-        }
-    }
-
-    /// Such as `.next: 4 -> 5`, if both values are structs with the same simple fields.
-    fn changed_fields(&self, width: usize) -> Option<String> {
-        fn fields(text: &Option<Arc<str>>) -> Option<(&str, Vec<(&str, &str)>)> {
-            let (name, body) = text.as_ref()?.strip_suffix(" }")?.split_once(" { ")?;
-            let is_whole =
-                |field: &&str| !field.contains('{') && field.matches('"').count().is_multiple_of(2);
-            Some((
-                name,
-                body.split(", ")
-                    .map(|field| Some(field).filter(is_whole)?.split_once(": "))
-                    .collect::<Option<_>>()?,
-            ))
-        }
-        let ((old_name, old), (name, new)) = (fields(&self.old)?, fields(&self.new)?);
-        let is_alike =
-            old_name == name && old.iter().map(|field| field.0).eq(new.iter().map(|field| field.0));
-        let changed = old.iter().zip(&new).filter(|(old, new)| old != new);
-        let texts = changed.map(|(old, new)| {
-            format!(".{}: {} -> {}", new.0, abridged(old.1, width), abridged(new.1, width))
-        });
-        Some(Vec::from_iter(texts).join(", ")).filter(|text| is_alike && !text.is_empty())
-    }
-
-    fn name(&self) -> &str {
-        self.field.name.trim_start_matches("persistent.")
-    }
-
-    /// `5@2`, if this changes an entry of the kit's log.
-    fn entry_id(&self) -> Option<&str> {
-        let id = self.new.as_ref().or(self.old.as_ref())?.split(' ').next()?;
-        (Some(id.split_once('@')?.0) == self.key.as_deref()).then_some(id)
-    }
-}
-
-/// Describes one update's writes to one field in a single line.
-pub(crate) fn summarize(writes: &[Write], width: usize) -> String {
-    let [first, .., last] = writes else { return writes[0].describe(width) };
-    let name = first.name();
-    if last.entry_id().is_some() {
-        let range = |verb: &str, side: fn(&Write) -> &Option<Arc<str>>| {
-            let entries = writes.iter().filter(|write| write.key.is_some());
-            let mut ids = entries.filter_map(|write| side(write).as_ref()?.split(' ').next());
-            Some(format!(
-                "{verb} {}{}",
-                ids.next()?,
-                ids.next_back().map(|id| format!(" .. {id}")).unwrap_or_default()
-            ))
-        };
-        let parts = [range("removed", |write| &write.old), range("added", |write| &write.new)];
-        return format!("{name}: {}", Vec::from_iter(parts.into_iter().flatten()).join(", "));
-    }
-    if first.key.is_none() && first.new.as_deref() == Some(LIST) {
-        let elements = Vec::from_iter(writes[1..].iter().filter_map(|write| write.new.as_deref()));
-        return format!("{name} = [{}]", abridged(&elements.join(", "), width));
-    }
-    match writes.len() - 1 - usize::from(first.key.is_none()) {
-        0 => last.describe(width),
-        more => format!("{}, and {more} more", last.describe(width)),
-    }
-}
-
-/// Shortens `text` to `width` characters on one line, keeping its start and its end.
-pub fn abridged(text: &str, width: usize) -> String {
-    let (count, head) = (text.chars().count(), width / 3);
-    if count <= width {
-        return text.replace(char::is_control, " ");
-    }
-    let start = text.char_indices().nth(head).map_or(0, |(at, _)| at);
-    let end = text.char_indices().nth_back(width.saturating_sub(head + 3)).map_or(0, |(at, _)| at);
-    format!("{}..{}", &text[..start], &text[end..]).replace(char::is_control, " ")
 }

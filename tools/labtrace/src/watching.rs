@@ -4,6 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::event::Direction;
+use crate::execution::{Execution, Involvement, Origin};
+use crate::groups::Group;
 use crate::trace::{Trace, Writer};
 use crate::variables::{Update, Watching};
 
@@ -42,6 +44,14 @@ impl Writer {
         self.trace.updates.push(update);
     }
 
+    pub fn set_execution(&mut self, execution: Execution) {
+        self.trace.execution = execution;
+    }
+
+    pub fn set_involved(&mut self, involved: Involvement) {
+self.trace.involved = involved;
+}
+
     pub fn set_watching(&mut self, watching: Watching) {
         self.trace.watching = self.trace.watching.max(watching);
     }
@@ -65,7 +75,8 @@ impl Trace {
         match rerun
             .filter(|rerun| rerun.watching != Watching::Failed && rerun.events.len() == self.events.len())
         {
-            Some(Trace { sources, updates, watching, .. }) => {
+            Some(Trace { sources, updates, watching, execution, .. }) => {
+                self.execution = execution;
                 (self.sources, self.updates, self.watching) = (sources, updates, watching);
             }
             None => self.watching = Watching::Failed,
@@ -75,5 +86,27 @@ impl Trace {
     /// The source line of an event.
     pub(crate) fn line_of(&self, place: usize) -> Option<&str> {
         self.sources.get(place)?.line.as_deref()
+    }
+
+    /// The index of the event with this serial number, unless it was dropped.
+    pub(crate) fn place_of(&self, serial: Option<usize>) -> Option<usize> {
+        self.sources.binary_search_by_key(&serial?, |source| source.serial).ok()
+    }
+
+    pub(crate) fn origin(&self, place: usize) -> Origin {
+        self.sources
+            .get(place)
+            .and_then(|source| self.execution.origins.get(source.serial))
+            .copied()
+            .unwrap_or_default()
+    }
+
+    pub fn involved(&self) -> &[usize] {
+        &self.involved.nodes
+    }
+
+    /// The group whose check has failed.
+    pub fn failed_group(&self) -> Option<Group> {
+        self.groups().find(|group| group.letter == self.involved.letter)
     }
 }

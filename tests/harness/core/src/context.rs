@@ -2,16 +2,19 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
+use std::mem;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use labgrading::Scope;
-use labrpc::{NodeId, Observer, World};
+use labrpc::{NodeId, Observer, ThreadInfo, World};
+use labtrace::execution::Involvement;
 use labtrace::{Trace, Writer};
 use parking_lot::Mutex;
 
 use crate::deadline::Deadline;
+use crate::execution::ExecutionRecorder;
 use crate::fact::Fact;
 use crate::fault_selection::FaultSelection;
 use crate::nodes::Nodes;
@@ -22,6 +25,9 @@ use crate::variables::Budget;
 use crate::violation::Violation;
 use crate::warnings::Warnings;
 
+/// The arguments of the last call to [`Context::involve`].
+type Involved = (Rule, Vec<NodeId>);
+
 /// A run's outputs, which remain available after it ends.
 #[derive(Clone)]
 pub(crate) struct Outputs {
@@ -31,6 +37,9 @@ pub(crate) struct Outputs {
     pub(crate) probes: Probes,
     pub(crate) faults: FaultSelection,
     pub(crate) trace: OpenTrace,
+    pub(crate) execution: Arc<Mutex<ExecutionRecorder>>,
+    pub(crate) involved: Arc<Mutex<Option<Involved>>>,
+    pub(crate) failed: Arc<Mutex<Option<Involvement>>>,
     /// Set in a diagnostic rerun, whose trace also has the watched variables.
     pub(crate) watching: Option<Budget>,
 }
@@ -45,8 +54,21 @@ impl Outputs {
             probes: Probes::from_environment(),
             faults,
             trace,
+            execution: Arc::default(),
+            involved: Arc::default(),
+            failed: Arc::default(),
             watching: None,
         }
+    }
+
+    /// The trace of a run that has ended.
+    pub(crate) fn take_trace(&self) -> Writer {
+        let mut trace = mem::take(&mut *self.trace.lock());
+        trace.set_execution(mem::take(&mut *self.execution.lock()).finish());
+        if let Some(involved) = self.failed.lock().take() {
+            trace.set_involved(involved);
+        }
+        trace
     }
 }
 
@@ -111,6 +133,7 @@ impl Context {
                 self.world.clone(),
                 self.trace().clone(),
                 self.decoder,
+                self.outputs.execution.clone(),
                 self.outputs.watching,
                 observer,
             );
@@ -206,6 +229,14 @@ impl Context {
         }
     }
 
+    /// Names the nodes that the next violation of `rule` involves, such as those that the test waits for. A report shows
+    /// their threads and variables. By default, it shows the node on which the check ran, or else the leader.
+    pub fn involve(&self, rule: Rule, nodes: impl IntoIterator<Item = NodeId>) {
+        if self.world.is_recording() {
+            *self.outputs.involved.lock() = Some((rule, nodes.into_iter().collect()));
+        }
+    }
+
     /// Fails the run with a violation of `rule`.
     pub fn fail(&self, rule: Rule, expected: impl Display, seen: impl Display) -> ! {
         self.end_run(Violation::new(rule, expected, seen))
@@ -215,7 +246,15 @@ impl Context {
     pub fn end_run(&self, violation: Violation) -> ! {
         let violation = self.located(violation);
         let summary = violation.seen.clone();
-        self.outputs.violation.lock().get_or_insert(violation);
+        self.outputs.violation.lock().get_or_insert_with(|| {
+            let named = self.outputs.involved.lock().take().filter(|(rule, _)| *rule == violation.rule);
+            let running =
+                ThreadInfo::current().map(|thread| thread.node).filter(|&node| node != NodeId::TESTER);
+            let nodes = named.map_or(Vec::from_iter(running), |(_, nodes)| nodes);
+            *self.outputs.failed.lock() =
+                Some(Involvement { nodes: nodes.iter().map(|node| node.0 as usize).collect(), letter: self.nodes.letter, thread: self.world.running_thread() as usize });
+            violation
+        });
         self.world.fail(summary)
     }
 

@@ -12,6 +12,8 @@ mod fact;
 pub mod limits;
 mod nodes;
 pub mod rule;
+#[doc(hidden)]
+pub mod source_files;
 pub mod thread_dump;
 mod violation;
 mod warnings;
@@ -19,6 +21,7 @@ mod warnings;
 // One run: what is recorded, and what a test body can do.
 mod context;
 mod deadline;
+mod execution;
 mod fault_selection;
 mod observers;
 mod probes;

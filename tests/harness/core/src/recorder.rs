@@ -11,6 +11,7 @@ use labtrace::{Direction, EventKind, Message as TracedMessage, Outline, Payload,
 use parking_lot::Mutex;
 
 use crate::abbreviation::abbreviated;
+use crate::execution::ExecutionRecorder;
 use crate::fact::Fact;
 use crate::variables::{Budget, VariableRecorder};
 
@@ -63,10 +64,11 @@ impl Recorder {
         world: World,
         trace: OpenTrace,
         decoder: &'static Decoder,
+        execution: Arc<Mutex<ExecutionRecorder>>,
         watching: Option<Budget>,
         next: Rc<dyn Observer>,
     ) -> Recorder {
-        let variables = Rc::new(VariableRecorder::new(world.clone(), trace.clone(), watching));
+        let variables = Rc::new(VariableRecorder::new(world.clone(), trace.clone(), execution, watching));
         world.set_watcher(variables.clone());
         Recorder { world, trace, decoder, variables, next, text: RefCell::default() }
     }

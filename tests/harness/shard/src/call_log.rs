@@ -121,9 +121,10 @@ pub(super) enum Topic {
     /// The reply to a client's call with this ID.
     Answer(NodeId, u64),
     Attempt(TransactionId),
+    /// A crash or a restart.
     Crash,
-    /// A controller or a client is paused or resumed.
-    Pause,
+    /// A change to the network, or the pause of a controller or a client.
+    Fault,
 }
 
 impl CallLog {
@@ -452,12 +453,14 @@ impl Observer for CallLog {
             What::NodeStarted { incarnation: 1, .. } => {
                 *self.names.borrow_mut() = self.context.world().names()
             }
+            What::NodeStarted { node, .. } => self.note_fault(node, Topic::Crash, "restarts"),
+            What::Network { text } => self.note_fault(NodeId::TESTER, Topic::Fault, text),
             What::NodeCrashed { node, .. } => self.note_fault(node, Topic::Crash, "crashes"),
             What::NodePaused { node } if self.group_of(node).is_none() => {
-                self.note_fault(node, Topic::Pause, "is paused")
+                self.note_fault(node, Topic::Fault, "is paused")
             }
             What::NodeResumed { node } if self.group_of(node).is_none() => {
-                self.note_fault(node, Topic::Pause, "is resumed")
+                self.note_fault(node, Topic::Fault, "is resumed")
             }
             _ => {}
         }

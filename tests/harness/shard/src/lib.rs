@@ -52,6 +52,9 @@ use labshard::{
 };
 
 use self::call_log::CallLog;
+#[doc(hidden)]
+pub use labshard::SOURCE_FILES;
+
 pub use self::calls::{Description, Job};
 pub use self::clients::Client;
 pub use self::controllers::Controller;
@@ -330,7 +333,10 @@ impl Observer for Dispatcher {
             What::Unanswered { from, to, .. } => [from.node, to],
             What::Saved { node, .. } => [node, node],
             What::NodeStarted { node, .. } | What::NodeCrashed { node, .. } => [node, NodeId::TESTER],
-            What::Network { .. } => return self.monitors.iter().for_each(|monitor| monitor.note_network()),
+            What::Network { .. } => {
+                self.monitors.iter().for_each(|monitor| monitor.note_network());
+                return self.call_log.observe(event);
+            }
             What::NodePaused { .. } | What::NodeResumed { .. } => return self.call_log.observe(event),
             _ => return,
         };

@@ -1,6 +1,6 @@
 //! The timeline in a lab 4 report: one shard's events, and the attempts made by a blocked client or controller.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use harness_core::{Timeline, Violation};
@@ -17,6 +17,9 @@ const LINES: usize = 12;
 
 /// How many of those events precede the first such reply.
 const LINES_BEFORE: usize = 4;
+
+/// The number of changes to the network that are shown.
+const NETWORK_CHANGES: usize = 2;
 
 impl CallLog {
     /// Ends the run with a violation about a shard or, if `shard` is `None`, about the configuration log.
@@ -47,6 +50,8 @@ impl CallLog {
         label: impl Fn(Topic) -> Option<String>,
     ) -> Timeline {
         let notes = self.notes.borrow();
+        let changes = notes.iter().rev().filter(|note| note.node == NodeId::TESTER && note.at <= end);
+        let recent = changes.take(NETWORK_CHANGES).last().map(|note| note.at);
         let is_shown = |note: &&Note| match note.topic {
             _ if note.at > end => false,
             Topic::List(number) => {
@@ -60,7 +65,8 @@ impl CallLog {
             Topic::Move(moved) | Topic::InstalledAgain(moved) => Some(moved) == shard,
             Topic::Answer(..) => label(note.topic).is_some(),
             Topic::Attempt(_) => false,
-            Topic::Crash | Topic::Pause => true,
+            Topic::Crash => true,
+            Topic::Fault => note.node != NodeId::TESTER || Some(note.at) >= recent,
         };
         let shown: Vec<&Note> = notes.iter().filter(is_shown).collect();
         shard.into_iter().for_each(|shard| self.context.trace().lock().failed_shard(shard));
@@ -124,10 +130,12 @@ impl CallLog {
     /// shard that its last request targeted.
     pub(super) fn attempts(&self, by: NodeId, since: u64) -> (String, Option<ShardId>) {
         let calls = self.calls.borrow();
-        let (mut reads, mut shard, mut counts) = (0, None, BTreeMap::<_, BTreeMap<_, usize>>::new());
+        let (mut reads, mut shard, mut counts) = (0, None, BTreeMap::<_, BTreeMap<_, Vec<NodeId>>>::new());
+        let mut has_asked = false;
         for call in calls.range(since..).map(|(_, call)| call).filter(|call| call.by == by) {
             let (what, of) = match &call.asked {
                 Asked::List(_) => {
+                    has_asked = true;
                     reads += usize::from(call.answer == Some(Answer::Ok));
                     continue;
                 }
@@ -140,20 +148,21 @@ impl CallLog {
                 counts.clear();
             }
             let group = self.group_of(call.to).expect("these requests are sent only to groups");
-            *counts
-                .entry((what, group))
-                .or_default()
-                .entry(call.answer.map_or("no reply", Answer::name))
-                .or_default() += 1;
+            let answers = counts.entry((what, group)).or_default();
+            answers.entry(call.answer.map_or("no reply", Answer::name)).or_default().push(call.to);
         }
         let name = self.actor(by);
         let mut text = String::new();
         for ((what, group), answers) in counts {
-            let answers =
-                Vec::from_iter(answers.iter().map(|(answer, count)| format!("{answer} {}", times(*count))));
+            let answers = Vec::from_iter(answers.iter().map(|(answer, from)| {
+                let servers =
+                    Vec::from_iter(BTreeSet::from_iter(from).into_iter().map(|&node| self.name(node)));
+                format!("{answer} {} from {}", times(from.len()), servers.join(" "))
+            }));
             text += &format!("\n{name} sent {what} to {group} and got {}.", answers.join(", "));
         }
         text += &match reads {
+            0 if has_asked => format!("\n{name} asked for the configuration log, but got no reply."),
             0 => format!("\n{name} did not read the configuration log during this call."),
             _ => format!("\n{name} read the configuration log {} during this call.", times(reads)),
         };

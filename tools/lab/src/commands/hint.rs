@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use labgrading::{Catalog, Class, HintLevels, Hints, Test};
 
 use crate::error::Error;
-use crate::kit::{Code, Kit, advice};
+use crate::kit::{Code, Kit};
 use crate::run::next_step::Work;
 use crate::run::saved_grades::{self, SavedGrades, read_note, write_note};
+use crate::run::traces;
 use crate::terminal::{self, fitted, put, wrapped};
 
 /// The file that records how many hints have been shown.
@@ -27,7 +28,7 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, id: Option<&str>) -> Result<(), 
             }
         },
     };
-    let advice = advice_on(catalog, kit, &last, test);
+    let advice = advice_on(kit, &last, test);
     if let Some(advice) = &advice {
         put(fitted(&format!("{advice}\n"), terminal::width()));
     }
@@ -55,12 +56,16 @@ fn find<'a>(catalog: &'a Catalog, last: &SavedGrades, id: &str) -> Option<&'a Te
     catalog.test(id).or_else(open).or_else(|| of_stage().next())
 }
 
-/// The chapter's explanation of the test's last failure, if any.
-fn advice_on(catalog: &Catalog, kit: &Kit, last: &SavedGrades, test: &Test) -> Option<String> {
-    let failed = last.tests.get(&test.id)?;
-    failed.class.filter(|class| *class != Class::NotStarted)?;
-    let means = advice::for_failure(kit, &catalog.stage(test.stage())?.chapter, &failed.summary)?;
-    Some(format!("{} failed: {}\nThis usually means: {means}.", test.id, failed.summary))
+/// The usual causes of the test's last failure, if its rule has any.
+fn advice_on(kit: &Kit, last: &SavedGrades, test: &Test) -> Option<String> {
+    let failed = last.tests.get(&test.id).filter(|grade| grade.class.is_some())?;
+    // Hints must still work if the trace is damaged.
+    let causes = match &traces::kept(kit, test).ok()??.1.diagnosis?.causes[..] {
+        [] => return None,
+        [only] => format!("This usually means: {only}."),
+        several => format!("The usual causes are:\n  - {}", several.join("\n  - ")),
+    };
+    Some(format!("{} failed: {}\n{causes}", test.id, failed.summary))
 }
 
 /// Returns a test's hints and their subject, which is the task if it is unimplemented and the test otherwise.

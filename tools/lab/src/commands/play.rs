@@ -43,6 +43,9 @@ pub struct PlayArguments {
     /// With --check, also fail if an action is skipped.
     #[arg(long, requires = "check")]
     strict: bool,
+    /// Like --check, but give no verdict if a fault is skipped.
+    #[arg(long, requires = "run", conflicts_with_all = ["servers", "seed", "port", "check"])]
+    retest: bool,
     /// The number of servers in a new scenario, up to 7.
     #[arg(long, value_name = "N", default_value_t = 5, conflicts_with = "run")]
     #[arg(value_parser = value_parser!(u8).range(1..=7))]
@@ -116,9 +119,11 @@ pub fn play_with(
 ) -> Result<u8, Error> {
     let mut server = Command::new(on_demand::place(kit, "labplay"));
     match (arguments.kind()?, &arguments.run) {
-        (_, Some(file)) if arguments.check => {
-            return or_students(kit, runner, Subject::of_file(Path::new(file)))?
-                .check(Path::new(file), arguments.strict);
+        (_, Some(file)) if (arguments.check || arguments.retest) => {
+            return or_students(kit, runner, Subject::of_file(Path::new(file)))?.check(
+                Path::new(file),
+                arguments.strict.then_some("--strict").or(arguments.retest.then_some("--retest")),
+            );
         }
         (RunKind::Test, Some(id)) => server.args(test_arguments(kit, id, arguments, build)?),
         (RunKind::Trace, Some(file)) => server.arg(format!("--trace={file}")),

@@ -42,13 +42,16 @@ pub struct TraceArguments {
     pub shiviz: Option<PathBuf>,
 }
 
-/// The variables to show. [`TraceArguments`] is released, so it cannot have this option.
+/// The variables or statements to show. [`TraceArguments`] is released, so it cannot have these options.
 #[derive(Args, Debug, Default)]
 pub struct TraceFields {
     /// Show the changes to these watched variables instead, with their source lines: commit_index,log. Use `all` for all.
     #[arg(long, value_name = "NAME,...", value_delimiter = ',', num_args = 1, display_order = 5)]
     #[arg(conflicts_with_all = ["kind", "index", "save", "shiviz"])]
     field: Vec<String>,
+    /// Show the statements of your code that ran for each event. Narrow it with --only, --from and --to.
+    #[arg(long, display_order = 5, conflicts_with_all = ["kind", "index", "save", "shiviz", "field"])]
+    path: bool,
 }
 
 impl TraceFields {
@@ -106,6 +109,8 @@ pub fn trace_with(
     } else if let Some(file) = &arguments.shiviz {
         Output::Recording.write(file, picture::shiviz(&trace))?;
         put(format_args!("wrote the ShiViz log to {}\n", file.display()));
+    } else if fields.path {
+        put(show::paths(kit, &trace, &arguments.filter(), terminal::width())?);
     } else if !fields.field.is_empty() {
         put(show::fields(&trace, &fields.field, &arguments.filter(), terminal::width())?);
     } else {

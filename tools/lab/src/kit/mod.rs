@@ -1,6 +1,5 @@
 //! The kit on this machine: its folder, and the code in it that can be graded.
 
-pub(crate) mod advice;
 pub(crate) mod checksums;
 pub mod identity;
 mod plan;

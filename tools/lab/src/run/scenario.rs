@@ -15,7 +15,7 @@ use serde::Deserialize;
 
 use super::{installed, process};
 use crate::error::Error;
-use crate::exit::{FAILED, PASSED, WRONG_USAGE};
+use crate::exit::{FAILED, PASSED, UNDECIDED, WRONG_USAGE};
 use crate::kit::Kit;
 use crate::os::archive::{read_file, read_within};
 use crate::terminal::{self, interrupt};
@@ -151,14 +151,14 @@ impl Runner {
     }
 
     /// Runs a scenario file as a test, prints the verdict, and returns the exit code.
-    pub(crate) fn check(&self, file: &Path, strict: bool) -> Result<u8, Error> {
-        let exited =
-            self.execute(self.command("check").args(strict.then_some("--strict")).arg("--").arg(file), "")?;
+    pub(crate) fn check(&self, file: &Path, option: Option<&str>) -> Result<u8, Error> {
+        let exited = self.execute(self.command("check").args(option).arg("--").arg(file), "")?;
         let name = file.display().to_string();
         // As in a graded test, an exit code alone is not a verdict.
         let has_verdict = exited.output.contains(&format!(" {name}  "));
         let (code, text) = match exited.status.code() {
             Some(0) if has_verdict => (PASSED, exited.output),
+            Some(code) if has_verdict && code == i32::from(UNDECIDED) => (UNDECIDED, exited.output),
             _ if has_verdict => (FAILED, exited.output),
             Some(code) if code == i32::from(WRONG_USAGE) && exited.errors.starts_with("error: ") => {
                 return Ok(WRONG_USAGE);

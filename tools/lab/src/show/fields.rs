@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use labtrace::variables::{Field, Update, Write};
+use labtrace::variables::{Field, Update, Write, summarize};
 use labtrace::{TraceFile, seconds};
 
 use super::trace::{Filter, verdict};
@@ -34,7 +34,15 @@ pub(crate) fn fields(
     check_fields(trace, &updates, names)?;
     let (mut text, mut last_cause) = (String::new(), None);
     for update in updates.iter().filter(|update| filter.covers(trace, update.at, update.node)) {
-        for write in update.writes.iter().filter(|write| names.iter().any(|name| selects(name, write))) {
+        // A list whose elements have moved gets one line, instead of one for each position.
+        let has_moved =
+            |writes: &[Write]| writes[0].splice.is_some_and(|splice| splice.removed + splice.kept > 0);
+        let changes = update
+            .by_field()
+            .flat_map(|writes| writes.chunks(if has_moved(writes) { writes.len() } else { 1 }));
+        for writes in
+            changes.filter(|writes| writes.iter().any(|write| names.iter().any(|name| selects(name, write))))
+        {
             let start = |at| format!("{:>10}  {:<2}  ", seconds(at), trace.names[update.node]);
             if let Some(cause) = update.cause.filter(|_| update.cause != last_cause).map(|cause| &rows[cause])
             {
@@ -42,8 +50,13 @@ pub(crate) fn fields(
                 text += &format!("{}\n", painted(DULL, cut(&line, width)));
             }
             last_cause = update.cause;
-            let change = start(update.at) + &write.describe(width.saturating_sub(MARGIN).max(24) / 3);
-            let line = update.line.as_deref().unwrap_or("(line not recorded)");
+            let change = start(update.at) + &summarize(writes, width.saturating_sub(MARGIN).max(24) / 3);
+            let line = match &update.line {
+                None => "(line not recorded)".into(),
+                Some(line) if update.statements.is_empty() && !update.is_initial => format!("via {line}"),
+                Some(line) if update.is_initial => line.to_string(),
+                Some(_) => update.statements.join(" or "),
+            };
             let (used, right) = (change.chars().count() + 2, RIGHT.min(width));
             text += &match used + line.chars().count() <= width {
                 true => format!("{change}  {line:>0$}\n", right.saturating_sub(used)),
@@ -58,7 +71,7 @@ pub(crate) fn fields(
     })
 }
 
-fn cut(line: &str, width: usize) -> String {
+pub(super) fn cut(line: &str, width: usize) -> String {
     match line.chars().count() > width {
         true => line.chars().take(width.saturating_sub(2)).chain("..".chars()).collect(),
         false => line.into(),
@@ -70,18 +83,21 @@ fn selects(name: &str, write: &Write) -> bool {
     let (name, key) = split_key(name);
     // A shell removes the quotes around a string key.
     let is_key = |(key, own): (&str, &str)| key.trim_matches('"') == own.trim_matches('"');
-    is_named(&write.field, name) && key.zip(write.key.as_deref()).is_none_or(is_key)
+    let element =
+        write.field.name.split_once(&format!("{name}[")).and_then(|(_, rest)| rest.split(']').next());
+    is_named(&write.field, name) && key.zip(element.or(write.key.as_deref())).is_none_or(is_key)
 }
 
 fn split_key(name: &str) -> (&str, Option<&str>) {
-    let split = name.strip_suffix(']').and_then(|name| name.split_once('['));
+    let split = name.strip_suffix(']').and_then(|name| name.rsplit_once('['));
     split.map_or((name, None), |(name, key)| (name, Some(key)))
 }
 
 /// Ignores case and underscores, so that the paper's `commitIndex` also matches.
 fn is_named(field: &Field, name: &str) -> bool {
     let plain = |path: &str| format!(".{}.", path.trim().replace('_', "").to_lowercase());
-    name == ALL || plain(&format!("{}.{}", field.owner, field.name)).contains(&plain(name))
+    let paths = [field.name.clone(), Vec::from_iter(field.segments()).join(".")];
+    name == ALL || paths.iter().any(|path| plain(&format!("{}.{path}", field.owner)).contains(&plain(name)))
 }
 
 fn check_fields(trace: &TraceFile, updates: &[Update], names: &[String]) -> Result<(), Error> {
@@ -112,8 +128,13 @@ mod tests {
         writer.add(Duration::ZERO, 1, "an event", EventKind::Note);
         let field = Arc::new(Field { owner: "raft".into(), name: "leader.match_index".into() });
         for &(key, new) in writes {
-            let writes =
-                vec![Write { field: field.clone(), key: Some(key.into()), old: None, new: Some(new.into()) }];
+            let writes = vec![Write {
+                field: field.clone(),
+                key: Some(key.into()),
+                old: None,
+                splice: None,
+                new: Some(new.into()),
+            }];
             let line = Some("raft.rs:7".into());
             writer.update(Update { after: 1, node: 1, cause: Some(0), line, writes, ..Update::default() });
             writer.set_watching(Watching::On);

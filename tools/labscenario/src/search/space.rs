@@ -204,8 +204,8 @@ fn stalls(sites: &[(Duration, Site)], saves: usize) -> BTreeSet<(Duration, Fault
     let mut events = BTreeMap::new();
     let mut starts = BTreeMap::new();
     for (index, (at, site)) in sites.iter().enumerate() {
-        let (server, file, line) = match *site {
-            Site::Unlocked(server, ref file, line) => (server, file, line),
+        let (server, file, line, function) = match *site {
+            Site::Unlocked(server, ref file, line, ref function) => (server, file, line, function),
             Site::Sent(MessageId { is_clients: true, is_reply: false, .. }) => continue,
             Site::Sent(MessageId { from: server, .. }) | Site::Received(server) | Site::Saved(server) => {
                 events.insert(server, index);
@@ -213,7 +213,19 @@ fn stalls(sites: &[(Duration, Site)], saves: usize) -> BTreeSet<(Duration, Fault
             }
         };
         let since_armed = sites[..=index].iter().rev().take_while(|(time, _)| *time >= before(*at));
-        let ordinal = since_armed.filter(|(_, other)| other == site).count();
+        let ordinal = since_armed.clone().filter(|(_, other)| other == site).count();
+        let in_function = since_armed.filter(|(_, other)| {
+            matches!(other, Site::Unlocked(own, path, _, name) if (*own, path, name) == (server, file, function))
+        });
+        let unlock = match function {
+            Some(_) => Unlock {
+                file: file.clone(),
+                line: 0,
+                function: function.clone(),
+                ordinal: in_function.count(),
+            },
+            None => Unlock { file: file.clone(), line, function: None, ordinal },
+        };
         let reachable =
             sites[index..].iter().take_while(|(time, _)| after(*time) - nearest(*at) <= *STALL.end());
         let ends = |event: Site, count| {
@@ -222,13 +234,13 @@ fn stalls(sites: &[(Duration, Site)], saves: usize) -> BTreeSet<(Duration, Fault
         };
         for end in ends(Site::Received(server), 1).chain(ends(Site::Saved(server), saves)) {
             starts.insert(
-                (server, Unlock { file: file.clone(), line, ordinal }, end, events.get(&server).copied()),
-                *at,
+                (server, (file, line, ordinal), end, events.get(&server).copied()),
+                (*at, unlock.clone()),
             );
         }
     }
     let stall =
-        |((server, unlock, end, _), at)| (before(at), Fault::Stall(server, unlock, end - nearest(at)));
+        |((server, _, end, _), (at, unlock))| (before(at), Fault::Stall(server, unlock, end - nearest(at)));
     starts.into_iter().map(stall).collect()
 }
 

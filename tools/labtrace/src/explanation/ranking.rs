@@ -7,8 +7,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::subject::Subject;
+use super::question::Question;
 use crate::event::{EventKind, Payload, Term};
+use crate::execution::{function_at, split};
+use crate::meaning::Subject;
 use crate::memory::Memories;
 use crate::trace::Trace;
 use crate::variables::{Update, Write};
@@ -31,9 +33,9 @@ const SETBACK: i32 = 3;
 const SUPERSEDED: i32 = 3;
 /// Subtracted on any server but the one that failed.
 const ELSEWHERE: i32 = 5;
-/// Subtracted for each selected line within [`NEAR`] lines, which leads to the same code.
+/// Subtracted for each selected line in the same function or within [`NEAR`] lines, which leads to the same code.
 const REDUNDANT: i32 = 3;
-const NEAR: u32 = 10;
+const NEAR: usize = 10;
 /// Lines with a lower score are not shown.
 const THRESHOLD: i32 = 6;
 
@@ -62,19 +64,33 @@ pub(super) struct Candidate<'a> {
 
 /// What a failure concerns.
 pub(super) struct Ranking<'a> {
-    pub(super) trace: &'a Trace,
-    pub(super) subjects: &'static [Subject],
-    /// The server that failed.
-    pub(super) node: usize,
+    trace: &'a Trace,
+    subjects: &'a [Subject],
+    is_above_raft: bool,
+    /// The node that failed.
+    node: usize,
     /// The send events of the messages that led to the failure, and the other events that did.
-    pub(super) chain: BTreeSet<usize>,
+    chain: BTreeSet<usize>,
     /// The numbers of events and of updates up to the failure.
-    pub(super) events: usize,
-    pub(super) updates: usize,
-    pub(super) is_silence: bool,
+    events: usize,
+    updates: usize,
+    is_silence: bool,
 }
 
 impl<'a> Ranking<'a> {
+    pub(super) fn new(trace: &'a Trace, question: Question<'a>, node: usize, chain: &[usize]) -> Ranking<'a> {
+        Ranking {
+            trace,
+            subjects: question.subjects,
+            is_above_raft: question.is_above_raft(),
+            node,
+            chain: chain.iter().map(|&place| trace.send_event(place)).collect(),
+            events: trace.events.partition_point(|event| event.at <= question.moment.at),
+            updates: trace.updates.partition_point(|update| update.at <= question.moment.at),
+            is_silence: question.moment.is_silence,
+        }
+    }
+
     /// At most `count` facts, each with a different line.
     pub(super) fn best(&self, count: usize) -> Vec<Candidate<'a>> {
         let mut rest = self.changes();
@@ -87,7 +103,7 @@ impl<'a> Ranking<'a> {
             let top = rest.remove(top);
             rest.retain(|other| other.line != top.line && !self.is_implied(&other.fact, &top.fact));
             rest.iter_mut()
-                .filter(|other| are_near(other.line, top.line))
+                .filter(|other| are_near(self.trace, other.line, top.line))
                 .for_each(|other| other.score -= REDUNDANT);
             best.push(top);
         }
@@ -114,14 +130,26 @@ impl<'a> Ranking<'a> {
         let first = self.updates.saturating_sub(UPDATES_MAX);
         let (mut subjects, memories) = (BTreeMap::new(), Memories::new(trace));
         let mut subject = |write: &'a Write| {
-            *subjects.entry(&write.field).or_insert_with(|| Subject::of(&write.field, &memories))
+            *subjects
+                .entry(&write.field)
+                .or_insert_with(|| write.field.subject(memories.interprets(&write.field)))
         };
         let mut histories: BTreeMap<usize, History> = BTreeMap::new();
         let mut scored = Vec::new();
         for (place, update) in trace.updates[..self.updates].iter().enumerate().skip(first) {
             let history = histories.entry(update.node).or_default();
             let fields = Vec::from_iter(update.by_field().map(|writes| (subject(&writes[0]), writes)));
-            history.see(&fields);
+            // One borrow can yield an update for each of its statements.
+            let is_simultaneous = |other: &&Update| (other.at, other.node) == (update.at, update.node);
+            let (earlier, later) = trace.updates.split_at(place);
+            let together = earlier
+                .iter()
+                .rev()
+                .take_while(is_simultaneous)
+                .chain(later.iter().take_while(is_simultaneous));
+            history.see(&Vec::from_iter(
+                together.flat_map(Update::by_field).map(|writes| (subject(&writes[0]), writes)),
+            ));
             let score = |(subject, writes)| {
                 (
                     self.score(update, subject, writes) + history.surprise(trace, update, subject, writes),
@@ -172,7 +200,8 @@ impl<'a> Ranking<'a> {
             // Such a field has gone with the enum variant that held it.
             _ if last.key.is_none() && last.new.is_none() => return 0,
             Some(rank) => RELEVANT - rank as i32,
-            None if self.subjects == [Subject::Service] || subject == Subject::Bookkeeping => 0,
+            None if subject == Subject::Service && self.is_above_raft => GENERAL,
+            None if self.is_above_raft || subject == Subject::Bookkeeping => 0,
             // Counters change all the time.
             None if subject == Subject::Other && number(&last.new).is_some() => 0,
             None if self.subjects.is_empty() => GENERAL,
@@ -192,13 +221,20 @@ impl<'a> Ranking<'a> {
     /// The failed server's last action of each kind, most recent first, and then the lines along the causal chain.
     fn actions(&self) -> Vec<Candidate<'a>> {
         let (trace, mut kinds) = (self.trace, BTreeSet::new());
-        let is_service = self.subjects == [Subject::Service];
+        let is_service = self.is_above_raft;
         let mut candidates = Vec::new();
         for place in (self.events.saturating_sub(UPDATES_MAX)..self.events).rev() {
             let (Some(line), event) = (trace.line_of(place), &trace.events[place]) else { continue };
             let sent = trace.send_event(place);
             let message = trace.events[sent].message();
             let is_relevant = match (message, &event.deed) {
+                // The statements say more than the line at which a handler stopped.
+                _ if trace.origin(place).activation.is_some()
+                    || (sent != place && !trace.execution.paths.is_empty()) =>
+                {
+                    false
+                }
+                _ if is_service && trace.execution.is_rafts(line) => false,
                 // Where a handler stopped matters only if something failed to happen.
                 _ if sent != place && !self.is_silence => false,
                 (Some(message), _) => {
@@ -236,8 +272,7 @@ impl History {
         self.is_compacting = fields.iter().any(|(subject, _)| *subject == Subject::Snapshot);
         let mut terms =
             fields.iter().filter(|(subject, _)| *subject == Subject::Term).map(|(_, writes)| &writes[0]);
-        if let Some(write) = terms.find(|write| ["current_term", "term"].contains(&write.field.short_name()))
-        {
+        if let Some(write) = terms.find(|write| write.field.standard() == Some(Subject::Term)) {
             self.term = number(&write.new).unwrap_or_default();
         }
     }
@@ -256,7 +291,7 @@ impl History {
             Subject::Service | Subject::Bookkeeping | Subject::Other => return 0,
             Subject::Term | Subject::Commit | Subject::Applied | Subject::Snapshot => falls,
             Subject::Match => falls && number(&last.new) != Some(0),
-            Subject::Vote if last.field.short_name() == "voted_for" => {
+            Subject::Vote if last.field.standard() == Some(Subject::Vote) => {
                 let voted_in = (last.new.as_deref() != Some("None")).then_some(self.term);
                 std::mem::replace(&mut self.voted_in, voted_in) == Some(self.term)
                     && self.term > 0
@@ -276,8 +311,11 @@ fn number(value: &Option<std::sync::Arc<str>>) -> Option<u64> {
     value.as_ref()?.split('@').next()?.parse().ok()
 }
 
-fn are_near(one: &str, other: &str) -> bool {
-    let [one, other] = [one, other]
-        .map(|line| line.rsplit_once(':').and_then(|(file, n)| Some((file, n.parse::<u32>().ok()?))));
-    one.zip(other).is_some_and(|(one, other)| one.0 == other.0 && one.1.abs_diff(other.1) <= NEAR)
+fn are_near(trace: &Trace, one: &str, other: &str) -> bool {
+    match [one, other].map(|line| function_at(&trace.execution.functions, line)) {
+        [None, None] => split(one)
+            .zip(split(other))
+            .is_some_and(|(one, other)| one.0 == other.0 && one.1.abs_diff(other.1) <= NEAR),
+        [one, other] => one == other,
+    }
 }

@@ -2,28 +2,35 @@
 
 use std::collections::BTreeMap;
 
-use super::{Explanation, VALUE_WIDTH, located};
+use super::rows::{Rows, VALUE_WIDTH};
 use crate::causal_history::CausalHistory;
 use crate::event::EventKind;
 use crate::trace::Trace;
-use crate::variables::{RAFT, Update, Write, summarize};
+use crate::variables::{Update, Write, summarize};
 
 /// The number of events that get a change. Two show an operation that was applied twice.
 const CHANGES_MAX: usize = 2;
 
 impl Trace {
-    /// Inserts changes into `history`, which has one line per event. The last reply to a client also gets its line.
-    #[doc(hidden)]
-    pub fn annotate(&self, mut history: CausalHistory) -> Explanation {
+    /// Inserts changes into `history`, which has one line per event. In code that is not traced, the last reply
+    /// to a client also gets its line.
+    pub(super) fn annotate(&self, mut history: CausalHistory, layout: &mut Rows<'_>) -> CausalHistory {
         let told = Vec::from_iter(history.told.iter().map(|(place, _)| *place));
         if told.len() != history.lines.len() {
-            return Explanation { history, shows_service: false };
+            return history;
         }
         let reply = told.iter().rposition(|&place| self.exchange(place).is_some());
+        // A reply stands for the entry that its server has applied for it.
+        let causes = Vec::from_iter(
+            told.iter().map(|&place| self.exchange(place).and(self.place_of(self.origin(place).cause))),
+        );
         let mut changes: BTreeMap<usize, (&Update, &[Write])> = BTreeMap::new();
-        for update in self.updates.iter().filter(|update| !update.writes[0].field.owner.starts_with(RAFT)) {
+        for update in self.updates.iter().filter(|update| !update.writes[0].field.is_rafts()) {
             let cause = update.cause.or_else(|| self.start_of(update));
-            let Some(row) = told.iter().position(|&place| Some(place) == cause) else { continue };
+            let row = told.iter().position(|&place| Some(place) == cause);
+            let Some(row) = row.or(causes.iter().position(|&other| other.is_some() && other == cause)) else {
+                continue;
+            };
             let is_restart = matches!(self.events[told[row]].deed, EventKind::Started(_));
             if is_restart && reply.is_none_or(|reply| self.events[told[reply]].node != update.node) {
                 continue;
@@ -37,18 +44,17 @@ impl Trace {
         }
         let mut rows = BTreeMap::new();
         for (row, (update, writes)) in changes.into_iter().rev().take(CHANGES_MAX) {
-            rows.extend(
-                update.line.as_ref().map(|line| (row, located(vec![summarize(writes, VALUE_WIDTH)], line))),
-            );
+            rows.insert(row, layout.change(vec![summarize(writes, VALUE_WIDTH)], update));
         }
-        let shows_service = !rows.is_empty();
-        if let Some((row, line)) = reply.and_then(|row| Some((row, self.line_of(told[row])?))) {
-            rows.insert(row, located(vec![self.action(told[row]).into()], line));
+        if let Some((row, line)) = reply.and_then(|row| Some((row, self.line_of(told[row])?)))
+            && self.execution.paths.is_empty()
+        {
+            rows.insert(row, layout.detail(self.action(told[row]), line));
         }
         for (row, added) in rows.into_iter().rev() {
             history.lines.splice(row + 1..row + 1, added);
         }
-        Explanation { history, shows_service }
+        history
     }
 }
 

@@ -38,13 +38,15 @@
 //! Only a run with groups has `groups`, `stays` and `shard_story`. In such a run, votes and partition bits (`what` 7)
 //! identify servers by their index within the group.
 //!
-//! `variables.rs` describes the optional `sources` and `variables`.
+//! `variables.rs` describes the optional `sources` and `variables`, and `execution.rs` the optional `execution`.
 //!
 //! A reader must reject an unknown `version`.
 
 mod changes;
 mod columns;
+mod execution;
 mod facts;
+mod interner;
 mod operations;
 mod shard_timeline;
 mod string_table;
@@ -57,9 +59,12 @@ use serde::{Deserialize, Serialize};
 use self::changes::Changes;
 pub use self::changes::StateSpan;
 use self::columns::Columns;
+pub use self::execution::Path;
+use self::execution::{Execution, Paths};
 pub use self::shard_timeline::ShardTimeline;
 use self::string_table::StringTable;
 use self::variables::{Sources, Variables};
+use crate::execution::function_at;
 use crate::groups::Group;
 use crate::row::Row;
 use crate::shards::ShardOwnership;
@@ -105,6 +110,22 @@ pub struct TraceFile {
     sources: Option<Sources>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     variables: Option<Variables>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    execution: Option<Execution>,
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<Diagnosis>,
+}
+
+/// What the violated rule and its check say about a failure.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Diagnosis {
+    /// The nodes involved, most relevant first.
+    pub nodes: Vec<usize>,
+    /// True if the test gave up waiting for them.
+    pub is_timeout: bool,
+    /// The mistakes that usually violate the rule in this stage.
+    pub causes: Vec<String>,
 }
 
 /// Identifies a run.
@@ -195,7 +216,8 @@ impl TraceFile {
         let mut texts = StringTable::default();
         let events = Columns::of(trace, &mut texts);
         let (changes, exact) = Changes::of(trace);
-        let (sources, variables) = variables::of(trace, exact);
+        let mut paths = Paths::new();
+        let (sources, variables) = variables::of(trace, exact, &mut paths);
         let operations = operations::of(trace);
         let stays = ShardOwnership::all(&trace.shards);
         let shard_story =
@@ -217,6 +239,8 @@ impl TraceFile {
             changes,
             sources,
             variables,
+            execution: Execution::of(trace, paths),
+            diagnosis: None,
         }
     }
 
@@ -282,6 +306,24 @@ impl TraceFile {
         both.map(|(variables, sources)| variables.updates(sources)).unwrap_or_default()
     }
 
+    /// The statements that produced or handled each event, in the order of the events.
+    #[doc(hidden)]
+    pub fn paths(&self) -> impl Iterator<Item = Path<'_>> {
+        self.execution.iter().flat_map(Execution::paths)
+    }
+
+    /// The name of the function that contains `path:line`.
+    #[doc(hidden)]
+    pub fn function_at(&self, location: &str) -> Option<&str> {
+        Some(&function_at(&self.execution.as_ref()?.functions, location)?.name)
+    }
+
+    /// The hash that a source file had in this run.
+    #[doc(hidden)]
+    pub fn hash_of(&self, path: &str) -> Option<u32> {
+        self.execution.as_ref()?.files.iter().find(|file| file.path == path)?.hash
+    }
+
     /// How much of the servers' variables was recorded.
     #[doc(hidden)]
     pub fn watching(&self) -> Watching {
@@ -312,6 +354,8 @@ impl TraceFile {
             && verdict.chain(operations).all(|event| event < events)
             && self.sources.iter().all(|sources| sources.is_whole(events))
             && self.variables.iter().all(|variables| variables.is_whole(self.sources.as_ref(), events, nodes))
+            && self.execution.iter().all(|execution| execution.is_whole(events, nodes))
+            && self.diagnosis.iter().flat_map(|diagnosis| &diagnosis.nodes).all(|&node| node < nodes)
             && self.are_groups_whole()
     }
 

@@ -74,7 +74,7 @@ fn next_move(stays: &[ShardOwnership], shard: usize, at_us: u64) -> Option<&Shar
 /// The last requests of the hung client or controller, most recent first. A failure with a causal chain is not a
 /// hang.
 fn last_attempts(trace: &Trace, verdict: &Verdict) -> Vec<usize> {
-    let caller = trace.nodes_named_in(&verdict.summary).find(|&node| node > trace.servers);
+    let caller = trace.involved.nodes.iter().copied().find(|&node| node > trace.servers);
     let Some(caller) = caller.filter(|_| verdict.chain.is_empty()) else { return Vec::new() };
     let requests = trace.events.iter().enumerate().filter(|(_, event)| {
         event.node == caller && event.message().is_some_and(|message| message.way == Direction::Request)

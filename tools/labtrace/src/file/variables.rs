@@ -17,14 +17,18 @@
 //! | `key` | 0 for the whole field, which drops its elements; otherwise 1 plus an index into `texts` |
 //! | `value` | 0 if it was removed; otherwise 1 plus an index into `texts`. `[]` and `{}` start a collection |
 //! | `begins` | 1 for the first write of an update, or 2 if that has a server's initial values; otherwise 0 |
+//! | `origin` | optional: an index into `origins`, which have the statements that may have made the write, and its path |
+//!
+//! The optional `variables.meanings` says for each field which of Raft's variables it is, if any.
 
-use std::collections::BTreeMap;
 use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::execution::Paths;
+use super::interner::{Interner, are_below, running_sums};
 use crate::event::micros;
 use crate::trace::Trace;
 use crate::variables::{Field, Update, Watching, Write, link};
@@ -43,6 +47,10 @@ pub(super) struct Variables {
     threads: Vec<String>,
     texts: Vec<String>,
     exact: Vec<u8>,
+    #[serde(default)]
+    meanings: Vec<Option<String>>,
+    #[serde(default)]
+    origins: Vec<Origin>,
     writes: Writes,
 }
 
@@ -58,26 +66,19 @@ struct Writes {
     key: Vec<u32>,
     value: Vec<u32>,
     begins: Vec<u8>,
+    #[serde(default)]
+    origin: Vec<u32>,
 }
 
-/// Numbers values in the order of their first use.
-struct Interner<'a, T: ?Sized + ToOwned>(BTreeMap<&'a T, u32>, Vec<T::Owned>);
-
-impl<'a, T: ?Sized + Ord + ToOwned> Interner<'a, T> {
-    fn new() -> Self {
-        Interner(BTreeMap::new(), Vec::new())
-    }
-
-    fn number(&mut self, value: &'a T) -> u32 {
-        *self.0.entry(value).or_insert_with(|| {
-            self.1.push(value.to_owned());
-            self.1.len() as u32 - 1
-        })
-    }
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct Origin {
+    statements: Vec<Arc<str>>,
+    /// An index into `execution.paths`.
+    path: Option<u32>,
 }
 
 /// The two sections for `trace`, unless they would be empty.
-pub(super) fn of(trace: &Trace, exact: Vec<u8>) -> (Option<Sources>, Option<Variables>) {
+pub(super) fn of(trace: &Trace, exact: Vec<u8>, paths: &mut Paths) -> (Option<Sources>, Option<Variables>) {
     let (mut sources, mut lines, mut last) = (Sources::default(), Interner::new(), 0);
     for (place, line) in (0..trace.events.len()).filter_map(|place| Some((place, trace.line_of(place)?))) {
         sources.event.push((place - mem::replace(&mut last, place)) as u32);
@@ -85,7 +86,10 @@ pub(super) fn of(trace: &Trace, exact: Vec<u8>) -> (Option<Sources>, Option<Vari
     }
     let (mut fields, mut threads, mut texts) = (Interner::new(), Interner::new(), Interner::new());
     let (mut writes, mut after, mut at) = (Writes::default(), 0, 0);
+    let mut origins = Interner::new();
     for update in &trace.updates {
+        let path = paths.number(trace, update.activation);
+        let origin = origins.number(&Origin { statements: update.statements.clone(), path });
         let thread = threads.number(update.thread.as_str());
         let line = lines.number(update.line.as_deref().unwrap_or_default());
         let mut begins = 1 + u8::from(update.is_initial);
@@ -96,6 +100,7 @@ pub(super) fn of(trace: &Trace, exact: Vec<u8>) -> (Option<Sources>, Option<Vari
             writes.field.push(fields.number(&*write.field));
             writes.thread.push(thread);
             writes.line.push(line);
+            writes.origin.push(origin);
             writes.cause.push(update.cause.map_or(0, |cause| update.after - cause) as u32);
             writes.key.push(write.key.as_deref().map_or(0, |key| texts.number(key) + 1));
             writes.value.push(write.new.as_deref().map_or(0, |value| texts.number(value) + 1));
@@ -103,23 +108,21 @@ pub(super) fn of(trace: &Trace, exact: Vec<u8>) -> (Option<Sources>, Option<Vari
         }
     }
     let watching = trace.watching;
-    let variables =
-        Variables { watching, fields: fields.1, threads: threads.1, texts: texts.1, exact, writes };
+    let meanings = fields.1.iter().map(|field: &Field| Some(format!("{:?}", field.standard()?))).collect();
+    let variables = Variables {
+        watching,
+        fields: fields.1,
+        threads: threads.1,
+        texts: texts.1,
+        exact,
+        meanings,
+        origins: origins.1,
+        writes,
+    };
     (
         (!lines.1.is_empty()).then_some(Sources { lines: lines.1, ..sources }),
         (watching != Watching::Off).then_some(variables),
     )
-}
-
-fn are_below(numbers: &[u32], end: usize) -> bool {
-    numbers.iter().all(|&number| (number as usize) < end)
-}
-
-fn running_sums(deltas: &[u32]) -> impl Iterator<Item = usize> {
-    deltas.iter().scan(0, |sum, &delta| {
-        *sum += delta as usize;
-        Some(*sum)
-    })
 }
 
 impl Sources {
@@ -132,7 +135,7 @@ impl Sources {
 
 impl Variables {
     pub(super) fn is_whole(&self, sources: Option<&Sources>, events: usize, nodes: usize) -> bool {
-        let Writes { after, at, node, field, thread, line, cause, key, value, begins } = &self.writes;
+        let Writes { after, at, node, field, thread, line, cause, key, value, begins, origin } = &self.writes;
         [after, node, field, thread, line, cause, key, value].iter().all(|list| list.len() == at.len())
             && begins.len() == at.len()
             && begins.first() != Some(&0)
@@ -140,6 +143,8 @@ impl Variables {
             && running_sums(after)
                 .zip(cause)
                 .all(|(after, &cause)| (cause as usize..=events).contains(&after))
+            && (origin.is_empty() || origin.len() == at.len())
+            && are_below(origin, self.origins.len())
             && are_below(node, nodes)
             && are_below(field, self.fields.len())
             && are_below(thread, self.threads.len())
@@ -165,12 +170,24 @@ impl Variables {
                     thread: self.threads[writes.thread[n] as usize].clone(),
                     line: Some(lines[writes.line[n] as usize].clone()).filter(|line| !line.is_empty()),
                     cause: (writes.cause[n] > 0).then(|| after - writes.cause[n] as usize),
+                    statements: writes
+                        .origin
+                        .get(n)
+                        .map(|&origin| self.origins[origin as usize].statements.clone())
+                        .unwrap_or_default(),
+                    activation: None,
                     is_initial: writes.begins[n] == 2,
                     writes: Vec::new(),
                 });
             }
             let field = fields[writes.field[n] as usize].clone();
-            let write = Write { field, key: text(writes.key[n]), old: None, new: text(writes.value[n]) };
+            let write = Write {
+                field,
+                key: text(writes.key[n]),
+                old: None,
+                splice: None,
+                new: text(writes.value[n]),
+            };
             updates.last_mut().expect("the first write begins an update").writes.push(write);
         }
         link(&mut updates);

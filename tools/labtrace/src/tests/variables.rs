@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::variables::{Field, RAFT, Update, Watching, Write};
-use crate::{Group, Question};
+use crate::{Group, Question, Subject, Symptom};
 
 impl Script {
     /// Records an update of S1, caused by the last receipt. A write is `field=value` or `field=key=value`.
@@ -13,7 +13,7 @@ impl Script {
             let field = Field { owner: RAFT.into(), name: parts[0].into() };
             let field = fields.entry(field.clone()).or_insert(Arc::new(field)).clone();
             let key = (parts.len() == 3).then(|| parts[1].into());
-            Write { field, key, old: None, new: parts.last().map(|&value| value.into()) }
+            Write { field, key, old: None, splice: None, new: parts.last().map(|&value| value.into()) }
         };
         self.writer.set_watching(Watching::On);
         self.writer.update(Update {
@@ -62,13 +62,14 @@ fn a_table_has_the_real_log_or_says_that_it_is_inferred() {
 #[test]
 fn a_report_shows_the_changes_that_concern_the_rule_below_their_cause() {
     let trace = follower(&["commit_index=0", "election_due=1"], &["commit_index=2", "election_due=5"]);
-    let lines = |rule| {
-        let question = Question { group: None, moment: moment(11), rule, seen: "", source_lines: 1 };
-        let text = trace.explain(question).history.lines.join(" ");
+    let lines = |subjects| {
+        let question =
+            Question { group: None, moment: moment(11), subjects, symptom: Symptom::Other, source_lines: 1 };
+        let text = trace.explain(question, None).history.lines.join(" ");
         Vec::from_iter(text.split_whitespace()).join(" ")
     };
-    assert!(lines("a follower commits").contains("[1@1 2@2], commit 1 commit_index: 0 -> 2 raft.rs:100 >"));
-    assert!(lines("a vote resets the timer").contains("commit 1 election_due: 1 -> 5 raft.rs:200 >"));
+    assert!(lines(&[Subject::Commit]).contains("[1@1 2@2], commit 1 commit_index: 0 -> 2 via raft.rs:100 >"));
+    assert!(lines(&[Subject::Timer]).contains("commit 1 election_due: 1 -> 5 via raft.rs:200 >"));
 }
 
 #[test]

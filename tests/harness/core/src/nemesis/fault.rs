@@ -108,6 +108,7 @@ impl Kind {
                 format!("[{}{clients}] are partitioned from the rest", names(servers))
             }
             Kind::OneWayCut(from, to) => format!("{from} cannot send to {}", names(to)),
+            Kind::LinkCut(Target::Server(one), other) if one == other => "no link is cut".into(),
             Kind::LinkCut(one, other) => format!("the link between {one} and S{other} is down"),
             Kind::RequestsLost(target) => format!("requests to and from {target} are lost"),
             Kind::Favoured(target) => format!("only {target} can win elections"),

@@ -11,6 +11,7 @@
 // The text of each rule is its documentation.
 #![allow(missing_docs)]
 
+mod causes;
 mod kv;
 mod membership;
 mod raft;
@@ -20,6 +21,8 @@ mod transactions;
 use std::fmt::{self, Display, Formatter};
 
 use labgrading::{Class, Test};
+pub use labtrace::Subject;
+use labtrace::Symptom;
 
 pub use self::kv::*;
 pub use self::membership::*;
@@ -38,11 +41,22 @@ pub struct Rule {
     owners: &'static [&'static str],
     by_action: bool,
     is_precaution: bool,
+    subjects: &'static [Subject],
+    symptom: Option<Symptom>,
 }
 
 impl Rule {
     const fn new(class: Class, words: &'static str, source: &'static str) -> Rule {
-        Rule { class, words, source, owners: &[], by_action: false, is_precaution: false }
+        Rule {
+            class,
+            words,
+            source,
+            owners: &[],
+            by_action: false,
+            is_precaution: false,
+            subjects: &[],
+            symptom: None,
+        }
     }
 
     /// Returns the rule with a different failure class, for a violation that does more or less harm than usual.
@@ -54,6 +68,24 @@ impl Rule {
     /// report then shows the events that caused the action.
     pub const fn by_action(self) -> Rule {
         Rule { by_action: true, ..self }
+    }
+
+    /// Names the variables that a report should show, most relevant first. Without them, it shows the latest changes on the
+    /// causal chain.
+    pub const fn about(self, subjects: &'static [Subject]) -> Rule {
+        Rule { subjects, ..self }
+    }
+
+    pub(crate) fn subjects(self) -> &'static [Subject] {
+        self.subjects
+    }
+
+    const fn shows_as(self, symptom: Symptom) -> Rule {
+        Rule { symptom: Some(symptom), ..self }
+    }
+
+    pub(crate) fn symptom(self) -> Symptom {
+        self.symptom.unwrap_or(if self.is_about_timeout() { Symptom::Timeout } else { Symptom::Other })
     }
 
     /// Names the tests that deduct points for this rule, at most one per lab. A violation does not end a run, and
@@ -104,6 +136,25 @@ impl Display for Rule {
         if self.source.is_empty() { Ok(()) } else { write!(f, " ({})", self.source) }
     }
 }
+
+// The subjects that many rules share.
+const TERMS: &[Subject] = &[Subject::Term, Subject::Role, Subject::Vote];
+const VOTING: &[Subject] = &[Subject::Vote, Subject::Term, Subject::Role];
+const RESTRICTION: &[Subject] = &[Subject::Vote, Subject::Log, Subject::Term];
+const ELECTIONS: &[Subject] = &[Subject::Role, Subject::Vote, Subject::Timer, Subject::Term];
+const TIMERS: &[Subject] = &[Subject::Timer, Subject::Role, Subject::Term];
+const LOGS: &[Subject] = &[Subject::Log, Subject::Next, Subject::Commit];
+const REPLICATION: &[Subject] = &[Subject::Next, Subject::Match, Subject::Log, Subject::Snapshot];
+const COMMITS: &[Subject] = &[Subject::Commit, Subject::Match, Subject::Role, Subject::Log];
+const FOLLOWING: &[Subject] = &[Subject::Commit, Subject::Log, Subject::Applied];
+const PROGRESS: &[Subject] =
+    &[Subject::Commit, Subject::Next, Subject::Log, Subject::Applied, Subject::Match];
+const DELIVERY: &[Subject] = &[Subject::Applied, Subject::Commit, Subject::Snapshot, Subject::Log];
+const SAVES: &[Subject] = &[Subject::Log, Subject::Vote, Subject::Term];
+const SNAPSHOTS: &[Subject] = &[Subject::Snapshot, Subject::Log, Subject::Applied, Subject::Commit];
+const SERVICE: &[Subject] = &[Subject::Service];
+const CLIENT: &[Subject] = &[Subject::Client];
+const END_TO_END: &[Subject] = &[Subject::Service, Subject::Client];
 
 // Every lab.
 pub const MAKE_RETURNS: Rule = liveness("`make` returns immediately", "");

@@ -17,7 +17,8 @@ use parking_lot::Mutex;
 use super::grader::{Decided, Grader, Judged, Traces, keep_option};
 use super::kit_panics;
 use super::report::{RunDetails, report};
-use super::run::{RunSpec, SeedRun, interrupted_rerun, run_seed};
+use super::reruns::interrupted_rerun;
+use super::run::{RunSpec, SeedRun, run_seed};
 use super::scenario::Scenario;
 
 /// Set by `cargo lab` for the processes it starts.

@@ -5,13 +5,14 @@ use std::iter;
 
 use labgrading::{FailureReport, Outcome, SeedRange, Warning};
 use labrpc::{Config, is_std_seeded};
-use labtrace::{Explanation, TraceFile, Verdict};
+use labtrace::{Diagnosis, Explanation, TraceFile, Verdict};
 
 use super::kit_panics;
 use super::medians::exceeded;
 use super::passing_run::{PassingRun, passing_run};
 use super::report::{RunDetails, causal_history, report, verdict};
-use super::run::{RunSpec, SeedRun, record_seed, run_seed, try_variation, with_variables};
+use super::reruns::{diagnosed, wake_ups};
+use super::run::{RunSpec, SeedRun, record_seed, run_seed, try_variation};
 use super::shrink::{Attempt, Budget, shrink};
 use crate::rule;
 use crate::violation::Violation;
@@ -260,10 +261,12 @@ impl Grader<'_> {
         })
     }
 
-    /// A recorded run with its variables, if the code watches any.
+    /// A recorded run with the findings of its diagnostic reruns, if any apply.
     fn watched(self, recorded: &SeedRun, violation: Option<&Violation>, suffix: &str) -> Option<SeedRun> {
         let is_repeatable = violation.is_none_or(|violation| violation.rule != rule::REPEATABLE);
-        let before_watching = self.before_watching.filter(|_| is_repeatable && recorded.is_watchable())?;
+        let before_watching = self
+            .before_watching
+            .filter(|_| is_repeatable && (recorded.is_watchable() || !wake_ups(recorded).is_empty()))?;
         let outcome = violation.map_or(Outcome::Passed, |violation| {
             failure(violation, report(self.run.test, recorded.seed, violation, RunDetails::default(), suffix))
         });
@@ -272,7 +275,7 @@ impl Grader<'_> {
             Decided { outcome, violation: violation.cloned(), replay_suffix: suffix.into() },
         );
         let focus = violation.map_or(recorded.virtual_time, |violation| violation.at);
-        Some(with_variables(self.run, Config::new(recorded.seed), recorded.clone(), focus))
+        Some(diagnosed(self.run, Config::new(recorded.seed), recorded.clone(), focus))
     }
 
     /// The result of a recorded run whose rerun terminates this process.
@@ -311,16 +314,20 @@ impl Grader<'_> {
             passing_run: passing_run.as_ref(),
         };
         let text = report(self.run.test, recorded.seed, violation, details, suffix);
-        let verdict = Verdict {
-            elsewhere: passing_run.map(|passing_run| (passing_run.event, passing_run.lines.join("\n"))),
-            ..verdict(violation, text.clone(), history.unwrap_or_default())
-        };
-        let trace = self.trace_of(recorded, suffix, Some(verdict));
+        let (mut verdict, diagnosis) =
+            verdict(self.run.test, violation, text.clone(), history.unwrap_or_default());
+        verdict.elsewhere = passing_run.map(|passing_run| (passing_run.event, passing_run.lines.join("\n")));
+        let trace = self.trace_of(recorded, suffix, Some((verdict, diagnosis)));
         Judged { outcome: failure(violation, text), trace }
     }
 
     /// The trace of a recorded run, if traces were requested.
-    fn trace_of(self, recorded: &SeedRun, suffix: &str, verdict: Option<Verdict>) -> Option<TraceFile> {
+    fn trace_of(
+        self,
+        recorded: &SeedRun,
+        suffix: &str,
+        verdict: Option<(Verdict, Diagnosis)>,
+    ) -> Option<TraceFile> {
         match self.traces {
             Traces::Failures | Traces::All => recorded.trace_file(self.run.test, suffix, verdict),
             Traces::VerdictOnly | Traces::None => None,

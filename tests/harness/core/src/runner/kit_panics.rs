@@ -9,29 +9,6 @@ use parking_lot::Mutex;
 use crate::rule;
 use crate::violation::Violation;
 
-/// Code in which a panic is always a kit bug, whatever a server does. labrpc's facade is excluded, because it panics
-/// on invalid arguments such as an empty range.
-const KIT_CODE: [&str; 12] = [
-    "labrpc/src/disk/",
-    "labrpc/src/host/",
-    "labrpc/src/kernel/",
-    "labrpc/src/net/",
-    "labrpc/src/nodes/",
-    "labrpc/src/record/",
-    "labrpc/src/sim/",
-    "tests/harness/",
-    "tools/labcheck/",
-    "tools/labscenario/",
-    "tools/labtrace/",
-    "tools/labtxn/",
-];
-
-/// True if a panic at this line is the kit's fault.
-pub(super) fn is_kit_code(line: &str) -> bool {
-    let line = line.replace('\\', "/");
-    KIT_CODE.iter().any(|folder| line.starts_with(folder))
-}
-
 /// The source line and message of the last panic outside a simulation.
 static LAST: Mutex<Option<String>> = Mutex::new(None);
 
@@ -93,16 +70,5 @@ mod tests {
         let fault = caught(|| panic!("no event {}", 7)).expect_err("it panics");
         assert_eq!(fault, format!("tests/harness/core/src/runner/kit_panics.rs:{line}: no event 7"));
         assert_eq!(caught(|| 7), Ok(7));
-    }
-
-    #[test]
-    fn only_code_that_no_server_can_make_panic_is_the_kits() {
-        assert!(is_kit_code("tools/labtrace/src/causes.rs:137:34"));
-        assert!(is_kit_code("labrpc/src/kernel/context.rs:173:18"));
-        for line in
-            ["labraft/src/raft.rs:80:9", "labrpc/src/rng.rs:26:5", "/rustc/1/library/core/src/num.rs:1:1"]
-        {
-            assert!(!is_kit_code(line), "{line}");
-        }
     }
 }

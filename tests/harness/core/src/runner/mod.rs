@@ -7,6 +7,7 @@ mod kit_panics;
 mod medians;
 mod passing_run;
 mod report;
+mod reruns;
 mod run;
 mod scenario;
 mod shrink;

@@ -7,11 +7,15 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use labgrading::{Class, Test};
-use labtrace::{CausalHistory, Explanation, FailurePoint, Group, Question, Trace, Verdict, seconds};
+use labtrace::{
+    CausalHistory, Diagnosis, Explanation, FailurePoint, Group, Question, Subject, Symptom, Trace, Verdict,
+    seconds,
+};
 
 use super::kit_panics;
 use super::passing_run::PassingRun;
 use crate::nodes::node_of;
+use crate::source_files::{Part, part_of};
 use crate::violation::{Timeline, Violation};
 
 /// The folder of the harness's own code.
@@ -68,11 +72,13 @@ pub(super) fn report(
 
 /// A violation and its report, as a trace file stores them.
 pub(super) fn verdict(
+    test: &Test,
     violation: &Violation,
     report: String,
-    Explanation { history, .. }: Explanation,
-) -> Verdict {
-    Verdict {
+    Explanation { history, nodes, .. }: Explanation,
+) -> (Verdict, Diagnosis) {
+    let causes = violation.rule.usual_causes(test.stage()).into_iter().map(String::from).collect();
+    let verdict = Verdict {
         at_us: labtrace::micros(violation.at),
         class: violation.rule.class.to_string(),
         rule: violation.rule.to_string(),
@@ -81,6 +87,15 @@ pub(super) fn verdict(
         told: history.told,
         chain: history.chain,
         elsewhere: None,
+    };
+    (verdict, Diagnosis { nodes, is_timeout: symptom(violation) == Symptom::Timeout, causes })
+}
+
+/// A liveness rule can also be violated by a reply, in which case the test was not waiting.
+fn symptom(violation: &Violation) -> Symptom {
+    match violation.rule.symptom() {
+        Symptom::Timeout if violation.details.by.is_some() => Symptom::Other,
+        symptom => symptom,
     }
 }
 
@@ -198,23 +213,27 @@ pub(super) fn causal_history(violation: &Violation, trace: &Trace, is_scripted: 
     let is_silence = node.is_none() && (!violation.rule.is_about_action() || has_waited);
     let moment = FailurePoint {
         at: violation.at,
-        node: if is_silence { first_named(violation, trace) } else { node },
+        node: if is_silence { trace.involved().first().copied() } else { node },
         is_silence,
         // The tester's node comes before the servers.
         is_about_clients: is_between_groups || (is_scripted && trace.names.len() > trace.servers + 1),
         rival: violation.details.rival.map(|(server, term)| (node_of(server).0 as usize, term)),
     };
-    if has_timeline(violation) {
+    let timeline = has_timeline(violation).then(|| {
         let Timeline { lines, told, .. } = violation.details.timeline.clone();
         let usual = trace.events_in(group, moment);
-        return match told.is_empty() {
-            true => Explanation { history: CausalHistory { lines, ..usual }, shows_service: false },
-            false => trace.annotate(CausalHistory { lines, told, ..usual }),
-        };
-    }
-    let (rule, seen) = (&violation.rule.to_string(), &violation.seen);
-    let source_lines = SOURCE_LINES.saturating_sub(seen.matches(".rs:").count());
-    trace.explain(Question { group, moment, rule, seen, source_lines })
+        CausalHistory { lines, told: if told.is_empty() { usual.told } else { told }, chain: usual.chain }
+    });
+    // A rule for all code, such as the one against panics, is about the part that has failed.
+    let subjects = match (violation.rule.subjects(), violation.details.line.as_deref().map(part_of)) {
+        ([], _) if moment.node.is_some_and(|node| node > trace.servers) => &[Subject::Client],
+        ([], part) if part == Some(Part::Service) || (is_between_groups && part.is_none()) => {
+            &[Subject::Service]
+        }
+        (subjects, _) => subjects,
+    };
+    let source_lines = SOURCE_LINES - usize::from(node.is_some() && violation.details.line.is_some());
+    trace.explain(Question { group, moment, subjects, symptom: symptom(violation), source_lines }, timeline)
 }
 
 /// True if the test has selected the events to show.
@@ -233,24 +252,18 @@ fn failed_node(violation: &Violation, trace: &Trace) -> Option<usize> {
     (node < trace.names.len()).then_some(node)
 }
 
-/// The first node that the headline names.
-fn first_named(violation: &Violation, trace: &Trace) -> Option<usize> {
-    let mut words = violation.seen.lines().next()?.split(|next: char| !next.is_alphanumeric());
-    words.find_map(|word| trace.names.iter().position(|name| name == word))
-}
-
 /// The group in which a Raft check failed or a panic occurred. A violation that comes with the timeline of a shard or
 /// of the configuration log concerns several groups.
 fn group_concerned(violation: &Violation, trace: &Trace) -> Option<Group> {
-    let text = failed_node(violation, trace).map_or(&violation.seen, |node| &trace.names[node]);
-    trace.group_named_in(text).filter(|_| violation.details.timeline.title.is_none())
+    let of_node = failed_node(violation, trace).and_then(|node| trace.groups().find(|group| group.has(node)));
+    of_node.or(trace.failed_group()).filter(|_| violation.details.timeline.title.is_none())
 }
 
 /// The sections of the report for a recorded run.
 fn sections(
     violation: &Violation,
     trace: &Trace,
-    Explanation { history, shows_service }: &Explanation,
+    Explanation { history, shows_service, threads, code, shards, .. }: &Explanation,
     details: RunDetails<'_>,
 ) -> Vec<Section> {
     let told: Vec<usize> =
@@ -274,18 +287,21 @@ fn sections(
         details.passing_run.map(|passing_run| (passing_run.title(), passing_run.lines.to_vec()));
     let (few_faults, many_faults) =
         details.faults.split_at(if details.faults.len() <= FEW_FAULTS { details.faults.len() } else { 0 });
-    vec![
+    let others = [
         faults(few_faults, details.is_scripted),
         (
             "stalled   by the operating system before the failure".into(),
             trace.stalls_in(group, violation.at, HARNESS, &told),
         ),
         (format!("events    {title}"), history.lines.clone()),
+        ("code      that ran before the failure".into(), code.clone()),
         passing_run.unwrap_or_default(),
         faults(many_faults, details.is_scripted),
-        ("groups    and their shards at the time of the failure".into(), trace.groups_at(violation.at)),
+        ("shards    at the failure, from the servers' variables".into(), shards.clone()),
+        ("groups    at the failure, inferred from their messages".into(), trace.groups_at(violation.at)),
         (format!("servers   at the failure, {source}"), servers),
-    ]
+    ];
+    [&threads[..], &others].concat()
 }
 
 /// Wraps a line to at most [`WIDTH`] characters. Continuation lines are indented by at least `indent`.

@@ -10,7 +10,7 @@ use labrpc::constants::{UNREACHABLE_LAB2, UNREACHABLE_LAB3};
 use labrpc::limits::Overrun;
 use labrpc::{Config, Fatal, Recording, Report, ThreadInfo, Turn};
 use labtrace::variables::Watching;
-use labtrace::{Run, Trace, TraceFile, Verdict};
+use labtrace::{Diagnosis, Run, Trace, TraceFile, Verdict};
 use parking_lot::Mutex;
 
 use super::kit_panics;
@@ -72,7 +72,7 @@ pub(super) struct SeedRun {
     /// The storm's faults, each with its number.
     pub(super) faults: Vec<(usize, String)>,
     /// The rule that the run did not tolerate, although it has an owner.
-    enforced: Option<Rule>,
+    pub(super) enforced: Option<Rule>,
 }
 
 impl SeedRun {
@@ -110,7 +110,7 @@ impl SeedRun {
         &self,
         test: &Test,
         options: &str,
-        verdict: Option<Verdict>,
+        verdict: Option<(Verdict, Diagnosis)>,
     ) -> Option<TraceFile> {
         let trace = self.trace.as_ref()?;
         let run = Run {
@@ -121,7 +121,10 @@ impl SeedRun {
             length_us: self.virtual_time.as_micros() as u64,
             counts_lines: false,
         };
-        Some(TraceFile::new(run, trace, verdict))
+        let (verdict, diagnosis) = verdict.unzip();
+        let mut file = TraceFile::new(run, trace, verdict);
+        file.diagnosis = diagnosis;
+        Some(file)
     }
 }
 
@@ -160,51 +163,12 @@ pub(super) fn run_with(run: RunSpec<'_>, config: Config) -> SeedRun {
     }
 }
 
-/// Repeats a `recorded` run, and adds the watched variables to its trace. They are most detailed just before `focus`.
-///
-/// Nothing else runs the student's `Debug` code, and nothing but the variables is taken from the rerun. If that code
-/// never returns, the hook for fatal failures finds the recorded run through [`interrupted_rerun`].
-pub(super) fn with_variables(
+pub(super) fn simulate(
     run: RunSpec<'_>,
     config: Config,
-    recorded: SeedRun,
-    focus: Duration,
+    enforced: Option<Rule>,
+    watching: Option<Budget>,
 ) -> SeedRun {
-    /// Formatting the largest state that is watched takes a fraction of this CPU time.
-    const STUCK_AFTER: Duration = Duration::from_secs(2);
-    let Some(trace) = recorded.trace.as_ref().filter(|_| recorded.is_watchable()) else { return recorded };
-    let (budget, enforced) = (Budget::new(recorded.steps, trace.added_by(focus)), recorded.enforced);
-    let _alone = ONE_RERUN.lock();
-    *REPEATED.lock() = Some(recorded);
-    let config =
-        Config { record: Recording::Details, stuck_after: config.stuck_after.min(STUCK_AFTER), ..config };
-    let rerun = simulate(run, config, enforced, Some(budget));
-    let mut recorded = REPEATED.lock().take().expect("only a fatal failure takes it");
-    let is_same = (rerun.trace_hash, rerun.virtual_time) == (recorded.trace_hash, recorded.virtual_time);
-    match &mut recorded.trace {
-        // Where a hash map's order is random, runs also diverge without a fault in `Debug`.
-        Some(trace) if !is_same && !labrpc::is_std_seeded() => trace.note_omission(
-            "variables are missing because the run did not replay: on this machine, the seed does not control `HashMap` \
-             or std's clocks",
-        ),
-        Some(trace) => trace.add_variables(rerun.trace.filter(|_| is_same)),
-        None => {}
-    }
-    recorded
-}
-
-/// The run that [`with_variables`] is repeating, and the lock that admits one such rerun at a time.
-static REPEATED: Mutex<Option<SeedRun>> = Mutex::new(None);
-static ONE_RERUN: Mutex<()> = Mutex::new(());
-
-/// The recorded run, if a fatal failure has occurred only in its rerun.
-pub(super) fn interrupted_rerun() -> Option<SeedRun> {
-    let mut recorded = REPEATED.lock().clone()?;
-    recorded.trace.as_mut()?.add_variables(None);
-    Some(recorded)
-}
-
-fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>, watching: Option<Budget>) -> SeedRun {
     let seed = config.seed;
     let Scenario { servers, style, scope, decoder, missing, body } = run.scenario.clone();
     let config = Config {
@@ -236,7 +200,7 @@ fn simulate(run: RunSpec<'_>, config: Config, enforced: Option<Rule>, watching: 
     let mut metrics = mem::take(&mut *outputs.metrics.lock());
     metrics.extend(outputs.probes.take());
     let faults = mem::take(&mut *outputs.faults.listed.lock());
-    let mut trace = mem::take(&mut *outputs.trace.lock());
+    let mut trace = outputs.take_trace();
     match report {
         Ok((Report { outcome, trace_hash, virtual_time, steps, nodes, .. }, diagnostics)) => {
             let outcome = outcome.map(|()| metrics).map_err(|failure| {

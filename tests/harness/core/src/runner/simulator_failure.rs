@@ -4,9 +4,9 @@ use labgrading::{Catalog, Unwritten};
 use labrpc::limits::Overrun;
 use labrpc::{Cause, Diagnostics, Failure, NodeId, ThreadPanic, ThreadRole};
 
-use super::kit_panics;
 use crate::nodes::server_of;
 use crate::rule;
+use crate::source_files::{Part, part_of};
 use crate::violation::{Details, Violation, blocking_line};
 
 /// The violation for a server that fails to do something because it reached a `todo!`. If it reached several, a
@@ -42,7 +42,7 @@ pub(super) fn violation_of(failure: &Failure, node: Option<NodeId>) -> Violation
                 let violation = Violation::new(rule::STAGE_WRITTEN, "no `todo!` is reached", seen);
                 return Violation { at: failure.at, ..violation.at_line(Some(line)) };
             }
-            None if node == Some(NodeId::TESTER) || kit_panics::is_kit_code(&place.line) => {
+            None if node == Some(NodeId::TESTER) || part_of(&place.line) == Part::Kit => {
                 (rule::KIT, "a verdict")
             }
             None => (rule::NO_PANIC, "the servers keep running"),
@@ -99,7 +99,7 @@ pub(super) fn violation_of_run(failure: &Failure, diagnostics: &Diagnostics, nam
     let node = panics.iter().find(|panic| panic.failure == *failure).map(|panic| panic.thread.node);
     let mut violation = violation_of(failure, node);
     if matches!(failure.cause, Cause::TimeLimit { .. }) {
-        let line = test_frames.iter().find(|line| !kit_panics::is_kit_code(line));
+        let line = test_frames.iter().find(|line| part_of(line) != Part::Kit);
         violation.seen.extend(line.map(|line| format!("\n  the test was waiting at {line}")));
         let paused = paused.iter().map(|node| &names[node.0 as usize]);
         violation
@@ -113,7 +113,7 @@ pub(super) fn violation_of_run(failure: &Failure, diagnostics: &Diagnostics, nam
 /// in the contract, and its `todo!` message names the student's file.
 fn next_to_write<'a>(what: &'a str, line: &'a str) -> (&'a str, &'a str) {
     what.rsplit_once(", in ")
-        .filter(|_| line.contains("/src/lib.rs:") || kit_panics::is_kit_code(line))
+        .filter(|_| line.contains("/src/lib.rs:") || part_of(line) == Part::Kit)
         .unwrap_or((what, line))
 }
 

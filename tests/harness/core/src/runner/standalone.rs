@@ -8,7 +8,8 @@ use labtrace::{TraceFile, Verdict};
 
 use super::kit_panics;
 use super::report::{RunDetails, causal_history, findings, verdict};
-use super::run::{RunSpec, SeedRun, interrupted_rerun, run_with, with_variables};
+use super::reruns::{diagnosed, interrupted_rerun};
+use super::run::{RunSpec, SeedRun, run_with};
 use super::scenario::{Scenario, Servers, Style};
 use crate::context::Context;
 use crate::recorder::Decoder;
@@ -67,7 +68,7 @@ impl Standalone {
     pub fn run_watched(&self, twin: &Standalone) -> Finished {
         let run = self.simulate();
         let focus = run.outcome.as_ref().err().map_or(run.virtual_time, |violation| violation.at);
-        self.finish(&with_variables(twin.spec(), twin.config.clone(), run, focus))
+        self.finish(&diagnosed(twin.spec(), twin.config.clone(), run, focus))
     }
 
     fn simulate(&self) -> SeedRun {
@@ -95,8 +96,12 @@ impl Standalone {
                 ..RunDetails::default()
             };
             let report = findings(&self.test, run.seed, violation, details);
-            verdict(violation, report, history.unwrap_or_default())
+            verdict(&self.test, violation, report, history.unwrap_or_default())
         });
-        Finished { hash: run.trace_hash, trace: run.trace_file(&self.test, "", failure.clone()), failure }
+        Finished {
+            hash: run.trace_hash,
+            trace: run.trace_file(&self.test, "", failure.clone()),
+            failure: failure.unzip().0,
+        }
     }
 }

@@ -7,8 +7,8 @@
 /// The bytes that a run starts with.
 const INITIAL: i64 = 16 << 20;
 
-/// The bytes that a mutable borrow earns, unless the run is so long that they would exceed [`EARNED_MAX`].
-const PER_BORROW: u64 = 2_000;
+/// The bytes that a mutable borrow earns for its two comparisons, unless the run is so long that they would exceed [`EARNED_MAX`].
+const PER_BORROW: u64 = 4_000;
 const EARNED_MAX: u64 = 200 << 20;
 
 /// The number of events before the failure, or the end of the run, that are exempt.
@@ -41,7 +41,11 @@ impl Budget {
 
     /// True if a value may be compared after this many events.
     pub(super) fn allows(&self, events: usize) -> bool {
-        self.left > 0 || (events..=events + EXEMPT_EVENTS).contains(&self.focus)
+        self.left > 0 || self.is_exempt(events)
+    }
+
+    pub(super) fn is_exempt(&self, events: usize) -> bool {
+        (events..=events + EXEMPT_EVENTS).contains(&self.focus)
     }
 
     /// Pays for a comparison. Returns false if watching must be abandoned.

@@ -1,6 +1,6 @@
 //! Compares a watched value with its previous text, and lists the fields and elements that have changed.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use labrpc::Bytes;
@@ -14,9 +14,6 @@ pub(super) const LOG: &str = "<log>";
 
 /// Longer keys and values are abridged.
 const TEXT_MAX: usize = 120;
-
-/// A longer list of numbers up to 255 is taken for a byte string, and recorded by its length.
-const NUMBERS_MAX: usize = 16;
 
 /// The last known contents of a watched value.
 #[derive(Default)]
@@ -80,8 +77,9 @@ impl Baseline {
         let leaves = parse::fields(text);
         leaves.iter().for_each(|leaf| self.update_field(leaf, &mut writes));
         if self.fields.len() > leaves.len() {
+            let names = BTreeSet::from_iter(leaves.iter().map(|leaf| &leaf.name));
             self.fields.retain(|name, (field, _)| {
-                let is_kept = leaves.iter().any(|leaf| leaf.name == *name);
+                let is_kept = names.contains(name);
                 if !is_kept {
                     writes.push(field, None, None);
                 }
@@ -98,7 +96,7 @@ impl Baseline {
         if !self.fields.contains_key(name) {
             let field = Field { owner: self.owner.clone(), name: name.clone() };
             // A struct's name is not a value. A variant's is, but it looks the same until it changes.
-            let is_type = *is_parent && self.text.is_empty() && *text != "Follower";
+            let is_type = *is_parent && self.text.is_empty() && !field.is_role(text);
             self.fields.insert(name.clone(), (Arc::new(field), if is_type { text } else { "" }.into()));
         }
         let (field, old) = self.fields.get_mut(name).expect("it was just inserted");
@@ -129,13 +127,18 @@ struct Writes {
 impl Writes {
     fn push(&mut self, field: &Arc<Field>, key: Option<&str>, value: Option<&str>) {
         let shown = |text| abridged(&with_run_times(text, self.clock_offset), TEXT_MAX).into();
-        self.list.push(Write { field: field.clone(), key: key.map(shown), old: None, new: value.map(shown) });
+        self.list.push(Write {
+            field: field.clone(),
+            key: key.map(shown),
+            old: None,
+            splice: None,
+            new: value.map(shown),
+        });
     }
 
     fn compare(&mut self, field: &Arc<Field>, old: &str, new: &str) {
         let is_bytes = |list: &[&str]| {
-            (list.len() > NUMBERS_MAX || field.name.ends_with("snapshot"))
-                && list.iter().all(|element| element.parse::<u8>().is_ok())
+            field.is_bytes(list.len()) && list.iter().all(|element| element.parse::<u8>().is_ok())
         };
         if let Some(new) = parse::list(new) {
             if is_bytes(&new) {
@@ -212,6 +215,18 @@ mod tests {
             changes("S { r: A { x: 1 } }", "S { r: B { y: [7] } }"),
             ["r - B", "r.y - []", "r.y 0 7", "r.x - -"]
         );
+    }
+
+    #[test]
+    fn a_change_inside_an_element_has_its_own_path() {
+        let state = |number, value| {
+            format!(
+                "G {{ shards: [S {{ n: 0, data: {{}} }}, S {{ n: {number}, data: {{\"k\": {value}}} }}] }}"
+            )
+        };
+        assert_eq!(changes(&state(2, 1), &state(0, 7)), ["shards[1].n - 0", "shards[1].data \"k\" 7"]);
+        let terms = |last| format!("S {{ terms: [{}{last}] }}", "1, ".repeat(99));
+        assert_eq!(changes(&terms(1), &terms(2)), ["terms 99 2"]);
     }
 
     #[test]

@@ -1,9 +1,10 @@
 //! Adds source lines to a trace and, in a diagnostic rerun, each change to a watched variable.
 //!
 //! A mutable borrow through a watched mutex has a source line. At the next use of the guard, the value is formatted and
-//! compared with its previous text. The differences are attributed to that borrow's line and time, so they precede any
-//! save or send that the same line made.
+//! compared with its previous text. The differences are attributed to the statements that have run since or, in code that
+//! is not traced, to the borrow's line and time.
 
+mod attribution;
 mod budget;
 mod diff;
 mod parse;
@@ -11,28 +12,28 @@ mod parse;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
-use std::panic::{self, AssertUnwindSafe, Location};
+use std::panic::{self, AssertUnwindSafe};
 use std::sync::Arc;
 use std::time::Duration;
 use std::{mem, thread};
 
 use labrpc::time::Instant;
-use labrpc::watching::{Access, AccessKind, ValueId, WatchedLog, Watcher, source_line};
-use labrpc::{Leg, NodeId, ThreadInfo, ThreadRole, What, World};
+use labrpc::watching::{Access, AccessKind, Function, ThreadEvent, ValueId, WatchedLog, Watcher};
+use labrpc::{Leg, NodeId, What, World};
 use labtrace::variables::{RAFT, SERVICE, Update, Watching};
 use labtrace::{EventKind, Writer};
 use parking_lot::Mutex;
 
 pub(crate) use self::budget::Budget;
 use self::diff::{Baseline, LOG, Log};
+use crate::execution::{CallSite, ExecutionRecorder, Mark};
+use crate::source_files::{Part, part_of};
 
 /// A value with a longer text is not watched. This also ends a `Debug` that prints forever.
 const TEXT_MAX: usize = 32 << 20;
 
-/// Lines in these files and folders are not the student's.
-const KIT: [&str; 6] = ["/", "labrpc/", "tests/", "tools/", "labshard/tests/", "labraft/src/persister.rs"];
-
-type CallSite = &'static Location<'static>;
+/// Probes are ignored after this many without a wait or an event, so that an endless loop is found in the student's code.
+const PROBES_MAX: usize = 200_000;
 
 /// Records the source lines and the variables of a run.
 pub(crate) struct VariableRecorder {
@@ -41,8 +42,11 @@ pub(crate) struct VariableRecorder {
     /// `None` if values are not to be formatted, or no longer.
     budget: Cell<Option<Budget>>,
     values: RefCell<BTreeMap<(usize, ValueId), Value>>,
-    /// The text of each location that is the student's, by line and file.
-    lines: RefCell<BTreeMap<(u32, &'static str), SourceLine>>,
+    execution: Arc<Mutex<ExecutionRecorder>>,
+    /// The number of probes since the last wait or event.
+    probes: Cell<usize>,
+    /// Whether each file is Raft's.
+    files: RefCell<BTreeMap<&'static str, bool>>,
     text: Cell<Text>,
     is_formatting: Cell<bool>,
     /// The log of the value that is being formatted, and whether the value has shown it yet.
@@ -58,16 +62,25 @@ struct Value {
     baseline: Baseline,
     /// The last mutable borrow, until its changes are known.
     pending: Option<Update>,
+    /// Where the statements behind the next changes begin, with the number of events and the time there.
+    since: Option<(Mark, (usize, Duration))>,
 }
 
 impl VariableRecorder {
-    pub(crate) fn new(world: World, trace: Arc<Mutex<Writer>>, budget: Option<Budget>) -> VariableRecorder {
+    pub(crate) fn new(
+        world: World,
+        trace: Arc<Mutex<Writer>>,
+        execution: Arc<Mutex<ExecutionRecorder>>,
+        budget: Option<Budget>,
+    ) -> VariableRecorder {
         VariableRecorder {
             world,
             trace,
             budget: Cell::new(budget),
             values: RefCell::default(),
-            lines: RefCell::default(),
+            execution,
+            probes: Cell::new(0),
+            files: RefCell::default(),
             text: Cell::default(),
             is_formatting: Cell::new(false),
             log: RefCell::default(),
@@ -84,13 +97,18 @@ impl VariableRecorder {
             What::Sent(message) if message.leg == Leg::Reply => {
                 // A service's handler also calls into Raft, but does not reply from there.
                 let is_to_client = message.to.0 as usize > trace.trace().servers;
-                let own = provenance.last_access.filter(|at| !is_to_client || owner(at) != RAFT);
+                let own = provenance.last_access.filter(|at| !is_to_client || !self.is_rafts(at));
                 self.line(own).or_else(|| self.line(provenance.sender))
             }
             What::Sent(_) | What::Saved { .. } => self.line(Some(self.world.last_operation())),
             _ => self.line(provenance.sender.filter(|_| is_apply)),
         };
         trace.set_line(line);
+        self.probes.set(0);
+        self.execution.lock().event(serial, self.running(), provenance, matches!(what, What::Delivered(_)));
+        if let What::NodeCrashed { node, .. } = what {
+            self.execution.lock().crashed(node.0 as usize, self.world.now());
+        }
         if is_apply || matches!(what, What::Delivered(_) | What::Unanswered { .. }) {
             self.world.set_cause(serial as u32);
         }
@@ -102,14 +120,15 @@ impl VariableRecorder {
     }
 
     fn line(&self, at: Option<CallSite>) -> SourceLine {
-        let at = at?;
-        let text = || {
-            let line = source_line(at);
-            // An absolute path on Windows has a second colon.
-            let is_kits = KIT.iter().any(|path| line.starts_with(path)) || line.matches(':').count() > 1;
-            (!is_kits).then(|| line.into())
-        };
-        self.lines.borrow_mut().entry((at.line(), at.file())).or_insert_with(text).clone()
+        self.execution.lock().line(at?)
+    }
+
+    fn is_rafts(&self, at: CallSite) -> bool {
+        *self.files.borrow_mut().entry(at.file()).or_insert_with(|| part_of(at.file()) == Part::Raft)
+    }
+
+    fn running(&self) -> usize {
+        self.world.running_thread() as usize
     }
 
     /// Handles an access. Returns false if watching must be abandoned.
@@ -127,22 +146,39 @@ impl VariableRecorder {
                     0 => kind.to_owned(),
                     others => format!("{kind} {}", others + 1),
                 };
-            values.insert((node, access.id), Value { kind, baseline: Baseline::new(owner), pending: None });
+            values.insert(
+                (node, access.id),
+                Value { kind, baseline: Baseline::new(owner), pending: None, since: None },
+            );
         }
         let Some(value) = values.get_mut(&(node, access.id)) else { return true };
         if is_sample && is_live {
             self.begin(value, access, budget).is_initial = is_new;
         }
-        let is_due = value.pending.is_some() && (is_new || budget.allows(self.trace.lock().added()));
+        let now = (self.trace.lock().added(), self.world.now());
+        // An atomic or a cell changes without a mutable borrow, so no line may be blamed for it.
+        let is_checked = match access.kind {
+            AccessKind::Write => budget.allows(now.0),
+            kind => kind == AccessKind::Release && budget.is_exempt(now.0),
+        };
+        if value.pending.is_none() && is_checked && is_live {
+            value.pending = Some(Update { after: now.0, at: now.1, node, ..Update::default() });
+        }
+        let is_due = value.pending.is_some() && (is_new || budget.allows(now.0));
         if is_due && !self.compare(value, access, budget) {
             return false;
+        }
+        if value.pending.is_none()
+            && (access.kind == AccessKind::Write || matches!(access.id, ValueId::Type(_)))
+        {
+            value.since = Some((self.execution.lock().mark(self.running(), access.at), now));
         }
         match access.kind {
             AccessKind::Write if is_live => _ = self.begin(value, access, budget),
             AccessKind::Release if is_live => {
                 let provenance = self.world.provenance();
                 if let Some(cause) = provenance.cause {
-                    let is_rafts = provenance.last_access.is_some_and(|at| owner(at) == RAFT);
+                    let is_rafts = provenance.last_access.is_some_and(|at| self.is_rafts(at));
                     self.trace.lock().set_handler_line(
                         cause as usize,
                         self.line(provenance.last_access),
@@ -164,16 +200,14 @@ impl VariableRecorder {
         if value.pending.is_some() {
             // The changes of several borrows are now mixed.
             trace.set_watching(Watching::Sampled);
+            value.since = None;
             return value.pending.insert(update);
         }
         let provenance = self.world.provenance();
         update.line = self.line(Some(access.at)).or_else(|| self.line(provenance.last_access));
         update.cause = provenance.cause.map(|cause| cause as usize);
-        update.thread = match ThreadInfo::current().map(|thread| thread.role) {
-            Some(ThreadRole::Named(name)) => name,
-            Some(ThreadRole::Handler(kind)) => format!("{kind} handler"),
-            role => role.map(|role| role.to_string()).unwrap_or_default(),
-        };
+        update.thread = self.execution.lock().title(self.running());
+        update.activation = self.execution.lock().activation_of(self.running());
         trace.set_watching(if matches!(access.id, ValueId::Type(_)) {
             Watching::Polled
         } else {
@@ -197,8 +231,17 @@ impl VariableRecorder {
         let clock_offset = self.world.now().as_nanos() as i128 - local.as_nanos() as i128;
         let writes = value.baseline.update(&text.0, clock_offset);
         let is_affordable = budget.spend(text.0.len() + value.baseline.log.len() / 2, writes.len());
+        let since = value.since.take().filter(|_| self.probes.get() < PROBES_MAX);
         if !writes.is_empty() {
-            self.trace.lock().update(Update { writes, ..update });
+            let (execution, mut trace) = (self.execution.lock(), self.trace.lock());
+            let steps = since
+                .map(|(mark, _)| execution.steps_between(mark, execution.mark(self.running(), access.at)));
+            let updates = attribution::by_statement(
+                Update { writes, ..update },
+                &steps.unwrap_or_default(),
+                since.unwrap_or_default().1,
+            );
+            updates.into_iter().for_each(|update| trace.update(update));
         }
         self.text.set(text);
         is_affordable
@@ -218,6 +261,22 @@ impl Watcher for VariableRecorder {
         self.budget.set(is_intact.then_some(budget));
         if !is_intact {
             self.trace.lock().set_watching(Watching::Failed);
+        }
+    }
+
+    fn thread(&self, serial: u32, event: ThreadEvent) {
+        self.probes.set(0);
+        labrpc::unmetered(|| self.execution.lock().thread_event(serial as usize, event, self.world.now()));
+    }
+
+    fn statement(&self, serial: u32, function: &'static Function, index: usize) {
+        // The kit's own calls to `Debug` are no part of the run.
+        if self.probes.get() < PROBES_MAX && !self.is_formatting.get() && !self.trace.is_locked() {
+            self.probes.update(|count| count + 1);
+            let (cause, now) = (self.world.provenance().cause.map(|cause| cause as usize), self.world.now());
+            labrpc::unmetered(|| {
+                self.execution.lock().statement(serial as usize, function, index, cause, now)
+            });
         }
     }
 
@@ -242,11 +301,10 @@ impl Watcher for VariableRecorder {
 
 /// The heading for the variables of a value that is created at this line.
 fn owner(at: CallSite) -> &'static str {
-    let path = || at.file().trim_end_matches(".rs").rsplit(['/', '\\']);
-    match path().rfind(|part| ["raft", "server"].contains(part)) {
-        Some("raft") => RAFT,
-        Some(_) => SERVICE,
-        None => path().next().unwrap_or_default(),
+    match part_of(at.file()) {
+        Part::Raft => RAFT,
+        Part::Service => SERVICE,
+        _ => at.file().trim_end_matches(".rs").rsplit(['/', '\\']).next().unwrap_or_default(),
     }
 }
 

@@ -3,6 +3,8 @@
 //! The format is not stable, and a hand-written `Debug` can print anything. Whatever is not a struct, a list, a map or a
 //! set is therefore a single value.
 
+use std::collections::BTreeMap;
+
 /// Structs that are nested more deeply are single values.
 const DEPTH_MAX: usize = 6;
 
@@ -11,7 +13,7 @@ const WHOLE: &str = "value";
 
 /// A field of a struct, at any depth.
 pub(super) struct Leaf<'a> {
-    /// Such as `persistent.log`.
+    /// Such as `persistent.log` or `shards[1].data`.
     pub(super) name: String,
     pub(super) text: &'a str,
     /// True if `text` is only the name of a struct or an enum variant, whose fields follow.
@@ -27,6 +29,12 @@ pub(super) fn fields(text: &str) -> Vec<Leaf<'_>> {
 
 fn flatten<'a>(path: String, text: &'a str, depth: usize, leaves: &mut Vec<Leaf<'a>>) {
     let name = if path.is_empty() { WHOLE.into() } else { path.clone() };
+    if let Some(elements) = nested_elements(text).filter(|_| depth < DEPTH_MAX) {
+        leaves.push(Leaf { name: name.clone(), text: "..", is_parent: true });
+        return elements
+            .into_iter()
+            .for_each(|(key, text)| flatten(format!("{name}[{key}]"), text, depth + 1, leaves));
+    }
     let Some((parent, fields)) = as_struct(text).filter(|_| depth < DEPTH_MAX) else {
         return leaves.push(Leaf { name, text, is_parent: false });
     };
@@ -35,6 +43,23 @@ fn flatten<'a>(path: String, text: &'a str, depth: usize, leaves: &mut Vec<Leaf<
         let path = if path.is_empty() { field.into() } else { [&path, ".", field].concat() };
         flatten(path, text, depth + 1, leaves);
     }
+}
+
+/// The keys and values of a small collection whose elements contain maps or sets, such as an array of shards.
+fn nested_elements(text: &str) -> Option<Vec<(String, &str)>> {
+    const ELEMENTS_MAX: usize = 64;
+    fn has_map(text: &str) -> bool {
+        text.starts_with('{')
+            || as_struct(text).is_some_and(|(_, fields)| fields.iter().any(|(_, text)| has_map(text)))
+    }
+    if !text.starts_with(['[', '{']) || !(text.starts_with("[{") || text.contains(": {")) {
+        return None;
+    }
+    let elements = match list(text) {
+        Some(list) => Vec::from_iter((0..).map(|at: usize| at.to_string()).zip(list)),
+        None => BTreeMap::from_iter(map(text)?).into_iter().map(|(key, value)| (key.into(), value)).collect(),
+    };
+    (elements.len() <= ELEMENTS_MAX && elements.iter().any(|(_, text)| has_map(text))).then_some(elements)
 }
 
 /// The name and the fields of `Name { a: 1 }`, or of a wrapper such as `Name(Inner { a: 1 })`.

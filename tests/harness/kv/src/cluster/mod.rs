@@ -354,17 +354,14 @@ impl KvCluster {
         asked: &[SentRequest],
     ) -> Violation {
         let blockers = self.blockers(asked);
-        let mut shown = Vec::from_iter(self.threads_of(operation).into_iter().map(|thread| thread.stuck));
-        shown.extend(blockers.iter().cloned());
-        let lines: String = shown.iter().map(|stuck| format!("\n  {stuck}")).collect();
-        let whose =
-            if blockers.is_empty() { "Its threads" } else { "Its threads, and blocked server threads" };
+        let shown = Vec::from_iter(self.threads_of(operation).into_iter().map(|thread| thread.stuck));
+        self.context().involve(rule::OPERATION_RETURNS, [self.clients[operation.client].node]);
         let violation = Violation::new(
             rule::OPERATION_RETURNS,
             format!("{operation}, invoked at {:.3} s, returns", begun.as_secs_f64()),
             format!(
                 "{operation} has not returned after {} s without faults.\nThe client is still waiting; \
-                 {}. {whose}:{lines}",
+                 {}.",
                 OPERATION_WITHIN.as_secs(),
                 tally("it", asked)
             ),
@@ -379,7 +376,6 @@ impl KvCluster {
     /// The server threads that are blocking these requests: the requests' handlers, and threads that have been
     /// blocked for a long time on a lock or a full channel. Any other waiting thread may simply be idle.
     fn blockers(&self, asked: &[SentRequest]) -> Vec<Stuck> {
-        const SHOWN: usize = 6;
         /// Longer than any thread waits while its server is making progress.
         const LONG: Duration = Duration::from_secs(1);
         let waiting = |server: ServerId| self.world().thread_dump(node_of(server));
@@ -406,7 +402,6 @@ impl KvCluster {
                 shown.push(stuck);
             }
         }
-        shown.truncate(SHOWN);
         shown
     }
 

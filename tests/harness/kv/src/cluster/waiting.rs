@@ -21,9 +21,10 @@ impl KvCluster {
                 // If the client is now waiting on a later call, `server` did fail the request.
                 let reply = WaitReason::Reply(node_of(server));
                 let threads = self.threads_of(&pending.call);
-                let mut calls =
-                    threads.iter().filter(|thread| thread.reason == reply).map(|thread| &thread.stuck);
-                let Some(call) = calls.find(|thread| thread.since <= begun) else { break };
+                if !threads.iter().any(|thread| thread.reason == reply && thread.stuck.since <= begun) {
+                    break;
+                }
+                self.context().involve(rule::HANDLER_LETS_GO, [node_of(server)]);
                 self.servers.fail(
                     rule::HANDLER_LETS_GO,
                     format_args!(
@@ -32,7 +33,7 @@ impl KvCluster {
                     ),
                     format_args!(
                         "{} was sent to S{server}, an isolated server that still considers itself leader; \
-                         that server has not replied after {} s:\n  {call}",
+                         that server has not replied after {} s",
                         pending.call,
                         waited.as_secs()
                     ),

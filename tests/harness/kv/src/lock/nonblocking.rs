@@ -11,9 +11,6 @@ use super::history::LockHistory;
 /// The limit, which excludes pauses and stalls. A correct method takes microseconds.
 const RETURNS_WITHIN: Duration = Duration::from_millis(250);
 
-/// The maximum number of threads that a report lists.
-const THREADS_SHOWN: usize = 4;
-
 /// Times one client's calls.
 pub(super) struct NonBlockingCalls {
     world: World,
@@ -62,19 +59,14 @@ impl NonBlockingCalls {
         if taken <= RETURNS_WITHIN || !self.world.is_up(self.node) {
             return;
         }
-        let mut waiting = self.world.waiting_threads(self.node);
-        if waiting.iter().any(|stuck| stuck.holder.is_some()) {
-            waiting.retain(|stuck| stuck.holder.is_some());
-        }
-        let threads: String =
-            waiting.iter().take(THREADS_SHOWN).map(|stuck| format!("\n  {stuck}")).collect();
         let program = self.program;
+        self.history.involve(rule, program);
         self.history.fail(
             rule,
             format!("C{program}'s `{method}` returns within {} ms", RETURNS_WITHIN.as_millis()),
             format!(
                 "C{program}'s `{method}` blocks\nThe call has taken {} ms. It must not wait for the store, or for \
-                 a mutex that another thread holds during a store operation.{threads}",
+                 a mutex that another thread holds during a store operation.",
                 taken.as_millis()
             ),
         );

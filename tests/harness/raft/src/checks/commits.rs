@@ -133,9 +133,7 @@ impl ClusterState {
             return Violation::new(
                 rule::COMMITTED_ONCE_STORED,
                 format!("{needed} store entry {index} before it is committed"),
-                format!(
-                    "{who} entry {index} as committed, but no such entry has been observed on any server"
-                ),
+                format!("{who} entry {index} as committed, but no follower has been seen to store it"),
             );
         };
         let entry = entry_id(index, term);

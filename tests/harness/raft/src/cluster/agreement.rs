@@ -154,10 +154,11 @@ impl Cluster {
         servers: usize,
         make: impl Fn(&mut Cluster) -> Command,
     ) -> (ServerId, EntryId) {
-        let deadline = self.deadline(AGREED_AT_LAST);
+        let (deadline, mut attempts) = (self.deadline(AGREED_AT_LAST), 0);
         loop {
             let (command, snapshots) = (make(self), self.services.snapshotted());
             if let Some((leader, started)) = self.start_with_a_leader(&command) {
+                attempts += 1;
                 if self.wait_applied(leader, started, &command, servers) == Waited::Applied {
                     let servers = self.required(servers);
                     self.context()
@@ -171,12 +172,14 @@ impl Cluster {
                 self.sleep(POLL_INTERVAL);
             }
             if deadline.has_passed() {
+                self.involve_slowest(rule::AGREEMENT);
                 self.fail(
                     rule::AGREEMENT,
                     format_args!("{} servers apply a fresh command", self.required(servers)),
                     format_args!(
-                        "failed to reach agreement after {} s: the leader keeps changing",
-                        AGREED_AT_LAST.as_secs()
+                        "failed to reach agreement after {} s; commands submitted: {attempts}; {}",
+                        AGREED_AT_LAST.as_secs(),
+                        self.applied_indexes()
                     ),
                 );
             }
@@ -294,17 +297,30 @@ impl Cluster {
         AGREED_WITHIN + PER_ENTRY_OF_CONFLICT * index as u32
     }
 
+    /// Names the server that has applied the least, unless all are level, in which case reports show the leader.
+    fn involve_slowest(&self, rule: rule::Rule) {
+        let (servers, applied) =
+            (self.connected_voters(), |server: &ServerId| self.services.applied(*server));
+        let slowest = servers.iter().copied().min_by_key(applied);
+        let behind = slowest.filter(|slowest| servers.iter().any(|other| applied(other) > applied(slowest)));
+        self.context().involve(rule, behind.map(|server| self.node(server)));
+    }
+
+    fn applied_indexes(&self) -> String {
+        let all = (0..self.len()).map(|server| format!("S{server} {}", self.services.applied(server)));
+        format!("last applied indexes: {}", Vec::from_iter(all).join(", "))
+    }
+
     fn not_agreed(&self, index: Index, servers: usize, what: &str) -> Violation {
-        let have: Vec<String> =
-            (0..self.len()).map(|server| format!("S{server} {}", self.services.applied(server))).collect();
+        self.involve_slowest(rule::COMMAND_APPLIED_EVERYWHERE);
         Violation::new(
             rule::COMMAND_APPLIED_EVERYWHERE,
             format!("{servers} servers apply entry {index} within {:?}", self.bound_for(index)),
             format!(
                 "failed to reach agreement on entry {index}: {what}, but only {} of {servers} servers have \
-                 applied it; last applied indexes: {}{}",
+                 applied it; {}{}",
                 self.n_committed(index),
-                have.join(", "),
+                self.applied_indexes(),
                 self.needs_snapshot(index).unwrap_or_default()
             ),
         )

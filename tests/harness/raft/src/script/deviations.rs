@@ -33,29 +33,12 @@ impl Script {
             // S0 may be waiting for a reply to that request.
             Some(kind) => not_judged(&format!("also sends {kind} requests")),
             None => {
-                // `ignores_candidates` changes S0's term. The note is about now, not about an earlier violation.
+                // `ignores_candidates` takes time, and changes S0's term. The note is about now, not about an earlier violation.
                 let note = self.expected_term.note().filter(|_| violation.at.is_zero());
-                self.ignores_candidates().unwrap_or_else(|| with_note(self.with_busy_thread(violation), note))
+                let at = if violation.at.is_zero() { self.now() } else { violation.at };
+                self.ignores_candidates().unwrap_or_else(|| with_note(Violation { at, ..violation }, note))
             }
         }
-    }
-
-    /// Appends a note about any thread of S0 that has been blocked for a second or more and may explain the lack of
-    /// progress.
-    fn with_busy_thread(&self, mut violation: Violation) -> Violation {
-        let waiting = self.world().thread_dump(node_of(S0));
-        let since = |stuck: &Stuck| self.now().saturating_sub(stuck.since);
-        let busy = stuck_event_loop(&waiting).filter(|thread| since(&thread.stuck) >= Duration::from_secs(1));
-        if let Some(thread) =
-            busy.filter(|_| violation.rule.is_about_timeout() && !violation.seen.contains('\n'))
-        {
-            let (role, stuck, place) = (&thread.role, &thread.stuck, &thread.stuck.place.line);
-            let (what, seconds) = (&stuck.waiting_for, since(stuck).as_secs_f64());
-            violation.seen.push_str(&format!(
-                "\nMeanwhile, thread {role} has been waiting for {what} at {place} for {seconds:.1} s."
-            ));
-        }
-        violation
     }
 
     /// Records whether S0's reply shows that it ignored a vote request, although its membership is fixed.

@@ -241,7 +241,7 @@ impl CallLog {
         let is_shown = |note: &&Note| match note.topic {
             _ if !(begun..=end).contains(&note.at) => false,
             Topic::Move(shard) => involved().any(|attempt| attempt.participants.contains(&shard)),
-            Topic::Crash | Topic::Pause => {
+            Topic::Crash | Topic::Fault => {
                 self.group_of(note.node).is_some()
                     || involved().any(|attempt| attempt.coordinator.node == note.node)
             }

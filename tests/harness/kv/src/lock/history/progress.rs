@@ -8,6 +8,12 @@ use harness_core::rule;
 use super::{LockHistory, Phase, State};
 
 impl LockHistory {
+    /// Makes the report on a violation of `rule` show the threads of this program.
+    pub(in crate::lock) fn involve(&self, rule: rule::Rule, program: usize) {
+        let nodes = self.context.nodes();
+        self.context.involve(rule, [nodes.of(nodes.servers + program)]);
+    }
+
     /// Checks that a healthy holder keeps the lock, and that the lock changes hands within the time limit. The store
     /// has been healthy since `healthy`. `other_lock` describes a second lock, for the report.
     pub(in crate::lock) fn check_progress(&self, healthy: Duration, other_lock: impl FnOnce() -> String) {
@@ -18,6 +24,7 @@ impl LockHistory {
         }
         let stuck = self.entries.lock().releasing(healthy, now);
         if let Some((program, waited)) = stuck {
+            self.involve(rule::RELEASE_RETURNS, program);
             self.fail(
                 rule::RELEASE_RETURNS,
                 format!("C{program}'s `release` returns"),
@@ -32,6 +39,7 @@ impl LockHistory {
             return;
         };
         let why = if is_free { "no client is using it" } else { "its holder is unresponsive" };
+        self.involve(rule::LOCK_IS_TAKEN, program);
         self.fail(
             rule::LOCK_IS_TAKEN,
             format!("C{program}'s `acquire` returns within {:.1} s", limit.as_secs_f64()),

@@ -1,0 +1,98 @@
+//! The diagnostic reruns of a recorded run, whose verdict is already settled.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use labgrading::Test;
+use labrpc::{Config, Recording};
+use labtrace::Symptom;
+use parking_lot::Mutex;
+
+use super::run::{RunSpec, SeedRun, simulate};
+use super::scenario::Scenario;
+use crate::context::Context;
+use crate::variables::Budget;
+
+/// The spurious wake-ups to try on a run that has timed out.
+pub(super) fn wake_ups(recorded: &SeedRun) -> Vec<(usize, Duration)> {
+    const COST_MAX: u64 = 1_000_000;
+    match (&recorded.outcome, &recorded.trace) {
+        (Err(violation), Some(trace))
+            if violation.rule.symptom() == Symptom::Timeout && recorded.cost < COST_MAX =>
+        {
+            trace.wake_ups_to_try(violation.at)
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Wakes the threads that wait on a condition variable, which is always legal, and notes if that overcomes the timeout.
+fn with_lost_wake_up(run: RunSpec<'_>, config: Config, recorded: SeedRun) -> SeedRun {
+    let wake_ups = wake_ups(&recorded);
+    let (Err(violation), false) = (recorded.outcome.clone(), wake_ups.is_empty()) else { return recorded };
+    let body = run.scenario.body.clone();
+    let body = Arc::new(move |context: &Context| {
+        wake_ups.iter().for_each(|&(thread, at)| context.world().wake_spuriously(thread as u32, at));
+        body(context);
+    });
+    let scenario = &Scenario { body, ..run.scenario.clone() };
+    let test = &Test {
+        time_limit_s: run.test.time_limit_s.min(recorded.virtual_time.as_secs() + 5),
+        ..run.test.clone()
+    };
+    let (rerun, mut recorded) = repeat(RunSpec { scenario, test, ..run }, config, recorded, None);
+    let got_further = rerun
+        .outcome
+        .err()
+        .is_none_or(|other| other.at > violation.at && other.expected != violation.expected);
+    if let (Some(trace), Some(rerun), true) = (&mut recorded.trace, &rerun.trace, got_further) {
+        trace.note_lost_wake_up(rerun, violation.at);
+    }
+    recorded
+}
+
+/// Returns the rerun, and then `recorded`.
+fn repeat(run: RunSpec<'_>, config: Config, recorded: SeedRun, budget: Option<Budget>) -> (SeedRun, SeedRun) {
+    /// Formatting the largest state that is watched takes a fraction of this CPU time.
+    const STUCK_AFTER: Duration = Duration::from_secs(2);
+    let (_alone, enforced) = (ONE_RERUN.lock(), recorded.enforced);
+    *REPEATED.lock() = Some(recorded);
+    let config =
+        Config { record: Recording::Details, stuck_after: config.stuck_after.min(STUCK_AFTER), ..config };
+    let rerun = simulate(run, config, enforced, budget);
+    (rerun, REPEATED.lock().take().expect("only a fatal failure takes it"))
+}
+
+/// Repeats a `recorded` run, and adds any lost wake-up and the watched variables to its trace. These are most
+/// detailed just before `focus`.
+///
+/// Nothing else runs the student's `Debug` code, and nothing but the variables is taken from the rerun. If that code
+/// never returns, the hook for fatal failures finds the recorded run through [`interrupted_rerun`].
+pub(super) fn diagnosed(run: RunSpec<'_>, config: Config, recorded: SeedRun, focus: Duration) -> SeedRun {
+    let recorded = with_lost_wake_up(run, config.clone(), recorded);
+    let Some(trace) = recorded.trace.as_ref().filter(|_| recorded.is_watchable()) else { return recorded };
+    let budget = Budget::new(recorded.steps, trace.added_by(focus));
+    let (rerun, mut recorded) = repeat(run, config, recorded, Some(budget));
+    let is_same = (rerun.trace_hash, rerun.virtual_time) == (recorded.trace_hash, recorded.virtual_time);
+    match &mut recorded.trace {
+        // Where a hash map's order is random, runs also diverge without a fault in `Debug`.
+        Some(trace) if !is_same && !labrpc::is_std_seeded() => trace.note_omission(
+            "variables are missing because the run did not replay: on this machine, the seed does not control `HashMap` \
+             or std's clocks",
+        ),
+        Some(trace) => trace.add_variables(rerun.trace.filter(|_| is_same)),
+        None => {}
+    }
+    recorded
+}
+
+/// The run that [`diagnosed`] is repeating, and the lock that admits one such rerun at a time.
+static REPEATED: Mutex<Option<SeedRun>> = Mutex::new(None);
+static ONE_RERUN: Mutex<()> = Mutex::new(());
+
+/// The recorded run, if a fatal failure has occurred only in its rerun.
+pub(super) fn interrupted_rerun() -> Option<SeedRun> {
+    let mut recorded = REPEATED.lock().clone()?;
+    recorded.trace.as_mut()?.add_variables(None);
+    Some(recorded)
+}

@@ -1,0 +1,44 @@
+//! Attributes the changes of one borrow to the statements that ran during it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use labtrace::variables::Update;
+
+use crate::execution::Step;
+
+/// Splits `whole` into an update for each statement. A change that no statement names keeps the borrow's line and time.
+/// No change is earlier than `since`, which is a number of events and a time.
+pub(super) fn by_statement(whole: Update, steps: &[Step], since: (usize, Duration)) -> Vec<Update> {
+    if steps.is_empty() {
+        return vec![whole];
+    }
+    let (mut updates, borrow) = (BTreeMap::new(), Update { writes: Vec::new(), ..whole.clone() });
+    for writes in whole.by_field() {
+        // An assignment to a whole struct counts only if no statement names the field itself.
+        let naming = |name| Vec::from_iter(steps.iter().filter(|step| step.statement.writes.contains(&name)));
+        let candidates =
+            writes[0].field.segments().rev().map(naming).find(|found| !found.is_empty()).unwrap_or_default();
+        let mut statements = Vec::new();
+        for step in &candidates {
+            statements.retain(|line| *line != step.line);
+            statements.push(step.line.clone());
+        }
+        let last = candidates.last();
+        let update =
+            updates.entry((last.map(|step| step.number), statements.clone())).or_insert_with(|| match last {
+                None => borrow.clone(),
+                Some(step) => Update {
+                    after: step.after.max(since.0),
+                    at: step.at.max(since.1),
+                    line: Some(step.line.clone()),
+                    statements,
+                    activation: Some(step.activation),
+                    cause: step.cause,
+                    ..borrow.clone()
+                },
+            });
+        update.writes.extend_from_slice(writes);
+    }
+    updates.into_values().collect()
+}

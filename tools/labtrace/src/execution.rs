@@ -1,0 +1,219 @@
+//! What the threads of a run did between its events: where they waited, and which statements they ran.
+//!
+//! Threads are identified by their serial numbers, and so are events. A long run keeps only its later waits and
+//! activations, which therefore have IDs.
+
+use std::collections::BTreeSet;
+use std::ops::{Range, RangeInclusive};
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+/// `path:line` in the student's code.
+pub type Location = Arc<str>;
+
+#[derive(Clone, Debug, Default)]
+pub struct Execution {
+    pub threads: Vec<Thread>,
+    pub waits: Vec<Wait>,
+    pub activations: Vec<Activation>,
+    /// Each distinct sequence of statements. Identical iterations of a loop appear once.
+    pub paths: Vec<Vec<usize>>,
+    pub statements: Vec<Statement>,
+    pub functions: Vec<Function>,
+    /// One for each event.
+    pub origins: Vec<Origin>,
+    /// The students' files that this run has used.
+    pub files: Vec<SourceFile>,
+    /// The nodes that have run the student's code.
+    pub nodes: BTreeSet<usize>,
+    /// Some of the waits that ended before this time have been dropped.
+    pub complete_from: Duration,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct SourceFile {
+    pub path: String,
+    /// Its `labgrading::text_hash` when it was compiled.
+    pub hash: Option<u32>,
+    #[serde(skip)]
+    pub is_rafts: bool,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Thread {
+    pub node: usize,
+    /// Its given name, or else its first traced function.
+    pub name: Option<Arc<str>>,
+    /// `None` for a handler, or a thread on which the test calls the student's code.
+    pub spawned_at: Option<Location>,
+    pub began: Duration,
+    pub ended: Option<Duration>,
+    /// True if it ended by returning.
+    pub has_exited: bool,
+    pub last_wait: Option<usize>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum WaitKind {
+    /// A thread's first wait, which its parent or a request ends at once.
+    #[default]
+    Start,
+    Lock,
+    FullChannel,
+    Reply,
+    Message,
+    Select,
+    Notification,
+    Join,
+    Sleep,
+    Disk,
+    Stall,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Wait {
+    pub id: usize,
+    pub thread: usize,
+    pub kind: WaitKind,
+    pub line: Option<Location>,
+    pub since: Duration,
+    /// `None` if the thread never ran again.
+    pub until: Option<Duration>,
+    pub has_timed_out: bool,
+    /// The node whose reply it awaits.
+    pub callee: Option<usize>,
+    /// The thread that holds the lock, and where it took it.
+    pub holder: Option<(usize, Option<Location>)>,
+    /// The same thread's previous wait.
+    pub previous: Option<usize>,
+    pub waker: Option<Waker>,
+    /// The receipt of the message that ended it.
+    pub receipt: Option<usize>,
+}
+
+/// The thread that ended a wait.
+#[derive(Clone, Debug)]
+pub struct Waker {
+    pub thread: usize,
+    /// Its own last wait.
+    pub wait: Option<usize>,
+    pub line: Option<Location>,
+}
+
+/// What a thread runs between two waits, not counting those for a lock, the disk or the CPU.
+#[derive(Clone, Debug, Default)]
+pub struct Activation {
+    pub id: usize,
+    pub thread: usize,
+    pub at: Duration,
+    /// The event that it handles.
+    pub cause: Option<usize>,
+    pub path: usize,
+    /// True if its end was not recorded, because it was too long.
+    pub is_truncated: bool,
+}
+
+/// As in `labrpc::watching`, but with indices into [`Execution::statements`].
+#[derive(Clone, Debug)]
+pub struct Statement {
+    pub line: Location,
+    pub function: usize,
+    pub parent: Option<usize>,
+    pub block: usize,
+    pub body: usize,
+    pub is_condition: bool,
+    pub writes: &'static [&'static str],
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Function {
+    pub name: String,
+    pub file: String,
+    pub lines: RangeInclusive<usize>,
+    #[serde(skip)]
+    pub statements: Range<usize>,
+}
+
+/// The state of the thread on which an event occurred.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Origin {
+    pub wait: Option<usize>,
+    pub activation: Option<usize>,
+    /// The event that it was handling.
+    pub cause: Option<usize>,
+    /// The thread whose message it had last received on a channel.
+    pub sender: usize,
+}
+
+/// Where a check has found a violation.
+#[derive(Clone, Debug, Default)]
+pub struct Involvement {
+    /// Most relevant first.
+    pub nodes: Vec<usize>,
+    /// The letter of the check's cluster.
+    pub letter: char,
+    /// The thread on which the check ran.
+    pub thread: usize,
+}
+
+/// The path and the line number of a location.
+pub fn split(location: &str) -> Option<(&str, usize)> {
+    let (path, line) = location.rsplit_once(':')?;
+    Some((path, line.parse().ok()?))
+}
+
+/// The function that contains a location.
+pub(crate) fn function_at<'a>(functions: &'a [Function], location: &str) -> Option<&'a Function> {
+    let (path, line) = split(location)?;
+    functions.iter().find(|function| function.lines.contains(&line) && function.file == path)
+}
+
+impl Thread {
+    pub fn title(&self) -> String {
+        match (&self.name, &self.spawned_at) {
+            (Some(name), _) => name.to_string(),
+            (None, Some(line)) => format!("spawned at {}", line.rsplit('/').next().unwrap_or_default()),
+            (None, None) => "test".into(),
+        }
+    }
+}
+
+impl Execution {
+    pub(crate) fn wait(&self, id: Option<usize>) -> Option<&Wait> {
+        Some(&self.waits[self.waits.binary_search_by_key(&id?, |wait| wait.id).ok()?])
+    }
+
+    /// A wait and its thread's earlier ones, most recent first.
+    pub(crate) fn waits_of(&self, last: Option<usize>) -> impl Iterator<Item = &Wait> {
+        std::iter::successors(self.wait(last), |wait| self.wait(wait.previous))
+    }
+
+    pub(crate) fn activation(&self, id: Option<usize>) -> Option<&Activation> {
+        Some(&self.activations[self.activations.binary_search_by_key(&id?, |one| one.id).ok()?])
+    }
+
+    /// When a wait ended, by a wake-up or by a crash.
+    pub(crate) fn end_of(&self, wait: &Wait) -> Duration {
+        wait.until.or(self.threads[wait.thread].ended).unwrap_or(Duration::MAX)
+    }
+
+    /// The waits in the student's code that are in progress at time `at`.
+    pub(crate) fn waits_at(&self, at: Duration) -> impl Iterator<Item = &Wait> {
+        self.waits
+            .iter()
+            .filter(move |wait| wait.line.is_some() && wait.since <= at && at < self.end_of(wait))
+    }
+
+    pub(crate) fn is_rafts(&self, location: &str) -> bool {
+        self.files.iter().any(|file| file.is_rafts && location.starts_with(&file.path))
+    }
+
+    /// A location, after the name of its function if that is known.
+    pub(crate) fn named(&self, location: &str) -> String {
+        function_at(&self.functions, location)
+            .map_or(location.into(), |function| format!("{}, {location}", function.name))
+    }
+}

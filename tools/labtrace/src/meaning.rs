@@ -1,0 +1,117 @@
+//! Decides what a student's field means, from its name. Nothing else interprets names.
+
+use crate::variables::{Field, RAFT};
+
+/// What a variable or a rule is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Subject {
+    /// The current term.
+    Term,
+    /// Votes, whether granted or received.
+    Vote,
+    /// Follower, candidate or leader.
+    Role,
+    /// The election and heartbeat timers.
+    Timer,
+    /// The log's entries.
+    Log,
+    /// What a leader sends next.
+    Next,
+    /// What a leader knows to be replicated.
+    Match,
+    /// The commit index.
+    Commit,
+    /// What Raft has delivered to its service.
+    Applied,
+    /// The snapshot, and the entries that it covers.
+    Snapshot,
+    /// Any variable of a server outside Raft.
+    Service,
+    /// A client, a lock or a controller.
+    Client,
+    /// A copy of another variable, such as the last value that was saved.
+    Bookkeeping,
+    /// Any other variable of Raft.
+    Other,
+}
+
+use Subject::{Applied, Commit, Log, Match, Next, Role, Snapshot, Term, Timer, Vote};
+
+/// Parts of field names. The first match applies. A wrong match only changes which true facts a report shows.
+const PARTS: [(&[&str], Subject); 11] = [
+    (&["snapshot", "included"], Snapshot),
+    (&["next"], Next),
+    (&["match"], Match),
+    (&["commit"], Commit),
+    (&["appl"], Applied),
+    (&["vote"], Vote),
+    (&["log", "entries"], Log),
+    (&["term"], Term),
+    (&["progress", "follower"], Next),
+    (&["role", "state", "is_leader"], Role),
+    (&["election", "deadline", "time", "heartbeat", "heard", "contact"], Timer),
+];
+
+impl Subject {
+    /// The subject that the name of a Raft server's field suggests.
+    pub(crate) fn suggested_by(name: &str) -> Option<Subject> {
+        PARTS
+            .iter()
+            .find(|(parts, _)| parts.iter().any(|part| name.contains(part)))
+            .map(|(_, subject)| *subject)
+    }
+
+    pub(crate) fn is_rafts(self) -> bool {
+        !matches!(self, Subject::Service | Subject::Client)
+    }
+}
+
+impl Field {
+    pub(crate) fn is_rafts(&self) -> bool {
+        self.owner.starts_with(RAFT)
+    }
+
+    /// What the field is probably about. `is_primary` is true if it is known not to be a copy.
+    pub(crate) fn subject(&self, is_primary: bool) -> Subject {
+        match Subject::suggested_by(self.short_name()).or_else(|| Subject::suggested_by(&self.name)) {
+            _ if !self.is_rafts() => Subject::Service,
+            _ if self.name.contains("saved") && !is_primary => Subject::Bookkeeping,
+            found => found.unwrap_or(Subject::Other),
+        }
+    }
+
+    /// The subject of which this is the skeleton's own variable, so that tables and pictures can show its value.
+    pub(crate) fn standard(&self) -> Option<Subject> {
+        Some(match self.short_name() {
+            _ if !self.is_rafts() => return None,
+            "current_term" => Term,
+            "term" if self.name == "term" => Term,
+            "voted_for" => Vote,
+            "role" => Role,
+            "election_due" | "election_deadline" => Timer,
+            "log" | "logs" => Log,
+            "entries" if ["log.entries", "logs.entries"].contains(&self.name.as_str()) => Log,
+            "next_index" => Next,
+            "match_index" => Match,
+            "commit_index" => Commit,
+            "last_applied" => Applied,
+            "last_included" => Snapshot,
+            _ => return None,
+        })
+    }
+
+    /// True if it holds the role, given its first value.
+    pub fn is_role(&self, initial: &str) -> bool {
+        initial == "Follower" || self.standard() == Some(Role)
+    }
+
+    /// True if a list of this many numbers up to 255 is a byte string, rather than terms or indexes.
+    pub fn is_bytes(&self, length: usize) -> bool {
+        match Subject::suggested_by(self.short_name()) {
+            Some(Snapshot) => self.name.ends_with("snapshot") || length > 16,
+            Some(Term | Log) => false,
+            _ => length > 64,
+        }
+    }
+}
