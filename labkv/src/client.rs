@@ -26,6 +26,7 @@ struct State {
     leader: usize,
 }
 
+#[labrpc::traced]
 impl KvClient for Client {
     fn make(servers: Vec<Peer>) -> Client {
         Client { servers, state: Mutex::default() }

@@ -41,6 +41,7 @@ struct Record {
     beats: u64,
 }
 
+#[labrpc::traced]
 impl Display for Record {
     /// Formats the record as a value for the store.
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -48,6 +49,7 @@ impl Display for Record {
     }
 }
 
+#[labrpc::traced]
 impl Record {
     /// Parses a value from the store. An empty value means that the lock has never been held.
     fn parse(value: &str) -> Record {
@@ -57,6 +59,7 @@ impl Record {
     }
 }
 
+#[labrpc::traced]
 impl KvLock for Lock {
     fn make(servers: Vec<Peer>, name: &str, lease: Duration) -> Arc<Lock> {
         Arc::new(Lock { name: name.into(), lease, servers, state: Mutex::default() })
@@ -79,6 +82,7 @@ impl KvLock for Lock {
 #[derive(Debug, Default)]
 pub struct Guard {}
 
+#[labrpc::traced]
 impl KvGuard for Guard {
     fn admits(&mut self, token: Token) -> bool {
         todo!("3E: reject a fencing token that is lower than one already accepted")

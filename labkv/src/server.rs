@@ -51,6 +51,7 @@ struct Operation {
     write: Option<Write>,
 }
 
+#[labrpc::traced]
 impl KvService for KvServer {
     fn make(
         raft: Arc<Raft>,
@@ -72,6 +73,7 @@ impl KvService for KvServer {
     }
 }
 
+#[labrpc::traced]
 impl KvServer {
     /// Applies committed commands. Runs on its own thread for the lifetime of the server.
     fn apply_all(self: Arc<Self>, applied: Receiver<ApplyMsg>) {
@@ -89,6 +91,7 @@ impl KvServer {
     }
 }
 
+#[labrpc::traced]
 impl State {
     /// True if the operation is a duplicate, which must not be applied again.
     fn is_repeated(&self, operation: &Operation) -> bool {

@@ -6,7 +6,7 @@
 //! into a folder `raft/`.
 //!
 //! Use `thread`, `sync`, `channel`, `time` and `rng` from `labrpc`, never std's: only then can the kit run
-//! your server in virtual time and replay a failure.
+//! your server in virtual time and replay a failure. `#[labrpc::traced]` lets you step through that replay.
 
 use std::time::Duration;
 
@@ -62,6 +62,7 @@ enum Role {
     Leader,
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let state = State {
@@ -90,6 +91,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {
         todo!("2A: grant one vote per term; from 2B on, only if the candidate's log is up to date")
@@ -104,6 +106,7 @@ impl RaftHandlers for Raft {
     }
 }
 
+#[labrpc::traced]
 impl Raft {
     /// Starts an election on each timeout (5.2). Runs on its own thread for the lifetime of the server.
     fn election_timer(self: Arc<Self>) {
@@ -131,6 +134,7 @@ impl Raft {
     }
 }
 
+#[labrpc::traced]
 impl State {
     /// Adopts the term of a message if it is higher than this server's (5.1).
     fn observe_term(&mut self, term: Term) {

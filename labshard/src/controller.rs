@@ -17,6 +17,7 @@ pub struct Controller {
     remote: Remote,
 }
 
+#[labrpc::traced]
 impl ShardController for Controller {
     fn make(store: Vec<Peer>, groups: Directory) -> Controller {
         Controller { remote: Remote::new(store, groups) }
@@ -39,6 +40,7 @@ impl ShardController for Controller {
     }
 }
 
+#[labrpc::traced]
 impl Controller {
     /// Migrates a shard for configuration `number`.
     fn move_shard(&self, shard: ShardId, number: u64, from: GroupId, to: GroupId) {

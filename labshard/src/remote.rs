@@ -31,6 +31,7 @@ pub struct List {
     pub done: u64,
 }
 
+#[labrpc::traced]
 impl Remote {
     pub fn new(store: Vec<Peer>, groups: Directory) -> Remote {
         Remote { store: labkv::Client::make(store), groups, leaders: Mutex::default() }
@@ -52,6 +53,7 @@ impl Remote {
     }
 }
 
+#[labrpc::traced]
 impl List {
     /// The configuration with this number.
     pub fn get(&self, number: u64) -> Option<Config> {

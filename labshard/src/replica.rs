@@ -31,6 +31,7 @@ pub struct Replica<M: Machine> {
     machine: Mutex<M>,
 }
 
+#[labrpc::traced]
 impl<M: Machine> Replica<M> {
     /// Creates the replica and starts its thread.
     pub fn make(
@@ -39,7 +40,7 @@ impl<M: Machine> Replica<M> {
         persister: Persister,
         limit: Option<usize>,
     ) -> Arc<Replica<M>> {
-        let machine = Mutex::new(M::default()); // 4C: restore the saved snapshot
+        let machine = Mutex::watched_via_serde(M::default()); // 4C: restore the saved snapshot
         let replica = Arc::new(Replica { raft, persister, limit, machine });
         todo!("4A: start a thread that runs `apply_all`, then return `replica`")
     }

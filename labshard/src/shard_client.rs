@@ -24,6 +24,7 @@ struct State {
     number: u64,
 }
 
+#[labrpc::traced]
 impl ShardClient for Client {
     fn make(store: Vec<Peer>, groups: Directory) -> Client {
         Client { remote: Remote::new(store, groups), id: ClientId(rng::next_u64()), state: Mutex::default() }
@@ -42,6 +43,7 @@ impl ShardClient for Client {
     }
 }
 
+#[labrpc::traced]
 impl Client {
     /// Sends an operation to the key's group, and returns the result.
     fn execute(&self, key: &str, action: Action) -> String {

@@ -50,6 +50,7 @@ enum Reply {
     Nothing,
 }
 
+#[labrpc::traced]
 impl Group {
     fn install(&mut self, args: InstallArgs) {
         // 4B: a migrated shard starts from `args.content`.
@@ -69,6 +70,7 @@ impl Group {
     }
 }
 
+#[labrpc::traced]
 impl Machine for Group {
     type Request = Request;
     type Reply = Reply;
@@ -84,6 +86,7 @@ impl Machine for Group {
     }
 }
 
+#[labrpc::traced]
 impl ShardService for ShardServer {
     fn make(
         raft: Arc<Raft>,

@@ -2,13 +2,13 @@
 
 use std::process::Command;
 
-use labrpc::limits::{Limits, Overrun};
+use labrpc::limits::Limits;
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Config, World, thread};
 
 use crate::{echo, echo_server, ms, start_plain};
 
-/// Runs `test` within 200 units, and describes its costliest activity if it exceeds them.
+/// Runs `test` within 200 units, and describes its activities if it exceeds them.
 fn overrun(test: fn(World)) -> Option<String> {
     let mut limits = Limits::NONE;
     (limits.work, limits.work_per_second, limits.work_per_operation) = (200, 10, 2);
@@ -16,8 +16,7 @@ fn overrun(test: fn(World)) -> Option<String> {
     let unlimited = labrpc::run(&Config::new(1), test);
     assert!(unlimited.outcome.is_ok());
     assert_eq!(report.trace_hash == unlimited.trace_hash, diagnostics.overrun.is_none());
-    let Overrun::Work { repeated, .. } = diagnostics.overrun? else { panic!("memory is not limited") };
-    Some(repeated[0].description.clone())
+    Some(diagnostics.overrun?.to_string())
 }
 
 fn call_often(world: &World, after_each: impl Fn()) {

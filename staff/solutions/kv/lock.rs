@@ -42,12 +42,14 @@ struct Record {
     beats: u64,
 }
 
+#[labrpc::traced]
 impl Display for Record {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         write!(f, "{} {} {}", self.token, self.holder, self.beats)
     }
 }
 
+#[labrpc::traced]
 impl Record {
     /// Parses a record. The value is empty if the lock has never been held.
     fn parse(text: &str) -> Record {
@@ -57,6 +59,7 @@ impl Record {
     }
 }
 
+#[labrpc::traced]
 impl KvLock for Lock {
     fn make(servers: Vec<Peer>, name: &str, lease: Duration) -> Arc<Lock> {
         let client = Client::make(servers.clone());
@@ -102,6 +105,7 @@ impl KvLock for Lock {
     }
 }
 
+#[labrpc::traced]
 impl Lock {
     /// Swaps this handle into `record`, which was parsed from `value`. Returns `None` if another client won the race,
     /// or if the reply took so long that the lease may have expired.
@@ -156,6 +160,7 @@ pub struct Guard {
     latest: Token,
 }
 
+#[labrpc::traced]
 impl KvGuard for Guard {
     fn admits(&mut self, token: Token) -> bool {
         self.latest = self.latest.max(token);

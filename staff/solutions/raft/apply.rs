@@ -10,6 +10,7 @@ use labrpc::sync::Arc;
 use super::{Raft, State};
 use crate::{ApplyMsg, Configuration, EntryId};
 
+#[labrpc::traced]
 impl Raft {
     /// Delivers committed entries to the service. Runs for the lifetime of the server.
     pub(super) fn apply_committed(self: Arc<Self>) {
@@ -31,6 +32,7 @@ impl Raft {
     }
 }
 
+#[labrpc::traced]
 impl State {
     /// Returns the next messages for the service, and advances `last_applied`.
     fn take_committed(&mut self) -> Vec<ApplyMsg> {

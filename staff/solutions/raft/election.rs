@@ -16,10 +16,12 @@ pub(super) const ELECTION_TIMEOUT: Range<Duration> = Duration::from_millis(300).
 
 /// Picks a new random election deadline. If the timeouts were fixed, servers that split a vote once could
 /// split it every time.
+#[labrpc::traced]
 pub(super) fn draw_election_due() -> Instant {
     Instant::now() + rng::duration(ELECTION_TIMEOUT)
 }
 
+#[labrpc::traced]
 impl Raft {
     /// Starts an election on each timeout, unless this server is the leader. Runs for the lifetime of the server.
     pub(super) fn election_timer(self: Arc<Self>) {
@@ -78,6 +80,7 @@ impl Raft {
     }
 }
 
+#[labrpc::traced]
 impl State {
     /// Handles RequestVote as its receiver (Figure 2).
     pub(super) fn request_vote(&mut self, args: &RequestVoteArgs) -> RequestVoteReply {

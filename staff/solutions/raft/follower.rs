@@ -3,6 +3,7 @@
 use super::{Role, State};
 use crate::{AppendEntriesArgs, AppendEntriesReply};
 
+#[labrpc::traced]
 impl State {
     /// Handles AppendEntries as its receiver (Figure 2).
     pub(super) fn append_entries(&mut self, args: &AppendEntriesArgs) -> AppendEntriesReply {

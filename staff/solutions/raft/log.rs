@@ -6,6 +6,7 @@
 use super::{Entry, EntryId, Index, PersistentState, Term};
 use crate::ConflictHint;
 
+#[labrpc::traced]
 impl PersistentState {
     /// Returns the index of the last entry, even if the snapshot covers it; 0 without one.
     pub(super) fn last_index(&self) -> Index {

@@ -129,6 +129,7 @@ struct Membership {
     replied: Vec<Option<Instant>>,
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let membership = Membership::fixed(peers.len());
@@ -185,6 +186,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {
         let mut state = self.state.lock();
@@ -207,6 +209,7 @@ impl RaftHandlers for Raft {
     }
 }
 
+#[labrpc::traced]
 impl Raft {
     /// Restores the state from the disk, and starts the threads.
     fn new(
@@ -265,6 +268,7 @@ impl Raft {
     }
 }
 
+#[labrpc::traced]
 impl State {
     /// Adopts a higher term and becomes a follower (5.1). This rule applies to every message, before any other rule.
     fn observe_term(&mut self, term: Term) {
@@ -297,6 +301,7 @@ impl State {
 }
 
 /// Spawns a thread, with a name for reports.
+#[track_caller]
 fn spawn(name: &str, body: impl FnOnce() + Send + 'static) {
     thread::Builder::new().name(name).spawn(body).expect("a thread can be started");
 }

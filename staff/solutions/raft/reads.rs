@@ -14,6 +14,7 @@ use crate::Index;
 /// How long a read waits for a majority.
 const CONFIRMED_WITHIN: Duration = Duration::from_millis(300);
 
+#[labrpc::traced]
 impl Raft {
     /// Returns the commit index once it is certain that no newer leader had committed more when this call started.
     pub(super) fn confirmed_commit_index(&self) -> Option<Index> {
@@ -38,6 +39,7 @@ impl Raft {
     }
 }
 
+#[labrpc::traced]
 impl State {
     /// True if a majority, including this server, has replied to the messages in `confirming` or to later ones.
     fn is_confirmed(&self, confirming: &[u64], me: usize) -> bool {

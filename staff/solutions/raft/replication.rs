@@ -14,6 +14,7 @@ use crate::{
 /// The time between two heartbeats: a third of the shortest election timeout.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
+#[labrpc::traced]
 impl Raft {
     /// Brings all followers up to date: immediately, whenever there are new entries, and with every heartbeat. Runs
     /// until the term ends.
@@ -93,6 +94,7 @@ impl Raft {
     }
 }
 
+#[labrpc::traced]
 impl State {
     /// Appends a command to a leader's log.
     pub(super) fn append(&mut self, me: ServerId, command: Command) -> Result<EntryId, NotLeader> {

@@ -3,6 +3,7 @@
 use super::{Role, State};
 use crate::{Bytes, EntryId, Index, InstallSnapshotArgs, InstallSnapshotReply, ServerId};
 
+#[labrpc::traced]
 impl State {
     /// Replaces the log up to `index` with the service's own snapshot.
     pub(super) fn compact(&mut self, index: Index, snapshot: Bytes) {

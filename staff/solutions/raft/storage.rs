@@ -33,6 +33,7 @@ pub(super) struct Version {
     pub(super) last_entry: EntryId,
 }
 
+#[labrpc::traced]
 impl SharedState {
     #[track_caller]
     pub(super) fn new(state: State, persister: Persister) -> SharedState {
@@ -45,6 +46,7 @@ impl SharedState {
     }
 }
 
+#[labrpc::traced]
 impl StateGuard<'_> {
     /// Releases the lock, waits for a notification, and reacquires the lock.
     #[track_caller]
@@ -75,6 +77,7 @@ impl StateGuard<'_> {
     }
 }
 
+#[labrpc::traced]
 impl Drop for StateGuard<'_> {
     fn drop(&mut self) {
         // A crash can stop a thread in the middle of a change, and a partial change must not be saved.
@@ -100,6 +103,7 @@ impl DerefMut for StateGuard<'_> {
     }
 }
 
+#[labrpc::traced]
 impl PersistentState {
     pub(super) fn version(&self) -> Version {
         Version {

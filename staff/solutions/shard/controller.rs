@@ -19,6 +19,7 @@ pub struct Controller {
     remote: Remote,
 }
 
+#[labrpc::traced]
 impl ShardController for Controller {
     fn make(store: Vec<Peer>, groups: Directory) -> Controller {
         Controller { remote: Remote::new(store, groups) }
@@ -65,6 +66,7 @@ impl ShardController for Controller {
     }
 }
 
+#[labrpc::traced]
 impl Controller {
     /// Migrates every shard to its owner in the newest configuration of `list`, unless that configuration is done.
     fn carry_out(&self, list: &List) {

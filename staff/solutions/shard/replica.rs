@@ -36,6 +36,7 @@ pub struct Replica<M: Machine> {
     waiting: Mutex<BTreeMap<u64, Sender<M::Reply>>>,
 }
 
+#[labrpc::traced]
 impl<M: Machine> Replica<M> {
     /// Creates the replica and starts its thread.
     pub fn make(
@@ -44,7 +45,7 @@ impl<M: Machine> Replica<M> {
         persister: Persister,
         limit: Option<usize>,
     ) -> Arc<Replica<M>> {
-        let machine = Mutex::new(Self::restore(&persister.snapshot()));
+        let machine = Mutex::watched_via_serde(Self::restore(&persister.snapshot()));
         let replica = Arc::new(Replica { raft, persister, limit, machine, waiting: Mutex::default() });
         let applier = replica.clone();
         thread::spawn(move || applier.apply_all(&applied));

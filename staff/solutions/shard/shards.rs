@@ -86,6 +86,7 @@ enum Reply {
     LockHolder(Option<TransactionId>),
 }
 
+#[labrpc::traced]
 impl Group {
     fn execute(&mut self, args: ExecuteArgs) -> Outcome {
         let shard = &mut self.shards[shard_of(&args.key)];
@@ -131,12 +132,14 @@ impl Group {
     }
 }
 
+#[labrpc::traced]
 impl Shard {
     fn is_frozen_with(&self, number: u64) -> bool {
         self.status == Status::Frozen && self.number == number
     }
 }
 
+#[labrpc::traced]
 impl Store {
     fn execute(&mut self, args: ExecuteArgs) -> String {
         let Action::Write(write) = args.action else {
@@ -163,6 +166,7 @@ impl Store {
 }
 
 /// A shard as a participant in two-phase commit.
+#[labrpc::traced]
 impl Store {
     fn prepare(&mut self, PrepareArgs { id, operations, .. }: PrepareArgs) -> Vote {
         if self.resolved.get(&id.client).is_some_and(|&latest| latest >= id.number) {
@@ -218,6 +222,7 @@ impl Store {
 }
 
 /// Runs operations on `data`, and returns the values of the gets.
+#[labrpc::traced]
 fn run(operations: &[Operation], data: &mut BTreeMap<String, String>) -> Result<Vec<String>, Mismatch> {
     let mut values = Vec::new();
     for operation in operations {
@@ -233,6 +238,7 @@ fn run(operations: &[Operation], data: &mut BTreeMap<String, String>) -> Result<
     Ok(values)
 }
 
+#[labrpc::traced]
 impl Machine for Group {
     type Request = Request;
     type Reply = Reply;
@@ -260,6 +266,7 @@ impl Machine for Group {
     }
 }
 
+#[labrpc::traced]
 impl ShardService for ShardServer {
     fn make(
         raft: Arc<Raft>,

@@ -19,6 +19,7 @@ use crate::{
 
 const HEARTBEAT_MS: u64 = 100;
 
+#[labrpc::traced]
 fn next_deadline() -> Instant {
     Instant::now() + Duration::from_millis(rng::range(400..800))
 }
@@ -59,10 +60,12 @@ enum Role {
     Leader,
 }
 
+#[labrpc::traced]
 fn sentinel(term: Term) -> Entry {
     Entry { term, command: Command(Bytes::default()) }
 }
 
+#[labrpc::traced]
 impl Core {
     fn last_index(&self) -> Index {
         self.offset + self.log.len() - 1
@@ -118,6 +121,7 @@ impl Core {
     }
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let PersistentState { current_term, voted_for, mut log, last_included } = persister.load();
@@ -170,6 +174,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {
         let mut core = self.core.lock();
@@ -206,6 +211,7 @@ impl RaftHandlers for Raft {
     }
 }
 
+#[labrpc::traced]
 impl Raft {
     fn go(&self, body: impl FnOnce(&Raft) + Send + 'static) {
         if let Some(raft) = self.this.upgrade() {

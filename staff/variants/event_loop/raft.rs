@@ -88,6 +88,7 @@ struct Loop {
     outbox: Vec<Box<dyn FnOnce() + Send>>,
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let (events, queue) = channel::unbounded();
@@ -129,6 +130,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {
         self.ask(move |state| state.request_vote(&args))
@@ -143,6 +145,7 @@ impl RaftHandlers for Raft {
     }
 }
 
+#[labrpc::traced]
 impl Raft {
     fn tell(&self, event: Event) {
         self.events.send(event).expect("the loop runs as long as the server");
@@ -160,6 +163,7 @@ impl Raft {
 }
 
 /// The event loop.
+#[labrpc::traced]
 impl Loop {
     fn run(mut self, queue: &Receiver<Event>) {
         loop {
@@ -219,6 +223,7 @@ impl Loop {
 }
 
 /// Elections.
+#[labrpc::traced]
 impl Loop {
     fn observe(&mut self, term: Term) {
         if term > self.disk.current_term {
@@ -292,6 +297,7 @@ impl Loop {
 }
 
 /// The leader.
+#[labrpc::traced]
 impl Loop {
     fn start(&mut self, command: Command) -> Result<EntryId, NotLeader> {
         if !self.is_leader() {
@@ -426,6 +432,7 @@ impl Loop {
 }
 
 /// The follower.
+#[labrpc::traced]
 impl Loop {
     fn append_entries(&mut self, args: AppendEntriesArgs) -> AppendEntriesReply {
         self.observe(args.term);
@@ -483,6 +490,7 @@ impl Loop {
 }
 
 /// Helpers.
+#[labrpc::traced]
 impl Loop {
     fn is_leader(&self) -> bool {
         matches!(self.role, Role::Leader(_))
@@ -493,6 +501,7 @@ impl Loop {
     }
 }
 
+#[labrpc::traced]
 fn next_election() -> Instant {
     Instant::now() + rng::duration(ELECTION_TIMEOUT)
 }

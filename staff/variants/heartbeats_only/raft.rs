@@ -50,10 +50,12 @@ enum Heartbeat {
     Snapshot(InstallSnapshotArgs),
 }
 
+#[labrpc::traced]
 fn next_election() -> Instant {
     Instant::now() + rng::duration(Duration::from_millis(450)..Duration::from_millis(750))
 }
 
+#[labrpc::traced]
 impl Server {
     fn term(&self) -> Term {
         self.durable.current_term
@@ -146,6 +148,7 @@ impl Server {
     }
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let durable = persister.load();
@@ -193,6 +196,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {
         self.update(|server| {
@@ -240,6 +244,7 @@ impl RaftHandlers for Raft {
     }
 }
 
+#[labrpc::traced]
 impl Raft {
     /// Runs `change` under the lock, and saves its effects before any other thread can see them.
     fn update<T>(&self, change: impl FnOnce(&mut Server) -> T) -> T {

@@ -21,6 +21,7 @@ pub struct Client {
     last_number: Mutex<u64>,
 }
 
+#[labrpc::traced]
 impl KvClient for Client {
     fn make(servers: Vec<Peer>) -> Client {
         let id = ClientId(rng::next_u64());
@@ -41,6 +42,7 @@ impl KvClient for Client {
     }
 }
 
+#[labrpc::traced]
 impl Client {
     fn write(&self, key: &str, write: Write) {
         let number = self.next_number();

@@ -83,6 +83,7 @@ struct Store {
     written: BTreeMap<ClientId, u64>,
 }
 
+#[labrpc::traced]
 impl KvService for KvServer {
     fn make(
         raft: Arc<Raft>,
@@ -108,6 +109,7 @@ impl KvService for KvServer {
     }
 }
 
+#[labrpc::traced]
 impl KvServer {
     fn ask(&self, operation: Operation) -> Answer {
         let (answer, answered) = channel::bounded(1);
@@ -116,6 +118,7 @@ impl KvServer {
     }
 }
 
+#[labrpc::traced]
 impl Owner {
     fn run(&mut self, requests: &Receiver<Asked>, applied: &Receiver<ApplyMsg>) {
         loop {
@@ -196,6 +199,7 @@ impl Owner {
     }
 }
 
+#[labrpc::traced]
 impl Store {
     fn restore(snapshot: &[u8]) -> Store {
         if snapshot.is_empty() {

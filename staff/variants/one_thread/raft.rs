@@ -67,6 +67,7 @@ struct Core {
     sending_snapshot: Vec<bool>,
 }
 
+#[labrpc::traced]
 impl Raft {
     /// Sends an event that carries a reply channel, and waits for the reply.
     fn ask<T>(&self, event: impl FnOnce(Sender<T>) -> Event) -> T {
@@ -76,6 +77,7 @@ impl Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let (own, inbox) = channel::unbounded();
@@ -124,6 +126,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {
         self.ask(|tx| Event::RequestVote(args, tx))
@@ -138,6 +141,7 @@ impl RaftHandlers for Raft {
     }
 }
 
+#[labrpc::traced]
 impl Core {
     fn run(mut self) {
         loop {

@@ -20,6 +20,7 @@ struct State {
     number: u64,
 }
 
+#[labrpc::traced]
 impl KvClient for Client {
     fn make(servers: Vec<Peer>) -> Client {
         Client { servers, name: ClientId(rng::next_u64()), state: Mutex::default() }
@@ -40,6 +41,7 @@ impl KvClient for Client {
     }
 }
 
+#[labrpc::traced]
 impl Client {
     fn run<R: Request<Reply = Result<T, WrongLeader>>, T>(&self, make: impl Fn(ClientId, u64) -> R) -> T {
         let mut state = self.state.lock();

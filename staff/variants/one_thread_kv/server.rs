@@ -46,6 +46,7 @@ struct Operation {
     write: Option<Write>,
 }
 
+#[labrpc::traced]
 impl KvService for KvServer {
     fn make(
         raft: Arc<Raft>,
@@ -69,6 +70,7 @@ impl KvService for KvServer {
     }
 }
 
+#[labrpc::traced]
 impl KvServer {
     fn run(&self, operation: Operation) -> GetReply {
         let mut waiting = self.waiting.lock();
@@ -107,6 +109,7 @@ impl KvServer {
     }
 }
 
+#[labrpc::traced]
 impl Store {
     fn execute(&mut self, operation: Operation) -> String {
         let value = self.data.entry(operation.key).or_default();

@@ -32,6 +32,7 @@ const TICK: Duration = Duration::from_millis(20);
 #[derive(Debug, Serialize, Deserialize)]
 struct Blob(Vec<u8>);
 
+#[labrpc::traced]
 impl Request for Blob {
     type Reply = ();
     const KIND: &'static str = "Blob";
@@ -49,6 +50,7 @@ pub struct Raft {
     courier: Sender<()>,
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let core = Core::new(me, peers.len(), persister.load(), persister.snapshot());
@@ -80,6 +82,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, _args: RequestVoteArgs) -> RequestVoteReply {
         unreachable!("this server asks for votes in words of its own")
@@ -102,6 +105,7 @@ impl RaftHandlers for Raft {
     }
 }
 
+#[labrpc::traced]
 impl Raft {
     /// Feeds an event to the state machine, sends the messages that are ready, and wakes the other threads.
     fn tell<T>(&self, happen: impl FnOnce(&mut Core) -> T) -> T {

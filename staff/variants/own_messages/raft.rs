@@ -79,21 +79,25 @@ struct Agreement {
     index: Index,
 }
 
+#[labrpc::traced]
 impl Request for PreVote {
     type Reply = Ballot;
     const KIND: &'static str = "PreVote";
 }
 
+#[labrpc::traced]
 impl Request for Vote {
     type Reply = Ballot;
     const KIND: &'static str = "Vote";
 }
 
+#[labrpc::traced]
 impl Request for Replicate {
     type Reply = Agreement;
     const KIND: &'static str = "Replicate";
 }
 
+#[labrpc::traced]
 impl Request for Install {
     type Reply = Agreement;
     const KIND: &'static str = "Install";
@@ -119,6 +123,7 @@ pub struct Raft {
     replied: Condvar,
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let membership = Membership::Fixed(Configuration::new(0..peers.len()));
@@ -168,6 +173,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, _args: RequestVoteArgs) -> RequestVoteReply {
         unreachable!("this server asks for votes in words of its own")
@@ -191,6 +197,7 @@ impl RaftHandlers for Raft {
     }
 }
 
+#[labrpc::traced]
 impl Raft {
     fn new(
         peers: Vec<Peer>,

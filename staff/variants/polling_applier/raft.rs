@@ -57,10 +57,12 @@ struct Follower {
     heartbeat_due: Instant,
 }
 
+#[labrpc::traced]
 fn random_timeout() -> Duration {
     rng::duration(Duration::from_millis(500)..Duration::from_millis(900))
 }
 
+#[labrpc::traced]
 impl Follower {
     fn confirm(&mut self, index: Index) {
         self.match_index = self.match_index.max(index);
@@ -77,6 +79,7 @@ impl Follower {
     }
 }
 
+#[labrpc::traced]
 impl Node {
     fn id_at(&self, index: Index) -> Option<EntryId> {
         let base = self.hard.last_included;
@@ -169,6 +172,7 @@ impl Node {
     }
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let hard = persister.load();
@@ -209,6 +213,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {
         let mut node = self.node.write();
@@ -251,6 +256,7 @@ impl RaftHandlers for Raft {
     }
 }
 
+#[labrpc::traced]
 impl Raft {
     fn others(&self) -> impl Iterator<Item = ServerId> {
         (0..self.peers.len()).filter(|&id| id != self.me)

@@ -28,6 +28,7 @@ struct State {
     number: u64,
 }
 
+#[labrpc::traced]
 impl KvClient for Client {
     fn make(servers: Vec<Peer>) -> Client {
         let id = ClientId(rng::next_u64());
@@ -48,6 +49,7 @@ impl KvClient for Client {
     }
 }
 
+#[labrpc::traced]
 impl Client {
     fn write(&self, key: &str, write: Write) {
         let number = self.next_number();

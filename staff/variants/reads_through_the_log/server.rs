@@ -66,6 +66,7 @@ enum Action {
     Write(Write),
 }
 
+#[labrpc::traced]
 impl KvService for KvServer {
     fn make(
         raft: Arc<Raft>,
@@ -92,6 +93,7 @@ impl KvService for KvServer {
     }
 }
 
+#[labrpc::traced]
 impl KvServer {
     /// Submits an operation, waits until it is executed, and returns its reply. Gets also go through the log, which
     /// ensures that they see every write that completed before they began.
@@ -147,6 +149,7 @@ impl KvServer {
     }
 }
 
+#[labrpc::traced]
 impl State {
     /// Restores the state from a snapshot, or creates an empty store if there is none.
     fn restore(snapshot: &[u8]) -> State {

@@ -72,6 +72,7 @@ struct Follower {
     heard_from: Instant,
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let persistent = persister.load();
@@ -130,6 +131,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {
         let mut state = self.state.lock();
@@ -186,6 +188,7 @@ impl RaftHandlers for Raft {
 }
 
 /// Elections.
+#[labrpc::traced]
 impl Raft {
     fn observe(&self, state: &mut State, term: Term) {
         if term > state.persistent.current_term {
@@ -275,6 +278,7 @@ impl Raft {
 }
 
 /// Replication.
+#[labrpc::traced]
 impl Raft {
     /// Sends all the messages destined for one peer. Runs for the lifetime of the server.
     fn replicate(self: Arc<Self>, peer: ServerId) {
@@ -393,6 +397,7 @@ impl Raft {
 }
 
 /// Helpers.
+#[labrpc::traced]
 impl Raft {
     /// Delivers snapshots and committed entries to the service. Runs for the lifetime of the server.
     fn deliver_to(&self, service: &Sender<ApplyMsg>) {
@@ -425,6 +430,7 @@ impl Raft {
     }
 }
 
+#[labrpc::traced]
 impl State {
     fn last_index(&self) -> Index {
         self.persistent.last_included.index + self.persistent.log.len()
@@ -483,6 +489,7 @@ impl State {
     }
 }
 
+#[labrpc::traced]
 fn election_timeout() -> Instant {
     Instant::now() + rng::duration(Duration::from_millis(250)..Duration::from_millis(500))
 }

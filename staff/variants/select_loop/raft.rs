@@ -34,6 +34,7 @@ pub struct Raft {
 /// A channel that holds at most one wake-up, so that raising it never blocks.
 struct Signal(Sender<()>, Receiver<()>);
 
+#[labrpc::traced]
 impl Signal {
     fn new() -> Signal {
         let (sender, receiver) = channel::bounded(1);
@@ -50,6 +51,7 @@ impl Signal {
 }
 
 /// Waits for one of the signals, and leaves it raised.
+#[labrpc::traced]
 fn select(signals: &[&Signal], timeout: Duration) {
     let mut select = Select::new();
     for signal in signals {
@@ -81,6 +83,7 @@ struct Progress {
     is_installing: bool,
 }
 
+#[labrpc::traced]
 impl State {
     fn first_index(&self) -> Index {
         self.stable.last_included.index + 1
@@ -107,6 +110,7 @@ impl State {
     }
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let stable = persister.load();
@@ -164,6 +168,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {
         let mut state = self.state.lock();
@@ -223,6 +228,7 @@ impl RaftHandlers for Raft {
     }
 }
 
+#[labrpc::traced]
 impl Raft {
     fn run(self: Arc<Self>) {
         let mut role = Role::Follower;

@@ -50,6 +50,7 @@ enum Role {
     Leader,
 }
 
+#[labrpc::traced]
 impl Inner {
     fn last(&self) -> EntryId {
         let base = self.saved.last_included;
@@ -79,6 +80,7 @@ impl Inner {
     }
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let saved = persister.load();
@@ -128,6 +130,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {
         let mut inner = self.inner.lock();
@@ -200,6 +203,7 @@ impl RaftHandlers for Raft {
     }
 }
 
+#[labrpc::traced]
 impl Raft {
     fn persist(&self, inner: &Inner) {
         self.persister.save(&inner.saved);

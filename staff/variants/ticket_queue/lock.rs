@@ -35,6 +35,7 @@ struct Ticket {
     is_first: bool,
 }
 
+#[labrpc::traced]
 impl KvLock for Lock {
     fn make(servers: Vec<Peer>, name: &str, lease: Duration) -> Arc<Lock> {
         let client = Client::make(servers.clone());
@@ -60,6 +61,7 @@ impl KvLock for Lock {
     }
 }
 
+#[labrpc::traced]
 impl Lock {
     fn key(&self, number: u64) -> String {
         format!("{}/{number}", self.name)
@@ -163,6 +165,7 @@ pub struct Guard {
     latest: Token,
 }
 
+#[labrpc::traced]
 impl KvGuard for Guard {
     fn admits(&mut self, token: Token) -> bool {
         self.latest = self.latest.max(token);

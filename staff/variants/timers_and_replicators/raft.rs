@@ -18,6 +18,7 @@ use crate::{
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(125);
 
+#[labrpc::traced]
 fn election_timeout() -> Duration {
     rng::duration(Duration::from_millis(600)..Duration::from_millis(1000))
 }
@@ -51,6 +52,7 @@ enum Role {
     Leader,
 }
 
+#[labrpc::traced]
 impl State {
     fn base(&self) -> Index {
         self.disk.last_included.index
@@ -91,6 +93,7 @@ impl State {
     }
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let disk = persister.load();
@@ -153,6 +156,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {
         let mut state = self.state.lock();
@@ -211,6 +215,7 @@ impl RaftHandlers for Raft {
     }
 }
 
+#[labrpc::traced]
 impl Raft {
     fn others(&self) -> impl Iterator<Item = ServerId> {
         (0..self.peers.len()).filter(|&peer| peer != self.me)

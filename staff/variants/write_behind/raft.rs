@@ -87,6 +87,7 @@ struct Follower {
     sent_at: Instant,
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let (memory, snapshot) = (persister.load(), persister.snapshot());
@@ -131,6 +132,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, args: RequestVoteArgs) -> RequestVoteReply {
         let mut state = self.0.state.lock();
@@ -155,6 +157,7 @@ impl RaftHandlers for Raft {
 }
 
 /// Threads that run for the lifetime of the server.
+#[labrpc::traced]
 impl Server {
     /// Saves the in-memory state whenever it changes.
     fn write_to(self: Arc<Self>, persister: &Persister) {
@@ -225,6 +228,7 @@ impl Server {
 }
 
 /// Elections.
+#[labrpc::traced]
 impl Server {
     fn stand(self: &Arc<Self>, state: &mut State) {
         state.memory.current_term += 1;
@@ -275,6 +279,7 @@ impl Server {
 }
 
 /// The leader.
+#[labrpc::traced]
 impl Server {
     fn start(self: &Arc<Self>, command: Command) -> Result<EntryId, NotLeader> {
         let mut state = self.state.lock();
@@ -426,6 +431,7 @@ impl Server {
     }
 }
 
+#[labrpc::traced]
 fn next_election() -> Instant {
     Instant::now() + rng::duration(ELECTION_TIMEOUT)
 }

@@ -49,8 +49,8 @@ impl Writer {
     }
 
     pub fn set_involved(&mut self, involved: Involvement) {
-self.trace.involved = involved;
-}
+        self.trace.involved = involved;
+    }
 
     pub fn set_watching(&mut self, watching: Watching) {
         self.trace.watching = self.trace.watching.max(watching);

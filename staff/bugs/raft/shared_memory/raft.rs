@@ -45,6 +45,7 @@ struct Meeting {
 #[derive(Debug, Serialize, Deserialize)]
 struct Hello;
 
+#[labrpc::traced]
 impl Request for Hello {
     type Reply = ();
     const KIND: &'static str = "Hello";
@@ -57,6 +58,7 @@ pub struct Raft {
     state: Mutex<(Term, bool)>,
 }
 
+#[labrpc::traced]
 impl RaftServer for Raft {
     fn make(peers: Vec<Peer>, me: ServerId, persister: Persister, apply: Sender<ApplyMsg>) -> Arc<Raft> {
         let applied = persister.load().last_included.index;
@@ -113,6 +115,7 @@ impl RaftServer for Raft {
     }
 }
 
+#[labrpc::traced]
 impl RaftHandlers for Raft {
     fn request_vote(&self, _args: RequestVoteArgs) -> RequestVoteReply {
         unreachable!("nobody votes")
@@ -131,6 +134,7 @@ impl RaftHandlers for Raft {
     }
 }
 
+#[labrpc::traced]
 impl Raft {
     /// Becomes leader if there is none, and learns which server is leader.
     fn meet(&self, is_well: bool) {
@@ -177,6 +181,7 @@ impl Raft {
 }
 
 /// Milliseconds of virtual time.
+#[labrpc::traced]
 fn now() -> u64 {
     thread_local! {
         static BEGUN: labrpc::time::Instant = labrpc::time::Instant::now();

@@ -1,6 +1,6 @@
 //! Measures failure reports on the known bugs, whose faulty functions are known from their patches.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 
@@ -11,6 +11,7 @@ use lab::os::disk;
 use lab::run::runner;
 use lab::terminal::put;
 use labgrading::{SeedRange, Usage};
+use labtrace::TraceFile;
 
 use super::builder::Builder;
 use super::collection::Bug;
@@ -22,8 +23,11 @@ use crate::stderr::say;
 /// The folder for the measured reports, within the target folder.
 const REPORTS: &str = "lab/reports";
 
+/// A report that lists many lines has not located the bug.
+const LINES_MAX: usize = 5;
+
 impl Measurement {
-    /// Repeats the test that `caught` a bug, now with a full report. The inner error is what it printed instead.
+    /// Repeats the test that `caught` a bug, now with a full report. The inner error is a flawed report.
     pub(super) fn of(
         kit: &Kit,
         bug: &Bug,
@@ -31,16 +35,25 @@ impl Measurement {
         binaries: &Binaries,
         caught: &Failure,
     ) -> Result<Result<Measurement, String>, Error> {
-        let test = builder.catalog.test(&caught.test).expect("it has run");
-        let seeds = SeedRange { first: 1, last: caught.seeds };
+        let chosen = bug.shows.as_ref().and(bug.report.as_ref());
+        let id = chosen.unwrap_or(&caught.test);
+        let test = builder.catalog.test(id).ok_or_else(|| builder.catalog.unknown(id))?;
+        let seeds = SeedRange { first: 1, last: if chosen.is_some() { bug.seeds } else { caught.seeds } };
         let Some(grade) = runner::failure_of(test, &binaries.with_variable(Usage::VARIABLE, "1"), seeds)?
         else {
             return Ok(Err("  the test passed when it was repeated\n".into()));
         };
         let report = builder.with_original_paths(grade.failure().map_or("", |failure| &failure.report));
-        // The verdict survives a fault in the code that explains it, but the trace does not.
-        if grade.class() != Some(caught.class) || grade.trace().is_none() {
-            return Ok(Err(report));
+        let flaw = match grade.trace().map(|trace| trace.open()) {
+            _ if grade.class() != Some(caught.class) => Some("its class has changed".into()),
+            Some(Ok(trace)) => flaw(&report, &trace, bug.shows.as_deref()),
+            // Running out of memory ends the process before anything is recorded.
+            None if bug.violates.iter().any(|rule| rule == "MEMORY_IS_BOUNDED") => None,
+            // The verdict survives a fault in the code that explains it, but the trace does not.
+            _ => Some("it has no readable trace".into()),
+        };
+        if let Some(flaw) = flaw {
+            return Ok(Err(format!("{report}  flaw      {flaw}\n")));
         }
         let design = BTreeMap::from_iter(bug.unpatched(kit)?.files);
         let mut is_located = None;
@@ -62,11 +75,54 @@ impl Measurement {
     }
 }
 
-/// True if the text that a student reads has `file:LINE` for one of these lines.
+/// What is wrong with a report, judging by the text that a student reads.
+fn flaw(report: &str, trace: &TraceFile, shows: Option<&str>) -> Option<String> {
+    let (Some(verdict), Some(diagnosis)) = (&trace.verdict, &trace.diagnosis) else {
+        return Some("it has no diagnosis".into());
+    };
+    let node = &trace.names[diagnosis.nodes[0]];
+    let first_thread = report.lines().skip_while(|line| !line.starts_with("  threads ")).nth(1);
+    if diagnosis.is_timeout && first_thread.and_then(|line| line.split_whitespace().next()) != Some(node) {
+        return Some(format!("it says nothing about the threads of {node}"));
+    }
+    for row in report
+        .lines()
+        .skip_while(|line| !line.starts_with("  events "))
+        .map(|row| row.trim_start_matches([' ', '>']))
+    {
+        let time = row
+            .split(' ')
+            .next()
+            .filter(|time| time.contains('.'))
+            .and_then(|time| time.replace('.', "").parse().ok());
+        if time > Some(verdict.at_us) {
+            return Some(format!("this is later than the violation: {row}"));
+        }
+        let change = row.split("  ").next().and_then(|text| text.split_once(": ")?.1.split_once(" -> "));
+        if change.is_some_and(|(old, new)| {
+            new.strip_prefix(old).is_some_and(|rest| rest.is_empty() || rest.starts_with(", "))
+        }) {
+            return Some(format!("this change has equal sides: {row}"));
+        }
+    }
+    let text = Vec::from_iter(report.split_whitespace()).join(" ");
+    let rest = shows?
+        .split(" | ")
+        .try_fold(text.as_str(), |rest, phrase| Ok(rest.split_once(phrase).ok_or(phrase)?.1));
+    rest.err().map(|phrase: &str| format!("it lacks: {phrase}"))
+}
+
+/// True if one of the report's first [`LINES_MAX`] distinct source lines is among these.
 fn names_line(report: &str, file: &Path, lines: &Range<usize>) -> bool {
-    let prefix = format!("{}:", file.display()).replace('\\', "/");
-    let number = |rest: &str| rest.split(|next: char| !next.is_ascii_digit()).next()?.parse().ok();
-    report.split(&prefix).skip(1).filter_map(number).any(|line| lines.contains(&line))
+    let (file, mut seen) = (file.with_extension("").to_string_lossy().replace('\\', "/"), BTreeSet::new());
+    let number = |rest: &str| rest.split(|next: char| !next.is_ascii_digit()).next()?.parse::<usize>().ok();
+    let locations = report
+        .split_whitespace()
+        .filter_map(|word| word.split_once(".rs:").and_then(|(path, rest)| Some((path, number(rest)?))));
+    locations
+        .filter(|&location| seen.insert(location))
+        .take(LINES_MAX)
+        .any(|(path, line)| path == file && lines.contains(&line))
 }
 
 /// Prints each lab's figures, and saves the reports.

@@ -7,6 +7,7 @@
 //! - `seeds`: the number of seeds within which it must be caught.
 //! - `violates` (optional): the names of rules that the reports of its stage must cite.
 //! - `report` (optional): the test whose report goes into `REPORTS.md`.
+//! - `shows` (optional): phrases that this report must contain, in order and separated by ` | `.
 //! - `on` (optional): the design to patch instead of the reference: a folder among the variants or next to the patch.
 //!   If the patch has no changes, the design itself is the bug.
 
@@ -35,6 +36,7 @@ pub(super) struct Bug {
     pub(super) seeds: u64,
     pub(super) violates: Vec<String>,
     pub(super) report: Option<String>,
+    pub(super) shows: Option<String>,
     pub(super) patch: Patch,
 }
 
@@ -55,7 +57,18 @@ impl Bug {
         let (id, name, stage, report) = (field("id")?, field("name")?, field("stage")?, field("report").ok());
         let [aliases, violates] = ["aliases", "violates"]
             .map(|key| field(key).unwrap_or_default().split_whitespace().map(String::from).collect());
-        Ok(Bug { id, aliases, name, stage, class, seeds, violates, report, patch })
+        Ok(Bug {
+            id,
+            aliases,
+            name,
+            stage,
+            class,
+            seeds,
+            violates,
+            report,
+            shows: field("shows").ok(),
+            patch,
+        })
     }
 
     /// Its ID and its aliases.

@@ -173,7 +173,7 @@ impl Grader<'_> {
                     match Measurement::of(self.kit, bug, builder, &binaries, &detection.first)? {
                         Ok(measurement) => outcome.measurement = Some(measurement),
                         Err(reports) => {
-                            let summary = format!("NO REPORT from {}", detection.first.test);
+                            let summary = "FLAWED REPORT".to_owned();
                             outcome = Outcome { reports, ..Outcome::new(false, summary) };
                         }
                     }

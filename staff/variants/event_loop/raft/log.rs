@@ -5,6 +5,7 @@
 use crate::{ConflictHint, Entry, EntryId, Index, PersistentState, Term};
 
 /// `log[0]` is the entry after the snapshot's last index, which is called the base here.
+#[labrpc::traced]
 impl PersistentState {
     pub(super) fn base(&self) -> Index {
         self.last_included.index

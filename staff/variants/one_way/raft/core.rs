@@ -95,6 +95,7 @@ struct Progress {
 }
 
 /// The state machine's interface to the rest of the server.
+#[labrpc::traced]
 impl Core {
     pub(super) fn new(me: ServerId, servers: usize, state: PersistentState, snapshot: Bytes) -> Core {
         let log = Log::load(&state);
@@ -216,6 +217,7 @@ impl Core {
 }
 
 /// Incoming messages.
+#[labrpc::traced]
 impl Core {
     pub(super) fn receive(&mut self, from: ServerId, message: Message) {
         let Message { term, what } = message;
@@ -319,6 +321,7 @@ impl Core {
 }
 
 /// The leader.
+#[labrpc::traced]
 impl Core {
     /// Sends a follower any unsent items.
     fn feed(&mut self, follower: ServerId) {

@@ -30,6 +30,7 @@ pub(super) struct Log {
     pub(super) items: Vec<Item>,
 }
 
+#[labrpc::traced]
 impl Log {
     pub(super) fn load(state: &PersistentState) -> Log {
         let EntryId { index: base_index, term: base_term } = state.last_included;

@@ -76,6 +76,7 @@ struct Progress {
 }
 
 /// The state machine's interface to the rest of the server.
+#[labrpc::traced]
 impl Core {
     pub(super) fn new(
         me: ServerId,
@@ -173,6 +174,7 @@ impl Core {
 }
 
 /// Elections.
+#[labrpc::traced]
 impl Core {
     pub(super) fn pre_vote(&self, question: &PreVote) -> Ballot {
         let has_leader = match self.membership {
@@ -270,6 +272,7 @@ impl Core {
 }
 
 /// The follower.
+#[labrpc::traced]
 impl Core {
     pub(super) fn replicate(&mut self, message: Replicate) -> Agreement {
         if !self.follow(message.term) {
@@ -324,6 +327,7 @@ impl Core {
 }
 
 /// The leader.
+#[labrpc::traced]
 impl Core {
     fn send_heartbeats(&mut self) {
         self.due = Instant::now() + HEARTBEAT_INTERVAL;
@@ -408,6 +412,7 @@ impl Core {
 }
 
 /// The log.
+#[labrpc::traced]
 impl Core {
     /// The last position in the log, which may be in the snapshot.
     fn last(&self) -> EntryId {
@@ -438,6 +443,7 @@ impl Core {
     }
 }
 
+#[labrpc::traced]
 fn is_within(time: Option<Instant>, span: Duration) -> bool {
     time.is_some_and(|time| time.elapsed() < span)
 }

@@ -9,6 +9,7 @@ use crate::{
 };
 
 /// Incoming messages.
+#[labrpc::traced]
 impl State {
     /// Adopts `term` if it is higher. Returns whether the term changed.
     pub(super) fn observe(&mut self, term: Term) -> bool {
@@ -91,6 +92,7 @@ impl State {
 }
 
 /// The log and its applied prefix.
+#[labrpc::traced]
 impl State {
     pub(super) fn last_index(&self) -> Index {
         self.memory.last_included.index + self.memory.log.len()
@@ -143,6 +145,7 @@ impl State {
     }
 }
 
+#[labrpc::traced]
 impl Follower {
     /// Handles a lost message: restarts from the last index at which the logs are known to match.
     pub(super) fn lose_track(&mut self) {
@@ -151,6 +154,7 @@ impl Follower {
     }
 }
 
+#[labrpc::traced]
 impl OnDisk {
     pub(super) fn of(memory: &PersistentState, version: u64) -> OnDisk {
         OnDisk {

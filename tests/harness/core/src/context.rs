@@ -251,8 +251,11 @@ impl Context {
             let running =
                 ThreadInfo::current().map(|thread| thread.node).filter(|&node| node != NodeId::TESTER);
             let nodes = named.map_or(Vec::from_iter(running), |(_, nodes)| nodes);
-            *self.outputs.failed.lock() =
-                Some(Involvement { nodes: nodes.iter().map(|node| node.0 as usize).collect(), letter: self.nodes.letter, thread: self.world.running_thread() as usize });
+            *self.outputs.failed.lock() = Some(Involvement {
+                nodes: nodes.iter().map(|node| node.0 as usize).collect(),
+                letter: self.nodes.letter,
+                thread: self.world.running_thread() as usize,
+            });
             violation
         });
         self.world.fail(summary)

@@ -31,6 +31,7 @@ const FILES: &[(&str, &str)] = files![
     "model/file.js",
     "model/run.js",
     "model/variables.js",
+    "model/execution.js",
     "model/cluster.js",
     "model/network.js",
     "model/clients.js",

@@ -216,7 +216,7 @@ mod tests {
     #[test]
     fn a_process_that_exits_without_a_verdict_fails_as_in_a_graded_test() {
         let runner = super::Runner::new("true".into(), "");
-        assert_eq!(runner.check("a.scenario".as_ref(), false).unwrap(), super::FAILED);
+        assert_eq!(runner.check("a.scenario".as_ref(), None).unwrap(), super::FAILED);
         let report = runner.run("a.scenario", "").unwrap_err().to_string();
         assert!(report.starts_with("FAIL a.scenario") && report.contains("without a verdict"), "{report}");
     }

@@ -269,7 +269,7 @@ fn task_without_test(catalog: &Catalog, stage: &str) -> Option<u32> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Scope, parse};
+    use super::{Precautions, Scope, parse, precautions};
 
     const STAGE: &str = r#"checkpoint_defaults = { points = 1, seeds = 20, time_limit_s = 600, step_limit = 5_000 }
 

@@ -76,7 +76,9 @@ impl Trace {
     /// The handler or the call of the test at whose end the check has failed.
     fn failed_call(&self, question: Question<'_>) -> Option<Operation<'_>> {
         let thread = self.execution.threads.get(self.involved.thread).filter(|thread| thread.node > 0)?;
-        let is_before = |wait: &&Wait| wait.kind == WaitKind::Start || (wait.kind == WaitKind::Message && wait.line.is_none());
+        let is_before = |wait: &&Wait| {
+            wait.kind == WaitKind::Start || (wait.kind == WaitKind::Message && wait.line.is_none())
+        };
         let begun = self.execution.waits_of(thread.last_wait).find(is_before)?.until?;
         Some((self.execution.wait(thread.last_wait)?, begun.min(question.moment.at), question.moment.at))
     }
@@ -97,8 +99,15 @@ impl Trace {
                 _ => {}
             }
         }
-        let operation = |(first, last): (usize, usize)| Some((self.execution.wait(self.origin(last).wait)?, self.events[first].at, self.events[last].at));
-        finished.into_iter().rev().take(OPERATIONS).filter_map(operation).max_by_key(|&(_, begun, end)| end - begun)
+        let operation = |(first, last): (usize, usize)| {
+            Some((self.execution.wait(self.origin(last).wait)?, self.events[first].at, self.events[last].at))
+        };
+        finished
+            .into_iter()
+            .rev()
+            .take(OPERATIONS)
+            .filter_map(operation)
+            .max_by_key(|&(_, begun, end)| end - begun)
     }
 
     /// The waits that led up to `last` since time `begun`, and the time that messages took.

@@ -30,6 +30,8 @@ use serde::{Deserialize, Serialize};
 use super::execution::Paths;
 use super::interner::{Interner, are_below, running_sums};
 use crate::event::micros;
+use crate::meaning::Subject;
+use crate::memory::Memories;
 use crate::trace::Trace;
 use crate::variables::{Field, Update, Watching, Write, link};
 
@@ -108,7 +110,9 @@ pub(super) fn of(trace: &Trace, exact: Vec<u8>, paths: &mut Paths) -> (Option<So
         }
     }
     let watching = trace.watching;
-    let meanings = fields.1.iter().map(|field: &Field| Some(format!("{:?}", field.standard()?))).collect();
+    let memories = Memories::new(trace);
+    let meaning = |field: &Field| field.standard().filter(|_| field.subject(memories.interprets(field)) != Subject::Bookkeeping);
+    let meanings = fields.1.iter().map(|field| Some(format!("{:?}", meaning(field)?))).collect();
     let variables = Variables {
         watching,
         fields: fields.1,

@@ -13,6 +13,7 @@ pub(crate) enum Membership {
     Initially(Configuration),
 }
 
+#[labrpc::traced]
 impl Core {
     pub(crate) fn configuration(&self) -> Configuration {
         self.configuration_at(self.last().index)

@@ -14,6 +14,7 @@ pub(crate) struct Read {
     round: Round,
 }
 
+#[labrpc::traced]
 impl Core {
     pub(crate) fn begin_read(&mut self) -> Result<Read, NoReadIndex> {
         let (term, is_leader) = self.state();

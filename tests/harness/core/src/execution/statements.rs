@@ -61,7 +61,9 @@ impl ExecutionRecorder {
         let number = self.offset_of(function) + index;
         if self.open.get(&thread).is_none_or(|open| open.cause != cause) {
             self.begin_activation(thread, cause, at);
-            self.thread(thread).name.get_or_insert_with(|| function.name.into());
+            self.thread(thread).name.get_or_insert_with(|| {
+                if index == 0 { function.name.into() } else { format!("closure in {}", function.name).into() }
+            });
         }
         let Open { id, path, .. } = self.open.get_mut(&thread).expect("it has begun");
         if path.len() < PATH_MAX {

@@ -17,8 +17,24 @@ pub(super) fn by_statement(whole: Update, steps: &[Step], since: (usize, Duratio
     for writes in whole.by_field() {
         // An assignment to a whole struct counts only if no statement names the field itself.
         let naming = |name| Vec::from_iter(steps.iter().filter(|step| step.statement.writes.contains(&name)));
-        let candidates =
-            writes[0].field.segments().rev().map(naming).find(|found| !found.is_empty()).unwrap_or_default();
+        // An element that is recorded whole may have changed in one of its own fields.
+        let has_field = |name: &&str| {
+            writes
+                .iter()
+                .filter(|write| write.key.is_some())
+                .take(1)
+                .flat_map(|write| &write.new)
+                .any(|text| text.contains(&format!(" {name}: ")))
+        };
+        let within =
+            || Vec::from_iter(steps.iter().filter(|step| step.statement.writes.iter().any(has_field)));
+        let candidates = writes[0]
+            .field
+            .segments()
+            .rev()
+            .map(naming)
+            .find(|found| !found.is_empty())
+            .unwrap_or_else(within);
         let mut statements = Vec::new();
         for step in &candidates {
             statements.retain(|line| *line != step.line);

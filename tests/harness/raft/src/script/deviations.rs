@@ -3,10 +3,8 @@
 use std::time::Duration;
 
 use harness_core::limits::SCRIPT_POLL;
-use harness_core::thread_dump::stuck_event_loop;
-use harness_core::{Violation, node_of, rule};
+use harness_core::{Violation, rule};
 use labraft::{RequestVoteArgs, RequestVoteReply};
-use labrpc::Stuck;
 
 use super::{S0, STANDS_WITHIN, Script, command};
 

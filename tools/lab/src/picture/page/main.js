@@ -37,6 +37,7 @@ class Page {
    */
   constructor(run, host = {}) {
     this.run = run;
+    this.execution = new Execution(run.file);
     this.host = host;
     this.view = new View(run);
     this.player = new Player(run, () => {
@@ -69,6 +70,7 @@ class Page {
   load(run, time = this.player.time) {
     const old = this.view;
     this.run = this.player.run = run;
+    this.execution = new Execution(run.file);
     this.view = new View(run);
     this.view.adopt(old);
     this.view.relate();
@@ -156,7 +158,9 @@ class Page {
     view.showFailure();
     // If the violation is the arrival of a message, its sender is the suspect.
     const suspects = causesOf(run, this.sent ?? -1).map((event) => run.node[event]);
-    view.node = suspects.findLast((node) => run.isServer(node)) ?? view.node;
+    const { nodes = [], is_timeout = false } = run.file.diagnosis ?? {};
+    if (is_timeout) byId("threads").setAttribute("open", "");
+    view.node = nodes.find((node) => run.isServer(node) || run.clients.nodes.includes(node)) ?? suspects.findLast((node) => run.isServer(node)) ?? view.node;
     view.relate();
     this.source.close();
     this.sidebar.tab = "story";
@@ -179,9 +183,9 @@ class Page {
     this.player.pauseAt(moment);
   }
 
-  /** @param {number} event */
-  showSourceOf(event) {
-    this.source.open({ event });
+  /** @param {{event: number} | {location: string}} subject */
+  showSource(subject) {
+    this.source.open(subject);
     this.draw();
   }
 

@@ -67,7 +67,7 @@ class Logs {
         ...cells.map(({ entry, marks }) => html("td", {}, this.entry(entry),
           ...Object.entries(marks).map(([mark, isHere]) => (isHere ? html("i", { class: `mark ${mark}` }) : "")))))),
     ]);
-    const hasIndexes = run.variables.has(NEXT_INDEX);
+    const hasIndexes = run.variables.has("Next");
     render(this.legend, hasIndexes, () => [
       legendItem(words.stored, { class: "entry stored", "--term": termColour(1) }),
       legendItem(words.applied, { class: "entry applied", "--term": termColour(1) }),

@@ -83,7 +83,7 @@ class Ring {
       servers.map((one) => this.server(one, one.node === selected?.node)));
     render(this.timers, servers.map(({ timer, areTimersHeld }) => [timer, areTimersHeld]), () => servers.map((one) => this.timer(one)));
     this.drawMessages(run, moment, selected?.sent);
-    const hasTimers = run.variables.has(ELECTION_DEADLINE);
+    const hasTimers = run.variables.has("Timer");
     const holdsTimers = run.scenario?.clocks.some(({ held }) => held);
     render(this.legend, [hasTimers, holdsTimers, run.names], () => [
       .../** @type {const} */ (["votes", "appends", "heartbeats"]).map((kind) => legendItem(words[kind], { class: "dot", "--colour": messageColour(kind) })),

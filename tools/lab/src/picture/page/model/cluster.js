@@ -3,12 +3,6 @@
 
 /** @typedef {ReturnType<Cluster["serverAt"]>} Server */
 
-/** The watched fields that the cluster view draws, by their usual names. */
-const ELECTION_DEADLINE = /(^|\.)election_(due|deadline)$/;
-const NEXT_INDEX = /(^|\.)next_index$/;
-const MATCH_INDEX = /(^|\.)match_index$/;
-const LOG = /(^|\.)log$/;
-
 class Cluster {
   /**
    * @param {Run} run
@@ -64,10 +58,10 @@ class Cluster {
     /** @type {typeof ROLES[number] | "crashed" | "paused"} */
     const status = !isUp ? "crashed" : isPaused ? "paused" : ROLES[role];
     const variables = run.variables.of(node, moment, started);
-    /** @param {RegExp} pattern */
-    const find = (pattern) => variables.find(({ name }) => pattern.test(name));
-    /** @param {RegExp} pattern */
-    const perPeer = (pattern) => (status === "leader" ? peers.map((_, peer) => Number(find(pattern)?.elements.get(String(peer))?.text)) : []);
+    /** @param {string} meaning */
+    const find = (meaning) => variables.find((variable) => variable.meaning === meaning);
+    /** @param {string} meaning */
+    const perPeer = (meaning) => (status === "leader" ? peers.map((_, peer) => Number(find(meaning)?.elements.get(String(peer))?.text)) : []);
     /** @param {number} peer */
     const hasVoted = (peer) => peer === node ||
       this.grants[node].some((event) => event <= moment.event && run.other[event] === peer && run.votes.get(run.sending[event]) === term);
@@ -76,11 +70,11 @@ class Cluster {
       last: covered + log.length,
       isCutFrom: peers.map((_, peer) => (cutOffFrom & (1 << peer)) !== 0),
       votes: status === "candidate" ? peers.map(hasVoted) : [],
-      timer: status === "follower" || status === "candidate" ? this.remainder(id, find(ELECTION_DEADLINE), moment.time) : 0,
+      timer: status === "follower" || status === "candidate" ? this.remainder(id, find("Timer"), moment.time) : 0,
       areTimersHeld: this.clockAt(id, moment.time).isHeld,
-      next: perPeer(NEXT_INDEX),
-      match: perPeer(MATCH_INDEX),
-      entries: isUp && run.variables.isExact(node, WHAT.LOG) ? find(LOG) : undefined,
+      next: perPeer("Next"),
+      match: perPeer("Match"),
+      entries: isUp && run.variables.isExact(node, WHAT.LOG) ? find("Log") : undefined,
     };
   }
 

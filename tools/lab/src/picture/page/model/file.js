@@ -19,8 +19,16 @@
  * @property {Record<"event" | "server" | "what" | "value" | "rule", number[]> & {logs: string[]}} changes
  * @property {{lines: string[], event: number[], line: number[]}} [sources]
  * @property {{fields: {owner: string, name: string}[], threads: string[], texts: string[], exact: number[], watching: string,
- *   writes: Record<"after" | "at" | "node" | "field" | "thread" | "line" | "cause" | "key" | "value", number[]>}} [variables]
+ *   meanings?: (string | null)[], origins?: {statements: string[], path: number | null}[],
+ *   writes: Record<"after" | "at" | "node" | "field" | "thread" | "line" | "cause" | "key" | "value" | "begins", number[]>
+ *     & {origin?: number[]}}} [variables]
+ * @property {{files: {path: string, hash: number | null}[], functions: {name: string, file: string, lines: {start: number, end: number}}[],
+ *   lines: string[], paths: [string, number[]][], event: number[], path: number[],
+ *   waits: {from_us: number, sites: WaitSite[]} & Record<"node" | "site" | "since" | "length", number[]>}} [execution]
+ * @property {{nodes: number[], is_timeout: boolean, causes: string[]}} [diagnosis]
  *
+ * @typedef {{kind: string, thread: string, line: string, spawned_at: string | null}
+ *   & Record<"holder" | "waker", [string, string | null] | null>} WaitSite
  * @typedef {{votes: [number, number][], pauses: [number, number, boolean][], entries: [number, number, number, string][],
  *   applied: [number, string][]}} Facts
  * @typedef {{at_us: number, class: string, rule: string, summary: string, report: string, told: [number, string][],

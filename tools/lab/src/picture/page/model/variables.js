@@ -3,9 +3,15 @@
 
 /**
  * @typedef {{text: string, write: number}} Value `Debug` text, and the write that stored it.
- * @typedef {Value & {owner: string, name: string, elements: Map<string, Value>, latest: number}} Variable
+ * @typedef {Value & {owner: string, name: string, meaning: string | null, elements: Map<string, Value>, latest: number}} Variable
  *   The text of a list is `[]`, and that of a map or set is `{}`. `latest` is the last write to any part of it.
  */
+
+/** The meanings of fields in a trace from before they were recorded. */
+const RELEASED_MEANINGS = new Map(Object.entries({
+  role: "Role", current_term: "Term", voted_for: "Vote", commit_index: "Commit", last_applied: "Applied", next_index: "Next",
+  match_index: "Match", election_due: "Timer", election_deadline: "Timer", log: "Log",
+}));
 
 class Variables {
   /** @type {Map<number, number[]>[]} The writes, by node and field. */
@@ -15,7 +21,8 @@ class Variables {
 
   /** @param {TraceFile} file */
   constructor({ variables, sources, names }) {
-    this.fields = variables?.fields ?? [];
+    this.fields = (variables?.fields ?? []).map((field, place) =>
+      ({ ...field, meaning: variables?.meanings?.length ? variables.meanings[place] : RELEASED_MEANINGS.get(field.name.replace(/.*\./, "")) ?? null }));
     this.watching = variables?.watching ?? "off";
     this.texts = variables?.texts ?? [];
     this.threads = variables?.threads ?? [];
@@ -44,9 +51,9 @@ class Variables {
     return this.exact.has(what) && this.histories[node].size > 0;
   }
 
-  /** @param {RegExp} pattern */
-  has(pattern) {
-    return this.fields.some(({ name }) => pattern.test(name));
+  /** @param {string} meaning */
+  has(meaning) {
+    return this.fields.some((field) => field.meaning === meaning);
   }
 
   /**
@@ -132,7 +139,6 @@ class Variables {
     while (this.areSimultaneous(write, writes)) writes++;
     return {
       node: node[write],
-      field: this.fields[field[write]].name,
       name: this.fields[field[write]].name + (key[write] ? `[${this.texts[key[write] - 1]}]` : ""),
       old: previous === undefined || isReplaced ? undefined : this.texts[value[previous] - 1],
       text: this.texts[value[write] - 1],

@@ -14,9 +14,11 @@ function details(page) {
   /** @type {HTMLElement[]} */
   const parts = [html("p", {}, html("small", {}, `${view.timeInWords(run.at[event])} `), html("b", {}, run.inWords(event)))];
   if (second !== null) parts.push(html("p", {}, link(second)), html("p", {}, view.relation));
-  const origin = run.variables.locations.get(event) ? event : run.sending[event];
+  const hasPath = page.execution.pathOfEvent(event).lines.length > 0;
+  const origin = hasPath || run.variables.locations.get(event) ? event : run.sending[event];
   const location = run.variables.locations.get(origin);
-  if (location) parts.push(html("p", {}, button(html("code", {}, location), () => page.showSourceOf(origin), { class: "link" })));
+  const label = hasPath ? words.stepThrough : location && html("code", {}, location);
+  if (label) parts.push(html("p", {}, button(label, () => page.showSource({ event: origin }), { class: "link" })));
   for (const write of run.variables.causedBy(event).slice(-WRITES_MAX)) {
     parts.push(html("p", {}, button(html("code", {}, writeInWords(run.variables.describe(write))), () => page.goToWrite(write), { class: "link" })));
   }

@@ -6,13 +6,13 @@
 const ELEMENTS = { short: 7, long: 3, more: 50 };
 
 /** The fields of Figure 2 come first, in this order. The others follow as declared. */
-const LEADING_FIELDS = ["role", "current_term", "voted_for", "commit_index", "last_applied", "next_index", "match_index", "election_due", "log"];
+const LEADING_FIELDS = ["Role", "Term", "Vote", "Commit", "Applied", "Next", "Match", "Timer", "Log"];
 
 /** @param {Variable} variable */
 const shortName = ({ name }) => name.replace(/^persistent\./, "");
 
 /** @param {Variable} variable */
-const rankOf = (variable) => LEADING_FIELDS.indexOf(shortName(variable)) + 1 || LEADING_FIELDS.length + 1;
+const rankOf = (variable) => LEADING_FIELDS.indexOf(variable.meaning ?? "") + 1 || LEADING_FIELDS.length + 1;
 
 /** The number of a server's latest events that are listed, and their kinds. */
 const RECENT = { count: 60, kinds: [KIND.SAVED, KIND.TOOK, KIND.APPLIED, KIND.STARTED, KIND.CRASHED, KIND.FAULT, KIND.NOTE] };
@@ -25,6 +25,7 @@ class Inspector {
   constructor(page) {
     this.page = page;
     set(byId("output"), { toggle: () => page.draw() });
+    set(byId("threads"), { toggle: () => page.draw() });
   }
 
   /** @param {Server[]} servers */
@@ -43,6 +44,25 @@ class Inspector {
       this.drawVariables(server);
     } else this.drawOperations(node);
     if (byId("output").hasAttribute("open")) this.drawOutput(node);
+    if (set(byId("threads"), { hidden: !page.execution.data }).hasAttribute("open")) this.drawThreads(node);
+  }
+
+  /** @param {number} node */
+  drawThreads(node) {
+    const { page } = this;
+    const waits = page.execution.waitsAt(node, page.player.time);
+    const isPartial = page.player.time < (page.execution.data?.waits.from_us ?? 0);
+    /** @type {(label: string, location: string | null) => HTMLElement} */
+    const link = (label, location) => (location ? button(label, () => page.showSource({ location }), { class: "link", title: location }) : html("span", {}, label));
+    render(byId("waits"), [page.revision, waits, isPartial], () => [
+      ...waits.map(({ thread, kind, line, since, count, holder, waker, spawned_at }) => html("li", { class: "origin" },
+        html("b", {}, count > 1 ? `${thread} × ${count}` : thread),
+        link(say(words.since, { wait: Reflect.get(words.waits, kind), time: seconds(since) }), line),
+        holder ? link(say(words.heldBy, { thread: holder[0] }), holder[1]) : "",
+        waker ? link(say(words.wokenBy, { thread: waker[0] }), waker[1]) : "",
+        spawned_at ? link(words.spawned, spawned_at) : "")),
+      isPartial || waits.length === 0 ? html("li", { class: "hint" }, isPartial ? words.earlyWaits : words.noWaits) : "",
+    ]);
   }
 
   /** @param {number} node */

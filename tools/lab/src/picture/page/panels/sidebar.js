@@ -36,6 +36,8 @@ class Sidebar {
     byId("passed").hidden = Boolean(verdict ?? scenario);
     byId("verdict").replaceChildren(...(verdict ? [html("b", {}, say(words.failed, { ...verdict, time: view.timeInWords(verdict.at_us) })), verdict.summary] : []));
     byId("report").textContent = verdict?.report ?? "";
+    const causes = this.page.run.file.diagnosis?.causes ?? [];
+    byId("causes").replaceChildren(causes.length > 0 ? html("h2", {}, words.usualCauses) : "", ...causes.map((cause) => html("p", {}, ...withCode(cause))));
     byId("command").textContent = `cargo lab play ${about.test} --seed ${about.seed}${about.options}`;
     // Only tests can be rerun, not histories or the book's examples.
     byId("replay").hidden = about.counts_lines || !about.test.includes("::");
@@ -91,7 +93,7 @@ class Sidebar {
           html("i", { class: isReply ? "dot reply" : "dot", "--colour": messageColour(kind) }),
           html("b", {}, `${run.names[from]} → ${run.names[to]} `), run.labelOf(event), html("small", {}, status === "moving" ? "" : words[status]));
         if (event !== sent) return html("li", {}, summary);
-        const source = run.variables.locations.get(event) ? button(words.source, () => page.showSourceOf(event), { class: "link" }) : "";
+        const source = run.variables.locations.get(event) ? button(words.source, () => page.showSource({ event }), { class: "link" }) : "";
         return html("li", { "aria-current": "true" }, summary, html("code", {}, run.textOf(event)),
           html("div", { class: "row" }, ...(page.host.messageActions?.(event, status) ?? []), source));
       }),

@@ -1,4 +1,5 @@
-// Where a write or an event came from. A trace has only locations; `cargo lab play` supplies the source text.
+// The code behind a write, an event or a wait, with the path that ran.
+// A trace has only locations; `cargo lab play` supplies the source text.
 "use strict";
 
 /** The number of lines shown on either side of a location. */
@@ -12,8 +13,12 @@ class Source {
   write = null;
   /** @type {number | null} Or else, the event that is shown. */
   event = null;
-  /** A line that the reader has jumped to, in place of the recorded one. */
-  visited = "";
+  /** The line that is shown. */
+  location = "";
+  /** @type {Path} */
+  path = { thread: "", lines: [] };
+  /** The position of `location` in the path, or -1. */
+  step = -1;
 
   /** @param {Page} page */
   constructor(page) {
@@ -21,95 +26,107 @@ class Source {
   }
 
   get isOpen() {
-    return this.write !== null || this.event !== null;
+    return this.write !== null || this.location !== "";
   }
 
-  /** @param {{write: number} | {event: number}} subject */
-  open(subject) {
-    Object.assign(this, { write: null, event: null, visited: "" }, subject);
+  /** @param {{write?: number, event?: number, location?: string}} subject */
+  open({ write, event, location = "" }) {
+    const { execution, run } = this.page;
+    [this.write, this.event] = [write ?? null, event ?? null];
+    this.path = write === undefined ? execution.pathOfEvent(event ?? -1) : execution.originOf(write).path;
+    if (write !== undefined) return this.visit(run.variables.describe(write).location);
+    const recorded = run.variables.locations.get(event ?? -1) ?? location;
+    // A receipt opens where its handling begins.
+    if (run.kind[event ?? -1] === KIND.RECEIVED && this.path.lines.length > 0) this.visit(this.path.lines[0], 0);
+    else this.visit(this.path.lines.includes(recorded) ? recorded : this.path.lines.at(-1) ?? recorded);
+  }
+
+  /** @param {string} location */
+  visit(location, step = this.path.lines.lastIndexOf(location)) {
+    [this.location, this.step] = [location, step];
   }
 
   close() {
     this.write = this.event = null;
+    this.location = "";
   }
 
   draw() {
-    const { page, write, event } = this;
-    const { run } = page;
+    const { page, location } = this;
     const panel = set(byId("source"), { hidden: !this.isOpen });
     const close = () => iconButton("remove", words.close, () => {
       this.close();
       page.draw();
     });
-    const caveat = () => (page.host.isRecording ? html("p", { class: "origin" }, words.otherSource) : "");
-    const isNew = render(panel, [page.revision, write, event, this.visited], () => {
-      if (event !== null) {
-        const location = run.variables.locations.get(event) ?? "";
-        return [html("div", { class: "row" }, html("h2", {}, run.inWords(event)), close()), html("code", { class: "location" }, location), caveat(), this.listing(location)];
-      }
-      if (write === null) return [];
-      const described = run.variables.describe(write);
-      const { node, field, location, thread, cause, previous, next } = described;
-      /** @type {(icon: "left" | "right", label: string, other?: number) => HTMLElement} */
-      const jump = (icon, label, other) => set(iconButton(icon, label, () => page.goToWrite(other ?? write)), { disabled: other === undefined });
-      const change = writeInWords(described);
-      return [
-        html("div", { class: "row" }, html("h2", { title: change }, `${run.names[node]} `, html("code", {}, change)),
-          jump("left", words.previousWrite, previous), jump("right", words.nextWrite, next), close()),
-        html("p", { class: "origin" }, this.link(location, location), html("span", {}, say(words.thread, { thread })),
-          cause === null ? "" : button(say(words.handling, { event: run.inWords(cause) }), () => page.choose(cause), { class: "link" }),
-          this.assignments(field, location)),
-        caveat(),
-        this.listing(this.visited || location),
-      ];
-    });
+    const isNew = render(panel, [page.revision, this.write, this.event, location, this.step], () => (this.isOpen ? [
+      html("div", { class: "row" }, ...this.heading(), close()),
+      html("p", { class: "origin" }, ...this.stepper(), html("b", {}, page.execution.functionAt(location)), html("code", { class: "location" }, location), ...this.origin()),
+      ...this.listing(),
+    ] : []));
     const line = isNew && panel.querySelector("mark");
     if (!line) return;
     line.parentElement?.scrollTo(0, line.offsetTop - line.parentElement.clientHeight / 2 + line.offsetHeight / 2);
     panel.scrollIntoView({ block: "nearest" });
   }
 
-  /**
-   * @param {string} label
-   * @param {string} location
-   */
-  link(label, location) {
-    return location && button(html("code", {}, label), () => {
-      this.visited = location;
+  heading() {
+    const { page, write, event } = this;
+    if (write === null) return [html("h2", {}, event === null ? words.source : page.run.inWords(event))];
+    const described = page.run.variables.describe(write);
+    /** @type {(icon: "left" | "right", label: string, other?: number) => HTMLElement} */
+    const jump = (icon, label, other) => set(iconButton(icon, label, () => page.goToWrite(other ?? write)), { disabled: other === undefined });
+    const change = writeInWords(described);
+    return [html("h2", { title: change }, `${page.run.names[described.node]} `, html("code", {}, change)),
+      jump("left", words.previousWrite, described.previous), jump("right", words.nextWrite, described.next)];
+  }
+
+  stepper() {
+    const { step, path: { lines } } = this;
+    /** @type {(icon: "back" | "forward", label: string, key: string, to: number) => HTMLElement} */
+    const move = (icon, label, key, to) => set(iconButton(icon, label, () => {
+      this.visit(lines[to], to);
       this.page.draw();
-    }, { class: "link", title: location, "aria-current": location === this.visited && "true" });
+    }), { disabled: !lines[to], "aria-keyshortcuts": key });
+    if (lines.length === 0) return [];
+    return [move("back", words.previousStatement, ",", step - 1), move("forward", words.nextStatement, ".", step + 1),
+      step < 0 ? "" : html("span", {}, say(words.statement, { place: step + 1, count: lines.length }))];
   }
 
-  /**
-   * If the recorded line passes the state to another function, this links to the lines that assign to the field.
-   * @param {string} field
-   * @param {string} location
-   */
-  assignments(field, location) {
-    const name = field.match(/\w+$/)?.[0];
-    const pattern = new RegExp(`^[^/]*\\.${name}(\\[.*\\])? [-+]?= `);
-    const folder = location.replace(/[^/]*$/, "");
-    const found = [...this.page.host.sources ?? []].filter(([path]) => folder && path.startsWith(folder)).flatMap(([path, text]) => {
-      let within = "";
-      return text.split("\n").flatMap((line, place) => {
-        within = line.match(/\bfn (\w+)/)?.[1] ?? within;
-        return pattern.test(line) ? [{ within, at: `${path}:${place + 1}` }] : [];
-      });
-    });
-    if (found.length === 0 || found.some(({ at }) => at === location)) return "";
-    return html("span", { class: "origin" }, words.assignedIn, ...found.map(({ within, at }) => this.link(within, at)));
+  /** The thread and the cause, and how precisely a write is located. */
+  origin() {
+    const { page, write } = this;
+    if (write === null) return [this.path.thread && html("span", {}, say(words.thread, this.path))];
+    const { thread, cause, location } = page.run.variables.describe(write);
+    const { statements, isInitial } = page.execution.originOf(write);
+    /** @param {string} line */
+    const link = (line) => button(html("code", {}, line.replace(/.*\//, "")), () => {
+      this.visit(line);
+      page.draw();
+    }, { class: "link", "aria-current": line === this.location && "true" });
+    return [
+      statements.length === 0 && !isInitial && location && location === this.location ? html("span", {}, words.via) : "",
+      ...(statements.length > 1 ? [html("span", {}, words.oneOf), ...statements.map(link)] : []),
+      thread && html("span", {}, say(words.thread, { thread })),
+      cause === null ? "" : button(say(words.handling, { event: page.run.inWords(cause) }), () => page.choose(cause), { class: "link" }),
+    ];
   }
 
-  /** @param {string} location */
-  listing(location) {
-    if (!location) return html("p", { class: "hint" }, words.noLine);
-    const { sources } = this.page.host;
-    const [, path, number] = /^(.*):(\d+)$/.exec(location) ?? [];
-    const [lines, line] = [sources?.get(path)?.split(/\r?\n/) ?? [], Number(number)];
-    if (!(line <= lines.length)) return html("p", { class: "hint" }, ...withCode(sources ? words.noSuchSource : words.noSource));
-    const first = Math.max(line - SOURCE_CONTEXT, 1);
-    return html("pre", { class: "listing", tabindex: 0 }, ...lines.slice(first - 1, line + SOURCE_CONTEXT).map((text, place) =>
-      html(first + place === line ? "mark" : "span", { "data-line": first + place }, ...highlighted(text))));
+  listing() {
+    /** @param {string} text */
+    const hint = (text) => [html("p", { class: "hint" }, ...withCode(text))];
+    if (!this.location) return hint(words.noLine);
+    const { execution, host: { sources, isRecording } } = this.page;
+    const { file, line } = splitLocation(this.location);
+    const text = sources?.get(file);
+    const [lines, matches] = text === undefined ? [[], undefined] : [text.split(/\r?\n/), execution.matches(file, text)];
+    if (matches === false) return hint(words.changedSource);
+    if (!(line <= lines.length)) return hint(sources ? words.noSuchSource : words.noSource);
+    const [first, ran] = [Math.max(line - SOURCE_CONTEXT, 1), new Set(this.path.lines)];
+    return [
+      isRecording && !matches ? html("p", { class: "origin" }, words.otherSource) : "",
+      html("pre", { class: "listing", tabindex: 0 }, ...lines.slice(first - 1, line + SOURCE_CONTEXT).map((code, place) =>
+        html(first + place === line ? "mark" : "span", { "data-line": first + place, "data-ran": ran.has(`${file}:${first + place}`) }, ...highlighted(code)))),
+    ];
   }
 }
 
