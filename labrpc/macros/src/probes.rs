@@ -84,8 +84,9 @@ impl Probes {
         self.position.parent = Some(index);
         visit(self, code);
         self.position = position;
-        // With this span, a warning about unreachable code still points to the statement.
-        let table = quote!(&__TRACED, #index);
+        // With this span, a warning about unreachable code still points to the statement. It is empty, because an editor
+        // would otherwise offer the probe as a definition of the statement's first word.
+        let (start, table) = (start.start(), quote!(&__TRACED, #index));
         Some((Expr::Verbatim(quote_spanned!(start.into()=> ::labrpc::watching::probe(#table))), start))
     }
 

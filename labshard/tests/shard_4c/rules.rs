@@ -108,7 +108,14 @@ pub(super) fn looks_again_when_silent(test: Graded) {
 pub(super) fn frozen_after_restart(test: Graded) {
     test.with_group_script(LIMIT, |script| {
         let story = "S0 restarted from a snapshot";
-        check_snapshot(script, GroupScript::restart, story).check_filling(rule::SHARDS_IN_SNAPSHOT, story);
+        let mut group = check_snapshot(script, GroupScript::restart, story);
+        group.check_filling(rule::SHARDS_IN_SNAPSHOT, story);
+        // Few snapshots race with a write.
+        for _ in 0..5 {
+            group.make_snapshot();
+            group.restart();
+            group.check_filling(rule::SHARDS_IN_SNAPSHOT, story);
+        }
     });
 }
 

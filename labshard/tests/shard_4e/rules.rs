@@ -32,16 +32,17 @@ pub(super) fn first_proposal_wins(test: Graded) {
         if group.raft.world().seed().is_multiple_of(2) {
             group.restart();
         }
+        let opposite = |decision| if decision == Commit { Abort } else { Commit };
         for (id, first) in cases {
             let story = format!("the first proposal was {first:?}");
-            for proposal in [Abort, Commit, Abort] {
+            for proposal in [opposite(first), first, opposite(first)] {
                 group.check_decision(id, proposal, first, rule::FIRST_PROPOSAL_WINS, &story);
             }
         }
         let elsewhere = TransactionId { primary: 2, ..attempt_of(0xc4, 1) };
         group.check_rejected(&DecideArgs { id: elsewhere, proposal: Abort }, "shard 2 was never installed");
         let losers = cases.map(|(id, first)| {
-            let args = DecideArgs { id, proposal: if first == Commit { Abort } else { Commit } };
+            let args = DecideArgs { id, proposal: opposite(first) };
             RequestCase::allowing(args, move |reply| [Served::Here(first), Served::NotHere].contains(reply))
         });
         group.check_late_duplicates(rule::FIRST_PROPOSAL_WINS, &losers);

@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 
-import { LAB, actions, assertAccessible, click, nextLeader, play, tab } from "./play_driver.mjs";
+import { LAB, actions, assertAccessible, click, nextLeader, play, press, stepUntil, tab } from "./play_driver.mjs";
 
 const KIT = `${process.env.WORK}/kit`;
 
@@ -14,21 +14,46 @@ const STORM = ["2b::fault_storm", "--seed", "4", "--bug", "C01"];
 /** @param {string} name */
 const value = (name) => tab.getByTitle(name, { exact: true });
 
-test("two clicks lead from a failed storm to the line that advanced the commit index", async () => {
+test("one click leads from a failed storm to the statement that advanced the commit index", async () => {
   await play(STORM);
   assert.match(await tab.innerText("#verdict"), /^Failed at .*safety/);
   assert.equal(await tab.getByRole("button", { name: /^(Crash|Submit|Edit)/ }).count(), 0);
   assert.ok(await tab.isHidden("#logsInferred"));
   const commit = await value("commit_index").innerText();
   await value("commit_index").click();
-  assert.match(await tab.innerText("#source mark"), /advance_commit_index\(/);
-  await click("advance_commit_index");
   assert.match(await tab.innerText("#source mark"), /self\.commit_index = by_majority/);
   assert.match(await tab.innerText("#source pre"), /if by_majority > self\.commit_index \{/, "the source has the bug");
   assert.equal(await tab.innerText(".value[data-changed][aria-current]"), commit);
   await assertAccessible();
   await click("Previous write");
   assert.ok(Number(await value("commit_index").innerText()) < Number(commit));
+});
+
+test("the path steps backwards across calls, and forwards again", async () => {
+  await play(STORM);
+  await value("commit_index").click();
+  await click("Previous statement");
+  assert.match(await tab.innerText("#source mark"), /if by_majority > self\.commit_index/);
+  assert.match((await tab.locator("#source [data-ran]").allInnerTexts()).join(), /self\.commit_index = by_majority/);
+  await press(".");
+  assert.match(await tab.innerText("#source mark"), /self\.commit_index = by_majority/);
+  await stepUntil(async () => (await tab.innerText("#source .origin b")) === "note_match", () => press(","));
+});
+
+test("a server lists its threads, each with the line at which it waits", async () => {
+  await play(STORM);
+  await tab.click("#threads summary");
+  await tab.locator("#waits li", { hasText: /^\W*election timer/ }).getByRole("button").first().click();
+  assert.match(await tab.innerText("#source mark"), /sleep/);
+});
+
+test("source is shown only if it is the version that ran", async () => {
+  const file = `${process.env.WORK}/figure-8.trace`;
+  spawnSync(LAB, ["trace", ...STORM, "--save", file]);
+  await play([file]);
+  await value("commit_index").click();
+  assert.equal(await tab.locator("#source mark").count(), 0);
+  assert.match(await tab.innerText("#source"), /advance_commit_index[^]*is not the one that ran/);
 });
 
 test("switching views keeps the moment and the selection", async () => {

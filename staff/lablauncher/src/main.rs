@@ -8,7 +8,7 @@ use std::process::{Command, ExitCode};
 
 use clap::{ArgMatches, Args, FromArgMatches};
 use lab::build::on_demand;
-use lab::commands::{self, TestArguments};
+use lab::commands;
 use lab::kit::Kit;
 use lab::{Error, os, students};
 use lablauncher::WhichCode;
@@ -27,7 +27,7 @@ fn run(matches: &ArgMatches) -> Result<u8, Error> {
     let catalog = students::catalog()?;
     match matches.subcommand() {
         None => lablauncher::status(catalog),
-        Some(("test", test)) => lablauncher::test(catalog, &parsed::<TestArguments>(test), &parsed(test)),
+        Some(("test", test)) => lablauncher::test_with(catalog, &parsed(test), &parsed(test), &parsed(test)),
         Some(_) => commands::dispatch(catalog, matches),
     }
 }

@@ -438,6 +438,7 @@ at 1s drop S0->S1 AppendEntries 3
 at 1s hold S1->S0 RequestVote reply 1
 at 1s deliver S0->S1 "my kind" 2
 at 1s stall S0 raft.rs:12 for 5ms
+at 1s stall S0 raft.rs:start 2 for 5ms
 at 1s stall leader Log.rs:7 2 for 1.5s
 at 2s finish
 "#;
@@ -518,7 +519,7 @@ at 0s drop S0->C0 PutAppend reply 1
             ("clients 1\nat 1s submit S0 \"x\"", "line 3: with clients, use `put`"),
             ("clients 1\nat 1s crash C0", "line 3: expected a server"),
             ("clients 2\nat 1s cut C0 C1", "line 3: there is no link between clients"),
-            ("at 1s stall S0 for 1s", "line 2: expected a line that takes a lock"),
+            ("at 1s stall S0 for 1s", "line 2: expected a line or a function that takes a lock"),
             ("at 1s stall S0 a.rs:1 for 3s", "line 2: `stall` must be between 1ms and 2s"),
             ("at 1s cut S1 S1", "line 2: a link connects two different servers"),
             ("at 1s submit S0 \"x", "line 2: expected a string"),

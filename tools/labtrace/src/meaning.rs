@@ -62,6 +62,12 @@ impl Subject {
             .map(|(_, subject)| *subject)
     }
 
+    /// Recognizes Raft's applier and its election timer by their threads' names.
+    pub(crate) fn of_thread(name: &str) -> Option<Subject> {
+        let parts = [("appl", Applied), ("election", Timer), ("ticker", Timer)];
+        parts.into_iter().find(|(part, _)| name.contains(part)).map(|(_, subject)| subject)
+    }
+
     pub(crate) fn is_rafts(self) -> bool {
         !matches!(self, Subject::Service | Subject::Client)
     }

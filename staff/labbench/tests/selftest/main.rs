@@ -1,5 +1,6 @@
 //! Tests of the harness itself, run against the reference. They need the `solution` feature.
 
+mod traced;
 mod variables;
 
 use std::time::Duration;

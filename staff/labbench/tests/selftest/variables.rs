@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use harness_core::runner::{Finished, Standalone};
 use harness_core::{Decoder, Observers, Scope};
-use labrpc::sync::{Arc, Mutex};
+use labrpc::sync::{Arc, Mutex, RwLock};
 use labrpc::{Config, Handlers, Recording, thread};
 use labtrace::TraceFile;
 use labtrace::variables::Watching;
@@ -19,7 +19,7 @@ struct State {
 }
 
 /// A run in which a thread of S0 runs `body`.
-fn prepare(body: impl Fn() + Copy + Send + Sync + 'static) -> Standalone {
+pub(super) fn prepare(body: impl Fn() + Copy + Send + Sync + 'static) -> Standalone {
     let config = Config { record: Recording::Details, ..Config::new(1) };
     Standalone::new(config, 1, Scope::Disk, &Decoder::NONE, move |context| {
         context.observe(Rc::new(Observers::default()));
@@ -30,7 +30,7 @@ fn prepare(body: impl Fn() + Copy + Send + Sync + 'static) -> Standalone {
     })
 }
 
-fn watched(body: impl Fn() + Copy + Send + Sync + 'static) -> Finished {
+pub(super) fn watched(body: impl Fn() + Copy + Send + Sync + 'static) -> Finished {
     prepare(body).run_watched(&prepare(body))
 }
 
@@ -57,6 +57,64 @@ fn each_change_has_its_line() {
         state.next.push(7);
     });
     assert_eq!(changes(&run), ["term: 0 -> 1 by state.term += 1;", "next[0] = 7 by state.next.push(7);"]);
+}
+
+#[labrpc::traced]
+impl State {
+    fn advance(&mut self, term: u64) {
+        if term < self.term {
+            self.term = 0;
+        }
+        self.next.push(1);
+        self.term = term;
+    }
+}
+
+#[test]
+fn changes_in_a_traced_method_have_their_own_statements_and_order() {
+    let locks: [fn(); 2] = [
+        || Mutex::watched(State::default()).lock().advance(3),
+        || RwLock::watched(State::default()).write().advance(3),
+    ];
+    for body in locks {
+        assert_eq!(
+            changes(&watched(body)),
+            ["next[0] = 1 by self.next.push(1);", "term: 0 -> 3 by self.term = term;"]
+        );
+    }
+}
+
+#[test]
+fn a_change_to_an_atomic_blames_no_line() {
+    #[derive(Debug, Default)]
+    struct Shared {
+        term: Arc<AtomicUsize>,
+        votes: usize,
+    }
+    let run = watched(|| {
+        let mutex = Mutex::watched(Shared::default());
+        let term = mutex.lock().term.clone();
+        term.store(5, Ordering::Relaxed);
+        mutex.lock().votes = 1;
+    });
+    assert_eq!(changes(&run), ["term: 0 -> 5 by ", "votes: 0 -> 1 by mutex.lock().votes = 1;"]);
+}
+
+#[test]
+fn a_state_without_debug_is_watched_through_serde() {
+    #[derive(Default, serde::Serialize)]
+    struct Machine {
+        shards: [Shard; 2],
+    }
+    #[derive(Default, serde::Serialize)]
+    struct Shard {
+        data: std::collections::BTreeMap<&'static str, u8>,
+    }
+    let run = watched(|| {
+        let mutex = Mutex::watched_via_serde(Machine::default());
+        mutex.lock().shards[1].data.insert("k", 2);
+    });
+    assert_eq!(changes(&run), [r#"shards[1].data["k"] = 2 by mutex.lock().shards[1].data.insert("k", 2);"#]);
 }
 
 #[test]

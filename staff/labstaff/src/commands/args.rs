@@ -4,7 +4,7 @@ use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
 use lab::commands::{
     ClusterArguments, DrawArguments, PlayArguments, RunArguments, SearchArguments, TestArguments,
-    TraceArguments, TraceFields, ViewArguments, command_line, with_grouped_help,
+    TestOptions, TraceArguments, TraceFields, ViewArguments, command_line, with_grouped_help,
 };
 use lablauncher::WhichCode;
 
@@ -26,7 +26,7 @@ pub(crate) enum Invocation {
     Students(ArgMatches),
     /// No subcommand: show the student's progress.
     Status,
-    Test(TestArguments, WhichCode),
+    Test(TestArguments, TestOptions, WhichCode),
     Replay(RunArguments, WhichRun),
     Trace(TraceArguments, TraceFields, WhichRun),
     View(ViewArguments, WhichRun),
@@ -47,9 +47,11 @@ impl Invocation {
     pub(super) fn of(matches: &ArgMatches) -> Result<Invocation, clap::Error> {
         Ok(match matches.subcommand() {
             None => Invocation::Status,
-            Some(("test", test)) => {
-                Invocation::Test(TestArguments::from_arg_matches(test)?, WhichCode::from_arg_matches(test)?)
-            }
+            Some(("test", test)) => Invocation::Test(
+                TestArguments::from_arg_matches(test)?,
+                TestOptions::from_arg_matches(test)?,
+                WhichCode::from_arg_matches(test)?,
+            ),
             Some(("replay", run)) => {
                 Invocation::Replay(RunArguments::from_arg_matches(run)?, WhichRun::from_arg_matches(run)?)
             }
@@ -169,12 +171,20 @@ mod tests {
 
     #[test]
     fn the_help_lists_every_command_in_one_group() {
-        let help = command().render_help().to_string();
+        let help = command().render_long_help().to_string();
         assert!(!help.contains("Other commands"), "add these commands to a group:\n{help}");
         for command in definition().get_subcommands() {
             let name = command.get_name();
             assert_eq!(help.matches(&format!("\n  {name} ")).count(), 1, "{name}:\n{help}");
         }
+        let short = command().render_help().to_string();
+        assert_eq!(
+            definition()
+                .get_subcommands()
+                .filter(|one| short.contains(&format!("\n  {} ", one.get_name())))
+                .count(),
+            6
+        );
     }
 
     #[test]

@@ -44,7 +44,9 @@ fn dispatch(asked: &Invocation) -> Result<u8, Error> {
     match asked {
         Invocation::Students(matches) => commands::dispatch(catalog, matches),
         Invocation::Status => lablauncher::status(catalog),
-        Invocation::Test(arguments, which) => lablauncher::test(catalog, arguments, which),
+        Invocation::Test(arguments, options, which) => {
+            lablauncher::test_with(catalog, arguments, options, which)
+        }
         Invocation::Replay(arguments, which) => {
             commands::replay(catalog, &Kit::find()?, arguments, |kit, test| build(which, kit, test))
         }

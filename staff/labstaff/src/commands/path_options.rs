@@ -50,10 +50,11 @@ fn every_option_that_takes_a_path_is_classified() {
     let is_path = |name: &str| ["FILE", "DIR", "FOLDER", "PATH", "OUT", "ARCHIVE"].contains(&name);
     let mut found = BTreeSet::new();
     for command in definition().get_subcommands() {
-        let declared = command.get_arguments().filter(|option| {
-            option.get_value_parser().type_id() == TypeId::of::<PathBuf>()
-                || option.get_value_names().unwrap_or_default().iter().any(|name| is_path(name))
-        });
+        let declared =
+            command.get_arguments().filter(|option| option.get_action().takes_values()).filter(|option| {
+                option.get_value_parser().type_id() == TypeId::of::<PathBuf>()
+                    || option.get_value_names().unwrap_or_default().iter().any(|name| is_path(name))
+            });
         let help = command.clone().render_long_help().to_string();
         let described = help.lines().filter_map(|line| {
             let mut words = line.trim_start().strip_prefix("--")?.split(' ');

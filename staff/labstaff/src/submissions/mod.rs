@@ -8,6 +8,7 @@
 
 pub(crate) mod answers;
 mod archives;
+pub(crate) mod build_doubt;
 mod candidates;
 mod details;
 pub(crate) mod discover;

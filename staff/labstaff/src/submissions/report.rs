@@ -7,10 +7,10 @@ use lab::students::SourceFile;
 use labgrading::{Catalog, Class, Policy, Test, Unwritten};
 use serde::{Deserialize, Serialize};
 
+use super::build_doubt::BuildDoubt;
 use super::files::{Moved, NOT_GRADED};
 use super::late_days::HandedIn;
 use super::outcome::{NotBuilt, Status, SubmissionOutcome};
-use super::review::BuildDoubt;
 use super::submission::Submission;
 use crate::stderr::shortened;
 

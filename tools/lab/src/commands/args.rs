@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use super::cluster::{self, ClusterArguments};
 use super::draw::DrawArguments;
@@ -12,7 +12,7 @@ use super::groups::with_grouped_help;
 use super::play::{self, PlayArguments};
 use super::search::{self, SearchArguments};
 use super::select_run::RunArguments;
-use super::test::TestArguments;
+use super::test::{TestArguments, TestOptions};
 use super::trace::{TraceArguments, TraceFields};
 use super::view::ViewArguments;
 use super::{check_history, experiment, torture};
@@ -23,7 +23,7 @@ use crate::error::Error;
 /// Without a command, shows your progress in each stage and what to do next.
 #[derive(Debug, Parser)]
 #[command(name = "cargo lab", bin_name = "cargo lab", version, disable_help_subcommand = true)]
-#[command(after_help = "Exit codes:\n  \
+#[command(after_long_help = "Exit codes:\n  \
                   0  all tests passed\n  \
                   1  a test failed, or a history is not linearizable\n  \
                   2  invalid usage or malformed input\n  \
@@ -48,7 +48,15 @@ impl Arguments {
 
 /// The whole command line of a student kit.
 pub fn command_line() -> clap::Command {
-    AddedCommand::augment_subcommands(Arguments::command()).mut_subcommands(TraceFields::add_to)
+    AddedCommand::augment_subcommands(Arguments::command()).mut_subcommands(|command| {
+        // `augment_args` would also replace the command's description.
+        let added = match command.get_name() {
+            "test" => TestOptions::augment_args(clap::Command::default()),
+            "trace" => TraceFields::augment_args(clap::Command::default()),
+            _ => return command,
+        };
+        command.args(added.get_arguments())
+    })
 }
 
 /// Parses this process's arguments. If they are invalid or request help, clap prints a message and exits.
@@ -88,7 +96,7 @@ pub(super) enum AddedCommand {
     /// Debug a test, a trace or a scenario in a browser.
     #[command(long_about = play::HELP)]
     Play(PlayArguments),
-    /// Search for a short run that breaks your Raft.
+    /// Search for a short run that breaks your Raft or service.
     #[command(long_about = search::HELP)]
     Search(SearchArguments),
 }
@@ -106,7 +114,7 @@ pub enum Command {
     View(ViewArguments),
     /// Export part of a run as an SVG diagram.
     Draw(DrawArguments),
-    /// Rerun the affected tests whenever you save a file.
+    /// Take the course: rerun the tests on each save, with hints.
     Watch {
         /// Stages (2a) or tests (2a::initial_election). Default: the test you are working on, then every test that your edit
         /// may affect.

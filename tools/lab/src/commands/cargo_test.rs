@@ -133,7 +133,7 @@ fn run(arguments: &Arguments) -> Result<u8, Error> {
         "never" => ColorChoice::Never.write_global(),
         _ => {}
     }
-    let format = if arguments.format == "json" { Format::Libtest } else { Format::Text };
+    let format = if arguments.format == "json" { Format::Libtest } else { Format::Text(show::Reports::Few) };
     let catalog = students::catalog()?;
     let tests = arguments.select(catalog)?;
     if arguments.list {

@@ -8,11 +8,11 @@ use super::help::with_wrapped_help;
 pub type CommandGroup = (&'static str, &'static [&'static str]);
 
 const GROUPS: [CommandGroup; 5] = [
-    ("Start here", &["book", "test", "hint", "replay"]),
-    ("Debug your code", &["watch", "trace", "view", "draw", "play", "search"]),
+    ("Start here", &["watch", "book", "test", "hint", "play", "submit"]),
+    ("Debug your code", &["replay", "trace", "view", "draw", "search"]),
     ("Run a real cluster", &["cluster", "torture"]),
     ("Explore", &["experiment", "check-history"]),
-    ("Manage your kit", &["submit", "update", "doctor"]),
+    ("Manage your kit", &["update", "doctor"]),
 ];
 
 /// Sorts the visible subcommands into the students' groups, followed by `extra`. Commands that are in no group come
@@ -35,24 +35,31 @@ pub fn grouped_commands<'a>(
     groups
 }
 
-/// Wraps the help like [`with_wrapped_help`], and lists the subcommands as [`grouped_commands`] sorts them.
+/// Wraps the help like [`with_wrapped_help`], and lists the subcommands as [`grouped_commands`] sorts them. `-h` lists
+/// only the first group.
 pub fn with_grouped_help(cli: Command, extra: &[CommandGroup]) -> Command {
     let cli = with_wrapped_help(cli);
     let (header, literal) = (*cli.get_styles().get_header(), *cli.get_styles().get_literal());
     let width = cli.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or(0);
     let line_break = format!("\n  {:width$}  ", "");
-    let mut template = String::from("{about-with-newline}\n{usage-heading} {usage}\n");
+    let mut lists = Vec::new();
     for (heading, commands) in grouped_commands(&cli, extra) {
-        template += &format!("\n{header}{heading}:{header:#}\n");
+        let mut list = format!("{header}{heading}:{header:#}");
         for command in commands {
             let name = command.get_name();
             let about = command.get_about().map(ToString::to_string).unwrap_or_default();
-            template +=
-                &format!("  {literal}{name:width$}{literal:#}  {}\n", about.replace('\n', &line_break));
+            list += &format!("\n  {literal}{name:width$}{literal:#}  {}", about.replace('\n', &line_break));
         }
+        lists.push(list);
     }
-    template += &format!("\n{header}Options:{header:#}\n");
-    cli.help_template(template + "{options}{after-help}")
+    let short =
+        format!("{}\n\n`cargo lab --help` lists all commands.", lists.first().map_or("", String::as_str));
+    let template = format!(
+        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{{before-help}}{header}Options:{header:#}\n"
+    );
+    cli.before_help(short)
+        .before_long_help(lists.join("\n\n"))
+        .help_template(template + "{options}{after-help}")
 }
 
 #[cfg(test)]
@@ -63,7 +70,7 @@ mod tests {
     fn a_command_without_a_group_is_still_listed() {
         let cli =
             Command::new("lab").subcommands(["new", "test"].map(|name| Command::new(name).about("Run")));
-        let help = with_grouped_help(cli, &[]).render_help().to_string();
+        let help = with_grouped_help(cli, &[]).render_long_help().to_string();
         assert!(help.contains("Start here:\n  test  Run\n\nOther commands:\n  new   Run\n"), "{help}");
     }
 }

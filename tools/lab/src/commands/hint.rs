@@ -16,7 +16,6 @@ const SHOWN: &str = "hints.json";
 
 /// Shows the hints already revealed for the test `id` (or for the next step), plus one more.
 pub(crate) fn run(catalog: &Catalog, kit: &Kit, id: Option<&str>) -> Result<(), Error> {
-    let hints = Hints::load().map_err(Error::Kit)?;
     let last = saved_grades::read(kit)?;
     let test = match id {
         Some(id) => find(catalog, &last, &id.to_lowercase()).ok_or_else(|| catalog.unknown(id))?,
@@ -28,25 +27,23 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, id: Option<&str>) -> Result<(), 
             }
         },
     };
-    let advice = advice_on(kit, &last, test);
-    if let Some(advice) = &advice {
-        put(fitted(&format!("{advice}\n"), terminal::width()));
-    }
-    let Some((subject, levels)) = hints_for(&hints, &last, test) else {
-        if advice.is_none() {
-            let id = &test.id;
-            put(format_args!(
-                "{id} has no hints of its own.\nIt is an end-to-end test, so start with its report:\n  \
-                 cargo lab replay {id}\n"
-            ));
-        }
-        return Ok(());
+    next(kit, &last, test, "Run again").map(put)
+}
+
+/// Reveals one more hint for `test`, and returns all so far. `how` says how to get another.
+pub(super) fn next(kit: &Kit, last: &SavedGrades, test: &Test, how: &str) -> Result<String, Error> {
+    let advice = advice_on(kit, last, test).map(|advice| fitted(&advice, terminal::width()));
+    let Some((subject, levels)) = hints_for(&Hints::load().map_err(Error::Kit)?, last, test) else {
+        let id = &test.id;
+        return Ok(advice.unwrap_or(format!(
+            "{id} has no hints of its own.\nIt is an end-to-end test, so start with its report:\n  cargo lab replay {id}\n"
+        )));
     };
     let mut shown: BTreeMap<String, usize> = read_note(kit, SHOWN)?;
-    let count = shown.entry(subject.clone()).or_default();
-    *count = (*count + 1).min(levels.len());
-    put(describe(&subject, &levels[..*count], levels.len(), terminal::width()));
-    write_note(kit, SHOWN, &shown)
+    let count = shown.get(&subject).map_or(1, |count| count + 1).min(levels.len());
+    let hints = describe(&subject, &levels[..count], levels.len(), terminal::width(), how);
+    shown.insert(subject, count);
+    write_note(kit, SHOWN, &shown).map(|()| advice.unwrap_or_default() + &hints)
 }
 
 /// The test with this id or, if `id` names a stage, that stage's first test that has not passed.
@@ -83,7 +80,7 @@ fn hints_for(hints: &Hints, last: &SavedGrades, test: &Test) -> Option<(String, 
     if is_written { of_test() } else { of_task().or_else(of_test) }
 }
 
-fn describe(subject: &str, hints: &[String], count: usize, width: usize) -> String {
+fn describe(subject: &str, hints: &[String], count: usize, width: usize, how: &str) -> String {
     const INDENT: usize = 5;
     let mut text = format!("Hints for {subject}, {} of {count}\n", hints.len());
     for (number, hint) in (1..).zip(hints) {
@@ -92,7 +89,7 @@ fn describe(subject: &str, hints: &[String], count: usize, width: usize) -> Stri
             text.push_str(&format!("{start:INDENT$}{part}\n"));
         }
     }
-    text + if hints.len() < count { "Run again for the next hint.\n" } else { "" }
+    if hints.len() < count { format!("{text}{how} for the next hint.\n") } else { text }
 }
 
 #[cfg(test)]
@@ -123,7 +120,7 @@ mod tests {
 
     #[test]
     fn a_hint_fits_the_terminal() {
-        let text = describe("2b::resends", &["a leader retransmits lost entries".into()], 3, 25);
+        let text = describe("2b::resends", &["a leader retransmits lost entries".into()], 3, 25, "Run again");
         assert_eq!(
             text,
             "Hints for 2b::resends, 1 of 3\n  1  a leader retransmits\n     lost entries\nRun again for the next hint.\n"

@@ -55,7 +55,7 @@ pub use self::select_run::{Part, RecordedRun, RunArguments};
 pub use self::status::status;
 #[doc(hidden)]
 pub use self::status::status as stand;
-pub use self::test::{TestArguments, test};
+pub use self::test::{TestArguments, TestOptions, test, test_with};
 pub use self::trace::{TraceArguments, TraceFields, trace, trace_with};
 pub use self::view::{ViewArguments, view, view_with};
 
@@ -96,6 +96,17 @@ pub fn dispatch(catalog: &Catalog, matches: &ArgMatches) -> Result<u8, Error> {
             &parsed(matches),
             students_code(catalog),
             None,
+        );
+    }
+    if let Some(("test", matches)) = matches.subcommand() {
+        let (kit, arguments) = (Kit::find()?, parsed::<TestArguments>(matches));
+        return test_with(
+            catalog,
+            &kit,
+            &arguments,
+            &parsed(matches),
+            &catalog.select(&arguments.names)?,
+            Code::STUDENT,
         );
     }
     if !matches.subcommand_name().is_some_and(AddedCommand::has_subcommand) {

@@ -80,8 +80,10 @@ impl PlayArguments {
             find_test(students::catalog()?, name)?;
         }
         Err(Error::Usage(match kind {
-            RunKind::Test if self.check => format!("--check is for scenarios; use: cargo lab test {name}"),
-            RunKind::Trace if self.check => {
+            RunKind::Test if self.check || self.retest => {
+                format!("--check is for scenarios; use: cargo lab test {name}")
+            }
+            RunKind::Trace if self.check || self.retest => {
                 "--check is for scenarios; `cargo lab trace` prints a trace file".into()
             }
             RunKind::Trace | RunKind::Scenario if self.seed.is_some() => {
@@ -119,7 +121,7 @@ pub fn play_with(
 ) -> Result<u8, Error> {
     let mut server = Command::new(on_demand::place(kit, "labplay"));
     match (arguments.kind()?, &arguments.run) {
-        (_, Some(file)) if (arguments.check || arguments.retest) => {
+        (_, Some(file)) if arguments.check || arguments.retest => {
             return or_students(kit, runner, Subject::of_file(Path::new(file)))?.check(
                 Path::new(file),
                 arguments.strict.then_some("--strict").or(arguments.retest.then_some("--retest")),

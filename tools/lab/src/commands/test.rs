@@ -13,7 +13,7 @@ use crate::kit::{Code, Kit, ungraded};
 use crate::run::grade::{Grade, Grades, is_reportable};
 use crate::run::next_step::Work;
 use crate::run::{runner, saved_grades};
-use crate::show::libtest;
+use crate::show::{Reports, libtest};
 use crate::terminal::{self, fitted, put, say};
 use crate::{build, show};
 
@@ -40,6 +40,14 @@ pub struct TestArguments {
     pub json: bool,
 }
 
+/// Further options. [`TestArguments`] is released, so it cannot have them.
+#[derive(Args, Debug, Default)]
+pub struct TestOptions {
+    /// Print a report for each cause of failure. By default, a terminal gets only the one to read first.
+    #[arg(long, conflicts_with = "json", display_order = JSON_ORDER - 1)]
+    all_reports: bool,
+}
+
 /// Grades `code` with `tests`, prints the grades, and saves them if the code is the student's.
 ///
 /// # Errors
@@ -52,18 +60,39 @@ pub fn test(
     tests: &[&Test],
     code: Code,
 ) -> Result<u8, Error> {
+    test_with(catalog, kit, arguments, &TestOptions::default(), tests, code)
+}
+
+/// Like [`test()`], with further options.
+///
+/// # Errors
+///
+/// As for [`test()`].
+pub fn test_with(
+    catalog: &Catalog,
+    kit: &Kit,
+    arguments: &TestArguments,
+    options: &TestOptions,
+    tests: &[&Test],
+    code: Code,
+) -> Result<u8, Error> {
     let seeds = |test: &Test| match (arguments.seed, arguments.seeds) {
         (Some(seed), _) => SeedRange { first: seed, last: seed },
         (None, count) => SeedRange { first: 1, last: count.unwrap_or(test.seeds) },
     };
-    let format = if arguments.json { Format::Json } else { Format::Text };
+    let format = match (arguments.json, options.all_reports) {
+        (true, _) => Format::Json,
+        (_, true) => Format::Text(Reports::All),
+        _ if terminal::size().is_some() => Format::Text(Reports::One),
+        _ => Format::Text(Reports::Few),
+    };
     grade_and_save(catalog, kit, tests, seeds, code, format, None)
 }
 
 /// How grades are printed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Format {
-    Text,
+    Text(Reports),
     /// One JSON object.
     Json,
     /// Libtest's JSON events. The score goes to standard error.
@@ -90,31 +119,31 @@ pub(super) fn grade_and_save(
     let tell = |grade: &Grade| {
         has_failed |= is_reportable(grade);
         match format {
-            Format::Text if !has_failed && grade.class().is_none() => put(show::grade_line(grade)),
+            Format::Text(_) if !has_failed && grade.class().is_none() => put(show::grade_line(grade)),
             Format::Libtest => put(libtest::test(grade)),
             _ => {}
         }
     };
     let on_early_failure = |grade: &Grade| {
-        if format == Format::Text && terminal::can_rewrite() {
+        if matches!(format, Format::Text(_)) && terminal::can_rewrite() {
             put(show::early_failure(grade, terminal::width()));
         }
     };
     let grades =
         runner::all_with_early_failures(tests, &binaries, seeds, max_parallel, tell, on_early_failure)?;
-    let results = || show::results(catalog, &grades, code, terminal::width());
+    let results = |reports| show::results(catalog, &grades, code, terminal::width(), reports);
     match format {
-        Format::Text => put(results()),
+        Format::Text(reports) => put(results(reports)),
         Format::Json => put(format_args!("{}\n", show::json(&grades, code))),
         Format::Libtest => {
             put(libtest::suite_finished(&grades, catalog.tests.len() - tests.len(), start.elapsed()));
-            say(results());
+            say(results(Reports::Few));
         }
     }
     grades.keep_traces(kit)?;
     if code.is_students() {
         let (last, changes) = saved_grades::update(kit, &binaries, &grades)?;
-        if format == Format::Text {
+        if matches!(format, Format::Text(_)) {
             let next = Work::read(catalog, kit, &last, &[code])?.describe(code.suffix);
             let width = terminal::width();
             put(format_args!("\n{}{}", show::changes(&changes, CHANGES_SHOWN, width), fitted(&next, width)));

@@ -54,14 +54,6 @@ pub struct TraceFields {
     path: bool,
 }
 
-impl TraceFields {
-    /// Adds the option to the `trace` subcommand, and leaves any other as it is.
-    pub(super) fn add_to(command: clap::Command) -> clap::Command {
-        let options = TraceFields::augment_args(clap::Command::default());
-        if command.get_name() == "trace" { command.args(options.get_arguments()) } else { command }
-    }
-}
-
 impl TraceArguments {
     fn filter(&self) -> Filter {
         Filter {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-use labgrading::{Catalog, Class, Lab, Stage, Test};
+use labgrading::{Catalog, Class, Evidence, Lab, Stage, Test};
 
 use crate::error::Error;
 use crate::kit::todos::{self, Todo, was_shipped_complete};
@@ -142,9 +142,23 @@ impl<'a> Work<'a> {
     /// The test to work on in the current stage: the failure that probably causes the others, as in the reports of
     /// `cargo lab test`, or else the first test that has not run.
     pub(crate) fn test(&self) -> Option<&'a Test> {
-        let open = open_tests(self.catalog, self.last, self.stage()?);
-        open.min_by_key(|test| {
-            let failure = self.last.tests.get(&test.id).filter(|last| last.class.is_some_and(is_failure));
+        self.test_among(self.catalog.tests_of(&self.stage()?.id))
+    }
+
+    /// Like [`Work::test`], in the first stage of `tests` that is incomplete.
+    pub(crate) fn test_among(&self, tests: impl Iterator<Item = &'a Test>) -> Option<&'a Test> {
+        let open = Vec::from_iter(tests.filter(|test| self.last.is_open(&test.id)));
+        let failure =
+            |test: &Test| self.last.tests.get(&test.id).filter(|last| last.class.is_some_and(is_failure));
+        let of_stage = || open.iter().copied().filter(|test| test.stage() == open[0].stage());
+        // A checkpoint that states a mistake is easier to read than any run of a cluster.
+        let has_checkpoint = of_stage().any(|test| {
+            test.is_checkpoint
+                && failure(test)
+                    .is_some_and(|last| matches!(last.evidence, Some(Evidence::Line | Evidence::Act)))
+        });
+        of_stage().filter(|test| test.is_checkpoint || !has_checkpoint).min_by_key(|test| {
+            let failure = failure(test);
             // An unimplemented task explains failures in later tasks.
             let has_run = self.last.tests.contains_key(&test.id);
             let names_line = failure.is_some_and(|last| last.is_line);
@@ -190,6 +204,29 @@ impl<'a> Work<'a> {
             }
         }
         text
+    }
+
+    /// What `watch` says about a test that has no report.
+    pub(crate) fn guidance(&self, test: &Test) -> String {
+        let stage = self.catalog.stage(test.stage()).expect("every test has a stage");
+        let last = self.last.tests.get(&test.id);
+        let reached = last
+            .and_then(SavedGrade::unwritten)
+            .filter(|_| last.is_some_and(|last| self.is_fresh(test.lab(), last)));
+        let todo = self.todo_of(test, last).map(|todo| (format!("{}:{}", todo.path, todo.line), &*todo.text));
+        let state = match reached.map(|todo| (todo.place.to_owned(), todo.task)).or(todo) {
+            _ if last.is_some_and(|last| last.class.is_some_and(is_failure)) => {
+                "It failed when it was last graded.".into()
+            }
+            Some((place, task)) => format!("Replace the `todo!` at {place}\n      {task}"),
+            None => "Save a file to run it.".into(),
+        };
+        let completed = self.completed(stage, "");
+        let gap = if completed.is_empty() { "" } else { "\n" };
+        format!(
+            "{completed}{gap}Next: {}\n      {}\n\n{state}\n\nPress b to read this part of the book.",
+            test.id, test.title
+        )
     }
 
     /// Describes the next step when no tests remain. The work is complete only if the current files have passed.

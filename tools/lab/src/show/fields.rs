@@ -7,7 +7,7 @@ use labtrace::{TraceFile, seconds};
 
 use super::trace::{Filter, verdict};
 use crate::error::Error;
-use crate::terminal::{DULL, painted};
+use crate::terminal::{DULL, clipped, painted};
 
 /// The `--field` value that selects every variable.
 const ALL: &str = "all";
@@ -47,7 +47,7 @@ pub(crate) fn fields(
             if let Some(cause) = update.cause.filter(|_| update.cause != last_cause).map(|cause| &rows[cause])
             {
                 let line = start(cause.at) + &cause.describe(&trace.names);
-                text += &format!("{}\n", painted(DULL, cut(&line, width)));
+                text += &format!("{}\n", painted(DULL, clipped(&line, width)));
             }
             last_cause = update.cause;
             let change = start(update.at) + &summarize(writes, width.saturating_sub(MARGIN).max(24) / 3);
@@ -69,13 +69,6 @@ pub(crate) fn fields(
     } else {
         text + &verdict(trace, width)
     })
-}
-
-pub(super) fn cut(line: &str, width: usize) -> String {
-    match line.chars().count() > width {
-        true => line.chars().take(width.saturating_sub(2)).chain("..".chars()).collect(),
-        false => line.into(),
-    }
 }
 
 /// True if `name`, such as `log`, `persistent`, `service.last_applied` or `match_index[2]`, covers a write.
@@ -150,8 +143,8 @@ mod tests {
         let text = history("matchIndex[2]", &[("2", "0"), ("1", "5"), ("2", "3")]).unwrap();
         let expected = [
             "  0.000000  S0  an event",
-            "  0.000000  S0  leader.match_index[2] = 0          raft.rs:7",
-            "  0.000000  S0  leader.match_index[2]: 0 -> 3      raft.rs:7",
+            "  0.000000  S0  leader.match_index[2] = 0      via raft.rs:7",
+            "  0.000000  S0  leader.match_index[2]: 0 -> 3  via raft.rs:7",
         ];
         assert_eq!(Vec::from_iter(text.lines()), expected);
     }

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
-use labgrading::{Catalog, Class, FailureReport, SeedRange};
+use labgrading::{Catalog, Class, Evidence, FailureReport, SeedRange};
 
 use super::warnings::{self, NAMES, and_more, indented};
 use crate::kit::{Code, Given};
@@ -13,7 +13,7 @@ use crate::run::grade::{Grade, Grades, is_reportable, rank};
 use crate::run::saved_grades::Changes;
 use crate::run::scenario::SEARCH_STAGES;
 use crate::students::up_to_lab;
-use crate::terminal::{BAD, DULL, GOOD, STRONG, fitted, labelled, painted};
+use crate::terminal::{BAD, DULL, GOOD, STRONG, clipped, fitted, labelled, painted};
 
 /// The number of causes that are reported in full, besides the one that costs the most.
 const REPORTS_SHOWN: usize = 2;
@@ -45,16 +45,58 @@ pub fn grade_line(grade: &Grade) -> String {
     format!("{}\n", line.trim_end())
 }
 
+/// Which reports are printed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Reports {
+    /// Only the simplest, directly above the score, so that it stays on the screen.
+    One,
+    /// The most informative ones, and the costliest.
+    Few,
+    /// One for each cause.
+    All,
+}
+
 /// Formats everything that follows the tests that passed before the first failure.
-pub(crate) fn results(catalog: &Catalog, grades: &Grades, code: Code, width: usize) -> String {
+pub(crate) fn results(
+    catalog: &Catalog,
+    grades: &Grades,
+    code: Code,
+    width: usize,
+    reports: Reports,
+) -> String {
     let causes = causes(grades);
     let mut text = passed_after_failure(grades);
-    text.extend(causes.iter().map(|cause| cause.line(width)));
+    text.extend(causes.iter().map(|cause| cause.line(width, reports == Reports::One)));
     text.push_str(&warnings::of_tests(catalog, grades, width));
     let reported: Vec<&Cause<'_>> = causes.iter().filter(|cause| cause.has_report()).collect();
-    let mut shown: Vec<&Cause<'_>> = reported.iter().copied().take(REPORTS_SHOWN).collect();
+    let search = stage_to_search(grades).map(|stage| {
+        format!("\nTo look for a shorter failing run: cargo lab search {stage}{}\n", code.suffix)
+    });
+    let (search, notes) = (search.unwrap_or_default(), notes(grades, code));
+    if let (Reports::One, Some(simplest)) = (reports, simplest(grades)) {
+        let others = if reported.len() > 1 {
+            "\nTo see a report for each of these failures, add --all-reports.\n"
+        } else {
+            ""
+        };
+        let passed = grades.0.iter().filter(|grade| grade.class().is_none()).count();
+        let judged = grades.0.len() - grades.not_judged().tests;
+        let score = format!(
+            "{passed} of {judged} tests pass, for {} of {} points",
+            grades.points(),
+            grades.max_points()
+        );
+        let is_one_stage = grades.0.iter().all(|grade| grade.test.stage() == grades.0[0].test.stage());
+        text.extend((!is_one_stage).then(|| points(catalog, grades)));
+        return text
+            + &fitted(&format!("{notes}{others}{search}\n{}\n", simplest.report), width)
+            + &painted(STRONG, score)
+            + "\n";
+    }
+    let count = if reports == Reports::All { reported.len() } else { REPORTS_SHOWN };
+    let mut shown: Vec<&Cause<'_>> = reported.iter().copied().take(count).collect();
     let costliest = (0..reported.len()).min_by_key(|&place| Reverse(reported[place].cost()));
-    shown.extend(costliest.filter(|&place| place >= REPORTS_SHOWN).map(|place| reported[place]));
+    shown.extend(costliest.filter(|&place| place >= count).map(|place| reported[place]));
     for cause in &shown {
         text.push_str(&format!("\n{}", fitted(&cause.failure().report, width)));
     }
@@ -66,13 +108,22 @@ pub(crate) fn results(catalog: &Catalog, grades: &Grades, code: Code, width: usi
             code.suffix
         ));
     }
-    if let Some(stage) = stage_to_search(grades) {
-        text.push_str(&format!(
-            "\nTo look for a shorter failing run: cargo lab search {stage}{}\n",
-            code.suffix
-        ));
-    }
-    text + &points(catalog, grades) + &fitted(&notes(grades, code), width)
+    text + &search + &points(catalog, grades) + &fitted(&notes, width)
+}
+
+/// The one failure to read: in the first stage that fails, a checkpoint's if one states a mistake.
+fn simplest(grades: &Grades) -> Option<&FailureReport> {
+    let failed = grades
+        .0
+        .iter()
+        .filter(|grade| is_reportable(grade))
+        .filter_map(|grade| Some((&grade.test, grade.failure()?)));
+    let stage = failed.clone().next()?.0.stage();
+    let failed = failed.filter(|(test, _)| test.stage() == stage);
+    let has_checkpoint =
+        failed.clone().any(|(test, failure)| test.is_checkpoint && failure.evidence != Evidence::Silence);
+    let candidates = failed.filter(|(test, _)| test.is_checkpoint || !has_checkpoint);
+    Some(candidates.min_by_key(|(test, failure)| rank(test, failure))?.1)
 }
 
 /// The first stage whose checkpoints pass, while a randomized test has a kind of failure that the search detects.
@@ -112,7 +163,7 @@ pub fn telling(grades: &Grades) -> Vec<&Grade> {
 /// Formats a failure that is reported while other tests are still running.
 pub(crate) fn early_failure(grade: &Grade, width: usize) -> String {
     let cause = Cause { grades: grade.failure().map(|failure| (grade, failure)).into_iter().collect() };
-    format!("{}{:NAMES$}The other tests are still running.\n", cause.line(width), "")
+    format!("{}{:NAMES$}The other tests are still running.\n", cause.line(width, false), "")
 }
 
 /// Failures that probably have the same cause.
@@ -164,8 +215,8 @@ impl<'a> Cause<'a> {
         is_reportable(self.first().0)
     }
 
-    /// Formats this cause's table row, followed by its description, which is never truncated.
-    fn line(&self, width: usize) -> String {
+    /// Formats this cause's table row, followed by its description, which is truncated only if it `is_brief`.
+    fn line(&self, width: usize, is_brief: bool) -> String {
         let (grade, failure) = self.first();
         let possible = self.cost();
         let more = and_more(self.grades.len());
@@ -186,6 +237,10 @@ impl<'a> Cause<'a> {
             _ => {
                 let seed = grade.failed_seed().map(|seed| format!("  seed {seed}")).unwrap_or_default();
                 let (word, points) = (painted(BAD, "FAIL       "), format!("0/{possible}"));
+                if is_brief {
+                    let rest = format!("{}{more}: {}", grade.test.id, failure.summary);
+                    return format!("{word}  {points:>5}  {}\n", clipped(&rest, width.saturating_sub(NAMES)));
+                }
                 let summary = indented(&failure.summary, width);
                 format!("{word}  {points:>5}  {}{more}{seed}\n{summary}", grade.test.id)
             }
@@ -238,7 +293,7 @@ fn notes(grades: &Grades, code: Code) -> String {
         );
     }
     if let Some(said) = grades.not_judged().describe() {
-        text.push_str(&format!("{}.\nThe score above excludes them.\n", capitalized(&said)));
+        text.push_str(&format!("{}.\nThe score excludes them.\n", capitalized(&said)));
     }
     text
 }
@@ -282,7 +337,7 @@ fn capitalized(text: &str) -> String {
 }
 
 /// Lists the first `shown` names, followed by a count of the rest.
-fn some(names: &[String], shown: usize) -> String {
+pub(super) fn some(names: &[String], shown: usize) -> String {
     let listed = names.iter().take(shown).map(String::as_str).collect::<Vec<_>>().join(", ");
     if names.len() > shown { format!("{listed} and {} more", names.len() - shown) } else { listed }
 }

@@ -2,6 +2,7 @@
 //!
 //! Each screen is rendered as text for a terminal of a given width, and printed by the caller.
 
+pub(crate) mod dashboard;
 mod fields;
 mod grades;
 mod json;
@@ -18,7 +19,7 @@ pub mod xml;
 mod screens;
 
 pub(crate) use self::fields::fields;
-pub(crate) use self::grades::{changes, early_failure, results};
+pub(crate) use self::grades::{Reports, changes, early_failure, results};
 pub use self::grades::{grade_line, telling};
 pub use self::json::tests_json;
 pub(crate) use self::json::whole as json;

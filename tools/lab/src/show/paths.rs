@@ -7,11 +7,10 @@ use labgrading::text_hash;
 use labtrace::execution::split;
 use labtrace::{Path, TraceFile, seconds};
 
-use super::fields::cut;
 use super::trace::{Filter, verdict};
 use crate::error::Error;
 use crate::kit::Kit;
-use crate::terminal::{DULL, painted};
+use crate::terminal::{DULL, clipped, painted};
 
 /// Formats the paths of the events that `filter` covers. A line has its text if its file is unchanged since the run.
 pub(crate) fn paths(kit: &Kit, trace: &TraceFile, filter: &Filter, width: usize) -> Result<String, Error> {
@@ -30,7 +29,7 @@ pub(crate) fn paths(kit: &Kit, trace: &TraceFile, filter: &Filter, width: usize)
         shown.chunk_by(|one, next| one.lines == next.lines && rows[one.event].node == rows[next.event].node)
     {
         for row in alike.iter().map(|path| &rows[path.event]) {
-            text += &(cut(
+            text += &(clipped(
                 &format!("{}  {}  {}", seconds(row.at), trace.names[row.node], row.describe(&trace.names)),
                 width,
             ) + "\n");
@@ -46,7 +45,7 @@ pub(crate) fn paths(kit: &Kit, trace: &TraceFile, filter: &Filter, width: usize)
             let source =
                 sources.entry(file).or_insert_with(|| source_of(kit, trace, file).unwrap_or_default());
             let code = source.get(number.wrapping_sub(1)).map_or("", String::as_str);
-            text += &(cut(format!("    {number:>5}  {code}").trim_end(), width) + "\n");
+            text += &(clipped(format!("    {number:>5}  {code}").trim_end(), width) + "\n");
         }
     }
     Ok(if text.is_empty() {

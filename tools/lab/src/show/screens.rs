@@ -99,7 +99,13 @@ fn the_results_of_a_stage() {
         grades.0.iter().take_while(|grade| grade.class().is_none()).map(grade_line).collect::<String>();
     let (green, red) = (vec!["2b::append_table".into()], vec!["2b::resends".into()]);
     let changed = changes(&Changes { green, red, further: None }, usize::MAX, WIDTH);
-    check("screen-test", &format!("{passed}{}\n{changed}", results(&catalog, &grades, Code::STUDENT, WIDTH)));
+    check(
+        "screen-test",
+        &format!(
+            "{passed}{}\n{changed}",
+            results(&catalog, &grades, Code::STUDENT, WIDTH, super::Reports::Few)
+        ),
+    );
 }
 
 #[test]
@@ -113,7 +119,8 @@ fn the_search_is_suggested_for_a_violation_that_the_checkpoints_miss() {
                 false => Outcome::Failed(failure(class, "a rule", Evidence::Act, "a violation")),
             };
         }
-        results(&catalog, &grades, Code::STUDENT, WIDTH).contains(": cargo lab search 2b\n")
+        results(&catalog, &grades, Code::STUDENT, WIDTH, super::Reports::Few)
+            .contains(": cargo lab search 2b\n")
     };
     assert!(is_suggested(Class::Safety, true));
     assert!(!is_suggested(Class::Safety, false));
@@ -132,7 +139,7 @@ fn many_failures_fold_the_passed_tests_and_report_the_costliest_cause() {
             Some(_) => Outcome::Passed,
         };
     }
-    check("screen-many-failures", &results(&catalog, &grades, Code::STUDENT, WIDTH));
+    check("screen-many-failures", &results(&catalog, &grades, Code::STUDENT, WIDTH, super::Reports::Few));
 }
 
 #[test]
@@ -159,7 +166,7 @@ fn each_rule_gets_one_warning_and_costs_no_points() {
         Grade { test: test.clone(), seeds: vec![SeedRange { first: 1, last: 20 }], run, partial: None }
     };
     let grades = Grades(catalog.tests_of("2c").map(grade).collect());
-    check("screen-warnings", &results(&catalog, &grades, Code::STUDENT, WIDTH));
+    check("screen-warnings", &results(&catalog, &grades, Code::STUDENT, WIDTH, super::Reports::Few));
 }
 
 #[test]
@@ -174,7 +181,7 @@ fn a_lab_names_what_it_was_graded_on_once() {
     // The stages of lab 3 are not contiguous.
     let grades =
         Grades(["3a", "2e", "3c"].into_iter().flat_map(|id| catalog.tests_of(id)).map(grade).collect());
-    let screen = results(&catalog, &grades, Code::STUDENT, WIDTH);
+    let screen = results(&catalog, &grades, Code::STUDENT, WIDTH, super::Reports::Few);
     assert_eq!(screen.matches("Lab 3 was graded on top of").count(), 1, "{screen}");
 }
 
@@ -363,13 +370,34 @@ fn a_watched_stage_never_takes_more_than_the_screen() {
         next,
         ..WatchScreen::default()
     };
-    let size = Size { columns: WIDTH, rows: 24 };
-    check("screen-watch", &watched(&shown, size));
-    let errors = (1..90).map(|line| format!("error in line {line}\n")).collect();
-    let broken = WatchScreen { error: errors, ..WatchScreen::default() };
-    check("screen-watch-errors", &watched(&broken, Size { columns: WIDTH, rows: 12 }));
-    for (shown, rows) in [(&shown, 24), (&broken, 12)] {
-        let screen = watched(shown, Size { columns: WIDTH, rows });
-        assert!(screen.lines().count() < rows, "{screen}");
+    let (piped, saved) =
+        (anstream::adapter::strip_str(&watched(&shown)).to_string(), &SavedGrades::default());
+    let text = &crate::terminal::fitted(&piped, WIDTH);
+    check("screen-watch-piped", text);
+    let (test, results) = (catalog.tests.first(), &shown);
+    let dashboard = super::dashboard::Dashboard {
+        catalog: &catalog,
+        saved,
+        test,
+        results,
+        progress: None,
+        text,
+        scroll: 2,
+        keys: "q quit",
+    };
+    check("screen-watch", &dashboard.draw(Size { columns: WIDTH, rows: 12 }));
+    for (columns, rows) in [(80, 24), (200, 90), (10, 3), (2, 1)] {
+        let screen = anstream::adapter::strip_str(&dashboard.draw(Size { columns, rows })).to_string();
+        assert_eq!(screen.lines().count(), rows);
+        assert!(screen.lines().all(|line| line.chars().count() <= columns), "{screen}");
     }
+}
+
+#[test]
+fn a_terminal_gets_one_report_at_the_end() {
+    let catalog = sample_catalog();
+    check(
+        "screen-one-report",
+        &results(&catalog, &grades(&catalog), Code::STUDENT, WIDTH, super::Reports::One),
+    );
 }

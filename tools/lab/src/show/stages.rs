@@ -66,7 +66,7 @@ fn welcome(catalog: &Catalog, stage: &Stage) -> String {
     let is_first = catalog.stages.first().is_some_and(|first| first.id == stage.id);
     let page = if is_first { FIRST_PAGE } else { &stage.chapter };
     format!(
-        "Welcome to raftlab. Start by reading {page}\nTo read the book in your browser, run `cargo lab book`.\n\n"
+        "Welcome to raftlab. Start by reading {page}\n`cargo lab book` opens it in your browser, and `cargo lab watch` guides you.\n\n"
     )
 }
 

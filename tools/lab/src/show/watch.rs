@@ -1,10 +1,10 @@
-//! The screen of `cargo lab watch`, which always fits the height of the terminal.
+//! The results of `cargo lab watch`, and their text in a file or a pipe.
 
 use super::changes;
 use super::grades::most_informative;
 use crate::run::grade::{Grade, Grades};
 use crate::run::saved_grades::Changes;
-use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, cut, fitted, labelled, painted};
+use crate::terminal::{BAD, DULL, GOOD, STRONG, painted};
 
 /// The maximum number of changed tests to list.
 const CHANGES_SHOWN: usize = 4;
@@ -24,8 +24,7 @@ pub(crate) struct WatchScreen {
     pub(crate) next: String,
 }
 
-/// Formats the screen for a terminal of this size.
-pub(crate) fn watched(watched: &WatchScreen, size: Size) -> String {
+pub(crate) fn watched(watched: &WatchScreen) -> String {
     let heading = match &watched.grades {
         None => painted(BAD, "cannot be run"),
         Some(Grades(grades)) => {
@@ -38,17 +37,11 @@ pub(crate) fn watched(watched: &WatchScreen, size: Size) -> String {
             painted(style, format!("{passed} of {judged} tests pass, {points} points{running}"))
         }
     };
-    let warnings: String = watched
-        .warnings
-        .iter()
-        .map(|warning| labelled(DULL, "warning:", &format!(" {warning}\n"), size.columns))
-        .collect();
-    let above = format!("{heading}\n{warnings}{}", changes(&watched.changes, CHANGES_SHOWN, size.columns));
-    let below =
-        format!("{}Press q to quit. Saving a file reruns the tests.\n", fitted(&watched.next, size.columns));
+    let warnings: String =
+        watched.warnings.iter().map(|warning| format!("{} {warning}\n", painted(DULL, "warning:"))).collect();
+    let above = format!("{heading}\n{warnings}{}", changes(&watched.changes, CHANGES_SHOWN, usize::MAX));
+    let below = format!("{}Press q to quit. Saving a file reruns the tests.\n", watched.next);
     let report = watched.grades.as_ref().and_then(most_informative).map(|failure| failure.report.as_str());
-    let body = fitted(report.unwrap_or(&watched.error), size.columns);
-    // Two empty lines separate the parts, and the cursor needs the last line.
-    let taken = above.lines().count() + below.lines().count() + 3;
-    format!("{above}\n{}\n{below}", cut(&body, size.rows.saturating_sub(taken)))
+    let body = String::from_iter(report.unwrap_or(&watched.error).lines().flat_map(|line| [line, "\n"]));
+    format!("{above}\n{body}\n{below}")
 }

@@ -2,8 +2,8 @@
 //!
 //! Colours are used only on a terminal, and not if `NO_COLOR` is set or `TERM` is `dumb`.
 
+pub(crate) mod full_screen;
 pub mod interrupt;
-pub(crate) mod keys;
 pub mod progress;
 
 use std::fmt::Display;
@@ -54,8 +54,10 @@ fn end_unless_printed(printed: std::io::Result<()>) {
 
 /// Prints a line to standard error.
 pub(crate) fn say(text: impl Display) {
-    // If standard error is closed, the message can be dropped.
-    let _ = writeln!(anstream::stderr(), "{text}");
+    if !full_screen::divert(&text.to_string()) {
+        // If standard error is closed, the message can be dropped.
+        let _ = writeln!(anstream::stderr(), "{text}");
+    }
 }
 
 /// Applies a style to text.
@@ -91,16 +93,9 @@ pub(crate) fn width() -> usize {
     size().map(|size| size.columns).or_else(asked).unwrap_or(usize::MAX)
 }
 
-#[cfg(unix)]
 fn reported_size() -> Option<Size> {
-    let size = rustix::termios::tcgetwinsize(std::io::stdout()).ok()?;
-    let told = Size { columns: size.ws_col.into(), rows: size.ws_row.into() };
-    (told.columns > 0 && told.rows > 0).then_some(told)
-}
-
-#[cfg(not(unix))]
-fn reported_size() -> Option<Size> {
-    None
+    let (columns, rows) = crossterm::terminal::size().ok()?;
+    (columns > 0 && rows > 0).then_some(Size { columns: columns.into(), rows: rows.into() })
 }
 
 /// True if the current line on standard error can be overwritten.
@@ -143,6 +138,14 @@ pub(crate) fn fitted(report: &str, width: usize) -> String {
         }
     }
     text
+}
+
+/// Truncates a line to `width` characters.
+pub(crate) fn clipped(line: &str, width: usize) -> String {
+    match line.chars().count() > width {
+        true => line.chars().take(width.saturating_sub(2)).chain("..".chars()).collect(),
+        false => line.into(),
+    }
 }
 
 /// Truncates text to `room` lines, ending with a count of the omitted lines.

@@ -106,6 +106,9 @@ impl Line {
 
     /// Overwrites the line with `text`.
     fn write(&self, text: &str, length: usize) {
+        if terminal::full_screen::divert(text) {
+            return;
+        }
         let rest = " ".repeat(self.shown.saturating_sub(length));
         let mut err = std::io::stderr().lock();
         // If standard error is closed, the update can be dropped.

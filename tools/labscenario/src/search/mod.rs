@@ -294,7 +294,12 @@ impl Explorer<'_> {
     fn not_found(&self, tallies: &[Tally], ending: Ending) -> Conclusion {
         let runs: usize = tallies.iter().map(|tally| tally.done).sum();
         let time = if ending == Ending::OutOfTime { " Time ran out; allow more with --seconds." } else { "" };
-        let untested = "  untested  longer runs, more faults, stalls together with other faults";
+        let skipped = passes(self.stage, self.search.servers).skip(tallies.len());
+        let skipped = String::from_iter(
+            skipped.map(|pass| format!("all runs with {}\n            ", report::name_pass(pass))),
+        );
+        let untested =
+            format!("  untested  {skipped}longer runs, more faults, stalls together with other faults");
         Conclusion {
             report: format!("No violation in {runs} runs.{time}\n{}\n{untested}", self.coverage(tallies)),
             ending,

@@ -34,18 +34,18 @@ pub(super) enum Kind {
 /// All runs of a workload with one fault of each of these kinds.
 pub(super) type Pass = (Workload, &'static [Kind]);
 
-/// The passes of a search, in order.
+/// The passes of a search, in order: every single fault precedes any pair.
 pub(super) fn passes(stage: Stage, servers: usize) -> impl Iterator<Item = Pass> {
     use Kind::{Client, External, Stall};
     use Workload::{Failover, PowerFailure, Steady};
     const RAFT: &[Pass] = &[
         (Steady, &[]),
         (Steady, &[External]),
-        (Steady, &[External, External]),
         (Steady, &[Stall]),
         (Failover, &[]),
         (Failover, &[External]),
         (Failover, &[Stall]),
+        (Steady, &[External, External]),
     ];
     const SERVICE: &[Pass] = &[
         (Steady, &[]),

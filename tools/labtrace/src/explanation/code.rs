@@ -5,24 +5,49 @@ use std::iter;
 
 use super::question::Question;
 use super::rows::Rows;
-use crate::causal_history::CausalHistory;
 use crate::describe::seconds;
 use crate::execution::{Activation, Execution};
 use crate::meaning::Subject;
 use crate::trace::Trace;
 
-/// The number of activations before the failure that are considered.
-const ACTIVATIONS_MAX: usize = 3_000;
+/// The number of a node's last activations that are searched for a skipped write.
+const ACTIVATIONS_MAX: usize = 300;
 
-/// Added for a statement that ran for an event on the causal chain, or for another that the report shows.
-const ON_CHAIN: i32 = 6;
-const SHOWN: i32 = 3;
-/// Added on a node that the failure involves.
-const INVOLVED: i32 = 3;
-/// Added if its function can write a variable that the rule is about.
-const RELEVANT: i32 = 3;
-/// A function gets a point for each of its conditions and writes, up to this many.
-const LOGIC_MAX: usize = 4;
+/// When and where a piece of code ran. Its ages count activations, backwards from the failure.
+#[derive(Clone, Copy)]
+struct Runs {
+    count: usize,
+    first_age: usize,
+    last_age: usize,
+    is_on_involved_node: bool,
+    is_on_failed_thread: bool,
+}
+
+impl Runs {
+    fn merged(self, other: Runs) -> Runs {
+        Runs {
+            count: self.count + other.count,
+            first_age: self.first_age.max(other.first_age),
+            last_age: self.last_age.min(other.last_age),
+            is_on_involved_node: self.is_on_involved_node || other.is_on_involved_node,
+            is_on_failed_thread: self.is_on_failed_thread || other.is_on_failed_thread,
+        }
+    }
+
+    fn add_to(self, total: &mut Option<Runs>) {
+        *total = Some(total.map_or(self, |total| total.merged(self)));
+    }
+}
+
+/// Scores a function by the runs of its statements. It is suspect if it is long, ran recently, and took a new or
+/// rare branch. The weights were chosen on the known bugs.
+fn suspicion(statements: &[Option<Runs>]) -> Option<i32> {
+    let (ran, log) = (|| statements.iter().flatten(), |number: usize| number.ilog2() as i32);
+    let all = ran().copied().reduce(Runs::merged)?;
+    let (newest, rarest) = (ran().map(|runs| runs.first_age).min()?, ran().map(|runs| runs.count).min()?);
+    let place = 3 * i32::from(all.is_on_involved_node) + 4 * i32::from(all.is_on_failed_thread);
+    Some(place + 4 * log(statements.len()) - 2 * log(all.last_age + 1) - 2 * log(newest + 1) - log(rarest))
+}
 
 /// A write that did not run, and the condition that decided so.
 struct Skip<'a> {
@@ -101,20 +126,13 @@ impl Execution {
 
 impl Trace {
     /// The rows about statements, in the order of time, until the report has named enough lines.
-    pub(super) fn code(
-        &self,
-        question: Question<'_>,
-        nodes: &[usize],
-        history: &CausalHistory,
-        rows: &mut Rows<'_>,
-    ) -> Vec<String> {
+    pub(super) fn code(&self, question: Question<'_>, nodes: &[usize], rows: &mut Rows<'_>) -> Vec<String> {
         let execution = &self.execution;
         let before = &execution.activations
             [..execution.activations.partition_point(|one| one.at <= question.moment.at)];
         let node_of = |activation: &Activation| execution.threads[activation.thread].node;
-        let mut own = Vec::from_iter(
-            before.iter().rev().filter(|one| node_of(one) == nodes[0]).take(ACTIVATIONS_MAX / 10),
-        );
+        let mut own =
+            Vec::from_iter(before.iter().rev().filter(|one| node_of(one) == nodes[0]).take(ACTIVATIONS_MAX));
         own.reverse();
         let mut shown = Vec::new();
         let mut show = |rows: &mut Rows<'_>, activation: &Activation, statement: usize, what: &str| {
@@ -125,7 +143,9 @@ impl Trace {
                 rows.located(&text, &execution.statements[statement].line),
             ));
         };
-        if let Some((skip, name)) = self.missing_write(question, &own) {
+        if question.moment.is_silence
+            && let Some((skip, name)) = self.missing_write(question, &own)
+        {
             show(
                 rows,
                 skip.activation,
@@ -133,7 +153,7 @@ impl Trace {
                 &format!("  this condition skipped a write to {name}"),
             );
         }
-        for (activation, statement) in self.notable_statements(question, nodes, history, before) {
+        for (activation, statement) in self.notable_statements(question, nodes, before) {
             if rows.named.len() < question.source_lines
                 && !rows.has_function_of(&execution.statements[statement].line)
             {
@@ -177,12 +197,11 @@ impl Trace {
         ranked.min_by_key(|(rank, ..)| *rank).map(|(_, skip, name)| (skip, name))
     }
 
-    /// For each function, its best statement, best first. Those that ran rarely and recently score higher.
+    /// For each function, the statement that it was last to reach, with its latest run. The most suspect come first.
     fn notable_statements<'a>(
         &self,
         question: Question<'_>,
         nodes: &[usize],
-        history: &CausalHistory,
         before: &'a [Activation],
     ) -> Vec<(&'a Activation, usize)> {
         let execution = &self.execution;
@@ -194,68 +213,33 @@ impl Trace {
                 path.iter().copied().filter(|&one| is_in_scope[execution.statements[one].function]),
             )
         }));
-        let bonuses = self.bonuses(history, before);
-        let (mut best_of_path, mut runs_of_path) = (BTreeMap::new(), vec![0_u32; paths.len()]);
-        for (age, activation) in before.iter().rev().filter(|one| !paths[one.path].is_empty()).enumerate() {
-            runs_of_path[activation.path] += 1;
-            let node = execution.threads[activation.thread].node;
-            let bonus = bonuses.get(&activation.id).copied().or((age < ACTIVATIONS_MAX).then_some(0));
-            let Some(bonus) = bonus.filter(|_| question.group.is_none_or(|group| group.has(node))) else {
-                continue;
-            };
-            let is_involved =
-                nodes.contains(&node) || (question.subjects == [Subject::Service] && self.is_server(node));
-            let score = bonus + i32::from(is_involved) * INVOLVED - (age + 1).ilog(4) as i32;
-            let best = best_of_path.entry(activation.path).or_insert((score, activation));
-            *best = if score > best.0 { (score, activation) } else { *best };
-        }
-        let mut runs = vec![0; execution.statements.len()];
-        paths
-            .iter()
-            .zip(runs_of_path)
-            .for_each(|(path, count)| path.iter().for_each(|&one| runs[one] += count));
-        let weights = Vec::from_iter(execution.functions.iter().map(|function| {
-            let all = &execution.statements[function.statements.clone()];
-            let is_relevant = all
-                .iter()
-                .any(|one| one.writes.iter().any(|name| self.relevance(question, name, &one.line).is_some()));
-            all.iter().filter(|one| one.is_condition || !one.writes.is_empty()).count().min(LOGIC_MAX) as i32
-                + i32::from(is_relevant) * RELEVANT
+        let node_of = |activation: &Activation| execution.threads[activation.thread].node;
+        let by_age = Vec::from_iter(before.iter().rev().filter(|one| {
+            !paths[one.path].is_empty() && question.group.is_none_or(|group| group.has(node_of(one)))
         }));
-        let mut scored = Vec::new();
-        for (path, (score, activation)) in best_of_path {
-            let total =
-                |one: usize| score + weights[execution.statements[one].function] - runs[one].ilog2() as i32;
-            scored.extend(paths[path].iter().map(|&one| ((total(one), activation.id, one), activation)));
+        let (mut of_paths, mut runs) = (vec![None; paths.len()], vec![None; execution.statements.len()]);
+        for (age, activation) in by_age.iter().enumerate() {
+            let node = node_of(activation);
+            let run = Runs {
+                count: 1,
+                first_age: age,
+                last_age: age,
+                is_on_involved_node: nodes.contains(&node)
+                    || (question.subjects == [Subject::Service] && self.is_server(node)),
+                is_on_failed_thread: activation.thread == self.involved.thread,
+            };
+            run.add_to(&mut of_paths[activation.path]);
         }
-        scored.sort_by_key(|(key, _)| *key);
-        let mut functions = BTreeSet::new();
-        let best = scored.into_iter().rev().map(|((.., statement), activation)| (activation, statement));
-        best.filter(|(_, statement)| functions.insert(execution.statements[*statement].function)).collect()
-    }
-
-    /// The scores of the activations that produced or handled the report's events, by ID.
-    fn bonuses(&self, history: &CausalHistory, activations: &[Activation]) -> BTreeMap<usize, i32> {
-        let told = history.told.iter().map(|(place, _)| (*place, SHOWN));
-        let messages = BTreeMap::from_iter(
-            told.chain(history.chain.iter().map(|&place| (place, ON_CHAIN)))
-                .map(|(place, bonus)| (self.send_event(place), bonus)),
-        );
-        let (mut bonuses, mut causes) = (BTreeMap::new(), BTreeMap::new());
-        for place in messages.keys().next().map_or(0..0, |&first| first..self.events.len()) {
-            if let Some(&bonus) = messages.get(&self.send_event(place)) {
-                let origin = self.origin(place);
-                bonuses.extend(origin.activation.map(|id| (id, bonus)));
-                causes.extend(
-                    origin
-                        .cause
-                        .into_iter()
-                        .chain([self.sources[place].serial])
-                        .map(|serial| (serial, bonus)),
-                );
-            }
+        for (path, total) in paths.iter().zip(of_paths).filter_map(|(path, total)| Some((path, total?))) {
+            path.iter().for_each(|&statement| total.add_to(&mut runs[statement]));
         }
-        bonuses.extend(activations.iter().filter_map(|one| Some((one.id, *causes.get(&one.cause?)?))));
-        bonuses
+        let mut scored = Vec::from_iter(execution.functions.iter().filter_map(|function| {
+            let ran =
+                function.statements.clone().rev().filter_map(|statement| Some((statement, runs[statement]?)));
+            let (statement, newest) = ran.min_by_key(|(_, runs)| runs.first_age)?;
+            Some((suspicion(&runs[function.statements.clone()])?, by_age[newest.last_age], statement))
+        }));
+        scored.sort_by_key(|(score, ..)| -score);
+        scored.into_iter().map(|(_, activation, statement)| (activation, statement)).collect()
     }
 }

@@ -85,15 +85,23 @@ impl Trace {
                         && (update.at - self.events[cause].at).as_millis() == 0
                 };
                 let Some(cause) = cause.filter(is_next) else {
-                    cause
-                        .into_iter()
-                        .for_each(|cause| _ = blocks.entry((cause, EVENT)).or_insert(block(cause)));
+                    for event in cause.into_iter().chain(self.save_before(update)) {
+                        blocks.entry((event, EVENT)).or_insert(block(event));
+                    }
                     return self.add_separately(update, self.position(&candidate.fact), added, blocks);
                 };
                 (cause, added)
             }
         };
         blocks.entry((place, EVENT)).or_insert(block(place)).rows.extend(added);
+    }
+
+    /// A save that came between a change and its cause, and so lacks that change.
+    fn save_before(&self, update: &Update) -> Option<usize> {
+        (update.cause?..update.after).rfind(|&place| {
+            matches!(self.events[place].deed, EventKind::Saved(_))
+                && self.place_of(self.origin(place).cause) == update.cause
+        })
     }
 
     /// Adds a change below its thread, because no event caused it, or because it did not follow that event at once.

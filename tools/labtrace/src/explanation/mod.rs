@@ -72,7 +72,7 @@ impl Trace {
             }
         };
         Explanation {
-            code: self.code(question, &nodes, &history, rows),
+            code: self.code(question, &nodes, rows),
             shards: if question.is_above_raft() { self.shard_table(question.moment.at) } else { Vec::new() },
             threads: threads.into_iter().chain([proof]).collect(),
             shows_service: question.is_above_raft() && question.symptom != Symptom::Timeout,

@@ -99,7 +99,13 @@ impl<'a> Ranking<'a> {
         while best.len() < count {
             // The first of equals is the most recent.
             let top = (0..rest.len()).rev().max_by_key(|&place| rest[place].score);
-            let Some(top) = top.filter(|&top| rest[top].score >= THRESHOLD) else { break };
+            // In traced code, the statements that ran compete for the remaining lines.
+            let threshold = if best.len() < 2 || self.trace.execution.paths.is_empty() {
+                THRESHOLD
+            } else {
+                RELEVANT + 1
+            };
+            let Some(top) = top.filter(|&top| rest[top].score >= threshold) else { break };
             let top = rest.remove(top);
             rest.retain(|other| other.line != top.line && !self.is_implied(&other.fact, &top.fact));
             rest.iter_mut()
@@ -288,7 +294,9 @@ impl History {
             Payload::Other => false,
         });
         let is_unusual = match subject {
-            Subject::Service | Subject::Bookkeeping | Subject::Other => return 0,
+            // A service's numbers are mostly sequence and configuration numbers.
+            Subject::Service => return i32::from(falls) * UNUSUAL,
+            Subject::Bookkeeping | Subject::Other => return 0,
             Subject::Term | Subject::Commit | Subject::Applied | Subject::Snapshot => falls,
             Subject::Match => falls && number(&last.new) != Some(0),
             Subject::Vote if last.field.standard() == Some(Subject::Vote) => {

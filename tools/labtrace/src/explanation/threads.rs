@@ -9,7 +9,9 @@ use super::rows::Rows;
 use crate::describe::seconds;
 use crate::event::EventKind;
 use crate::execution::{Thread, Wait, WaitKind};
-use crate::memory::Memories;
+use crate::meaning::Subject;
+use crate::memory::{Memories, Memory};
+use crate::server_state::Role;
 use crate::trace::Trace;
 
 /// The number of nodes whose threads are listed, apart from one that they are calling.
@@ -20,6 +22,24 @@ const WAITS_MAX: usize = 2;
 
 /// No thread waits this long for a lock, a full channel or a healthy peer while its server makes progress.
 const LONG: Duration = Duration::from_millis(50);
+
+/// How likely a wait is to explain a timeout, from least to most.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Urgency {
+    /// The thread has no work, or is Raft's under a rule about the service.
+    Idle,
+    /// It is the election timer under a rule about something else, or a thread that exists for one RPC.
+    Routine,
+    Ordinary,
+    /// It is blocked, or serves a request or a call of the test.
+    Pending,
+    /// It is both.
+    Stuck,
+}
+
+fn is_blocked(wait: &Wait, at: Duration) -> bool {
+    matches!(wait.kind, WaitKind::Lock | WaitKind::FullChannel) && wait.since + LONG <= at
+}
 
 pub(super) fn span(length: Duration) -> String {
     match length.as_millis() {
@@ -62,37 +82,23 @@ impl Trace {
         let (at, execution) = (question.moment.at, &self.execution);
         let open = Vec::from_iter(execution.waits_at(at));
         let node_of = |wait: &Wait| execution.threads[wait.thread].node;
-        let is_blocked = |wait: &Wait| {
-            matches!(wait.kind, WaitKind::Lock | WaitKind::FullChannel) && wait.since + LONG <= at
-        };
         let mut nodes = nodes[..nodes.len().min(NODES_MAX)].to_vec();
         let calls = execution.waits.iter().rev().filter(|wait| wait.since <= at && node_of(wait) == nodes[0]);
         let callee = calls.filter_map(|wait| wait.callee).find(|callee| execution.nodes.contains(callee));
-        let blocked = open.iter().find(|wait| is_blocked(wait)).map(|wait| node_of(wait));
+        let blocked = open.iter().find(|wait| is_blocked(wait, at)).map(|wait| node_of(wait));
         nodes.extend(
             blocked.or(callee.filter(|_| self.is_client(nodes[0]))).filter(|node| !nodes.contains(node)),
         );
         let mut lines = Vec::new();
         for node in nodes {
+            let memory = self.memory_at(node, at);
+            let urgency = |wait: &Wait| self.urgency(question, wait, &memory);
             let mut alike: BTreeMap<_, Vec<&Wait>> = BTreeMap::new();
             open.iter()
                 .filter(|wait| node_of(wait) == node)
                 .for_each(|wait| alike.entry(&wait.line).or_default().push(wait));
-            // A thread that the student has not spawned serves a request or a call of the test.
-            let urgency =
-                |wait: &Wait| match (execution.threads[wait.thread].spawned_at.is_none(), is_blocked(wait)) {
-                    (true, true) => 4,
-                    (true, false) | (false, true) => 3,
-                    _ if question.is_above_raft()
-                        && wait.line.as_ref().is_some_and(|line| execution.is_rafts(line)) =>
-                    {
-                        0
-                    }
-                    _ if wait.kind == WaitKind::Reply => 1,
-                    _ => 2,
-                };
             let mut groups = Vec::from_iter(alike.into_values());
-            groups.sort_by_key(|waits| (Reverse(urgency(waits[0])), waits[0].since));
+            groups.sort_by_cached_key(|waits| (Reverse(urgency(waits[0])), waits[0].since));
             if groups.is_empty() {
                 lines.push(format!("{} has no thread that is waiting in your code", self.names[node]));
             }
@@ -101,14 +107,40 @@ impl Trace {
                 // A second waiter for the same holder adds nothing.
                 let is_known = listed.contains(&waits[0].thread)
                     || waits[0].holder.as_ref().is_some_and(|(holder, _)| listed.contains(holder));
-                if !is_known && (rank == 0 || urgency(waits[0]) > 0) {
+                if !is_known && (rank == 0 || urgency(waits[0]) >= Urgency::Ordinary) {
                     lines.extend(self.wait_chain(waits, &open, at, &mut listed, rows));
                 }
             }
             lines.extend(self.exited_thread(node, at, rows));
-            lines.extend(self.backlog(node, at).filter(|_| question.is_above_raft()));
+            lines.extend(self.backlog(node, &memory).filter(|_| question.is_above_raft()));
         }
         ("threads   at the failure".into(), lines)
+    }
+
+    fn urgency(&self, question: Question<'_>, wait: &Wait, memory: &Memory) -> Urgency {
+        let (execution, thread) = (&self.execution, &self.execution.threads[wait.thread]);
+        let is_rafts = wait.line.as_ref().is_some_and(|line| execution.is_rafts(line));
+        let job = thread.name.as_deref().and_then(Subject::of_thread).filter(|_| is_rafts);
+        let is_about_elections = question.subjects.first().is_none_or(|&first| first <= Subject::Timer);
+        let is_first_call = || {
+            execution
+                .waits_of(wait.previous)
+                .all(|earlier| matches!(earlier.kind, WaitKind::Start | WaitKind::Lock))
+        };
+        match (thread.spawned_at.is_none(), is_blocked(wait, question.moment.at), job) {
+            (true, true, _) => Urgency::Stuck,
+            (true, false, _) | (false, true, _) => Urgency::Pending,
+            _ if is_rafts && question.is_above_raft() => Urgency::Idle,
+            _ if wait.kind == WaitKind::Reply && is_first_call() => Urgency::Routine,
+            _ if wait.kind == WaitKind::Reply => Urgency::Ordinary,
+            (.., Some(Subject::Applied)) if memory.commit.is_some() && memory.applied == memory.commit => {
+                Urgency::Idle
+            }
+            (.., Some(Subject::Timer)) if !is_about_elections || memory.role == Some(Role::Leader) => {
+                Urgency::Routine
+            }
+            _ => Urgency::Ordinary,
+        }
     }
 
     /// Describes the first of some `alike` waits, and then the holder of its lock, and so on.
@@ -172,15 +204,18 @@ impl Trace {
         }
     }
 
-    /// Says so if a server's Raft has entries that its service has not received.
-    fn backlog(&self, node: usize, at: Duration) -> Option<String> {
+    fn memory_at(&self, node: usize, at: Duration) -> Memory {
         let mut memories = Memories::new(self);
         self.updates
             .iter()
             .take_while(|update| update.at <= at)
             .filter(|update| update.node == node)
             .for_each(|update| memories.apply(update));
-        let memory = memories.of(node);
+        std::mem::take(memories.of(node))
+    }
+
+    /// Says so if a server's Raft has entries that its service has not received.
+    fn backlog(&self, node: usize, memory: &Memory) -> Option<String> {
         let (applied, last) = (memory.applied?, memory.log.as_ref()?.last());
         (applied < last)
             .then(|| format!("{} has applied {applied} of its {last} log entries", self.names[node]))

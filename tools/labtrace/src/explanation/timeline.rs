@@ -35,7 +35,7 @@ impl Trace {
             if is_restart && reply.is_none_or(|reply| self.events[told[reply]].node != update.node) {
                 continue;
             }
-            for writes in update.by_field() {
+            for writes in update.by_field().filter(|writes| !is_restart || is_data(writes)) {
                 let best = changes.entry(row).or_insert((update, writes));
                 if is_data(writes) && !is_data(best.1) {
                     *best = (update, writes);

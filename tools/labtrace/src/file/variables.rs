@@ -111,7 +111,9 @@ pub(super) fn of(trace: &Trace, exact: Vec<u8>, paths: &mut Paths) -> (Option<So
     }
     let watching = trace.watching;
     let memories = Memories::new(trace);
-    let meaning = |field: &Field| field.standard().filter(|_| field.subject(memories.interprets(field)) != Subject::Bookkeeping);
+    let meaning = |field: &Field| {
+        field.standard().filter(|_| field.subject(memories.interprets(field)) != Subject::Bookkeeping)
+    };
     let meanings = fields.1.iter().map(|field| Some(format!("{:?}", meaning(field)?))).collect();
     let variables = Variables {
         watching,

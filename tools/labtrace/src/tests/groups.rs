@@ -87,7 +87,9 @@ fn a_later_group_has_its_own_names_votes_and_past() {
 fn a_file_has_the_groups_the_shards_and_the_last_attempts_of_a_hang() {
     let verdict =
         Verdict { at_us: 30_000, summary: "K0 finish() has not returned".into(), ..Verdict::default() };
-    let file = TraceFile::new(Run::default(), &two_groups(), Some(verdict));
+    let mut trace = two_groups();
+    trace.involved.nodes = vec![8];
+    let file = TraceFile::new(Run::default(), &trace, Some(verdict));
     assert_eq!((file.groups.len(), file.stays.len()), (2, 5));
     let script = file.shard_story.as_ref().expect("a shard has failed");
     assert_eq!((script.shard, script.messages.len(), &script.moments_us), (3, 6, &[24_000, 30_000].into()));

@@ -13,7 +13,13 @@ impl Script {
             let field = Field { owner: RAFT.into(), name: parts[0].into() };
             let field = fields.entry(field.clone()).or_insert(Arc::new(field)).clone();
             let key = (parts.len() == 3).then(|| parts[1].into());
-            Write { field, key, old: None, splice: None, new: parts.last().map(|&value| value.into()) }
+            Write {
+                field,
+                key,
+                old: None,
+                splice: None,
+                new: parts.last().filter(|value| !value.is_empty()).map(|&value| value.into()),
+            }
         };
         self.writer.set_watching(Watching::On);
         self.writer.update(Update {
@@ -60,7 +66,7 @@ fn a_table_has_the_real_log_or_says_that_it_is_inferred() {
 }
 
 #[test]
-fn a_report_shows_the_changes_that_concern_the_rule_below_their_cause() {
+fn a_report_shows_the_changes_that_concern_the_rule_in_the_order_of_time() {
     let trace = follower(&["commit_index=0", "election_due=1"], &["commit_index=2", "election_due=5"]);
     let lines = |subjects| {
         let question =
@@ -68,8 +74,30 @@ fn a_report_shows_the_changes_that_concern_the_rule_below_their_cause() {
         let text = trace.explain(question, None).history.lines.join(" ");
         Vec::from_iter(text.split_whitespace()).join(" ")
     };
-    assert!(lines(&[Subject::Commit]).contains("[1@1 2@2], commit 1 commit_index: 0 -> 2 via raft.rs:100 >"));
-    assert!(lines(&[Subject::Timer]).contains("commit 1 election_due: 1 -> 5 via raft.rs:200 >"));
+    // These changes follow the reply, so they are not shown directly below the request.
+    for (subjects, change) in [
+        (&[Subject::Commit], "commit_index: 0 -> 2 via raft.rs:100"),
+        (&[Subject::Timer], "election_due: 1 -> 5 via raft.rs:200"),
+    ] {
+        let text = lines(subjects);
+        assert!(text.ends_with(&format!("after the event at 0.011000 {change}")), "{text}");
+        assert_eq!(text.matches("raft.rs").count(), 1, "{text}");
+    }
+}
+
+#[test]
+fn a_sequence_is_described_by_what_was_dropped_cut_or_added() {
+    let mut script = Script::new();
+    script.write(0, 1, &["queue=[]", "queue=0=a", "queue=1=b", "queue=2=c", "queue=3=d"]);
+    script.write(1, 1, &["queue=0=c", "queue=1=d", "queue=2=", "queue=3="]);
+    script.write(2, 1, &["queue=1="]);
+    script.write(3, 1, &["queue=1=e", "queue=2=f"]);
+    assert_eq!(
+        Vec::from_iter(
+            script.told().updates[1..].iter().map(|update| crate::variables::summarize(&update.writes, 9))
+        ),
+        ["queue: dropped the first 2, kept 2", "queue: cut from 1", "queue: added 2, ending with f"]
+    );
 }
 
 #[test]

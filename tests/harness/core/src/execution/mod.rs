@@ -10,7 +10,7 @@ use labrpc::ThreadRole;
 use labrpc::watching::{self, Provenance, ThreadAt, ThreadEvent, source_file, source_line};
 use labtrace::execution::{Execution, Location, Origin, SourceFile, Thread, Wait, WaitKind, Waker};
 
-pub(crate) use self::statements::{Mark, Step};
+pub(crate) use self::statements::{Assignment, Mark};
 use crate::source_files::{Part, hash_of, is_students, part_of};
 
 /// At this many waits, or activations, the older half is dropped.
@@ -29,7 +29,7 @@ pub(crate) struct ExecutionRecorder {
     /// The activations in progress, by thread.
     open: BTreeMap<usize, statements::Open>,
     /// The latest statements that write a field.
-    steps: VecDeque<Step>,
+    assignments: VecDeque<Assignment>,
 }
 
 impl ExecutionRecorder {

@@ -14,8 +14,8 @@ const PATH_MAX: usize = 2_000;
 /// The longest iteration of a loop that is collapsed.
 const ITERATION_MAX: usize = 32;
 
-/// The number of [`Step`]s that are kept.
-const STEPS_MAX: usize = 10_000;
+/// The number of [`Assignment`]s that are kept.
+const ASSIGNMENTS_MAX: usize = 10_000;
 
 /// An activation in progress.
 pub(super) struct Open {
@@ -26,7 +26,7 @@ pub(super) struct Open {
 
 /// One execution of a statement that writes a field.
 #[derive(Clone)]
-pub(crate) struct Step {
+pub(crate) struct Assignment {
     pub(crate) number: usize,
     thread: usize,
     file: &'static str,
@@ -43,9 +43,9 @@ pub(crate) struct Step {
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Mark {
     thread: usize,
-    /// The number of the next step.
+    /// The number of the next assignment.
     next: usize,
-    /// The step that made the access, which has not written anything yet.
+    /// The assignment that made the access, which has not written anything yet.
     current: Option<usize>,
 }
 
@@ -74,9 +74,9 @@ impl ExecutionRecorder {
         if !statement.writes.is_empty() {
             let (line, after) =
                 (self.execution.statements[number].line.clone(), self.execution.origins.len());
-            let number = self.steps.back().map_or(0, |last| last.number + 1);
-            self.steps.drain(..self.steps.len().saturating_sub(STEPS_MAX));
-            self.steps.push_back(Step {
+            let number = self.assignments.back().map_or(0, |last| last.number + 1);
+            self.assignments.drain(..self.assignments.len().saturating_sub(ASSIGNMENTS_MAX));
+            self.assignments.push_back(Assignment {
                 number,
                 thread,
                 file: function.file,
@@ -144,26 +144,29 @@ impl ExecutionRecorder {
     pub(crate) fn mark(&self, thread: usize, at: CallSite) -> Mark {
         /// A statement waits for its lock while other threads run.
         const SEARCHED: usize = 200;
-        let is_current = |step: &&Step| {
-            step.thread == thread
-                && (step.statement.line..=step.statement.last_line).contains(&(at.line() as usize))
-                && step.file == at.file()
+        let is_current = |assignment: &&Assignment| {
+            assignment.thread == thread
+                && (assignment.statement.line..=assignment.statement.last_line)
+                    .contains(&(at.line() as usize))
+                && assignment.file == at.file()
         };
-        let current = self.steps.iter().rev().take(SEARCHED).find(is_current).map(|step| step.number);
-        Mark { thread, next: self.steps.back().map_or(0, |last| last.number + 1), current }
+        let current =
+            self.assignments.iter().rev().take(SEARCHED).find(is_current).map(|assignment| assignment.number);
+        Mark { thread, next: self.assignments.back().map_or(0, |last| last.number + 1), current }
     }
 
-    /// The steps that a thread has finished between two accesses; none if some of them have been dropped.
-    pub(crate) fn steps_between(&self, from: Mark, to: Mark) -> Vec<Step> {
+    /// The assignments that a thread has finished between two accesses; none if some of them have been dropped.
+    pub(crate) fn assignments_between(&self, from: Mark, to: Mark) -> Vec<Assignment> {
         let first = from.current.unwrap_or(from.next);
-        let Some(skipped) = self.steps.front().and_then(|oldest| first.checked_sub(oldest.number)) else {
+        let Some(skipped) = self.assignments.front().and_then(|oldest| first.checked_sub(oldest.number))
+        else {
             return Vec::new();
         };
         let is_between =
             |number| Some(number) == from.current || (number >= from.next && Some(number) != to.current);
-        self.steps
+        self.assignments
             .range(skipped..)
-            .filter(|step| step.thread == from.thread && is_between(step.number))
+            .filter(|assignment| assignment.thread == from.thread && is_between(assignment.number))
             .cloned()
             .collect()
     }

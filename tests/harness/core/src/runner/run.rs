@@ -153,12 +153,14 @@ pub(super) fn record_diverging(run: RunSpec<'_>, seed: u64, turn: Turn) -> SeedR
 }
 
 /// Runs a seed to its end. If the only violations were tolerated, but the test owns one of their rules, the result is a
-/// second run that ends at that violation.
+/// second run that ends at that violation. It also explains more than an exhausted budget does.
 pub(super) fn run_with(run: RunSpec<'_>, config: Config) -> SeedRun {
     let whole = simulate(run, config.clone(), None, None);
     let owned = whole.warnings.iter().map(|warning| warning.rule).find(|rule| rule.is_owned_by(run.test));
     match owned {
-        Some(rule) if whole.outcome.is_ok() => simulate(run, config, Some(rule), None),
+        Some(rule) if whole.outcome.is_ok() || is_runaway(&whole.outcome) => {
+            simulate(run, config, Some(rule), None)
+        }
         _ => whole,
     }
 }

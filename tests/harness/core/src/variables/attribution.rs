@@ -5,18 +5,26 @@ use std::time::Duration;
 
 use labtrace::variables::Update;
 
-use crate::execution::Step;
+use crate::execution::Assignment;
 
 /// Splits `whole` into an update for each statement. A change that no statement names keeps the borrow's line and time.
 /// No change is earlier than `since`, which is a number of events and a time.
-pub(super) fn by_statement(whole: Update, steps: &[Step], since: (usize, Duration)) -> Vec<Update> {
-    if steps.is_empty() {
+pub(super) fn by_statement(
+    whole: Update,
+    assignments: &[Assignment],
+    since: (usize, Duration),
+) -> Vec<Update> {
+    if assignments.is_empty() {
         return vec![whole];
     }
     let (mut updates, borrow) = (BTreeMap::new(), Update { writes: Vec::new(), ..whole.clone() });
     for writes in whole.by_field() {
         // An assignment to a whole struct counts only if no statement names the field itself.
-        let naming = |name| Vec::from_iter(steps.iter().filter(|step| step.statement.writes.contains(&name)));
+        let naming = |name| {
+            Vec::from_iter(
+                assignments.iter().filter(|assignment| assignment.statement.writes.contains(&name)),
+            )
+        };
         // An element that is recorded whole may have changed in one of its own fields.
         let has_field = |name: &&str| {
             writes
@@ -26,8 +34,11 @@ pub(super) fn by_statement(whole: Update, steps: &[Step], since: (usize, Duratio
                 .flat_map(|write| &write.new)
                 .any(|text| text.contains(&format!(" {name}: ")))
         };
-        let within =
-            || Vec::from_iter(steps.iter().filter(|step| step.statement.writes.iter().any(has_field)));
+        let within = || {
+            Vec::from_iter(
+                assignments.iter().filter(|assignment| assignment.statement.writes.iter().any(has_field)),
+            )
+        };
         let candidates = writes[0]
             .field
             .segments()
@@ -36,21 +47,22 @@ pub(super) fn by_statement(whole: Update, steps: &[Step], since: (usize, Duratio
             .find(|found| !found.is_empty())
             .unwrap_or_else(within);
         let mut statements = Vec::new();
-        for step in &candidates {
-            statements.retain(|line| *line != step.line);
-            statements.push(step.line.clone());
+        for assignment in &candidates {
+            statements.retain(|line| *line != assignment.line);
+            statements.push(assignment.line.clone());
         }
         let last = candidates.last();
-        let update =
-            updates.entry((last.map(|step| step.number), statements.clone())).or_insert_with(|| match last {
+        let update = updates
+            .entry((last.map(|assignment| assignment.number), statements.clone()))
+            .or_insert_with(|| match last {
                 None => borrow.clone(),
-                Some(step) => Update {
-                    after: step.after.max(since.0),
-                    at: step.at.max(since.1),
-                    line: Some(step.line.clone()),
+                Some(assignment) => Update {
+                    after: assignment.after.max(since.0),
+                    at: assignment.at.max(since.1),
+                    line: Some(assignment.line.clone()),
                     statements,
-                    activation: Some(step.activation),
-                    cause: step.cause,
+                    activation: Some(assignment.activation),
+                    cause: assignment.cause,
                     ..borrow.clone()
                 },
             });

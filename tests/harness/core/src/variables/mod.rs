@@ -234,8 +234,9 @@ impl VariableRecorder {
         let since = value.since.take().filter(|_| self.probes.get() < PROBES_MAX);
         if !writes.is_empty() {
             let (execution, mut trace) = (self.execution.lock(), self.trace.lock());
-            let steps = since
-                .map(|(mark, _)| execution.steps_between(mark, execution.mark(self.running(), access.at)));
+            let steps = since.map(|(mark, _)| {
+                execution.assignments_between(mark, execution.mark(self.running(), access.at))
+            });
             let updates = attribution::by_statement(
                 Update { writes, ..update },
                 &steps.unwrap_or_default(),

@@ -6,7 +6,7 @@ use harness_core::limits::SCRIPT_POLL;
 use harness_core::{Violation, rule};
 use labraft::{RequestVoteArgs, RequestVoteReply};
 
-use super::{S0, STANDS_WITHIN, Script, command};
+use super::{STANDS_WITHIN, Script, command};
 
 /// After this long without a leader, no server ignores vote requests. This exceeds any election timeout in use.
 const SILENCE: Duration = Duration::from_secs(3);

@@ -96,7 +96,7 @@ fn a_leader_that_keeps_resending_a_rejected_position() {
 fn a_commit_without_a_majority() {
     sent_a().send(0, &commit_notice(1)).violates(rule::COMMITTED_ONCE_STORED, "only S0 had stored it");
     sent_a().apply(0, 1, "a").violates(rule::COMMITTED_ONCE_STORED, "only S0 had stored it");
-    sent_a().apply(0, 1, "b").violates(rule::COMMITTED_ONCE_STORED, "no such entry");
+    sent_a().apply(0, 1, "b").violates(rule::COMMITTED_ONCE_STORED, "no follower has been seen to store it");
 }
 
 #[test]

@@ -35,6 +35,6 @@ fn an_unsaved_entry_can_be_committed_but_hides_no_other_violation() {
     for run in [&by_follower as &dyn Fn() -> Run, &by_leader] {
         run().apply(1, 1, "a").apply(2, 1, "b").violates(rule::STATE_MACHINE_SAFETY, "at index 1");
         let next = append(0, 1, (1, 1), &[(1, "b")]);
-        run().send(0, &next).apply(0, 2, "b").violates(rule::COMMITTED_BY_MAJORITY, "entry 2");
+        run().send(0, &next).apply(0, 2, "b").violates(rule::COMMITTED_ONCE_STORED, "entry 2");
     }
 }

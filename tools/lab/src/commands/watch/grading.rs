@@ -1,66 +1,81 @@
-//! `cargo lab watch`: reruns the tests whenever the student saves a file, giving the fastest feedback first.
+//! Reruns the tests whenever the student saves a file, giving the fastest feedback first.
 //!
 //! It polls the files five times a second and compares their hash with the one last graded. With so few files,
 //! polling is cheap, works on every platform and file system, and avoids the dependencies of a file watcher.
 
-use std::thread;
+use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
 use labgrading::{Catalog, SeedRange, Test};
 
 use crate::error::Error;
-use crate::exit::PASSED;
 use crate::kit::{Code, Kit, todos, ungraded};
 use crate::run::grade::Grades;
 use crate::run::next_step::Work;
 use crate::run::runner;
 use crate::run::saved_grades::{self, SavedGrades};
-use crate::show::{self, WatchScreen};
-use crate::terminal::keys::Keys;
-use crate::terminal::{self, DULL, Size, interrupt, painted, put};
+use crate::show::WatchScreen;
+use crate::terminal::interrupt;
 use crate::{build, lint, students};
 
 /// The polling interval.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
-/// Regrades after each change until the user quits. Runs the tests that `names` selects or, by default, all tests
-/// that the change may affect.
-pub(crate) fn run(catalog: &Catalog, kit: &Kit, names: &[String]) -> Result<u8, Error> {
-    let named = catalog.select(names)?;
-    let _keys = Keys::quit_with(b'q');
-    let mut version = String::new();
-    while let Some(now) = next_version(kit, &version) {
-        version = now;
-        announce();
-        let last = saved_grades::read(kit)?;
-        let work = Work::read(catalog, kit, &last, &[Code::STUDENT])?;
-        let tests = if names.is_empty() { work.affected() } else { named.clone() };
-        match look(catalog, kit, &tests, &version) {
-            Ok(()) => {}
-            Err(Error::Interrupted(_)) => break,
-            // The cause may be a file that was saved during the build. The next round grades the saved files.
-            Err(error) => display(&WatchScreen { error: error.to_string(), ..WatchScreen::default() }),
-        }
-    }
-    Ok(PASSED)
+/// The progress of a round of grading.
+pub(super) enum Update {
+    Begun,
+    /// The results so far.
+    Results(Box<WatchScreen>),
+    Ended,
 }
 
-/// Waits until the student's files differ from `version`, and returns the new version. Returns `None`
-/// once the user quits.
-fn next_version(kit: &Kit, version: &str) -> Option<String> {
+/// Regrades after each change, and after each new `selection`, until the user quits. Runs the selected tests or, if there
+/// are none, all tests that the change may affect.
+pub(super) fn regrade<'a>(
+    catalog: &'a Catalog,
+    kit: &Kit,
+    selections: &Receiver<Vec<&'a Test>>,
+    publish: &dyn Fn(Update),
+) -> Result<(), Error> {
+    let (mut version, mut selected) = (String::new(), Vec::new());
+    // Editors save a file in several steps; in between, it may be missing.
+    let current = || kit.source_of(Code::STUDENT, students::labs()).ok();
     while !interrupt::requested() {
-        // Editors save a file in several steps; in between, it may be missing.
-        match kit.source_of(Code::STUDENT, students::labs()) {
-            Ok(now) if now != version => return Some(now),
-            _ => thread::sleep(LOOK_EVERY),
+        if let Ok(tests) = selections.recv_timeout(LOOK_EVERY) {
+            (version, selected) = (String::new(), tests);
         }
+        let Some(now) = current().filter(|now| *now != version) else { continue };
+        version = now;
+        publish(Update::Begun);
+        let display = |screen: WatchScreen| {
+            // An error may be due to a file that was saved during the build.
+            if screen.grades.is_some() || current().as_ref() == Some(&version) {
+                publish(Update::Results(Box::new(screen)));
+            }
+        };
+        let last = saved_grades::read(kit)?;
+        let graded = Work::read(catalog, kit, &last, &[Code::STUDENT]).and_then(|work| {
+            let tests = if selected.is_empty() { work.affected() } else { selected.clone() };
+            look(catalog, kit, &tests, &version, &display)
+        });
+        match graded {
+            Ok(()) | Err(Error::Interrupted(_)) => {}
+            Err(error) => display(WatchScreen { error: error.to_string(), ..WatchScreen::default() }),
+        }
+        publish(Update::Ended);
     }
-    None
+    Ok(())
 }
 
 /// Builds and grades once, showing results as they arrive: compiler errors, the current test, then each stage in
 /// order. Stops as soon as the files differ from `version`.
-fn look(catalog: &Catalog, kit: &Kit, tests: &[&Test], version: &str) -> Result<(), Error> {
+fn look(
+    catalog: &Catalog,
+    kit: &Kit,
+    tests: &[&Test],
+    version: &str,
+    display: &dyn Fn(WatchScreen),
+) -> Result<(), Error> {
     let code = Code::STUDENT;
     let modules = tests.iter().flat_map(|test| code.students_modules(test.lab())).collect();
     let mut warnings = lint::warnings(&kit.files_of(&modules)?);
@@ -78,7 +93,7 @@ fn look(catalog: &Catalog, kit: &Kit, tests: &[&Test], version: &str) -> Result<
             Err(interrupted @ Error::Interrupted(_)) => return Err(interrupted),
             Err(error) => {
                 let error = if errors.is_empty() { error.to_string() } else { errors };
-                display(&WatchScreen { error, warnings, ..WatchScreen::default() });
+                display(WatchScreen { error, warnings, ..WatchScreen::default() });
                 return Ok(());
             }
         };
@@ -90,7 +105,7 @@ fn look(catalog: &Catalog, kit: &Kit, tests: &[&Test], version: &str) -> Result<
         let next = Work::read(catalog, kit, &now, &[code])?.describe("");
         let (left, error) = (tests.len() - grades.0.len(), String::new());
         let (grades, warnings) = (Some(grades.clone()), warnings.clone());
-        display(&WatchScreen { error, warnings, grades, left, changes, next });
+        display(WatchScreen { error, warnings, grades, left, changes, next });
     }
     Ok(())
 }
@@ -106,23 +121,4 @@ fn in_parts<'a>(tests: &[&'a Test], last: &SavedGrades) -> Vec<Vec<&'a Test>> {
         tests.iter().copied().filter(|test| open.is_none_or(|open| open.id != test.id)).collect();
     parts.extend(rest.chunk_by(|one, other| one.stage() == other.stage()).map(<[&Test]>::to_vec));
     parts
-}
-
-/// Shows a notice at the top of the screen saying that the results below are out of date.
-fn announce() {
-    if terminal::size().is_some() && terminal::can_rewrite() {
-        let words = painted(DULL, "grading your changes; the results below are from the previous run");
-        put(format_args!("\x1b7\x1b[H\x1b[2K{words}\x1b8"));
-    }
-}
-
-/// Redraws the screen. If the output is a file or a pipe, appends to it instead.
-fn display(watched: &WatchScreen) {
-    match terminal::size().filter(|_| terminal::can_rewrite()) {
-        Some(size) => put(format_args!("\x1b[2J\x1b[H{}", show::watched(watched, size))),
-        None => {
-            let endless = Size { columns: usize::MAX, rows: usize::MAX };
-            put(format_args!("{}\n", show::watched(watched, endless)));
-        }
-    }
 }

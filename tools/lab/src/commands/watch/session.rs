@@ -1,0 +1,289 @@
+//! The state of the interactive screen, and what each key does to it.
+
+use std::collections::BTreeMap;
+use std::sync::mpsc::Sender;
+
+use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use labgrading::{Catalog, Stage, Test};
+
+use super::grading::Update;
+use super::job::Job;
+use crate::commands::hint;
+use crate::error::Error;
+use crate::kit::{Code, Kit, chapters};
+use crate::run::grade::is_reportable;
+use crate::run::next_step::Work;
+use crate::run::saved_grades::{self, SavedGrades};
+use crate::run::scenario::SEARCH_STAGES;
+use crate::show::WatchScreen;
+use crate::show::dashboard::{self, Dashboard};
+use crate::terminal::{self, Size, interrupt};
+
+const KEYS: &str = "h hint  d debug  s search  b book  l list  q quit";
+const LIST_KEYS: &str = "up/down test  left/right stage  Enter choose  Esc back  q quit";
+
+/// What the middle of the screen shows.
+enum Pane<'a> {
+    /// The compiler's errors, the current test's report, or what to write next.
+    Main,
+    Text(String),
+    /// A section of the book, in Markdown.
+    Book(String),
+    /// The output of the job with this subcommand.
+    Job(&'static str),
+    /// The tests of this one's stage, with the cursor on it.
+    List(&'a Test),
+}
+
+pub(super) struct Session<'a> {
+    catalog: &'a Catalog,
+    kit: &'a Kit,
+    /// The tests that are graded; empty to follow the course.
+    selected: Vec<&'a Test>,
+    select: Sender<Vec<&'a Test>>,
+    /// The test that was chosen from the list, until it passes.
+    chosen: Option<&'a Test>,
+    /// The test to work on, and what to say if it has no report.
+    current: Option<&'a Test>,
+    guidance: String,
+    results: WatchScreen,
+    saved: SavedGrades,
+    /// The latest report of each failing test.
+    reports: BTreeMap<String, String>,
+    is_grading: bool,
+    pane: Pane<'a>,
+    /// The first line of the pane that is shown, and the number that fit.
+    scroll: usize,
+    height: usize,
+    jobs: BTreeMap<&'static str, Job>,
+}
+
+impl<'a> Session<'a> {
+    pub(super) fn new(
+        catalog: &'a Catalog,
+        kit: &'a Kit,
+        selected: Vec<&'a Test>,
+        select: Sender<Vec<&'a Test>>,
+    ) -> Session<'a> {
+        let (guidance, results, saved, reports, jobs) = Default::default();
+        let mut session = Session {
+            catalog,
+            kit,
+            selected,
+            select,
+            chosen: None,
+            current: None,
+            guidance,
+            results,
+            saved,
+            reports,
+            is_grading: true,
+            pane: Pane::Main,
+            scroll: 0,
+            height: 0,
+            jobs,
+        };
+        session.refresh();
+        session
+    }
+
+    pub(super) fn update(&mut self, update: Update) {
+        match update {
+            Update::Begun => {
+                self.is_grading = true;
+                self.show(Pane::Main);
+            }
+            Update::Ended => self.is_grading = false,
+            Update::Results(results) => {
+                for grade in results.grades.iter().flat_map(|grades| &grades.0) {
+                    match grade.failure().filter(|_| is_reportable(grade)) {
+                        Some(failure) => self.reports.insert(grade.test.id.clone(), failure.report.clone()),
+                        None => self.reports.remove(&grade.test.id),
+                    };
+                }
+                self.results = *results;
+                self.refresh();
+            }
+        }
+    }
+
+    /// Finds the test to work on.
+    fn refresh(&mut self) {
+        let found = saved_grades::read(self.kit).and_then(|saved| {
+            self.chosen = self.chosen.filter(|test| saved.is_open(&test.id));
+            let work = Work::read(self.catalog, self.kit, &saved, &[Code::STUDENT])?;
+            let next = if self.selected.is_empty() {
+                work.test()
+            } else {
+                work.test_among(self.selected.iter().copied())
+            };
+            self.current = self.chosen.or(next.and_then(|test| self.catalog.test(&test.id)));
+            self.guidance = match self.current {
+                Some(test) => work.guidance(test),
+                None if self.selected.is_empty() => work.describe(""),
+                None => format!(
+                    "The selected tests pass. Press n to continue with the course.\n\n{}",
+                    work.describe("")
+                ),
+            };
+            Ok(saved)
+        });
+        match found {
+            Ok(saved) => self.saved = saved,
+            Err(error) => self.guidance = error.to_string(),
+        }
+    }
+
+    fn show(&mut self, pane: Pane<'a>) {
+        (self.pane, self.scroll) = (pane, 0);
+    }
+
+    /// The current test or, if all have passed, the last one.
+    fn position(&self) -> Option<&'a Test> {
+        let last = || self.catalog.tests.iter().rfind(|test| self.saved.has_passed(&test.id));
+        self.current.or(self.selected.last().copied()).or_else(last).or(self.catalog.tests.first())
+    }
+
+    fn stage_of(&self, test: &Test) -> &'a Stage {
+        self.catalog.stage(test.stage()).expect("every test has a stage")
+    }
+
+    pub(super) fn press(&mut self, KeyEvent { code, modifiers, .. }: KeyEvent) {
+        let page = self.height.saturating_sub(1).max(1) as isize;
+        let lines = match code {
+            KeyCode::Up | KeyCode::Char('k') => -1,
+            KeyCode::Down | KeyCode::Char('j') => 1,
+            KeyCode::PageUp => -page,
+            KeyCode::PageDown | KeyCode::Char(' ') => page,
+            KeyCode::Home => isize::MIN,
+            KeyCode::End => isize::MAX,
+            _ => 0,
+        };
+        match (&self.pane, code) {
+            (_, KeyCode::Char('c')) if modifiers == KeyModifiers::CONTROL => interrupt::request(),
+            (_, KeyCode::Char('q')) => interrupt::request(),
+            _ if modifiers.intersects(KeyModifiers::CONTROL | KeyModifiers::ALT) => {}
+            (&Pane::List(test), KeyCode::Enter) => self.choose(Some(test)),
+            (&Pane::List(test), KeyCode::Left | KeyCode::Right) => {
+                let firsts =
+                    self.catalog.stages.iter().filter_map(|stage| self.catalog.tests_of(&stage.id).next());
+                let step = if code == KeyCode::Left { -1 } else { 1 };
+                self.show(Pane::List(moved(firsts, |first| first.stage() == test.stage(), step)));
+            }
+            (&Pane::List(test), _) if lines != 0 => {
+                self.pane = Pane::List(moved(
+                    self.catalog.tests_of(test.stage()),
+                    |other| other.id == test.id,
+                    lines,
+                ));
+            }
+            _ if lines != 0 => self.scroll = self.scroll.saturating_add_signed(lines),
+            (_, KeyCode::Esc | KeyCode::Enter) => self.show(Pane::Main),
+            (_, KeyCode::Char('n')) => self.choose(None),
+            (_, KeyCode::Char(key)) => {
+                if let Some(pane) = self.position().and_then(|test| self.pane_for(key, test).transpose()) {
+                    self.show(pane.unwrap_or_else(|error| Pane::Text(error.to_string())));
+                    // The newest hint is the last.
+                    self.scroll = if key == 'h' { usize::MAX } else { 0 };
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Works on this test and grades its stage, or else follows the course again.
+    fn choose(&mut self, test: Option<&'a Test>) {
+        let is_elsewhere =
+            test.map(Test::stage) != self.position().map(Test::stage) || !self.selected.is_empty();
+        if is_elsewhere {
+            self.selected = test.iter().flat_map(|test| self.catalog.tests_of(test.stage())).collect();
+            // The grader has ended only if the command is about to.
+            let _ = self.select.send(self.selected.clone());
+        }
+        self.chosen = test;
+        self.refresh();
+        let passed = test.filter(|test| !is_elsewhere && self.saved.has_passed(&test.id));
+        self.show(
+            passed.map_or(Pane::Main, |test| Pane::Text(format!("{} passes: {}.", test.id, test.title))),
+        );
+    }
+
+    fn pane_for(&mut self, key: char, test: &'a Test) -> Result<Option<Pane<'a>>, Error> {
+        Ok(Some(match key {
+            'h' => Pane::Text(hint::next(self.kit, &self.saved, test, "Press h")?),
+            'b' => Pane::Book(chapters::section(self.kit, self.stage_of(test), test.task)?),
+            'l' => Pane::List(test),
+            'd' if self.reports.contains_key(&test.id) => self.start("play", &test.id)?,
+            'd' => Pane::Text(format!("{} has no failing run to debug.", test.id)),
+            's' if SEARCH_STAGES.contains(&test.stage()) => self.start("search", test.stage())?,
+            's' => Pane::Text(format!(
+                "The search covers only these stages: {}.",
+                SEARCH_STAGES.join(", ").to_uppercase()
+            )),
+            _ => return Ok(None),
+        }))
+    }
+
+    /// Starts a command. A search that is still running is only shown again.
+    fn start(&mut self, command: &'static str, argument: &str) -> Result<Pane<'a>, Error> {
+        let arguments = vec![command.to_owned(), argument.to_owned()];
+        if !self
+            .jobs
+            .get_mut(command)
+            .is_some_and(|job| command == "search" && job.arguments == arguments && job.is_running())
+        {
+            let job = Job::start(arguments)
+                .map_err(|error| Error::Kit(format!("cannot start {command}: {error}")))?;
+            self.jobs.insert(command, job);
+        }
+        Ok(Pane::Job(command))
+    }
+
+    fn main_text(&self, width: usize) -> String {
+        let WatchScreen { error, warnings, .. } = &self.results;
+        let report = self.current.and_then(|test| self.reports.get(&test.id));
+        let body = if error.is_empty() { report.unwrap_or(&self.guidance) } else { error };
+        let warnings = String::from_iter(warnings.iter().map(|warning| format!("warning: {warning}\n\n")));
+        terminal::fitted(&(warnings + body), width)
+    }
+
+    /// The whole screen. `progress` says what the grader is doing.
+    pub(super) fn frame(&mut self, size: Size, progress: &str) -> String {
+        let (mut shown, mut keys) = (self.position(), format!("Esc back  {KEYS}"));
+        self.height = dashboard::pane_height(size);
+        let text = match self.pane {
+            Pane::Main => {
+                keys = KEYS.into();
+                self.main_text(size.columns)
+            }
+            Pane::Text(ref text) => terminal::fitted(text, size.columns),
+            Pane::Book(ref markdown) => dashboard::prose(markdown, size.columns),
+            Pane::Job(command) => {
+                terminal::fitted(&self.jobs.get_mut(command).map(Job::text).unwrap_or_default(), size.columns)
+            }
+            Pane::List(cursor) => {
+                let tests = || self.catalog.tests_of(cursor.stage());
+                let row = tests().position(|test| test.id == cursor.id).unwrap_or(0);
+                self.scroll = self.scroll.clamp((row + 1).saturating_sub(self.height), row);
+                (shown, keys) = (Some(cursor), LIST_KEYS.into());
+                tests().map(|test| dashboard::list_row(test, &self.saved, test.id == cursor.id)).collect()
+            }
+        };
+        self.scroll = self.scroll.min(text.lines().count().saturating_sub(self.height));
+        let Session { catalog, ref saved, ref results, scroll, .. } = *self;
+        let progress = self.is_grading.then_some(progress);
+        Dashboard { catalog, saved, test: shown, results, progress, text: &text, scroll, keys: &keys }
+            .draw(size)
+    }
+}
+
+/// The test that is `step` places after the current one, or as near to that as there is one.
+fn moved<'a>(
+    tests: impl Iterator<Item = &'a Test>,
+    is_current: impl Fn(&Test) -> bool,
+    step: isize,
+) -> &'a Test {
+    let tests = Vec::from_iter(tests);
+    let place = tests.iter().position(|test| is_current(test)).unwrap_or(0);
+    tests[place.saturating_add_signed(step).min(tests.len() - 1)]
+}

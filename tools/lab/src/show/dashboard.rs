@@ -1,0 +1,138 @@
+//! The interactive screen of `cargo lab watch`: the stage's progress, a pane that scrolls, a status line and the keys.
+
+use std::collections::BTreeSet;
+use std::iter;
+
+use labgrading::{Catalog, Class, Test};
+
+use super::grades::some;
+use super::watch::WatchScreen;
+use crate::run::saved_grades::SavedGrades;
+use crate::terminal::{BAD, DULL, GOOD, STRONG, Size, clipped, fitted, painted, wrapped};
+
+/// The rows above and below the pane.
+const FRAME_ROWS: usize = 5;
+
+pub(crate) fn pane_height(size: Size) -> usize {
+    size.rows.saturating_sub(FRAME_ROWS).max(1)
+}
+
+pub(crate) struct Dashboard<'a> {
+    pub(crate) catalog: &'a Catalog,
+    pub(crate) saved: &'a SavedGrades,
+    /// The test whose stage and task are highlighted.
+    pub(crate) test: Option<&'a Test>,
+    pub(crate) results: &'a WatchScreen,
+    /// What the grader is doing, unless it is idle.
+    pub(crate) progress: Option<&'a str>,
+    /// The pane, without colours, and its first line that is shown.
+    pub(crate) text: &'a str,
+    pub(crate) scroll: usize,
+    pub(crate) keys: &'a str,
+}
+
+impl Dashboard<'_> {
+    /// One line for each of the terminal's rows.
+    pub(crate) fn draw(&self, size: Size) -> String {
+        let (width, height) = (size.columns, pane_height(size));
+        // A report can quote the student's text, which must not control the terminal.
+        let fit = |line: &str| clipped(&line.replace(char::is_control, " "), width);
+        let rule = |hidden: usize, side: &str, keys: &str| {
+            let label = if hidden > 0 { format!(" {hidden} more {side} ({keys}) --") } else { String::new() };
+            fit(&format!("{label:->width$}"))
+        };
+        let pane = self.text.lines().skip(self.scroll).chain(iter::repeat("")).take(height).map(fit);
+        let below = self.text.lines().count().saturating_sub(self.scroll + height);
+        let (style, status) = self.status();
+        let top = [
+            painted(STRONG, fit(&self.heading().unwrap_or_default())),
+            rule(self.scroll, "above", "up arrow"),
+        ];
+        let bottom =
+            [rule(below, "below", "down arrow, Space"), painted(style, fit(&status)), fit(self.keys)];
+        top.into_iter().chain(pane).chain(bottom).take(size.rows).map(|line| line + "\n").collect()
+    }
+
+    /// Such as `2A leader election   task 2 of 4 [#>..]   3/30 tests   3/42 points`.
+    fn heading(&self) -> Option<String> {
+        let (test, saved) = (self.test?, self.saved);
+        let stage = self.catalog.stage(test.stage())?;
+        let all = Vec::from_iter(self.catalog.tests_of(&stage.id).filter(|test| saved.is_judged(&test.id)));
+        let passed = Vec::from_iter(all.iter().copied().filter(|test| saved.has_passed(&test.id)));
+        let mark = |task| match all.iter().any(|test| test.task == Some(task) && saved.is_open(&test.id)) {
+            false => '#',
+            true if test.task == Some(task) => '>',
+            true => '.',
+        };
+        let bar = String::from_iter(
+            BTreeSet::from_iter(all.iter().filter_map(|test| test.task)).into_iter().map(mark),
+        );
+        let task = test.task.map_or("tasks".into(), |task| format!("task {task} of {}", bar.len()));
+        let [scored, possible] =
+            [&passed, &all].map(|tests| tests.iter().map(|test| test.points).sum::<u32>());
+        let (id, title) = (stage.id.to_uppercase(), &stage.title);
+        Some(format!(
+            "{id} {title}   {task} [{bar}]   {}/{} tests   {scored}/{possible} points",
+            passed.len(),
+            all.len()
+        ))
+    }
+
+    fn status(&self) -> (anstyle::Style, String) {
+        let WatchScreen { error, changes, .. } = self.results;
+        match self.progress {
+            Some(progress) => (DULL, format!("Grading: {progress}")),
+            None if !error.is_empty() => {
+                (BAD, "Your code cannot be run. Fix the first error, and save.".into())
+            }
+            None if !changes.red.is_empty() => (BAD, format!("Now failing: {}", some(&changes.red, 1))),
+            None if !changes.green.is_empty() => (GOOD, format!("Now passing: {}", some(&changes.green, 1))),
+            None if changes.further.is_some() => {
+                (GOOD, "The tests now get further, to the next `todo!`.".into())
+            }
+            None => (anstyle::Style::new(), "Save a file to rerun the tests.".into()),
+        }
+    }
+}
+
+/// A test's line in the list.
+pub(crate) fn list_row(test: &Test, saved: &SavedGrades, has_cursor: bool) -> String {
+    let result = match saved.tests.get(&test.id).map(|grade| grade.class) {
+        Some(None) => "ok",
+        None | Some(Some(Class::NotStarted)) => "todo",
+        Some(Some(Class::NotJudged)) => "-",
+        Some(_) => "FAIL",
+    };
+    format!("{} {result:<4}  {:<26} {}\n", if has_cursor { '>' } else { ' ' }, test.function(), test.title)
+}
+
+/// Lays out the book's Markdown for a terminal: without comments, pictures and link targets, and with paragraphs rewrapped.
+pub(crate) fn prose(markdown: &str, width: usize) -> String {
+    let without = |text: &str, open: &str, close: &str, rest: &str| {
+        let mut parts = text.split(open);
+        let first = parts.next().unwrap_or_default().to_owned();
+        parts.fold(first, |kept, part| kept + rest + part.split_once(close).map_or(part, |(_, after)| after))
+    };
+    let mut text = String::new();
+    for (number, part) in without(&markdown.replace('\r', ""), "<!--", "-->", "").split("```").enumerate() {
+        if number % 2 == 1 {
+            text.extend(
+                part.lines().skip(1).map(|line| fitted(&format!("    {line}"), width)).chain(["\n".into()]),
+            );
+            continue;
+        }
+        let part = without(part, "](", ")", "]").replace("**", "");
+        for paragraph in
+            part.split("\n\n").map(str::trim).filter(|text| !text.is_empty() && !text.starts_with(['<', '!']))
+        {
+            let begins_item = |line: &str| {
+                line.starts_with(['-', '|']) || line.trim_start_matches(char::is_numeric).starts_with(". ")
+            };
+            let joined = String::from_iter(
+                paragraph.lines().flat_map(|line| [if begins_item(line) { "\n" } else { " " }, line.trim()]),
+            );
+            text += &(wrapped(joined.trim(), width).join("\n") + "\n\n");
+        }
+    }
+    text.trim_end().into()
+}
