@@ -11,7 +11,7 @@ use crate::location::Place;
 ///
 /// Each call and each disk write is one unit of work, plus one for every 1,000 bytes. Those 1,000 grow by a twentieth of
 /// the bytes that the workload has written, so sending all of its data costs at most 20 units, however large it is.
-/// Every 64 waits for a lock are one more unit.
+/// A record that a disk write keeps counts as one byte. Every 64 waits for a lock are one more unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Limits {

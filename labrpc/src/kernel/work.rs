@@ -31,6 +31,8 @@ const SHOWN: usize = 3;
 pub(crate) enum Activity {
     Call { kind: &'static str, to: NodeId },
     DiskWrite,
+    /// A record that a disk write leaves in place. The writer has had to compare it, so it costs as much as a byte.
+    KeptRecord,
     LockWait,
 }
 
@@ -55,7 +57,11 @@ pub(super) struct Work {
 impl Work {
     #[inline]
     fn cost(&self, activity: Activity, count: u64, bytes: u64) -> u64 {
-        let each = if matches!(activity, Activity::LockWait) { UNIT / LOCK_WAITS_PER_UNIT } else { UNIT };
+        let each = match activity {
+            Activity::Call { .. } | Activity::DiskWrite => UNIT,
+            Activity::KeptRecord => self.cost_per_byte.get(),
+            Activity::LockWait => UNIT / LOCK_WAITS_PER_UNIT,
+        };
         count * each + bytes * self.cost_per_byte.get()
     }
 
@@ -146,12 +152,13 @@ impl Kernel {
         };
         let mut all = Vec::from_iter(self.work.tallies.take());
         all.sort_by_key(|one| Reverse(cost(one)));
-        let (notable, nodes) = (cost(&all[0]) / 10, self.node_model());
+        let (notable, nodes) = (cost(&all[0]) / 50, self.node_model());
         let shown = all.iter().take(SHOWN).filter(|one| cost(one) >= notable);
         Vec::from_iter(shown.map(|&((node, activity, at), Tally { since, count, bytes })| {
             let action = match activity {
                 Activity::Call { kind, to } => format!("called {kind} on {}", nodes.name(to)),
                 Activity::DiskWrite => "wrote to its disk".into(),
+                Activity::KeptRecord => "saved an unchanged log entry".into(),
                 Activity::LockWait => "had threads wait for a lock".into(),
             };
             // The tally may have begun between a call and its reply.

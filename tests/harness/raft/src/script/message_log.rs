@@ -223,6 +223,15 @@ impl MessageLog {
         }
     }
 
+    /// Copies only the new entries, or a log that grows without bound would take quadratic time.
+    fn saved(&self, state: &PersistentState, kept: usize) {
+        let disk = &mut self.disk.borrow_mut()[0];
+        let mut log = std::mem::take(&mut disk.log);
+        log.truncate(if disk.last_included == state.last_included { kept } else { 0 });
+        log.extend_from_slice(&state.log[log.len()..]);
+        *disk = PersistentState { log, ..*state };
+    }
+
     fn delivered(&self, message: &Message<'_>) {
         if message.leg != Leg::Reply || message.to != self.by {
             return;
@@ -313,9 +322,9 @@ impl Observer for MessageLog {
         match event.what {
             What::Sent(message) => self.sent(message),
             What::Delivered(message) => self.delivered(message),
-            What::Saved { node, body, .. } if *node == self.by => {
+            What::Saved { node, body, kept, .. } if *node == self.by => {
                 if let Some(state) = body.as_any().downcast_ref::<PersistentState>() {
-                    self.disk.borrow_mut()[0].clone_from(state);
+                    self.saved(state, *kept);
                 }
             }
             What::NodeCrashed { node, .. } if *node == self.by => {
