@@ -4,7 +4,7 @@ use std::process::Command;
 
 use labrpc::limits::Limits;
 use labrpc::sync::{Arc, Mutex};
-use labrpc::{Config, World, thread};
+use labrpc::{Bytes, Config, Disk, DiskWrite, World, thread};
 
 use crate::{echo, echo_server, ms, start_plain};
 
@@ -52,6 +52,20 @@ fn contention_for_a_lock_is_work() {
         thread::sleep(ms(1_000));
     });
     assert!(activity.expect("it exceeds the budget").contains("wait for a lock"));
+}
+
+#[test]
+fn saving_a_long_log_again_and_again_is_work() {
+    let activity = overrun(|world| {
+        let node = world.add_node("S0");
+        start_plain(&world, node, move || {
+            for _ in 0..50 {
+                let append = vec![Bytes::default(); 200];
+                Disk::simulated(node).write(DiskWrite { append, ..DiskWrite::default() }, &());
+            }
+        });
+    });
+    assert!(activity.expect("it exceeds the budget").contains("saved an unchanged log entry"));
 }
 
 /// Makes [`worker`] run, and names what it does.

@@ -62,17 +62,18 @@ impl ServiceScript {
         let mut led = self.raft.elect();
         // Only the student's server can encode commands, so reuse the first request's command. Duplicates are legal.
         self.ask(first);
-        let (mut done, Entry { command, term: mut prev_log_term }) = self.next_logged(what, 0);
+        let (mut done, Entry { command, term: first_term }) = self.next_logged(what, 0);
         if self.raft.world().seed().is_multiple_of(2) {
             self.raft.restart();
             led = self.raft.elect_after(led);
             // A new leader's service may append an entry of its own.
             self.raft.sleep(SETTLED_AFTER);
-            let saved = self.raft.disk();
-            done = saved.last_included.index + saved.log.len();
-            prev_log_term = saved.log.last().map_or(saved.last_included.term, |entry| entry.term);
         }
         [1, 2].iter().for_each(|&peer| self.raft.silence(peer));
+        // Any entry so far may be committed, so a correct leader would keep it.
+        let saved = self.raft.disk();
+        done = done.max(saved.last_included.index + saved.log.len());
+        let prev_log_term = saved.log.last().map_or(first_term, |entry| entry.term);
         let own = self.send(second);
         let taken = self.next_appended(what, done);
         // S1 is now leader, and its log has a duplicate of the first request at the second request's index.
