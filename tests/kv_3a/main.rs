@@ -263,6 +263,7 @@ fn check_slow_network(kv: &mut KvCluster) {
         let pending = begin(kv, client, "slow");
         kv.give_time(&pending, SLOW_PROGRESS_WITHIN);
         let has_returned = pending.is_over();
+        kv.servers.context().involve(rule::RETURNS_ON_SLOW_NETWORK, [pending.node]);
         kv.servers.expect(
             rule::RETURNS_ON_SLOW_NETWORK,
             format_args!("{} returns within {seconds} s", pending.call),

@@ -29,7 +29,10 @@ const SHOWN: usize = 3;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Activity {
-    Call { kind: &'static str, to: NodeId },
+    Call {
+        kind: &'static str,
+        to: NodeId,
+    },
     DiskWrite,
     /// A record that a disk write leaves in place. The writer has had to compare it, so it costs as much as a byte.
     KeptRecord,

@@ -237,6 +237,11 @@ impl Context {
         }
     }
 
+    /// Like [`Context::involve`], for one server.
+    pub fn involve_server(&self, rule: Rule, server: usize) {
+        self.involve(rule, [self.nodes.of(server)]);
+    }
+
     /// Fails the run with a violation of `rule`.
     pub fn fail(&self, rule: Rule, expected: impl Display, seen: impl Display) -> ! {
         self.end_run(Violation::new(rule, expected, seen))

@@ -61,7 +61,7 @@ impl Trace {
                 .or_else(|| Some(self.waiting_threads(question, &nodes, rows))),
             Symptom::Misorder => self.delivering_threads(question, nodes[0], rows),
         };
-        let proof = ("wake-up   was lost, as a rerun shows".into(), self.lost_wake_up.clone());
+        let proof = ("wake-up   is missing or was lost".into(), self.lost_wake_up.clone());
         let reserved = if self.execution.statements.is_empty() { 0 } else { STATEMENT_LINES };
         let count = question.source_lines.saturating_sub(rows.named.len() + reserved).max(1);
         let history = match timeline {

@@ -111,10 +111,26 @@ impl Trace {
                     lines.extend(self.wait_chain(waits, &open, at, &mut listed, rows));
                 }
             }
+            // A full channel's receiver is not recorded, but it is usually one of the service's own threads.
+            if open.iter().any(|wait| wait.kind == WaitKind::FullChannel && listed.contains(&wait.thread))
+                && let Some(waits) = groups
+                    .iter()
+                    .find(|waits| !listed.contains(&waits[0].thread) && self.is_services(waits[0]))
+            {
+                lines.extend(self.wait_chain(waits, &open, at, &mut listed, rows));
+            }
             lines.extend(self.exited_thread(node, at, rows));
             lines.extend(self.backlog(node, &memory).filter(|_| question.is_above_raft()));
         }
         ("threads   at the failure".into(), lines)
+    }
+
+    /// True for the wait of a thread that a service has spawned.
+    fn is_services(&self, wait: &Wait) -> bool {
+        self.execution.threads[wait.thread]
+            .spawned_at
+            .as_ref()
+            .is_some_and(|line| !self.execution.is_rafts(line))
     }
 
     fn urgency(&self, question: Question<'_>, wait: &Wait, memory: &Memory) -> Urgency {
@@ -157,14 +173,14 @@ impl Trace {
             listed.push(wait.thread);
             let more = match std::mem::take(&mut others) {
                 0 => String::new(),
-                others => format!(", like {others} more"),
+                others => format!(" ({} such threads)", others + 1),
             };
             let text =
                 format!("{} has {}{more}", self.thread_name(wait.thread), self.waited(wait, at - wait.since));
             lines.extend(rows.located(&text, wait.line.as_deref().unwrap_or_default()));
             if let Some((holder, Some(line))) = &wait.holder {
                 lines.extend(rows.located(
-                    &format!("  held by '{}' since", self.execution.threads[*holder].title()),
+                    &format!("  held by '{}', locked at", self.execution.threads[*holder].title()),
                     line,
                 ));
                 next = open.iter().copied().find(|other| other.thread == *holder);

@@ -44,7 +44,7 @@ impl Trace {
         let mut lines =
             Rows::new(&self.execution).located(&text, original.line.as_deref().unwrap_or_default());
         lines.push(format!(
-            "woken at {}, it led to this, and the test got further:",
+            "a rerun woke it at {}, and the test got further after this:",
             seconds(wait.until.unwrap_or_default())
         ));
         lines.push(cut(format!("  {}", rerun.line(effect).without_time()), ""));

@@ -95,7 +95,7 @@ impl Resource {
     fn check_refusal(&self, program: usize, token: Token, history: &LockHistory) {
         if self.highest.is_none_or(|(_, highest)| highest <= token) {
             history.fail(
-                rule::GUARD_ADMITS_THE_LATEST.with_class(labgrading::Class::Liveness),
+                rule::GUARD_ADMITS_THE_LATEST.with_class(labgrading::Class::Liveness).by_action(),
                 format!("the fencing check accepts C{program}'s token"),
                 format!(
                     "the fencing check rejected C{program}, whose token {} is the highest so far",

@@ -122,6 +122,7 @@ impl Snapshots {
         if let (Some(limit), Some(since)) = (limit, backlog.too_long_since)
             && self.running_time(server) - since > SNAPSHOT_WITHIN
         {
+            self.context.involve_server(rule::SNAPSHOT_AT_LIMIT, server);
             self.context.end_run(Violation::new(
                 rule::SNAPSHOT_AT_LIMIT,
                 format!("at most {LOG_FACTOR_MAX} times the limit of {limit} bytes"),
@@ -155,6 +156,7 @@ impl Snapshots {
         thread::sleep(SETTLED_AFTER);
         for (server, disk) in self.disks() {
             let bytes = disk.bytes_without_blob();
+            self.context.involve_server(rule::SNAPSHOT_AT_LIMIT, server);
             self.context.expect(
                 rule::SNAPSHOT_AT_LIMIT,
                 format_args!("at most {LOG_FACTOR_MAX} times the limit of {limit} bytes"),
