@@ -94,7 +94,8 @@ fn serve(arguments: &Arguments) -> Result<(), Error> {
     }
 
     let what = if !arguments.no_open && os::open_url(&url) { "opening" } else { "the cluster is at" };
-    put(format_args!("{what} {url}\npress Ctrl-C to quit\n"));
+    let how_to_quit = if interrupt::is_background_job() { "" } else { "press Ctrl-C to quit\n" };
+    put(format_args!("{what} {url}\n{how_to_quit}"));
     while !interrupt::requested() && site.builds.update(&site.kit, None).is_ok() {
         thread::sleep(POLL_INTERVAL);
     }

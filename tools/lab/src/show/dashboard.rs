@@ -20,7 +20,7 @@ pub(crate) fn pane_height(size: Size) -> usize {
 pub(crate) struct Dashboard<'a> {
     pub(crate) catalog: &'a Catalog,
     pub(crate) saved: &'a SavedGrades,
-    /// The test whose stage and task are highlighted.
+    /// The test whose stage is shown.
     pub(crate) test: Option<&'a Test>,
     pub(crate) results: &'a WatchScreen,
     /// What the grader is doing, unless it is idle.
@@ -59,15 +59,18 @@ impl Dashboard<'_> {
         let stage = self.catalog.stage(test.stage())?;
         let all = Vec::from_iter(self.catalog.tests_of(&stage.id).filter(|test| saved.is_judged(&test.id)));
         let passed = Vec::from_iter(all.iter().copied().filter(|test| saved.has_passed(&test.id)));
-        let mark = |task| match all.iter().any(|test| test.task == Some(task) && saved.is_open(&test.id)) {
+        let open = BTreeSet::from_iter(
+            all.iter().filter(|test| saved.is_open(&test.id)).filter_map(|test| test.task),
+        );
+        let mark = |task| match open.contains(&task) {
             false => '#',
-            true if test.task == Some(task) => '>',
+            true if open.first() == Some(&task) => '>',
             true => '.',
         };
         let bar = String::from_iter(
             BTreeSet::from_iter(all.iter().filter_map(|test| test.task)).into_iter().map(mark),
         );
-        let task = test.task.map_or("tasks".into(), |task| format!("task {task} of {}", bar.len()));
+        let task = open.first().map_or("tasks".into(), |task| format!("task {task} of {}", bar.len()));
         let [scored, possible] =
             [&passed, &all].map(|tests| tests.iter().map(|test| test.points).sum::<u32>());
         let (id, title) = (stage.id.to_uppercase(), &stage.title);
@@ -81,14 +84,14 @@ impl Dashboard<'_> {
     fn status(&self) -> (anstyle::Style, String) {
         let WatchScreen { error, changes, .. } = self.results;
         match self.progress {
-            Some(progress) => (DULL, format!("Grading: {progress}")),
+            Some(progress) => (DULL, format!("Grading... {progress}")),
             None if !error.is_empty() => {
                 (BAD, "Your code cannot be run. Fix the first error, and save.".into())
             }
             None if !changes.red.is_empty() => (BAD, format!("Now failing: {}", some(&changes.red, 1))),
             None if !changes.green.is_empty() => (GOOD, format!("Now passing: {}", some(&changes.green, 1))),
             None if changes.further.is_some() => {
-                (GOOD, "The tests now get further, to the next `todo!`.".into())
+                (GOOD, "Progress: the tests get past another `todo!`.".into())
             }
             None => (anstyle::Style::new(), "Save a file to rerun the tests.".into()),
         }
@@ -103,7 +106,13 @@ pub(crate) fn list_row(test: &Test, saved: &SavedGrades, has_cursor: bool) -> St
         Some(Some(Class::NotJudged)) => "-",
         Some(_) => "FAIL",
     };
-    format!("{} {result:<4}  {:<26} {}\n", if has_cursor { '>' } else { ' ' }, test.function(), test.title)
+    let task = test.task.map(|task| format!("task {task}: ")).unwrap_or_default();
+    format!(
+        "{} {result:<4}  {:<26} {task}{}\n",
+        if has_cursor { '>' } else { ' ' },
+        test.function(),
+        test.title
+    )
 }
 
 /// Lays out the book's Markdown for a terminal: without comments, pictures and link targets, and with paragraphs rewrapped.
@@ -125,14 +134,59 @@ pub(crate) fn prose(markdown: &str, width: usize) -> String {
         for paragraph in
             part.split("\n\n").map(str::trim).filter(|text| !text.is_empty() && !text.starts_with(['<', '!']))
         {
-            let begins_item = |line: &str| {
-                line.starts_with(['-', '|']) || line.trim_start_matches(char::is_numeric).starts_with(". ")
-            };
-            let joined = String::from_iter(
-                paragraph.lines().flat_map(|line| [if begins_item(line) { "\n" } else { " " }, line.trim()]),
-            );
-            text += &(wrapped(joined.trim(), width).join("\n") + "\n\n");
+            text +=
+                &if paragraph.starts_with('|') { table(paragraph, width) } else { flowed(paragraph, width) };
+            text.push('\n');
         }
     }
     text.trim_end().into()
+}
+
+/// Wraps `text` after `label`, with a hanging indent.
+fn hanging(label: &str, text: &str, width: usize) -> String {
+    let lines = wrapped(text, width.saturating_sub(label.len()).max(1));
+    format!("{label}{}\n", lines.join(&format!("\n{}", " ".repeat(label.len()))))
+}
+
+/// Rewraps a paragraph or a list.
+fn flowed(paragraph: &str, width: usize) -> String {
+    let mut items: Vec<(&str, String)> = Vec::new();
+    for line in paragraph.lines() {
+        let numbered = line.trim_start_matches(char::is_numeric).strip_prefix(". ");
+        match (line.strip_prefix("- ").or(numbered), items.last_mut()) {
+            (Some(rest), _) => items.push((&line[..line.len() - rest.len()], rest.into())),
+            (None, Some((_, text))) => text.extend([" ", line.trim()]),
+            (None, None) => items.push(("", line.into())),
+        }
+    }
+    items.iter().map(|(label, text)| hanging(label, text, width)).collect()
+}
+
+/// Few tables fit a terminal, so each row becomes a list item, with a line for each cell.
+fn table(markdown: &str, width: usize) -> String {
+    let rows = Vec::from_iter(
+        markdown.lines().map(|row| Vec::from_iter(row.trim_matches('|').split(" |").map(str::trim))),
+    );
+    let cells = rows
+        .iter()
+        .skip(2)
+        .flat_map(|row| iter::zip(&rows[0], row).filter(|(_, cell)| !cell.is_empty()).enumerate());
+    String::from_iter(cells.map(|(column, (heading, cell))| {
+        let text = if heading.is_empty() { cell.to_string() } else { format!("{heading}: {cell}") };
+        hanging(if column == 0 { "- " } else { "  " }, &text, width)
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lists_and_tables_stay_readable_in_a_narrow_terminal() {
+        let markdown = "1. adopt a **higher**\n   term first\n2. reply\n\n| term | vote |\n|---|---|\n| lower | denied |";
+        assert_eq!(
+            prose(markdown, 20),
+            "1. adopt a higher\n   term first\n2. reply\n\n- term: lower\n  vote: denied"
+        );
+    }
 }

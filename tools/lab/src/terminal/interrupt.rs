@@ -13,6 +13,12 @@ use crate::error::Error;
 /// Set for a command that another has started, and that must end when its standard input closes.
 pub(crate) const UNTIL_INPUT_CLOSES: &str = "LAB_UNTIL_INPUT_CLOSES";
 
+/// True if this command belongs to `watch`, which has the keyboard.
+#[doc(hidden)]
+pub fn is_background_job() -> bool {
+    env::var_os(UNTIL_INPUT_CLOSES).is_some()
+}
+
 static REQUESTED: AtomicBool = AtomicBool::new(false);
 
 /// Kills the processes that this command has started.
@@ -25,7 +31,7 @@ static END_CHILDREN: OnceLock<fn()> = OnceLock::new();
 /// If a handler is already installed.
 pub(crate) fn watch(end_children: fn()) -> Result<(), Error> {
     END_CHILDREN.get_or_init(|| end_children);
-    if env::var_os(UNTIL_INPUT_CLOSES).is_some() {
+    if is_background_job() {
         thread::spawn(|| {
             // An error also means that the other command is gone.
             let _ = io::copy(&mut io::stdin(), &mut io::sink());

@@ -249,7 +249,7 @@ impl Explorer<'_> {
         }
     }
 
-    /// Confirms a failure in a new process, exactly as its file will run, and removes any fault that it does not need.
+    /// Confirms a failure in a new process, exactly as its file will run, and removes what it does not need.
     /// The earlier passes do not rule that out: without the first fault, the second may strike at a point they skip.
     fn found(
         &self,
@@ -270,21 +270,26 @@ impl Explorer<'_> {
             };
             NoReply::Error(format!("a run failed, but not when repeated; {question}\n  {}", failure.summary))
         })?;
-        let mut needed = 0;
-        while needed < candidate.faults.len() {
-            let mut smaller = candidate.clone();
-            smaller.faults.remove(needed);
-            match run(&smaller)?.failure {
-                Some(failed) => (candidate, (failure, outcomes), needed) = (smaller, failed, 0),
-                None => needed += 1,
+        'shrinking: loop {
+            // A timeout could be due to the missing command itself.
+            for smaller in candidate.reductions(failure.class == Class::Safety.to_string()) {
+                let has_fewer_faults = smaller.faults.len() < candidate.faults.len();
+                let failed = run(&smaller)?.failure;
+                if let Some(failed) =
+                    failed.filter(|(other, _)| has_fewer_faults || other.rule == failure.rule)
+                {
+                    (candidate, (failure, outcomes)) = (smaller, failed);
+                    continue 'shrinking;
+                }
             }
+            break;
         }
         let mut report = format!(
             "{}\n{}",
             report::describe(pass, &candidate, &outcomes, &failure),
             self.coverage(tallies)
         );
-        let now = FAULTS[needed];
+        let now = FAULTS[candidate.faults.len()];
         if at_first != now {
             report.push_str(&format!("\n  shrunk    found with {at_first}, but it also fails with {now}"));
         }

@@ -95,6 +95,23 @@ impl Candidate {
         self.baseline.steps.iter().chain(self.faults.iter().flatten())
     }
 
+    /// This candidate without each of its faults, and then optionally without each of its commands, last first.
+    pub(super) fn reductions(&self, drops_commands: bool) -> Vec<Candidate> {
+        let changed = |change: &dyn Fn(&mut Candidate)| {
+            let mut smaller = self.clone();
+            change(&mut smaller);
+            smaller
+        };
+        let steps = &self.baseline.steps;
+        let commands = (0..steps.len())
+            .rev()
+            .filter(|&step| drops_commands && matches!(steps[step].action, Action::Submit(..)));
+        (0..self.faults.len())
+            .map(|fault| changed(&|smaller| _ = smaller.faults.remove(fault)))
+            .chain(commands.map(|step| changed(&|smaller| _ = smaller.baseline.steps.remove(step))))
+            .collect()
+    }
+
     /// The faults that can be added, with their times, given the sites of this candidate's run.
     pub(super) fn further_faults(
         &self,

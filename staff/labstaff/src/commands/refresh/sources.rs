@@ -57,7 +57,7 @@ impl<'a> Sources<'a> {
     /// | `hints STAGE` | the hints for the stage's tasks |
     /// | `hints rules` | the hints for all checkpoints |
     /// | `output WORK: COMMAND; COMMAND` | the output of the last command, run by a student with this work |
-    /// | `output WORK, at TEXT: COMMAND` | that output, from the line that starts with this text to the next empty line |
+    /// | `output WORK, at TEXT: COMMAND` | that output, from the line that starts with this text to the end of its block |
     pub(super) fn text(&mut self, what: &str) -> Result<String, Error> {
         let unknown = || Error::Kit(format!("nothing in the kit is called '{what}'"));
         let (source, rest) = what.split_once(' ').ok_or_else(unknown)?;
@@ -136,11 +136,15 @@ impl<'a> Sources<'a> {
     }
 }
 
-/// The part of an output from the line that begins with `start` to the next empty line. Dots mark omissions.
+/// The part of an output from the line that begins with `start` to the next empty line or, if that line is
+/// indented, to its next sibling. Dots mark omissions.
 fn part_at(output: &str, start: &str) -> String {
     let lines: Vec<&str> = output.trim_end().lines().collect();
-    let first = lines.iter().position(|line| line.starts_with(start)).unwrap_or(0);
-    let length = lines[first..].iter().position(|line| line.is_empty()).unwrap_or(lines.len() - first);
+    let indent = |line: usize| lines[line].len() - lines[line].trim_start().len();
+    let matches = (0..lines.len()).filter(|&line| lines[line].trim_start().starts_with(start));
+    let first = matches.min_by_key(|&line| indent(line)).unwrap_or(0);
+    let ends = |&line: &usize| lines[line].is_empty() || (indent(first) > 0 && indent(line) <= indent(first));
+    let length = (first + 1..lines.len()).find(ends).unwrap_or(lines.len()) - first;
     let gap = |is_left_out: bool| if is_left_out { "...\n" } else { "" };
     let part = lines[first..first + length].join("\n");
     format!("{}{part}\n{}", gap(first > 0), gap(first + length < lines.len())).trim_end().into()

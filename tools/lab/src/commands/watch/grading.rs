@@ -62,7 +62,12 @@ pub(super) fn regrade<'a>(
             Ok(()) | Err(Error::Interrupted(_)) => {}
             Err(error) => display(WatchScreen { error: error.to_string(), ..WatchScreen::default() }),
         }
-        publish(Update::Ended);
+        if current().as_ref() == Some(&version) {
+            publish(Update::Ended);
+        } else {
+            // The round was cut short, so another is due even if the edit is undone.
+            version.clear();
+        }
     }
     Ok(())
 }

@@ -49,7 +49,7 @@ impl Job {
         self.output.extend(self.lines.try_iter());
         match self.is_running() {
             true => format!(
-                "{}\nRunning for {} s. It continues if you go back.",
+                "{}\nRunning for {} s. It continues if you go back, and ends when you quit.",
                 self.output,
                 self.begun.elapsed().as_secs()
             ),

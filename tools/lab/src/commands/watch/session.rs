@@ -20,6 +20,8 @@ use crate::show::dashboard::{self, Dashboard};
 use crate::terminal::{self, Size, interrupt};
 
 const KEYS: &str = "h hint  d debug  s search  b book  l list  q quit";
+const SEARCH_PURPOSE: &str =
+    "The search looks for a short run that fails. It can miss a bug that a test has found.\n\n";
 const LIST_KEYS: &str = "up/down test  left/right stage  Enter choose  Esc back  q quit";
 
 /// What the middle of the screen shows.
@@ -46,6 +48,8 @@ pub(super) struct Session<'a> {
     /// The test to work on, and what to say if it has no report.
     current: Option<&'a Test>,
     guidance: String,
+    /// The current test before the last edit.
+    previous: Option<&'a Test>,
     results: WatchScreen,
     saved: SavedGrades,
     /// The latest report of each failing test.
@@ -73,6 +77,7 @@ impl<'a> Session<'a> {
             select,
             chosen: None,
             current: None,
+            previous: None,
             guidance,
             results,
             saved,
@@ -90,7 +95,9 @@ impl<'a> Session<'a> {
     pub(super) fn update(&mut self, update: Update) {
         match update {
             Update::Begun => {
-                self.is_grading = true;
+                (self.is_grading, self.previous) = (true, self.current);
+                // It was searching the old code.
+                self.jobs.remove("search");
                 self.show(Pane::Main);
             }
             Update::Ended => self.is_grading = false,
@@ -210,11 +217,17 @@ impl<'a> Session<'a> {
 
     fn pane_for(&mut self, key: char, test: &'a Test) -> Result<Option<Pane<'a>>, Error> {
         Ok(Some(match key {
+            'h' | 'd' | 's' if !self.results.error.is_empty() => {
+                Pane::Text("Your code cannot be run yet. Press Esc to see the error.".into())
+            }
             'h' => Pane::Text(hint::next(self.kit, &self.saved, test, "Press h")?),
             'b' => Pane::Book(chapters::section(self.kit, self.stage_of(test), test.task)?),
             'l' => Pane::List(test),
             'd' if self.reports.contains_key(&test.id) => self.start("play", &test.id)?,
             'd' => Pane::Text(format!("{} has no failing run to debug.", test.id)),
+            's' if self.current.is_some() && !self.reports.contains_key(&test.id) => {
+                Pane::Text(format!("{} has not failed, so there is nothing to search for yet.", test.id))
+            }
             's' if SEARCH_STAGES.contains(&test.stage()) => self.start("search", test.stage())?,
             's' => Pane::Text(format!(
                 "The search covers only these stages: {}.",
@@ -244,7 +257,19 @@ impl<'a> Session<'a> {
         let report = self.current.and_then(|test| self.reports.get(&test.id));
         let body = if error.is_empty() { report.unwrap_or(&self.guidance) } else { error };
         let warnings = String::from_iter(warnings.iter().map(|warning| format!("warning: {warning}\n\n")));
-        terminal::fitted(&(warnings + body), width)
+        let news = self.new_task().filter(|_| error.is_empty() && report.is_some()).unwrap_or_default();
+        terminal::fitted(&(warnings + &news + body), width)
+    }
+
+    /// Announces the task that the last edit has reached, whose first failure would otherwise look like a regression.
+    fn new_task(&self) -> Option<String> {
+        let (previous, current) = (self.previous?, self.current?);
+        let (done, next) = (previous.task?, current.task?);
+        let mut earlier =
+            self.catalog.tests_of(current.stage()).filter(|test| test.task.is_some_and(|task| task <= done));
+        (previous.stage() == current.stage() && !earlier.any(|test| self.saved.is_open(&test.id))).then(|| {
+            format!("Task {done} is complete. Task {next} starts with this failure; press b to read about it.\n\n")
+        })
     }
 
     /// The whole screen. `progress` says what the grader is doing.
@@ -259,7 +284,9 @@ impl<'a> Session<'a> {
             Pane::Text(ref text) => terminal::fitted(text, size.columns),
             Pane::Book(ref markdown) => dashboard::prose(markdown, size.columns),
             Pane::Job(command) => {
-                terminal::fitted(&self.jobs.get_mut(command).map(Job::text).unwrap_or_default(), size.columns)
+                let purpose = if command == "search" { SEARCH_PURPOSE } else { "" };
+                let output = self.jobs.get_mut(command).map(Job::text).unwrap_or_default();
+                terminal::fitted(&format!("{purpose}{output}"), size.columns)
             }
             Pane::List(cursor) => {
                 let tests = || self.catalog.tests_of(cursor.stage());
@@ -269,6 +296,9 @@ impl<'a> Session<'a> {
                 tests().map(|test| dashboard::list_row(test, &self.saved, test.id == cursor.id)).collect()
             }
         };
+        if keys.len() > size.columns {
+            keys = format!("q quit  {keys}");
+        }
         self.scroll = self.scroll.min(text.lines().count().saturating_sub(self.height));
         let Session { catalog, ref saved, ref results, scroll, .. } = *self;
         let progress = self.is_grading.then_some(progress);

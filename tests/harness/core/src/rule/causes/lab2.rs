@@ -25,7 +25,7 @@ pub(super) const CAUSES: &[super::Cause] = causes! {
         LEADER_STEPS_DOWN, LEADER_STEPS_DOWN_AT_ONCE, LATER_TERM_IN_REPLY_ADOPTED:
             "the term in a *reply* is ignored";
         GET_STATE_RETURNS, REQUEST_ANSWERED:
-            "a lock is held across an RPC, or the thread that owns the state makes an RPC; the report shows where each thread is blocked";
+            "a lock is held across an RPC or a sleep, or the thread that owns the state makes an RPC; the report shows where each thread is blocked";
         CLUSTER_GOES_ON:
             "a thread acquires the same lock twice, or two threads acquire two locks in opposite orders; the report gives the source lines";
         NO_PANIC: "your code panicked at the given line";
