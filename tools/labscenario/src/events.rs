@@ -25,8 +25,10 @@ pub enum Site {
     Saved(ServerId),
     /// This server received a message. Only a search for stalls asks for these.
     Received(ServerId),
-    /// This server released a lock that it took at this file name, line and function. Only a search for stalls asks for these.
-    Unlocked(ServerId, String, u32, Option<String>),
+    /// This server released a lock that it took at this file name and line. Only a search for stalls asks for these.
+    Unlocked(ServerId, String, u32),
+    /// The same, in the traced function of this name.
+    UnlockedIn(ServerId, String, u32, String),
 }
 
 /// The sites of a run, with their times. They outlive the run.

@@ -151,10 +151,10 @@ pub struct Unlock {
     pub file: String,
     /// The line; 0 if there is a `function`.
     pub line: u32,
-    /// A traced function. Unlike a line, it survives an edit.
-    pub function: Option<String>,
     /// Its position among the server's further unlocks of this line or function, counting from 1.
     pub ordinal: usize,
+    /// A traced function. Unlike a line, it survives an edit.
+    pub function: Option<String>,
 }
 
 /// The last part of a path, on any platform.

@@ -66,7 +66,11 @@ impl Stalls {
         let (server, now) = (self.context.nodes().server_on(node)?, self.context.world().now());
         let (file, function) = (file_name(at.file()), self.context.world().function_at(at));
         if self.sites.wanted.for_stalls && is_students(at.file()) {
-            self.sites.note(now, Site::Unlocked(server, file.into(), at.line(), function.map(String::from)));
+            let site = match function {
+                Some(function) => Site::UnlockedIn(server, file.into(), at.line(), function.into()),
+                None => Site::Unlocked(server, file.into(), at.line()),
+            };
+            self.sites.note(now, site);
         }
         let count_down = |Stall { server: meant, unlock, .. }: &mut Stall| {
             let is_here =

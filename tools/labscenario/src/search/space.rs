@@ -222,7 +222,8 @@ fn stalls(sites: &[(Duration, Site)], saves: usize) -> BTreeSet<(Duration, Fault
     let mut starts = BTreeMap::new();
     for (index, (at, site)) in sites.iter().enumerate() {
         let (server, file, line, function) = match *site {
-            Site::Unlocked(server, ref file, line, ref function) => (server, file, line, function),
+            Site::Unlocked(server, ref file, line) => (server, file, line, None),
+            Site::UnlockedIn(server, ref file, line, ref function) => (server, file, line, Some(function)),
             Site::Sent(MessageId { is_clients: true, is_reply: false, .. }) => continue,
             Site::Sent(MessageId { from: server, .. }) | Site::Received(server) | Site::Saved(server) => {
                 events.insert(server, index);
@@ -232,13 +233,13 @@ fn stalls(sites: &[(Duration, Site)], saves: usize) -> BTreeSet<(Duration, Fault
         let since_armed = sites[..=index].iter().rev().take_while(|(time, _)| *time >= before(*at));
         let ordinal = since_armed.clone().filter(|(_, other)| other == site).count();
         let in_function = since_armed.filter(|(_, other)| {
-            matches!(other, Site::Unlocked(own, path, _, name) if (*own, path, name) == (server, file, function))
+            matches!(other, Site::UnlockedIn(own, path, _, name) if (*own, path, Some(name)) == (server, file, function))
         });
         let unlock = match function {
             Some(_) => Unlock {
                 file: file.clone(),
                 line: 0,
-                function: function.clone(),
+                function: function.cloned(),
                 ordinal: in_function.count(),
             },
             None => Unlock { file: file.clone(), line, function: None, ordinal },
