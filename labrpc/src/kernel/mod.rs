@@ -10,6 +10,7 @@
 //! same instant fire in the order in which they were set. Random numbers are drawn only where the simulation has a
 //! choice to make.
 
+mod budget;
 mod context;
 mod describe;
 mod failures;

@@ -1,6 +1,8 @@
 //! The usual causes of failures in lab 2.
 
-pub(super) const CAUSES: &[super::Cause] = causes! {
+use super::cause::Cause;
+
+pub(super) const CAUSES: &[Cause] = causes! {
     "2a" {
         ONE_VOTE: "`voted_for` is not set, is not checked, or is cleared without a term change";
         ONE_LEADER, MAJORITY_OF_VOTES, VOTE_COUNTS_IN_ITS_TERM:

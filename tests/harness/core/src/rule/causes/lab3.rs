@@ -1,6 +1,8 @@
 //! The usual causes of failures in lab 3.
 
-pub(super) const CAUSES: &[super::Cause] = causes! {
+use super::cause::Cause;
+
+pub(super) const CAUSES: &[Cause] = causes! {
     "3a" {
         READS_WHAT_WAS_WRITTEN:
             "a get was served from memory, or returned a value read before its entry was applied";

@@ -1,6 +1,8 @@
 //! The usual causes of failures in lab 4.
 
-pub(super) const CAUSES: &[super::Cause] = causes! {
+use super::cause::Cause;
+
+pub(super) const CAUSES: &[Cause] = causes! {
     "4a" {
         DIVIDED_EVENLY: "all leftover shards go to one group";
         FEWEST_MOVES: "`divide` ignores the previous owners, or gives the extra shards to the wrong groups";

@@ -3,21 +3,17 @@
 /// The table of a lab, in the order of its chapters' rows.
 macro_rules! causes {
     ($($stage:literal { $($($rule:ident),+: $text:literal;)* })*) => {
-        &[$($(super::Cause { stage: $stage, rules: &[$(&crate::rule::$rule),+], text: $text },)*)*]
+        &[$($(Cause { stage: $stage, rules: &[$(&crate::rule::$rule),+], text: $text },)*)*]
     };
 }
 
+mod cause;
 mod lab2;
 mod lab3;
 mod lab4;
 
+use self::cause::Cause;
 use super::Rule;
-
-struct Cause {
-    stage: &'static str,
-    rules: &'static [&'static Rule],
-    text: &'static str,
-}
 
 fn all() -> impl Iterator<Item = &'static Cause> {
     [lab2::CAUSES, lab3::CAUSES, lab4::CAUSES].into_iter().flatten()
