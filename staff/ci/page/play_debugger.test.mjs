@@ -50,7 +50,7 @@ test("a server lists its threads, each with the line at which it waits", async (
 test("source is shown only if it is the version that ran", async () => {
   const file = `${process.env.WORK}/figure-8.trace`;
   spawnSync(LAB, ["trace", ...STORM, "--save", file]);
-  await play([file]);
+  await play([file, "--solution"]);
   await value("commit_index").click();
   assert.equal(await tab.locator("#source mark").count(), 0);
   assert.match(await tab.innerText("#source"), /advance_commit_index[^]*is not the one that ran/);
