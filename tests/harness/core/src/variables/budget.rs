@@ -2,7 +2,7 @@
 //!
 //! Formatting a growing state after every change would take quadratic time. Each change therefore earns a fixed number
 //! of bytes, which a comparison spends. While none are left, changes accumulate, and are recorded later without their
-//! line. A typical state never runs out, and the last events before a failure are exempt.
+//! line. Small values, which pay for themselves, and the last events before a failure are exempt.
 
 /// The bytes that a run starts with.
 const INITIAL: i64 = 16 << 20;
@@ -39,9 +39,9 @@ impl Budget {
         self.left += self.per_borrow;
     }
 
-    /// True if a value may be compared after this many events.
-    pub(super) fn allows(&self, events: usize) -> bool {
-        self.left > 0 || self.is_exempt(events)
+    /// True if a value of this many bytes may be compared after this many events.
+    pub(super) fn allows(&self, bytes: usize, events: usize) -> bool {
+        self.left > 0 || 2 * bytes as i64 <= self.per_borrow || self.is_exempt(events)
     }
 
     pub(super) fn is_exempt(&self, events: usize) -> bool {
@@ -64,7 +64,7 @@ mod tests {
         let (mut budget, mut bytes, mut skipped) = (Budget::new(events as u64, events), 0, 0);
         for event in 0..events {
             budget.earn();
-            if budget.allows(event) {
+            if budget.allows(20 * event, event) {
                 assert!(budget.spend(20 * event, 1));
                 bytes += 20 * event;
             } else {
@@ -79,5 +79,12 @@ mod tests {
     fn a_short_run_is_complete_and_a_long_one_has_linear_cost() {
         assert_eq!(cost(1_000).1, 0);
         assert!(cost(30_000).0 <= 10 * cost(3_000).0);
+    }
+
+    #[test]
+    fn a_large_value_does_not_starve_a_small_one() {
+        let mut budget = Budget::new(10_000, 10_000);
+        assert!(budget.spend(20 << 20, 1));
+        assert_eq!((budget.allows(20 << 20, 1), budget.allows(1_000, 1)), (false, true));
     }
 }

@@ -60,6 +60,8 @@ struct Value {
     /// The kind of owner, without a number.
     kind: &'static str,
     baseline: Baseline,
+    /// Its size at the last comparison.
+    bytes: usize,
     /// The last mutable borrow, until its changes are known.
     pending: Option<Update>,
     /// Where the statements behind the next changes begin, with the number of events and the time there.
@@ -148,7 +150,7 @@ impl VariableRecorder {
                 };
             values.insert(
                 (node, access.id),
-                Value { kind, baseline: Baseline::new(owner), pending: None, since: None },
+                Value { kind, baseline: Baseline::new(owner), bytes: 0, pending: None, since: None },
             );
         }
         let Some(value) = values.get_mut(&(node, access.id)) else { return true };
@@ -158,13 +160,13 @@ impl VariableRecorder {
         let now = (self.trace.lock().added(), self.world.now());
         // An atomic or a cell changes without a mutable borrow, so no line may be blamed for it.
         let is_checked = match access.kind {
-            AccessKind::Write => budget.allows(now.0),
+            AccessKind::Write => budget.allows(value.bytes, now.0),
             kind => kind == AccessKind::Release && budget.is_exempt(now.0),
         };
         if value.pending.is_none() && is_checked && is_live {
             value.pending = Some(Update { after: now.0, at: now.1, node, ..Update::default() });
         }
-        let is_due = value.pending.is_some() && (is_new || budget.allows(now.0));
+        let is_due = value.pending.is_some() && (is_new || budget.allows(value.bytes, now.0));
         if is_due && !self.compare(value, access, budget) {
             return false;
         }
@@ -230,7 +232,8 @@ impl VariableRecorder {
         let local = Instant::now() - (Instant::now() - Duration::from_nanos(u64::MAX));
         let clock_offset = self.world.now().as_nanos() as i128 - local.as_nanos() as i128;
         let writes = value.baseline.update(&text.0, clock_offset);
-        let is_affordable = budget.spend(text.0.len() + value.baseline.log.len() / 2, writes.len());
+        value.bytes = text.0.len() + value.baseline.log.len() / 2;
+        let is_affordable = budget.spend(value.bytes, writes.len());
         let since = value.since.take().filter(|_| self.probes.get() < PROBES_MAX);
         if !writes.is_empty() {
             let (execution, mut trace) = (self.execution.lock(), self.trace.lock());
