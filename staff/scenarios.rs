@@ -365,12 +365,15 @@ fn the_books_scenarios_pass_without_skips_and_with_one_hash_in_both_modes() {
     }
 }
 
-/// The hashes are the ones that commit 5690639b printed, or 8b0af254 for the clients.
+/// The hashes are the ones that commit 5690639b printed, or 8b0af254 for the clients and dcfeccf8 for the stall.
 #[test]
 fn a_released_scenario_makes_the_same_run() {
-    for (name, hash) in
-        [("actions", "fe95605d6129011a"), ("figure-8", "ae282923729fa381"), ("clients", "fdcc1773f6c1b656")]
-    {
+    for (name, hash) in [
+        ("actions", "fe95605d6129011a"),
+        ("figure-8", "ae282923729fa381"),
+        ("clients", "fdcc1773f6c1b656"),
+        ("stall-by-function", "191dd13f7ea71d42"),
+    ] {
         let checked = program(&["check", &format!("../../staff/released/{name}.scenario")], b"");
         assert!(checked.status.success() && checked.stderr.is_empty(), "{checked:?}");
         assert!(String::from_utf8_lossy(&checked.stdout).contains(hash), "{checked:?}");

@@ -10,7 +10,7 @@ tools=$target/tools
 work=$(mktemp -d)
 lab=
 # The last release, which this checkout must stay compatible with.
-release=8b0af254
+release=dcfeccf8
 
 clean_up() {
     # shellcheck disable=SC2046

@@ -44,6 +44,17 @@ fn a_trace_file_with_variables_shows_their_changes() {
     }
 }
 
+/// The file is from commit dcfeccf8.
+#[test]
+fn a_trace_file_with_executed_lines_shows_them() {
+    let output = lab(&["trace", path(&workspace().join("staff/released/executed-lines.trace")), "--path"]);
+    let text = String::from_utf8_lossy(&output.stdout);
+    let words = Vec::from_iter(text.split_whitespace()).join(" ");
+    for part in ["thread 'RequestVote handler'", "observe_term, labraft/src/raft/mod.rs 275 276 277 278"] {
+        assert!(words.contains(part), "{text}");
+    }
+}
+
 #[test]
 fn grading_results_can_be_put_together_and_exported() {
     let folder = released_grades();
