@@ -4,10 +4,13 @@
 //! simulation (`simulated.rs`) can only be used there; one created outside is a crossbeam channel. To wait on several
 //! channels, use [`Select`].
 
+mod payload;
+mod raw;
 mod select;
 mod simulated;
 
 use std::fmt::{self, Debug};
+use std::marker::PhantomData;
 use std::panic::Location;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,62 +19,51 @@ pub use crossbeam_channel::{
     RecvError, RecvTimeoutError, SendError, SendTimeoutError, TryRecvError, TrySendError,
 };
 
+use self::payload::Payload;
+use self::raw::{RawReceiver, RawSender};
 pub use self::select::{ReadyTimeoutError, Select, TryReadyError};
-use self::simulated::SimChannel;
-use crate::current::Current;
-use crate::kernel::{self, Kernel};
 use crate::location::CallSite;
-use crate::real_clock;
 
 /// Creates a channel that buffers at most `capacity` messages. Sends block while it is full.
 ///
 /// With capacity 0 it is a rendezvous channel: a send blocks until its message is received.
 pub fn bounded<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
-    match kernel::current() {
-        None => real(crossbeam_channel::bounded(capacity)),
-        Some(_) => simulated(Some(capacity)),
-    }
+    typed(Some(capacity))
 }
 
 /// Creates a channel of unlimited capacity. Sends never block.
 pub fn unbounded<T>() -> (Sender<T>, Receiver<T>) {
-    match kernel::current() {
-        None => real(crossbeam_channel::unbounded()),
-        Some(_) => simulated(None),
+    typed(None)
+}
+
+fn typed<T>(capacity: Option<usize>) -> (Sender<T>, Receiver<T>) {
+    let (sender, receiver) = raw::channel(capacity);
+    (Sender(sender, MessageType(PhantomData)), Receiver(receiver, MessageType(PhantomData)))
+}
+
+/// The type of a channel's messages. It makes an end of the channel invariant in `T`, an owner of `T`s for the drop
+/// check, and `Send` and `Sync` only if `T` is `Send`:
+///
+/// ```compile_fail,E0277
+/// let (_, receiver) = labrpc::channel::unbounded::<std::rc::Rc<()>>();
+/// std::thread::spawn(move || drop(receiver));
+/// ```
+struct MessageType<T>(PhantomData<Arc<parking_lot::Mutex<T>>>);
+
+impl<T> MessageType<T> {
+    /// Restores the type of a payload that has come from this end's channel.
+    #[expect(unsafe_code)]
+    fn unpack(&self, payload: Payload) -> T {
+        // SAFETY: only a `Sender<T>` of the same `T` puts payloads into the channel, and callers pass no others.
+        unsafe { payload.into_inner() }
     }
 }
 
-fn real<T>(
-    (sender, receiver): (crossbeam_channel::Sender<T>, crossbeam_channel::Receiver<T>),
-) -> (Sender<T>, Receiver<T>) {
-    (Sender(SenderKind::Real(sender)), Receiver(ReceiverKind::Real(receiver)))
-}
-
-fn simulated<T>(capacity: Option<usize>) -> (Sender<T>, Receiver<T>) {
-    let channel = Arc::new(SimChannel::new(capacity));
-    (Sender(SenderKind::Simulated(channel.clone())), Receiver(ReceiverKind::Simulated(channel)))
-}
-
 /// The sending end of a channel.
-pub struct Sender<T>(SenderKind<T>);
-
-enum SenderKind<T> {
-    Real(crossbeam_channel::Sender<T>),
-    Simulated(Arc<SimChannel<T>>),
-}
+pub struct Sender<T>(RawSender, MessageType<T>);
 
 /// The receiving end of a channel.
-pub struct Receiver<T>(ReceiverKind<T>);
-
-enum ReceiverKind<T> {
-    Real(crossbeam_channel::Receiver<T>),
-    Simulated(Arc<SimChannel<T>>),
-}
-
-/// Returns the kernel of the running simulation.
-fn kernel_here() -> Current<Kernel> {
-    kernel::current().expect("a channel created inside a simulation can only be used there")
-}
+pub struct Receiver<T>(RawReceiver, MessageType<T>);
 
 impl<T> Sender<T> {
     /// Sends a message. Blocks while the channel is full or, on a rendezvous channel, until the message is received.
@@ -81,12 +73,9 @@ impl<T> Sender<T> {
     /// If all receivers have been dropped. The error contains the message.
     #[track_caller]
     pub fn send(&self, message: T) -> Result<(), SendError<T>> {
-        match &self.0 {
-            SenderKind::Real(sender) => sender.send(message),
-            SenderKind::Simulated(channel) => channel
-                .send(&kernel_here(), message, None, Location::caller())
-                .map_err(|error| SendError(error.into_inner())),
-        }
+        self.0
+            .send(Payload::new(message), Location::caller())
+            .map_err(|unsent| SendError(self.1.unpack(unsent)))
     }
 
     /// Attempts to send a message without blocking.
@@ -97,10 +86,10 @@ impl<T> Sender<T> {
     /// The error contains the message.
     #[track_caller]
     pub fn try_send(&self, message: T) -> Result<(), TrySendError<T>> {
-        match &self.0 {
-            SenderKind::Real(sender) => sender.try_send(message),
-            SenderKind::Simulated(channel) => channel.try_send(&kernel_here(), message, Location::caller()),
-        }
+        self.0.try_send(Payload::new(message), Location::caller()).map_err(|error| match error {
+            TrySendError::Full(unsent) => TrySendError::Full(self.1.unpack(unsent)),
+            TrySendError::Disconnected(unsent) => TrySendError::Disconnected(self.1.unpack(unsent)),
+        })
     }
 
     /// Sends a message like [`Sender::send`], but waits no longer than `limit`.
@@ -110,36 +99,15 @@ impl<T> Sender<T> {
     /// If the timeout expires or all receivers have been dropped. The error contains the message.
     #[track_caller]
     pub fn send_timeout(&self, message: T, limit: Duration) -> Result<(), SendTimeoutError<T>> {
-        match &self.0 {
-            SenderKind::Real(sender) => {
-                let mut unsent = Some(message);
-                let result = real_clock::wait_within(limit, |limit| {
-                    match sender.send_timeout(unsent.take()?, limit) {
-                        Err(SendTimeoutError::Timeout(message)) => {
-                            unsent = Some(message);
-                            None
-                        }
-                        result => Some(result),
-                    }
-                });
-                result.unwrap_or_else(|| {
-                    let message = unsent.expect("a timeout returns the message");
-                    Err(SendTimeoutError::Timeout(message))
-                })
-            }
-            SenderKind::Simulated(channel) => {
-                let kernel = kernel_here();
-                channel.send(&kernel, message, Some(kernel.deadline(limit)), Location::caller())
-            }
-        }
+        self.0.send_timeout(Payload::new(message), limit, Location::caller()).map_err(|error| match error {
+            SendTimeoutError::Timeout(unsent) => SendTimeoutError::Timeout(self.1.unpack(unsent)),
+            SendTimeoutError::Disconnected(unsent) => SendTimeoutError::Disconnected(self.1.unpack(unsent)),
+        })
     }
 
     /// Returns the number of messages in the channel.
     pub fn len(&self) -> usize {
-        match &self.0 {
-            SenderKind::Real(sender) => sender.len(),
-            SenderKind::Simulated(channel) => channel.len(),
-        }
+        self.0.len()
     }
 
     /// Returns true if the channel has no messages.
@@ -160,10 +128,7 @@ impl<T> Receiver<T> {
     }
 
     fn recv_at(&self, at: CallSite) -> Result<T, RecvError> {
-        match &self.0 {
-            ReceiverKind::Real(receiver) => receiver.recv(),
-            ReceiverKind::Simulated(channel) => channel.recv(&kernel_here(), None, at).map_err(|_| RecvError),
-        }
+        self.0.recv(at).map(|message| self.1.unpack(message))
     }
 
     /// Attempts to receive a message without blocking.
@@ -173,10 +138,7 @@ impl<T> Receiver<T> {
     /// `Empty` if there is no message, or `Disconnected` if all senders have also been dropped.
     #[track_caller]
     pub fn try_recv(&self) -> Result<T, TryRecvError> {
-        match &self.0 {
-            ReceiverKind::Real(receiver) => receiver.try_recv(),
-            ReceiverKind::Simulated(channel) => channel.try_recv(&kernel_here(), Location::caller()),
-        }
+        self.0.try_recv(Location::caller()).map(|message| self.1.unpack(message))
     }
 
     /// Waits up to `limit` for a message. A buffered message is returned even if `limit` is zero.
@@ -186,19 +148,7 @@ impl<T> Receiver<T> {
     /// If the timeout expires, or the channel is empty and all senders have been dropped.
     #[track_caller]
     pub fn recv_timeout(&self, limit: Duration) -> Result<T, RecvTimeoutError> {
-        match &self.0 {
-            ReceiverKind::Real(receiver) => {
-                let receive = |limit| match receiver.recv_timeout(limit) {
-                    Err(RecvTimeoutError::Timeout) => None,
-                    result => Some(result),
-                };
-                real_clock::wait_within(limit, receive).unwrap_or(Err(RecvTimeoutError::Timeout))
-            }
-            ReceiverKind::Simulated(channel) => {
-                let kernel = kernel_here();
-                channel.recv(&kernel, Some(kernel.deadline(limit)), Location::caller())
-            }
-        }
+        self.0.recv_timeout(limit, Location::caller()).map(|message| self.1.unpack(message))
     }
 
     /// Yields messages as they arrive, until the channel is empty and all senders have been dropped.
@@ -210,10 +160,7 @@ impl<T> Receiver<T> {
 
     /// Returns the number of messages in the channel.
     pub fn len(&self) -> usize {
-        match &self.0 {
-            ReceiverKind::Real(receiver) => receiver.len(),
-            ReceiverKind::Simulated(channel) => channel.len(),
-        }
+        self.0.len()
     }
 
     /// Returns true if the channel has no messages.
@@ -224,41 +171,13 @@ impl<T> Receiver<T> {
 
 impl<T> Clone for Sender<T> {
     fn clone(&self) -> Sender<T> {
-        Sender(match &self.0 {
-            SenderKind::Real(sender) => SenderKind::Real(sender.clone()),
-            SenderKind::Simulated(channel) => {
-                channel.add_sender();
-                SenderKind::Simulated(channel.clone())
-            }
-        })
+        Sender(self.0.clone(), MessageType(PhantomData))
     }
 }
 
 impl<T> Clone for Receiver<T> {
     fn clone(&self) -> Receiver<T> {
-        Receiver(match &self.0 {
-            ReceiverKind::Real(receiver) => ReceiverKind::Real(receiver.clone()),
-            ReceiverKind::Simulated(channel) => {
-                channel.add_receiver();
-                ReceiverKind::Simulated(channel.clone())
-            }
-        })
-    }
-}
-
-impl<T> Drop for Sender<T> {
-    fn drop(&mut self) {
-        if let SenderKind::Simulated(channel) = &self.0 {
-            channel.drop_sender();
-        }
-    }
-}
-
-impl<T> Drop for Receiver<T> {
-    fn drop(&mut self) {
-        if let ReceiverKind::Simulated(channel) = &self.0 {
-            channel.drop_receiver();
-        }
+        Receiver(self.0.clone(), MessageType(PhantomData))
     }
 }
 

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 pub use crossbeam_channel::{ReadyTimeoutError, TryReadyError};
 
+use super::raw::{RawReceiver, RawSender};
 use super::simulated::{ReceiveEnd, SendEnd, Watchable};
-use super::{Receiver, ReceiverKind, Sender, SenderKind};
+use super::{Receiver, Sender};
 use crate::kernel::{self, Kernel, Mode, Waiting, Woken};
 use crate::location::CallSite;
 use crate::real_clock;
@@ -64,12 +65,16 @@ impl<'a> Select<'a> {
     ///
     /// If you mix simulated and real channels.
     pub fn recv<T>(&mut self, receiver: &'a Receiver<T>) -> usize {
-        match &receiver.0 {
-            ReceiverKind::Real(receiver) => {
+        self.add_receiver(&receiver.0)
+    }
+
+    fn add_receiver(&mut self, receiver: &'a RawReceiver) -> usize {
+        match receiver {
+            RawReceiver::Real(receiver) => {
                 let number = self.real.recv(receiver);
                 self.added_real(number)
             }
-            ReceiverKind::Simulated(channel) => self.added_simulated(Box::new(ReceiveEnd(channel))),
+            RawReceiver::Simulated(channel) => self.added_simulated(Box::new(ReceiveEnd(channel))),
         }
     }
 
@@ -79,12 +84,16 @@ impl<'a> Select<'a> {
     ///
     /// If you mix simulated and real channels.
     pub fn send<T>(&mut self, sender: &'a Sender<T>) -> usize {
-        match &sender.0 {
-            SenderKind::Real(sender) => {
+        self.add_sender(&sender.0)
+    }
+
+    fn add_sender(&mut self, sender: &'a RawSender) -> usize {
+        match sender {
+            RawSender::Real(sender) => {
                 let number = self.real.send(sender);
                 self.added_real(number)
             }
-            SenderKind::Simulated(channel) => self.added_simulated(Box::new(SendEnd(channel))),
+            RawSender::Simulated(channel) => self.added_simulated(Box::new(SendEnd(channel))),
         }
     }
 

@@ -5,14 +5,15 @@
 
 use std::collections::VecDeque;
 
+use super::payload::Payload;
 use super::{RecvTimeoutError, SendTimeoutError, TryRecvError, TrySendError};
 use crate::kernel::{self, Kernel, Mode, WaitQueue, Waiting, Woken};
 use crate::location::CallSite;
 use crate::units::Nanos;
 
 /// The state that both ends of a channel share.
-pub(super) struct SimChannel<T> {
-    state: parking_lot::Mutex<State<T>>,
+pub(super) struct SimChannel {
+    state: parking_lot::Mutex<State>,
     /// True if the capacity is 0. This never changes, so it can be read without the lock.
     is_rendezvous: bool,
     /// Threads waiting for capacity, or for their offer to be taken.
@@ -21,10 +22,10 @@ pub(super) struct SimChannel<T> {
     receivers: WaitQueue,
 }
 
-struct State<T> {
+struct State {
     /// `None` means unbounded; 0 means a rendezvous channel.
     capacity: Option<usize>,
-    messages: VecDeque<Message<T>>,
+    messages: VecDeque<Message>,
     offers_made: u64,
     /// Counted only on a rendezvous channel.
     receivers_waiting: usize,
@@ -32,8 +33,8 @@ struct State<T> {
     receiver_count: usize,
 }
 
-struct Message<T> {
-    value: T,
+struct Message {
+    value: Payload,
     /// On a rendezvous channel, the offer's ID if its sender is waiting.
     offer: Option<u64>,
     /// The sender's line, cause and serial number, which become the receiver's provenance.
@@ -42,13 +43,13 @@ struct Message<T> {
     thread: u32,
 }
 
-impl<T> Message<T> {
-    fn new(kernel: &Kernel, value: T, offer: Option<u64>, at: CallSite) -> Message<T> {
+impl Message {
+    fn new(kernel: &Kernel, value: Payload, offer: Option<u64>, at: CallSite) -> Message {
         Message { value, offer, at, cause: kernel.provenance().cause, thread: kernel.running_serial() }
     }
 }
 
-impl<T> State<T> {
+impl State {
     fn has_room(&self) -> bool {
         self.capacity.is_none_or(|capacity| self.messages.len() < capacity)
     }
@@ -68,9 +69,9 @@ impl<T> State<T> {
     }
 }
 
-impl<T> SimChannel<T> {
+impl SimChannel {
     /// Creates a channel with one sender and one receiver.
-    pub(super) fn new(capacity: Option<usize>) -> SimChannel<T> {
+    pub(super) fn new(capacity: Option<usize>) -> SimChannel {
         SimChannel {
             state: parking_lot::Mutex::new(State {
                 capacity,
@@ -89,10 +90,10 @@ impl<T> SimChannel<T> {
     pub(super) fn send(
         &self,
         kernel: &Kernel,
-        value: T,
+        value: Payload,
         deadline: Option<Nanos>,
         at: CallSite,
-    ) -> Result<(), SendTimeoutError<T>> {
+    ) -> Result<(), SendTimeoutError<Payload>> {
         if kernel.step(at) == Mode::Unwinding {
             return Err(SendTimeoutError::Disconnected(value));
         }
@@ -124,10 +125,10 @@ impl<T> SimChannel<T> {
     fn offer(
         &self,
         kernel: &Kernel,
-        value: T,
+        value: Payload,
         deadline: Option<Nanos>,
         at: CallSite,
-    ) -> Result<(), SendTimeoutError<T>> {
+    ) -> Result<(), SendTimeoutError<Payload>> {
         let number = {
             let mut state = self.state.lock();
             if state.receiver_count == 0 {
@@ -152,7 +153,12 @@ impl<T> SimChannel<T> {
         Ok(())
     }
 
-    pub(super) fn try_send(&self, kernel: &Kernel, value: T, at: CallSite) -> Result<(), TrySendError<T>> {
+    pub(super) fn try_send(
+        &self,
+        kernel: &Kernel,
+        value: Payload,
+        at: CallSite,
+    ) -> Result<(), TrySendError<Payload>> {
         if kernel.step(at) == Mode::Unwinding {
             return Err(TrySendError::Disconnected(value));
         }
@@ -176,7 +182,7 @@ impl<T> SimChannel<T> {
         kernel: &Kernel,
         deadline: Option<Nanos>,
         at: CallSite,
-    ) -> Result<T, RecvTimeoutError> {
+    ) -> Result<Payload, RecvTimeoutError> {
         if kernel.step(at) == Mode::Unwinding {
             return Err(RecvTimeoutError::Disconnected);
         }
@@ -195,7 +201,7 @@ impl<T> SimChannel<T> {
         }
     }
 
-    pub(super) fn try_recv(&self, kernel: &Kernel, at: CallSite) -> Result<T, TryRecvError> {
+    pub(super) fn try_recv(&self, kernel: &Kernel, at: CallSite) -> Result<Payload, TryRecvError> {
         if kernel.step(at) == Mode::Unwinding {
             return Err(TryRecvError::Disconnected);
         }
@@ -203,7 +209,7 @@ impl<T> SimChannel<T> {
     }
 
     #[inline]
-    fn take(&self, kernel: &Kernel) -> Result<T, TryRecvError> {
+    fn take(&self, kernel: &Kernel) -> Result<Payload, TryRecvError> {
         let message = {
             let mut state = self.state.lock();
             match state.messages.pop_front() {
@@ -266,25 +272,25 @@ fn wake_if(condition: bool, queue: &WaitQueue) {
 }
 
 /// A message offered on a rendezvous channel. Dropping this withdraws the message if it has not been received.
-struct Offer<'a, T> {
-    channel: &'a SimChannel<T>,
+struct Offer<'a> {
+    channel: &'a SimChannel,
     number: u64,
 }
 
-impl<T> Offer<'_, T> {
+impl Offer<'_> {
     fn is_open(&self) -> bool {
         let state = self.channel.state.lock();
         state.messages.iter().any(|message| message.offer == Some(self.number))
     }
 
-    fn take_back(&self) -> Option<T> {
+    fn take_back(&self) -> Option<Payload> {
         let mut state = self.channel.state.lock();
         let index = state.messages.iter().position(|message| message.offer == Some(self.number))?;
         state.messages.remove(index).map(|message| message.value)
     }
 }
 
-impl<T> Drop for Offer<'_, T> {
+impl Drop for Offer<'_> {
     fn drop(&mut self) {
         // The value's destructor must not run while the channel is locked.
         drop(self.take_back());
@@ -292,14 +298,14 @@ impl<T> Drop for Offer<'_, T> {
 }
 
 /// A guard that counts a thread as a waiting receiver until it is dropped.
-struct WaitingReceiver<'a, T> {
-    channel: &'a SimChannel<T>,
+struct WaitingReceiver<'a> {
+    channel: &'a SimChannel,
 }
 
-impl<'a, T> WaitingReceiver<'a, T> {
+impl<'a> WaitingReceiver<'a> {
     /// Returns `None` unless the channel is a rendezvous channel, since no other sender depends on the count.
     #[inline]
-    fn new(channel: &'a SimChannel<T>) -> Option<WaitingReceiver<'a, T>> {
+    fn new(channel: &'a SimChannel) -> Option<WaitingReceiver<'a>> {
         channel.is_rendezvous.then(|| {
             channel.state.lock().receivers_waiting += 1;
             WaitingReceiver { channel }
@@ -307,7 +313,7 @@ impl<'a, T> WaitingReceiver<'a, T> {
     }
 }
 
-impl<T> Drop for WaitingReceiver<'_, T> {
+impl Drop for WaitingReceiver<'_> {
     fn drop(&mut self) {
         self.channel.state.lock().receivers_waiting -= 1;
     }
@@ -324,15 +330,15 @@ pub(super) trait Watchable {
 /// A guard whose effect lasts until it is dropped.
 pub(super) trait Token {}
 
-impl<T> Token for WaitingReceiver<'_, T> {}
+impl Token for WaitingReceiver<'_> {}
 
 /// The sending end, for [`super::Select`].
-pub(super) struct SendEnd<'a, T>(pub(super) &'a SimChannel<T>);
+pub(super) struct SendEnd<'a>(pub(super) &'a SimChannel);
 
 /// The receiving end, for [`super::Select`].
-pub(super) struct ReceiveEnd<'a, T>(pub(super) &'a SimChannel<T>);
+pub(super) struct ReceiveEnd<'a>(pub(super) &'a SimChannel);
 
-impl<T> Watchable for SendEnd<'_, T> {
+impl Watchable for SendEnd<'_> {
     fn queue(&self) -> &WaitQueue {
         &self.0.senders
     }
@@ -346,7 +352,7 @@ impl<T> Watchable for SendEnd<'_, T> {
     }
 }
 
-impl<T> Watchable for ReceiveEnd<'_, T> {
+impl Watchable for ReceiveEnd<'_> {
     fn queue(&self) -> &WaitQueue {
         &self.0.receivers
     }

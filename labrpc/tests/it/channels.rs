@@ -1,5 +1,7 @@
 //! Channels of every capacity, and waiting on several channels.
 
+use std::rc::Rc;
+
 use labrpc::channel::{self, RecvTimeoutError, Select, SendTimeoutError, TryRecvError, TrySendError};
 use labrpc::thread;
 use labrpc::time::Instant;
@@ -165,4 +167,29 @@ fn select_times_out_and_counts_as_a_waiting_receiver() {
         assert_eq!(receiver.recv(), Ok(5));
         assert_eq!(sending.join().unwrap(), Ok(()));
     });
+}
+
+#[test]
+fn a_message_of_any_type_is_returned_or_dropped_exactly_once() {
+    /// Borrowed, not `Send`, and aligned more strictly than any allocator's default.
+    #[derive(Debug)]
+    #[repr(align(256))]
+    struct Message<'a>(&'a str, #[expect(dead_code)] Rc<()>);
+
+    fn check() {
+        let (text, count) = (String::from("abcdef"), Rc::new(()));
+        let message = |index: usize| Message(&text[index..=index], count.clone());
+        let (sender, receiver) = channel::bounded(2);
+        (0..2).for_each(|index| sender.send(message(index)).unwrap());
+        assert!(matches!(sender.try_send(message(2)), Err(TrySendError::Full(Message("c", _)))));
+        let unsent = sender.send_timeout(message(3), ms(1));
+        assert!(matches!(unsent, Err(SendTimeoutError::Timeout(Message("d", _)))));
+        assert_eq!(receiver.recv().unwrap().0, "a");
+        drop((receiver, unsent));
+        assert_eq!(sender.send(message(4)).unwrap_err().into_inner().0, "e");
+        drop(sender);
+        assert_eq!(Rc::strong_count(&count), 1);
+    }
+    check();
+    run(1, |_| check());
 }

@@ -1,0 +1,176 @@
+//! The ends of a channel, without the type of its messages.
+//!
+//! Nothing here is generic, so both implementations are compiled once, in this crate. Otherwise each edit to a student's
+//! file could compile the simulated channel and crossbeam's three again, for each type of message.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crossbeam_channel::{RecvError, RecvTimeoutError, SendTimeoutError, TryRecvError, TrySendError};
+
+use super::payload::Payload;
+use super::simulated::SimChannel;
+use crate::current::Current;
+use crate::kernel::{self, Kernel};
+use crate::location::CallSite;
+use crate::real_clock;
+
+pub(super) enum RawSender {
+    Real(crossbeam_channel::Sender<Payload>),
+    Simulated(Arc<SimChannel>),
+}
+
+pub(super) enum RawReceiver {
+    Real(crossbeam_channel::Receiver<Payload>),
+    Simulated(Arc<SimChannel>),
+}
+
+/// Creates a channel, which is unbounded if `capacity` is `None`.
+pub(super) fn channel(capacity: Option<usize>) -> (RawSender, RawReceiver) {
+    if kernel::current().is_some() {
+        let channel = Arc::new(SimChannel::new(capacity));
+        return (RawSender::Simulated(channel.clone()), RawReceiver::Simulated(channel));
+    }
+    let (sender, receiver) = capacity.map_or_else(crossbeam_channel::unbounded, crossbeam_channel::bounded);
+    (RawSender::Real(sender), RawReceiver::Real(receiver))
+}
+
+/// Returns the kernel of the running simulation.
+fn kernel_here() -> Current<Kernel> {
+    kernel::current().expect("a channel created inside a simulation can only be used there")
+}
+
+impl RawSender {
+    /// Returns the message if every receiver has been dropped.
+    pub(super) fn send(&self, message: Payload, at: CallSite) -> Result<(), Payload> {
+        match self {
+            RawSender::Real(sender) => sender.send(message).map_err(|error| error.0),
+            RawSender::Simulated(channel) => {
+                channel.send(&kernel_here(), message, None, at).map_err(SendTimeoutError::into_inner)
+            }
+        }
+    }
+
+    pub(super) fn try_send(&self, message: Payload, at: CallSite) -> Result<(), TrySendError<Payload>> {
+        match self {
+            RawSender::Real(sender) => sender.try_send(message),
+            RawSender::Simulated(channel) => channel.try_send(&kernel_here(), message, at),
+        }
+    }
+
+    pub(super) fn send_timeout(
+        &self,
+        message: Payload,
+        limit: Duration,
+        at: CallSite,
+    ) -> Result<(), SendTimeoutError<Payload>> {
+        match self {
+            RawSender::Real(sender) => {
+                let mut unsent = Some(message);
+                let result = real_clock::wait_within(limit, |limit| {
+                    match sender.send_timeout(unsent.take()?, limit) {
+                        Err(SendTimeoutError::Timeout(message)) => {
+                            unsent = Some(message);
+                            None
+                        }
+                        result => Some(result),
+                    }
+                });
+                result.unwrap_or_else(|| {
+                    let message = unsent.expect("a timeout returns the message");
+                    Err(SendTimeoutError::Timeout(message))
+                })
+            }
+            RawSender::Simulated(channel) => {
+                let kernel = kernel_here();
+                channel.send(&kernel, message, Some(kernel.deadline(limit)), at)
+            }
+        }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        match self {
+            RawSender::Real(sender) => sender.len(),
+            RawSender::Simulated(channel) => channel.len(),
+        }
+    }
+}
+
+impl RawReceiver {
+    pub(super) fn recv(&self, at: CallSite) -> Result<Payload, RecvError> {
+        match self {
+            RawReceiver::Real(receiver) => receiver.recv(),
+            RawReceiver::Simulated(channel) => channel.recv(&kernel_here(), None, at).map_err(|_| RecvError),
+        }
+    }
+
+    pub(super) fn try_recv(&self, at: CallSite) -> Result<Payload, TryRecvError> {
+        match self {
+            RawReceiver::Real(receiver) => receiver.try_recv(),
+            RawReceiver::Simulated(channel) => channel.try_recv(&kernel_here(), at),
+        }
+    }
+
+    pub(super) fn recv_timeout(&self, limit: Duration, at: CallSite) -> Result<Payload, RecvTimeoutError> {
+        match self {
+            RawReceiver::Real(receiver) => {
+                let receive = |limit| match receiver.recv_timeout(limit) {
+                    Err(RecvTimeoutError::Timeout) => None,
+                    result => Some(result),
+                };
+                real_clock::wait_within(limit, receive).unwrap_or(Err(RecvTimeoutError::Timeout))
+            }
+            RawReceiver::Simulated(channel) => {
+                let kernel = kernel_here();
+                channel.recv(&kernel, Some(kernel.deadline(limit)), at)
+            }
+        }
+    }
+
+    pub(super) fn len(&self) -> usize {
+        match self {
+            RawReceiver::Real(receiver) => receiver.len(),
+            RawReceiver::Simulated(channel) => channel.len(),
+        }
+    }
+}
+
+impl Clone for RawSender {
+    fn clone(&self) -> RawSender {
+        match self {
+            RawSender::Real(sender) => RawSender::Real(sender.clone()),
+            RawSender::Simulated(channel) => {
+                channel.add_sender();
+                RawSender::Simulated(channel.clone())
+            }
+        }
+    }
+}
+
+impl Clone for RawReceiver {
+    fn clone(&self) -> RawReceiver {
+        match self {
+            RawReceiver::Real(receiver) => RawReceiver::Real(receiver.clone()),
+            RawReceiver::Simulated(channel) => {
+                channel.add_receiver();
+                RawReceiver::Simulated(channel.clone())
+            }
+        }
+    }
+}
+
+impl Drop for RawSender {
+    fn drop(&mut self) {
+        if let RawSender::Simulated(channel) = self {
+            channel.drop_sender();
+        }
+    }
+}
+
+impl Drop for RawReceiver {
+    fn drop(&mut self) {
+        if let RawReceiver::Simulated(channel) = self {
+            channel.drop_receiver();
+        }
+    }
+}
