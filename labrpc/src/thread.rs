@@ -3,6 +3,7 @@
 //! Inside a simulation, a thread belongs to the node whose code spawned it, and a crash of that node destroys
 //! it. Outside, it is a `std` thread.
 
+use std::any::Any;
 use std::fmt::{self, Debug};
 use std::io;
 use std::mem;
@@ -22,11 +23,7 @@ use crate::units::Nanos;
 /// Outside a simulation, if the operating system cannot start another thread.
 #[track_caller]
 pub fn spawn<T: Send + 'static>(body: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
-    let at = Location::caller();
-    match kernel::current() {
-        None => JoinHandle(Kind::Real(std::thread::spawn(erased(body)))),
-        Some(kernel) => spawn_simulated(&kernel, ThreadName::SpawnedAt(at), body, at),
-    }
+    JoinHandle::of(start(None, erased(body), Location::caller()).expect("failed to spawn thread"))
 }
 
 /// Spawns a thread with a name, which appears in reports and traces.
@@ -58,23 +55,33 @@ impl Builder {
         self,
         body: impl FnOnce() -> T + Send + 'static,
     ) -> io::Result<JoinHandle<T>> {
-        let at = Location::caller();
-        if let Some(kernel) = kernel::current() {
-            let name = self.name.map_or(ThreadName::SpawnedAt(at), |name| ThreadName::Given(name.into()));
-            return Ok(spawn_simulated(&kernel, name, body, at));
-        }
-        let mut builder = std::thread::Builder::new();
-        if let Some(name) = self.name {
-            builder = builder.name(name);
-        }
-        builder.spawn(erased(body)).map(|handle| JoinHandle(Kind::Real(handle)))
+        start(self.name, erased(body), Location::caller()).map(JoinHandle::of)
     }
 }
 
-/// Erases the type of a real thread's closure. Otherwise std's code for starting a thread, which is large, would be
-/// compiled again for each closure.
-fn erased<T>(body: impl FnOnce() -> T + Send + 'static) -> Box<dyn FnOnce() -> T + Send> {
-    Box::new(body)
+/// A thread's closure and its result, with their types erased. The code that starts and joins threads is large, and would
+/// otherwise be compiled again for each closure.
+type Body = Box<dyn FnOnce() -> Output + Send>;
+type Output = Box<dyn Any + Send>;
+
+fn erased<T: Send + 'static>(body: impl FnOnce() -> T + Send + 'static) -> Body {
+    Box::new(move || Box::new(body()))
+}
+
+fn start(name: Option<String>, body: Body, at: CallSite) -> io::Result<Thread> {
+    let Some(kernel) = kernel::current() else {
+        let builder = name.into_iter().fold(std::thread::Builder::new(), std::thread::Builder::name);
+        return builder.spawn(body).map(Thread::Real);
+    };
+    let (main, completion) = Completion::of(body);
+    if kernel.step(at) == Mode::Unwinding {
+        // A destructor that runs during a crash cannot start a thread that outlives the crash.
+        drop(main);
+    } else {
+        kernel
+            .spawn_here(name.map_or(ThreadName::SpawnedAt(at), |name| ThreadName::Given(name.into())), main);
+    }
+    Ok(Thread::Simulated(completion))
 }
 
 /// Sleeps for `span`, measured by the node's clock.
@@ -112,11 +119,15 @@ pub fn yield_now() {
 }
 
 /// A handle for joining a thread.
-pub struct JoinHandle<T>(Kind<T>);
+pub struct JoinHandle<T> {
+    thread: Thread,
+    downcast: fn(Output) -> T,
+}
 
-enum Kind<T> {
-    Real(std::thread::JoinHandle<T>),
-    Simulated(Arc<Completion<T>>),
+impl<T: 'static> JoinHandle<T> {
+    fn of(thread: Thread) -> JoinHandle<T> {
+        JoinHandle { thread, downcast: |output| *output.downcast().expect("the thread returns a `T`") }
+    }
 }
 
 impl<T> JoinHandle<T> {
@@ -128,12 +139,33 @@ impl<T> JoinHandle<T> {
     /// only if the thread's node crashed or the caller is itself being unwound.
     #[track_caller]
     pub fn join(self) -> std::thread::Result<T> {
-        let completion = match self.0 {
-            Kind::Real(handle) => return handle.join(),
-            Kind::Simulated(completion) => completion,
+        self.thread.join(Location::caller()).map(self.downcast)
+    }
+
+    /// Returns true if the thread has ended.
+    pub fn is_finished(&self) -> bool {
+        self.thread.is_finished()
+    }
+}
+
+impl<T> Debug for JoinHandle<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("JoinHandle { .. }")
+    }
+}
+
+enum Thread {
+    Real(std::thread::JoinHandle<Output>),
+    Simulated(Arc<Completion<Output>>),
+}
+
+impl Thread {
+    fn join(self, at: CallSite) -> std::thread::Result<Output> {
+        let completion = match self {
+            Thread::Real(handle) => return handle.join(),
+            Thread::Simulated(completion) => completion,
         };
         let kernel = kernel::current().expect("a simulated thread can only be joined in its simulation");
-        let at = Location::caller();
         let progress = match kernel.step(at) {
             Mode::Normal => completion.wait(&kernel, at, None),
             Mode::Unwinding => completion.take(),
@@ -144,43 +176,13 @@ impl<T> JoinHandle<T> {
         }
     }
 
-    /// Returns true if the thread has ended.
-    pub fn is_finished(&self) -> bool {
-        match &self.0 {
-            Kind::Real(handle) => handle.is_finished(),
-            Kind::Simulated(completion) => !matches!(*completion.progress.lock(), Progress::Running),
+    fn is_finished(&self) -> bool {
+        match self {
+            Thread::Real(handle) => handle.is_finished(),
+            Thread::Simulated(completion) => !matches!(*completion.progress.lock(), Progress::Running),
         }
     }
 }
-
-impl<T> Debug for JoinHandle<T> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("JoinHandle { .. }")
-    }
-}
-
-fn spawn_simulated<T: Send + 'static>(
-    kernel: &Kernel,
-    name: ThreadName,
-    body: impl FnOnce() -> T + Send + 'static,
-    at: CallSite,
-) -> JoinHandle<T> {
-    let (main, completion) = Completion::of(body);
-    if kernel.step(at) == Mode::Unwinding {
-        // A destructor that runs during a crash cannot start a thread that outlives the crash.
-        drop(main);
-    } else if size_of_val(&main) > CLOSURE_BYTES_MAX {
-        // Boxing adds work when the thread is unwound, so only large closures are boxed.
-        kernel.spawn_here(name, Box::new(main));
-    } else {
-        kernel.spawn_here(name, main);
-    }
-    JoinHandle(Kind::Simulated(completion))
-}
-
-/// Closures larger than this are boxed: a coroutine accepts at most a kilobyte, which must also hold a few of the
-/// kernel's values.
-const CLOSURE_BYTES_MAX: usize = 512;
 
 /// The progress and the result of a simulated thread, for threads that wait for it to end.
 pub(crate) struct Completion<T> {
@@ -225,7 +227,6 @@ impl<T> Completion<T> {
         }
     }
 
-    #[inline]
     fn take(&self) -> Progress<T> {
         let mut progress = self.progress.lock();
         match *progress {
@@ -239,7 +240,6 @@ impl<T> Completion<T> {
 struct Finish<T>(Arc<Completion<T>>);
 
 impl<T> Drop for Finish<T> {
-    #[inline]
     fn drop(&mut self) {
         let mut progress = self.0.progress.lock();
         if matches!(*progress, Progress::Running) {

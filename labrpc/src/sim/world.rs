@@ -1,5 +1,6 @@
 //! A test's handle to its simulation.
 
+use std::any::Any;
 use std::borrow::Cow;
 use std::ops::Range;
 use std::panic::Location;
@@ -290,8 +291,12 @@ impl World {
 
     /// Starts a thread on the node without waiting for it. Does nothing if the node is down.
     pub fn spawn_on(&self, node: NodeId, name: impl Into<Cow<'static, str>>, f: impl FnOnce() + 'static) {
+        self.spawn_boxed(node, name.into(), Box::new(f));
+    }
+
+    fn spawn_boxed(&self, node: NodeId, name: Cow<'static, str>, f: Box<dyn FnOnce()>) {
         if self.is_up(node) {
-            self.sim().kernel.spawn(node, ThreadName::Given(name.into()), f);
+            self.sim().kernel.spawn(node, ThreadName::Given(name), f);
         }
     }
 
@@ -350,18 +355,30 @@ impl World {
         &self,
         node: NodeId,
         name: impl Into<Cow<'static, str>>,
-        (limit, timed): (Duration, NodeId),
+        limit: (Duration, NodeId),
         at: CallSite,
         f: impl FnOnce() -> T + 'static,
     ) -> Result<T, NoResult> {
+        // The boxes let all callers share one compiled copy of the thread's code.
+        let result = self.run_boxed(node, name.into(), limit, at, Box::new(move || Box::new(f())))?;
+        Ok(*result.downcast().expect("`f` returns a `T`"))
+    }
+
+    fn run_boxed(
+        &self,
+        node: NodeId,
+        name: Cow<'static, str>,
+        (limit, timed): (Duration, NodeId),
+        at: CallSite,
+        f: Box<dyn FnOnce() -> Box<dyn Any>>,
+    ) -> Result<Box<dyn Any>, NoResult> {
         let sim = self.sim();
         let kernel = &sim.kernel;
         if kernel.step(at) == Mode::Unwinding || !self.is_up(node) {
             return Err(NoResult::Down);
         }
-        // The box lets all callers share one compiled copy of the thread's code.
-        let (main, completion) = Completion::of(Box::new(f) as Box<dyn FnOnce() -> T>);
-        kernel.spawn(node, ThreadName::Given(name.into()), main);
+        let (main, completion) = Completion::of(f);
+        kernel.spawn(node, ThreadName::Given(name), main);
         let end = sim.nodes.running_time(timed).saturating_add(nanos(limit));
         let mut left = nanos(limit);
         loop {
