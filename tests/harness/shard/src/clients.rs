@@ -10,7 +10,8 @@ use harness_core::{Violation, rule};
 use harness_kv::{History, Invocation, ServiceChecks};
 use labcheck::KvInput;
 use labrpc::NodeId;
-use labshard::{GroupId, ShardClient, ShardId, shard_of};
+use labshard::{GroupId, ShardId, shard_of};
+use shard_adapter::ClientHandle;
 
 use crate::call_log::{Asked, CallLog};
 use crate::{Job, ShardCluster};
@@ -21,7 +22,7 @@ pub struct Client {
     /// Its node.
     pub node: NodeId,
     pub(super) number: usize,
-    pub(super) code: Rc<labshard::Client>,
+    pub(super) code: Rc<ClientHandle>,
     history: Rc<RefCell<History>>,
     pub(super) call_log: Rc<CallLog>,
     checks: Rc<BTreeMap<GroupId, Rc<ServiceChecks>>>,
@@ -99,7 +100,7 @@ impl ShardCluster {
         Client {
             node,
             number,
-            code: self.make(node, labshard::Client::make),
+            code: self.make(node, ClientHandle::make),
             history: self.history.clone(),
             call_log: self.call_log.clone(),
             checks: self.checks.clone(),
@@ -109,7 +110,7 @@ impl ShardCluster {
     /// Starts a new client on the node of one that has crashed.
     pub fn restart_client(&self, client: &Client) -> Client {
         self.world.forget_crashes(client.node);
-        Client { code: self.make(client.node, labshard::Client::make), ..client.clone() }
+        Client { code: self.make(client.node, ClientHandle::make), ..client.clone() }
     }
 
     /// Starts `count` clients.

@@ -8,9 +8,9 @@ use harness_core::{Violation, rule};
 use labkv::PutAppendArgs;
 use labrpc::{NodeId, Peer, Request, thread};
 use labshard::{
-    CONFIGURATIONS, ClientId, Config, DeleteArgs, FreezeArgs, GroupId, InstallArgs, ShardController, Write,
-    WrongLeader,
+    CONFIGURATIONS, ClientId, Config, DeleteArgs, FreezeArgs, GroupId, InstallArgs, Write, WrongLeader,
 };
+use shard_adapter::ControllerHandle;
 
 use crate::balance::{check_even, check_few_moves, check_groups, check_number};
 use crate::call_log::{Asked, CallLog};
@@ -21,7 +21,7 @@ use crate::{Job, LIST, ShardCluster};
 pub struct Controller {
     /// Its node.
     pub node: NodeId,
-    code: Rc<labshard::Controller>,
+    code: Rc<ControllerHandle>,
 }
 
 /// The student's controllers.
@@ -30,7 +30,7 @@ impl ShardCluster {
     pub fn new_controller(&self) -> Controller {
         let number = self.controllers.replace(self.controllers.get() + 1);
         let node = self.world.add_node(&format!("K{number}"));
-        Controller { node, code: self.make(node, labshard::Controller::make) }
+        Controller { node, code: self.make(node, ControllerHandle::make) }
     }
 
     /// Starts a controller and calls `change` with these groups.
@@ -45,7 +45,7 @@ impl ShardCluster {
         let what = format!("divide({}, {among:?})", last.map_or("None".into(), |last| format!("`{last}`")));
         let groups = among.clone();
         let next = self.wait(self.begin(self.kit, &what, rule::CONTROLLER_RETURNS, move || {
-            labshard::Controller::divide(last, &groups)
+            ControllerHandle::divide(last, &groups)
         }));
         let which = if last.is_none() { "first" } else { "later" };
         self.call_log.context.probe(format_args!("{which} division among {}", among.len()));

@@ -44,11 +44,9 @@ use harness_core::{Context, Nodes};
 use harness_kv::{History, KV_SERVICE, Service, ServiceChecks};
 use harness_raft::{Cluster, Monitor};
 use labcheck::KvInput;
-use labrpc::{Event, Handlers, NodeId, Observer, Peer, Purpose, Request, Stream, What, World, thread};
-use labshard::transactions::{DecideArgs, LockHolderArgs, PrepareArgs, ResolveArgs};
+use labrpc::{Event, Handlers, NodeId, Observer, Peer, Purpose, Stream, What, World, thread};
 use labshard::{
-    Action, Config, DeleteArgs, Directory, ExecuteArgs, GroupId, InstallArgs, Outcome, ShardServer,
-    ShardService, WrongLeader,
+    Action, Config, DeleteArgs, Directory, ExecuteArgs, GroupId, InstallArgs, Outcome, WrongLeader,
 };
 
 use self::call_log::CallLog;
@@ -86,7 +84,7 @@ const SERVERS: usize = 3;
 
 /// The service that each group runs.
 pub const SHARD_SERVICE: Service = Service {
-    make: |raft, applied, persister, limit| ShardServer::make(raft, applied, persister, limit).handlers(),
+    make: shard_adapter::make_server,
     is_write: |request| match request.downcast_ref::<ExecuteArgs>() {
         Some(args) => args.action != Action::Get,
         None => request.is::<InstallArgs>() || request.is::<DeleteArgs>(),
@@ -94,23 +92,8 @@ pub const SHARD_SERVICE: Service = Service {
     is_refusal: |reply| is_refusal::<Outcome>(reply) || is_refusal::<()>(reply),
 };
 
-/// Like [`SHARD_SERVICE`]. A server that overrides `handlers` may lack those for transactions, and would seem to be down.
-pub const TRANSACTION_SERVICE: Service = Service {
-    make: |raft, applied, persister, limit| {
-        fn offering<R: Request>(handlers: Handlers, stage: &'static str) -> Handlers {
-            if handlers.offers(R::KIND) {
-                return handlers;
-            }
-            handlers.with(move |_: R| {
-                todo!("{stage}: a handler for {} in `handlers`, in labshard/src/shards.rs", R::KIND)
-            })
-        }
-        let handlers = (SHARD_SERVICE.make)(raft, applied, persister, limit);
-        let handlers = offering::<ResolveArgs>(offering::<PrepareArgs>(handlers, "4D"), "4D");
-        offering::<LockHolderArgs>(offering::<DecideArgs>(handlers, "4E"), "4E")
-    },
-    ..SHARD_SERVICE
-};
+/// Like [`SHARD_SERVICE`], for servers that must also handle the requests of transactions.
+pub const TRANSACTION_SERVICE: Service = Service { make: shard_adapter::make_participant, ..SHARD_SERVICE };
 
 fn is_refusal<T: 'static>(reply: &dyn Any) -> bool {
     reply.downcast_ref::<Result<T, WrongLeader>>().is_some_and(Result::is_err)

@@ -6,8 +6,8 @@ use std::rc::Rc;
 
 use harness_core::limits::ANSWER_WITHIN;
 use harness_core::{Context, Fact, Task, Violation, node_of, rule};
+use kv_adapter::ClientHandle;
 use labcheck::KvInput;
-use labkv::KvClient;
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Handlers, NodeId, Peer, World};
 
@@ -20,7 +20,7 @@ use crate::service::ServiceChecks;
 pub struct Client(pub(super) usize);
 
 /// A slot for a student's client, which is created on its own node.
-pub(crate) type Slot = Arc<Mutex<Option<Arc<labkv::Client>>>>;
+pub(crate) type Slot = Arc<Mutex<Option<Arc<ClientHandle>>>>;
 
 /// Starts the student's client with the given `number` on a new node that is connected to all servers.
 ///
@@ -37,7 +37,7 @@ pub(crate) fn start_client(
     let slot = Slot::default();
     let made = slot.clone();
     let started = world.start(node, ANSWER_WITHIN, move || {
-        *made.lock() = Some(Arc::new(labkv::Client::make(peers)));
+        *made.lock() = Some(Arc::new(ClientHandle::make(peers)));
         Handlers::new()
     });
     let expected = format!("C{number}'s `make` returns");

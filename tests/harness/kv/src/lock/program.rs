@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use harness_core::limits::ANSWER_WITHIN;
 use harness_core::{Context, Task, node_of, rule};
-use labkv::{GetArgs, KvClient, KvLock, Lock, SwapArgs, Token};
+use kv_adapter::{ClientHandle, LockHandle};
+use labkv::{GetArgs, SwapArgs, Token};
 use labrpc::channel::Sender;
-use labrpc::sync::Arc;
 use labrpc::{Handlers, NodeId, Peer, Request, World, thread};
 
 use super::history::{Activity, LockHistory};
@@ -49,7 +49,7 @@ pub struct Program {
     /// The ID of the first RPC after its last `acquire` returned.
     pub(super) first_call_as_holder: Rc<Cell<u64>>,
     /// The student's lock; `None` until the client first uses it.
-    pub(super) lock: Rc<RefCell<Option<Arc<Lock>>>>,
+    pub(super) lock: Rc<RefCell<Option<LockHandle>>>,
 }
 
 /// A task on one of a client's threads, labelled with the client's index.
@@ -63,11 +63,11 @@ impl Program {
     }
 
     /// The client's lock handle, created on first use.
-    fn lock(&self) -> Arc<Lock> {
+    fn lock(&self) -> LockHandle {
         if let Some(lock) = &*self.lock.borrow() {
             return lock.clone();
         }
-        let make = || Lock::make(self.peers(), self.name, self.lease);
+        let make = || LockHandle::make(self.peers(), self.name, self.lease);
         let lock = self.nonblocking.time("make", rule::MAKE_RETURNS, make);
         *self.lock.borrow_mut() = Some(lock.clone());
         if self.history.is_observed() {
@@ -83,7 +83,7 @@ impl Program {
 
     /// Reads the lock's key from the store.
     pub(super) fn stored_value(&self) -> String {
-        labkv::Client::make(self.peers()).get(self.name)
+        ClientHandle::make(self.peers()).get(self.name)
     }
 
     /// Tells the nemesis that this client is beginning `activity`, if it is waiting for that.

@@ -8,7 +8,8 @@ use std::fmt::{self, Debug, Formatter};
 
 use harness_core::limits::ANSWER_WITHIN;
 use harness_core::rule;
-use labkv::{Guard, KvGuard, Token};
+use kv_adapter::GuardHandle;
+use labkv::Token;
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Handlers, NodeId, Request, World};
 use serde::{Deserialize, Serialize};
@@ -46,7 +47,7 @@ impl Debug for Access {
 struct Resource {
     number: u64,
     /// `None` if the resource accepts every token.
-    guard: Option<Guard>,
+    guard: Option<GuardHandle>,
     /// The most recent writer, and the client with the highest accepted token.
     last_writer: Option<(usize, Token)>,
     highest: Option<(usize, Token)>,
@@ -59,7 +60,7 @@ pub(super) fn start_resource(world: &World, name: &str, history: &LockHistory, i
     let started = world.start(node, ANSWER_WITHIN, move || {
         // Until `Guard` is implemented, the resource accepts every token; the paused-writer test shows the
         // consequence.
-        let guard = (is_guarded && labkv::HAS_GUARD).then(Guard::default);
+        let guard = is_guarded.then(GuardHandle::make).flatten();
         let resource = Resource { number: 0, guard, last_writer: None, highest: None };
         let resource = Arc::new(Mutex::new(resource));
         Handlers::new().with(move |access: Access| {

@@ -7,7 +7,8 @@ use std::rc::Rc;
 use harness_core::limits::{ANSWER_WITHIN, OPERATION_WITHIN};
 use harness_core::rule::{self, Rule};
 use harness_core::{Context, Observers, names, node_of};
-use labkv::{ClientId, GetArgs, KvClient, PutAppendArgs, SwapArgs, Write, WrongLeader};
+use kv_adapter::ClientHandle;
+use labkv::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
 use labraft::ServerId;
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Effect, Handlers, Kinds, Leg, LinkRule, Links, NodeId, Peer, Purpose, Stream, World};
@@ -145,7 +146,7 @@ impl ClientScript {
         client: ClientNumber,
         operation: &str,
         value: &str,
-        call: impl FnOnce(&labkv::Client) -> T + Send + 'static,
+        call: impl FnOnce(&ClientHandle) -> T + Send + 'static,
     ) -> (Vec<Tried>, T) {
         let (node, slot) = self.clients[client].clone();
         let code = move || call(&slot.lock().clone().expect("a client that was started has code"));
@@ -220,7 +221,7 @@ impl ClientScript {
             let _ = world.on_named(node, "client", ANSWER_WITHIN, move || {
                 for client in 0..CLIENTS_PER_NODE {
                     let peers = (0..servers).map(|server| Peer::simulated(node_of(server))).collect();
-                    labkv::Client::make(peers).append("k", &format!("{host}.{client}"));
+                    ClientHandle::make(peers).append("k", &format!("{host}.{client}"));
                 }
             });
             let tried = self.fakes.lock().tried.split_off(earlier);

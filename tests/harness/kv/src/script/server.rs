@@ -11,7 +11,8 @@ use std::time::Duration;
 use harness_core::limits::{ANSWER_WITHIN, LET_GO_WITHIN, OPERATION_WITHIN, POLL_INTERVAL, SCRIPT_POLL};
 use harness_core::{Context, Task, node_of, rule};
 use harness_raft::Script;
-use labkv::{ClientId, GetArgs, KvClient, PutAppendArgs, SwapArgs, Write, WrongLeader};
+use kv_adapter::{ClientHandle, start_service};
+use labkv::{ClientId, GetArgs, PutAppendArgs, SwapArgs, Write, WrongLeader};
 use labraft::{Bytes, PersistentState, Persister};
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Disk, Handlers, NodeId, Peer, Request};
@@ -56,7 +57,7 @@ impl ServiceScript {
                 Some(gate) => gate.behind(&told, applied),
                 None => applied,
             };
-            make(Clone::clone(raft), applied, persister, of_start.get())
+            start_service(make, raft, applied, persister, of_start.get())
         });
         let raft = Script::new(context, Some(above));
         let clients = raft.world().add_node("clients");
@@ -141,9 +142,8 @@ impl ServiceScript {
         assert_eq!(started, Ok(()), "a scripted server starts immediately");
         let servers = (0..3).map(|_| Peer::simulated(stub)).collect();
         // The client's own checkpoints report an operation that does not return.
-        _ = world.on_named(self.clients, "client", ANSWER_WITHIN, || {
-            labkv::Client::make(servers).append("k", "a")
-        });
+        _ = world
+            .on_named(self.clients, "client", ANSWER_WITHIN, || ClientHandle::make(servers).append("k", "a"));
         *first.lock()
     }
 

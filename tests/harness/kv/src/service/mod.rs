@@ -16,8 +16,9 @@ use harness_core::limits::{SERVICE_MAKE_WITHIN, WRITE_SPREAD};
 use harness_core::thread_dump::APPLY_CHANNEL;
 use harness_core::{Fact, Incarnation, Violation, rule};
 use harness_raft::{Cluster, Monitor, Stamp};
-use labkv::{KvServer, KvService, PutAppendArgs, PutAppendReply};
-use labraft::{ApplyMsg, Index, Persister, Raft, ServerId};
+use kv_adapter::start_service;
+use labkv::{PutAppendArgs, PutAppendReply};
+use labraft::{ApplyMsg, Index, Raft, ServerId};
 use labrpc::channel::{self, Receiver};
 use labrpc::sync::Arc;
 use labrpc::{Handlers, NodeId};
@@ -34,7 +35,7 @@ use self::write_latency::WriteLatency;
 const STABLE_FOR: Duration = Duration::from_secs(1);
 
 /// Creates a student's server on top of a Raft instance, and returns its handlers.
-pub type MakeService = fn(Arc<Raft>, Receiver<ApplyMsg>, Persister, Option<usize>) -> Handlers;
+pub type MakeService = kv_adapter::MakeService;
 
 /// A lab's description of its service.
 #[derive(Clone, Copy, Debug)]
@@ -49,7 +50,7 @@ pub struct Service {
 
 /// The lab 3 service.
 pub const KV_SERVICE: Service = Service {
-    make: |raft, applied, persister, limit| KvServer::make(raft, applied, persister, limit).handlers(),
+    make: kv_adapter::make_server,
     is_write: |request| request.is::<PutAppendArgs>(),
     is_refusal: |reply| reply.downcast_ref().is_some_and(PutAppendReply::is_err),
 };
@@ -80,7 +81,8 @@ impl Service {
         let serve = move |incarnation: Incarnation, raft: &Arc<Raft>, messages, persister, limit| {
             of_server.snapshots.started(incarnation.server, limit);
             let applied = of_server.intercept(incarnation, messages);
-            of_server.time_make(incarnation.server, || (self.make)(raft.clone(), applied, persister, limit))
+            of_server
+                .time_make(incarnation.server, || start_service(self.make, raft, applied, persister, limit))
         };
         (Cluster::new(monitor, Some(Rc::new(serve)), limit), checks)
     }

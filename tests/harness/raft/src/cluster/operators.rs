@@ -5,9 +5,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use harness_core::Incarnation;
-use labraft::{ChangeError, Configuration, Raft, RaftServer, ServerId};
-use labrpc::sync::Arc;
+use labraft::{ChangeError, Configuration, ServerId};
 use labrpc::{Purpose, Stream, thread};
+use raft_adapter::RaftHandle;
 
 use super::Cluster;
 use crate::decoder::RaftFact;
@@ -80,7 +80,7 @@ impl Cluster {
 }
 
 impl Operator {
-    fn run(mut self, raft: &Arc<Raft>) {
+    fn run(mut self, raft: &RaftHandle) {
         while !self.is_over.get() {
             let (added, removed) = self.choose(raft.configuration());
             for _ in 0..self.random.range(1..CALLS_MAX) {
@@ -120,7 +120,7 @@ impl Operator {
     }
 
     /// Requests one change, and returns true if the server accepts it.
-    fn request(&self, raft: &Arc<Raft>, old: Configuration, new: Configuration) -> bool {
+    fn request(&self, raft: &RaftHandle, old: Configuration, new: Configuration) -> bool {
         let Operator { of, monitor, .. } = self;
         let (context, command) = (monitor.context(), new.to_command());
         let asked = monitor.offered(of.server, &command);

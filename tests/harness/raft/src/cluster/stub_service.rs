@@ -10,10 +10,10 @@ use std::time::Duration;
 
 use harness_core::thread_dump::SERVICE;
 use harness_core::{Incarnation, node_of, rule};
-use labraft::{ApplyMsg, Bytes, Command, Configuration, Index, Raft, RaftServer, ServerId};
+use labraft::{ApplyMsg, Bytes, Command, Configuration, Index, ServerId};
 use labrpc::channel::Receiver;
-use labrpc::sync::Arc;
 use labrpc::{Disk, World};
+use raft_adapter::RaftHandle;
 
 use crate::call_timer::CallTimer;
 use crate::monitor::Monitor;
@@ -106,7 +106,7 @@ impl Services {
         &self,
         monitor: &Monitor,
         incarnation: Incarnation,
-        raft: &Raft,
+        raft: &RaftHandle,
         messages: &Receiver<ApplyMsg>,
     ) {
         for message in messages.iter() {
@@ -163,7 +163,7 @@ pub(crate) fn start(
     services: &Rc<Services>,
     monitor: &Rc<Monitor>,
     incarnation: Incarnation,
-    raft: &Arc<Raft>,
+    raft: &RaftHandle,
     messages: Receiver<ApplyMsg>,
 ) {
     let (services, monitor, raft) = (services.clone(), monitor.clone(), raft.clone());

@@ -3,8 +3,9 @@
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
-use labraft::{ApplyMsg, Bytes, Index, Raft, RaftServer};
+use labraft::{ApplyMsg, Bytes, Index};
 use labrpc::thread;
+use raft_adapter::RaftHandle;
 
 use super::messages::index_of;
 
@@ -19,7 +20,7 @@ pub(super) struct Service {
 
 impl Service {
     /// Handles a message from S0.
-    pub(super) fn take(&self, raft: &Raft, message: ApplyMsg) {
+    pub(super) fn take(&self, raft: &RaftHandle, message: ApplyMsg) {
         let index = index_of(&message);
         self.applied.borrow_mut().push(message);
         let (slow_at, span) = self.slow_at.get();

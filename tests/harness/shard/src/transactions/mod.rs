@@ -23,7 +23,7 @@ use labrpc::Request;
 use labshard::transactions::{
     DecideArgs, Decision, Operation, PrepareArgs, ResolveArgs, Served, TransactionId, Vote,
 };
-use labshard::{ClientId, ShardClient, ShardId, Write, WrongLeader, shard_of};
+use labshard::{ClientId, ShardId, Write, WrongLeader, shard_of};
 
 use self::attempts::Attempts;
 pub(crate) use self::attempts::TransactionRequest;
