@@ -26,7 +26,7 @@ pub enum Error {
     },
     /// The student's code uses unseeded randomness, so it is not run.
     NotRepeatable(String),
-    /// The student's code uses a forbidden construct.
+    /// The student's code uses a forbidden construct, or has a file that the grader would not find.
     Refused(Vec<Finding>),
     /// The compiler exceeded its limits, crashed, or was killed.
     CompilerEnded {

@@ -92,6 +92,21 @@ fn state_outside_of_the_servers_is_refused_before_anything_is_built() {
 }
 
 #[test]
+fn a_file_name_in_the_wrong_case_is_reported_by_every_command() {
+    let kit = copy_of_the_kit();
+    let source = kit.path().join("labraft/src");
+    fs::write(source.join("raft.rs"), "mod util;\n").expect("it can be written");
+    fs::create_dir(source.join("raft")).expect("a folder can be made");
+    fs::write(source.join("raft/Util.rs"), "").expect("it can be written");
+    let run = |arguments: &[&str]| lab_in(kit.path(), arguments).output().expect("the command can be run");
+    let refused = refusal(&run(&["test", "2a"]));
+    assert_snapshot!(refused);
+    assert_eq!(refusal(&run(&["submit"])), refused);
+    let doctor = String::from_utf8_lossy(&run(&["doctor"]).stdout).into_owned();
+    assert!(doctor.contains("FAIL  labraft/src/raft.rs:1: `mod util;` and its file name"), "{doctor}");
+}
+
+#[test]
 fn a_file_that_does_not_parse_is_submitted_with_a_warning() {
     let kit = copy_of_the_kit();
     let warnings = || {

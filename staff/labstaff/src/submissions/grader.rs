@@ -273,7 +273,9 @@ impl<'a> Grader<'a> {
                 return refused(Status::DoesNotCompile, format!("error: {text}\n"));
             }
             Err(Error::Refused(refusals)) => {
-                return refused(Status::NotAllowed, lint::describe(&refusals));
+                let is_misnamed = refusals.iter().all(lint::Finding::is_about_file_name);
+                let status = if is_misnamed { Status::DoesNotCompile } else { Status::NotAllowed };
+                return refused(status, lint::describe(&refusals));
             }
             Err(Error::NotRepeatable(why)) => {
                 return refused(Status::NotAllowed, format!("error: {why}\n"));

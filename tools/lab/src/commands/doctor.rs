@@ -1,4 +1,4 @@
-//! `cargo lab doctor`: checks the compiler, the disk space, and the kit's own files.
+//! `cargo lab doctor`: checks the compiler, the disk space, the student's files and the kit's own.
 //!
 //! After a deliberate change to a student kit, regenerate its checksums with `cargo lab doctor --write-list`.
 
@@ -28,8 +28,12 @@ pub(crate) fn examine(kit: &Kit) -> Result<bool, Error> {
     let remedies = remedies(kit).unwrap_or_default();
     let identity = pristine::released(kit, IDENTITY).and_then(|text| Identity::parse(text.as_bytes()));
     let identity = identity.map(|identity| Diagnosis { is_ok: true, text: identity.to_string() });
-    for finding in
-        [rust()?, space(kit)].into_iter().chain(identity).chain(unreadable(kit)).chain(remedies).chain(files)
+    for finding in [rust()?, space(kit)]
+        .into_iter()
+        .chain(identity)
+        .chain(students_files(kit))
+        .chain(remedies)
+        .chain(files)
     {
         let word = if finding.is_ok { painted(GOOD, "ok  ") } else { painted(BAD, "FAIL") };
         put(format_args!("{word}  {}\n", finding.text));
@@ -97,10 +101,14 @@ fn space(_kit: &Kit) -> Diagnosis {
     Diagnosis { is_ok: true, text: "free disk space: not checked on this platform".into() }
 }
 
-/// The first of the student's files that cannot be read as source code, if any.
-fn unreadable(kit: &Kit) -> Option<Diagnosis> {
-    let error = kit.files_of(&students::modules().collect()).err()?;
-    Some(Diagnosis { is_ok: false, text: error.to_string().replace('\n', "\n      ") })
+/// The first of the student's files that cannot be read as source code, or else those that are misnamed.
+fn students_files(kit: &Kit) -> Vec<Diagnosis> {
+    let modules = students::modules().collect();
+    let problems = match kit.files_of(&modules).map(|files| kit.misnamed_files(&modules, &files)) {
+        Ok(misnamed) => misnamed.refusals.iter().map(ToString::to_string).chain(misnamed.warnings).collect(),
+        Err(error) => vec![error.to_string()],
+    };
+    problems.iter().map(|text| Diagnosis { is_ok: false, text: text.replace('\n', "\n      ") }).collect()
 }
 
 /// Says what to do about the changes that can affect the build, if there are any.

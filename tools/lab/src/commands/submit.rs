@@ -193,7 +193,9 @@ fn sources(kit: &Kit) -> Result<Vec<SourceFile>, Error> {
         if students::is_optional_lab(lab) && files.iter().all(is_untouched) {
             continue;
         }
-        match lint::refusals(&files) {
+        let misnamed = kit.misnamed_files(&modules, &files);
+        misnamed.warnings.iter().for_each(|warning| warn(warning));
+        match [lint::refusals(&files), misnamed.refusals].concat() {
             refused if refused.is_empty() => {}
             refused if is_later => {
                 warn(&format!("lab {} will get no points:\n{}", lab.id, lint::describe(&refused)))

@@ -19,6 +19,7 @@ use labgrading::text::{Encoding, decode};
 use labgrading::{Catalog, Lab, Test, source_hash, sources_under};
 
 use crate::error::Error;
+use crate::lint::{self, MisnamedFiles};
 use crate::os::output::Output;
 use crate::os::sandbox::Sandbox;
 use crate::students::{SourceFile, is_graded, is_of_module, up_to_lab};
@@ -225,19 +226,29 @@ impl Kit {
     pub(crate) fn paths_of(&self, modules: &BTreeSet<&str>) -> Result<Vec<String>, Error> {
         let mut paths = Vec::new();
         for module in modules {
-            let (folder, _) = module.rsplit_once('/').expect("every module is in a folder");
-            let folder = self.root.join(folder);
-            let mut all = sources_under(&folder).map_err(|error| Error::file("read", &folder, &error))?;
-            all.sort();
-            for file in all {
-                let path =
-                    file.strip_prefix(&self.root).unwrap_or(&file).to_string_lossy().replace('\\', "/");
-                if is_of_module(&path, module) && is_graded(&path) {
-                    paths.push(path);
-                }
-            }
+            let all = self.paths_around(module)?;
+            paths.extend(all.into_iter().filter(|path| is_of_module(path, module) && is_graded(path)));
         }
         Ok(paths)
+    }
+
+    /// The sorted paths of all files under the folder that contains `module`.
+    fn paths_around(&self, module: &str) -> Result<Vec<String>, Error> {
+        let (folder, _) = module.rsplit_once('/').expect("every module is in a folder");
+        let folder = self.root.join(folder);
+        let mut all = sources_under(&folder).map_err(|error| Error::file("read", &folder, &error))?;
+        all.sort();
+        let relative = |file: &PathBuf| {
+            file.strip_prefix(&self.root).unwrap_or(file).to_string_lossy().replace('\\', "/")
+        };
+        Ok(all.iter().map(relative).collect())
+    }
+
+    /// Checks the case of the file names of `modules`. `files` come from [`Kit::files_of`], which also reports a folder
+    /// that cannot be read.
+    pub(crate) fn misnamed_files(&self, modules: &BTreeSet<&str>, files: &[SourceFile]) -> MisnamedFiles {
+        let paths = modules.iter().flat_map(|module| self.paths_around(module).unwrap_or_default());
+        lint::misnamed_files(modules, files, &Vec::from_iter(paths))
     }
 
     /// A cargo command that runs on this copy.

@@ -9,7 +9,9 @@
 //! `rules.rs` lists the rules and their advice. Forbidden constructs are matched token by token, even in tests and
 //! macros, so a keyword cannot be hidden. A macro can still assemble a path from pieces, but the servers' behaviour
 //! then gives it away. Warnings and notes assume honest code: they resolve imports (`names.rs`) and skip tests.
+//! `file_names.rs` checks that the grader will find each module's file.
 
+mod file_names;
 mod names;
 mod references;
 mod refused;
@@ -18,9 +20,10 @@ mod tokens;
 
 use std::fmt::{self, Display, Write as _};
 
+pub(crate) use self::file_names::{MisnamedFiles, misnamed_files};
 use self::names::Names;
 pub(crate) use self::references::references;
-use self::rules::{HASH_ORDER, OnFinding, RULES, Reason, Verdict, verdict_on};
+use self::rules::{FILE_NAME, HASH_ORDER, OnFinding, RULES, Reason, Verdict, verdict_on};
 #[doc(hidden)]
 pub use self::tokens::normalized;
 use self::tokens::tokens_of;
@@ -41,11 +44,18 @@ pub struct Finding {
     pub line: usize,
     item: String,
     verdict: Verdict,
+    /// A fix that is specific to this finding.
+    remedy: Option<String>,
 }
 
 impl Finding {
     fn is_about_hash_order(&self) -> bool {
         HASH_ORDER.iter().any(|(item, _)| *item == self.item)
+    }
+
+    /// True if the code uses nothing forbidden here, but would not compile on a case-sensitive file system.
+    pub fn is_about_file_name(&self) -> bool {
+        self.verdict == Verdict::Refuse(FILE_NAME)
     }
 
     /// Describes what is wrong with the item, or what it can do.
@@ -61,8 +71,9 @@ impl Finding {
 impl Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}: `{}` {}", self.path, self.line, self.item, self.problem())?;
-        match self.verdict {
-            Verdict::Warn(_, instead) => write!(f, "; use `{instead}`"),
+        match (&self.remedy, self.verdict) {
+            (Some(remedy), _) => write!(f, "\n    {remedy}"),
+            (None, Verdict::Warn(_, instead)) => write!(f, "; use `{instead}`"),
             _ => Ok(()),
         }
     }
@@ -129,7 +140,7 @@ fn found_in(files: &[SourceFile], is_wanted: fn(Verdict) -> bool) -> Vec<Finding
 fn in_file(file: &SourceFile) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut find = |line: usize, item: &str, verdict: Verdict| {
-        found.push(Finding { path: file.path.clone(), line, item: item.to_owned(), verdict });
+        found.push(Finding { path: file.path.clone(), line, item: item.to_owned(), verdict, remedy: None });
     };
     // The compiler skips a shebang line, even if it appears to open a comment.
     let first_line = file.text.trim_start_matches('\u{feff}').strip_prefix("#!");

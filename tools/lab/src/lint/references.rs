@@ -8,17 +8,14 @@ use crate::students::SourceFile;
 /// The paths, relative to the kit, that a file's `mod` declarations, `#[path]` attributes and `include` macros may
 /// refer to. They need not exist. Macros are not expanded, and `cfg` is not evaluated.
 pub(crate) fn references(file: &SourceFile) -> Vec<String> {
-    let (folder, name) = file.path.rsplit_once('/').unwrap_or(("", &file.path));
-    let is_root = ["lib.rs", "main.rs", "mod.rs", "build.rs"].contains(&name);
-    let children = if is_root { folder } else { file.path.trim_end_matches(".rs") };
+    let (folder, _) = file.path.rsplit_once('/').unwrap_or_default();
+    let children = submodule_folder(&file.path);
     let tokens = tokens_of(&file.text).unwrap_or_default();
     let texts: Vec<&str> = tokens.iter().map(|token| token.text.as_str()).collect();
     let mut paths = Vec::new();
     for at in 0..texts.len() {
         match texts[at..] {
-            ["mod", name, ";", ..] => {
-                paths.extend([format!("{children}/{name}.rs"), format!("{children}/{name}/mod.rs")]);
-            }
+            ["mod", name, ";", ..] => paths.extend(module_files(&format!("{children}/{name}"))),
             ["[", "path", "=", literal, ..]
             | ["include" | "include_str" | "include_bytes", "!", _, literal, ..] => {
                 paths.extend(literal.split('"').nth(1).map(|path| resolve(folder, path)));
@@ -27,6 +24,18 @@ pub(crate) fn references(file: &SourceFile) -> Vec<String> {
         }
     }
     paths
+}
+
+/// The folder in which the compiler looks for the modules that the file at `path` declares.
+pub(super) fn submodule_folder(path: &str) -> &str {
+    let (folder, name) = path.rsplit_once('/').unwrap_or(("", path));
+    let is_root = ["lib.rs", "main.rs", "mod.rs", "build.rs"].contains(&name);
+    if is_root { folder } else { path.trim_end_matches(".rs") }
+}
+
+/// The two paths that a module's file can have.
+pub(super) fn module_files(module: &str) -> [String; 2] {
+    [format!("{module}.rs"), format!("{module}/mod.rs")]
 }
 
 /// Joins `path` to `folder`, and removes the components `.` and `..` where possible.

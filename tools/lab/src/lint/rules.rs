@@ -131,6 +131,13 @@ pub(super) const HIDDEN: Reason = Reason {
     advice: "Import each item by its full path: `use std::collections::HashMap;`.",
 };
 
+/// The reason for rejecting a module whose file only a case-insensitive file system finds.
+pub(super) const FILE_NAME: Reason = Reason {
+    problem: "and its file name differ in case",
+    advice: "File names are case-sensitive on Linux, so the grader cannot compile this code.\n\
+             If you use Git, rename with `git mv`; otherwise it may miss the change.",
+};
+
 const RANDOM: Reason = Reason {
     problem: "gets random numbers from the operating system",
     advice: "The seed does not control these numbers, so failures could not be reproduced.\n\

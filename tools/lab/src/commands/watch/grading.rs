@@ -83,7 +83,8 @@ fn look(
 ) -> Result<(), Error> {
     let code = Code::STUDENT;
     let modules = tests.iter().flat_map(|test| code.students_modules(test.lab())).collect();
-    let mut warnings = lint::warnings(&kit.files_of(&modules)?);
+    let files = kit.files_of(&modules)?;
+    let mut warnings = [lint::warnings(&files), kit.misnamed_files(&modules, &files).warnings].concat();
     warnings.extend(ungraded::warning(kit));
     let seeds = |test: &Test| SeedRange { first: 1, last: test.seeds };
     let last = saved_grades::read(kit)?;
