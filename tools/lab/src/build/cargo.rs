@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Write};
 use std::path::PathBuf;
 use std::process::{ChildStderr, ChildStdout, Command, Stdio};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::thread::{self, JoinHandle};
 
 use serde::Deserialize;
 
+use super::activity::Activity;
 use super::recovery::Mark;
 use crate::error::Error;
 use crate::os::process_group::{self, Group};
@@ -42,6 +43,7 @@ struct Code {
 #[derive(Deserialize)]
 struct Target {
     name: String,
+    kind: Vec<String>,
 }
 
 /// Error codes that indicate a missing or corrupt compiled crate.
@@ -100,6 +102,7 @@ pub(super) fn run(
     log: Option<&mut String>,
 ) -> Result<BTreeMap<String, PathBuf>, Failed> {
     cargo.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let activity = Arc::new(Activity::new());
     let mut group = Group::start(cargo).map_err(cannot_run)?;
     mark.note_group(group.cargo.id())?;
     if interrupt::requested() {
@@ -107,22 +110,32 @@ pub(super) fn run(
         process_group::end();
     }
     let progress = Arc::new(Progress::new(format!("building {what}")));
-    let cargos_own =
-        read_own(group.cargo.stderr.take().expect("its errors are piped"), what, progress.clone());
+    let errors = group.cargo.stderr.take().expect("its errors are piped");
+    let cargos_own = read_own(errors, what, progress.clone(), Arc::downgrade(&activity));
     let output = group.cargo.stdout.take().expect("its output is piped");
-    let Built { programs, first_error } = read_messages(output, &progress, log)?;
+    let Built { programs, first_error } = read_messages(output, &progress, &activity, log)?;
     let status = group.cargo.wait().map_err(cannot_run)?;
-    if !status.success() {
+    if interrupt::is_cancelled() {
+        // The next build starts at once. Waiting for the group could take long, because it lasts until its zombies are
+        // reaped, which never happens in some containers.
+        process_group::kill(group.cargo.id());
+        mark.forget_group()?;
+    } else if !status.success() {
         process_group::shut_down(group.cargo.id());
     }
-    if interrupt::requested() {
-        let text = "interrupted while building; nothing was graded";
-        return Err(Error::Interrupted(text.into()).into());
-    }
+    check_interrupt()?;
     if status.success() {
         return Ok(programs);
     }
     Err(failure(what, first_error, &cargos_own.join().unwrap_or_default()))
+}
+
+/// Fails if the build has been interrupted.
+pub(super) fn check_interrupt() -> Result<(), Error> {
+    match interrupt::requested() {
+        true => Err(Error::Interrupted("interrupted while building; nothing was graded".into())),
+        false => Ok(()),
+    }
 }
 
 fn cannot_run(error: std::io::Error) -> Error {
@@ -142,6 +155,7 @@ struct Built {
 fn read_messages(
     output: ChildStdout,
     progress: &Progress,
+    activity: &Activity,
     mut log: Option<&mut String>,
 ) -> Result<Built, Error> {
     let mut built = Built::default();
@@ -167,15 +181,24 @@ fn read_messages(
             if is_error {
                 built.first_error.get_or_insert(FirstError { package, is_of_what_was_built });
             }
-        } else if let (Some(target), Some(program)) = (message.target, message.executable) {
-            built.programs.insert(target.name, program);
+        } else if let Some(target) = message.target {
+            if target.kind.iter().any(|kind| kind == "lib") {
+                activity.note_library(&package);
+            }
+            built.programs.extend(message.executable.map(|program| (target.name, program)));
         }
     }
     Ok(built)
 }
 
-/// Reads cargo's standard error. Forwards progress messages to `progress` and returns the errors.
-fn read_own(errors: ChildStderr, what: &'static str, progress: Arc<Progress>) -> JoinHandle<String> {
+/// Reads cargo's standard error. Forwards progress messages to `progress` and `activity`, and returns the
+/// errors. The thread can outlive the build, so it must not keep `activity` alive.
+fn read_own(
+    errors: ChildStderr,
+    what: &'static str,
+    progress: Arc<Progress>,
+    activity: Weak<Activity>,
+) -> JoinHandle<String> {
     thread::spawn(move || {
         let (mut crates, mut said) = (0, String::new());
         // Stop at the first read error.
@@ -187,6 +210,9 @@ fn read_own(errors: ChildStderr, what: &'static str, progress: Arc<Progress>) ->
                 Some("Compiling" | "Checking") => {
                     crates += 1;
                     let name = words.next().unwrap_or_default();
+                    if let Some(activity) = activity.upgrade() {
+                        activity.note_started(name);
+                    }
                     progress.say(format!("building {what}: crate {crates}, {name}"));
                 }
                 // Any concurrent cargo process takes this lock, but only briefly.

@@ -46,6 +46,11 @@ impl Mark {
         self.write(&group.to_string())
     }
 
+    /// Records that the next build need not wait for this one's process group.
+    pub(super) fn forget_group(&self) -> Result<(), Error> {
+        self.write("")
+    }
+
     /// Removes the marker after the build has ended normally.
     pub(super) fn clear(&self) -> Result<(), Error> {
         remove(&self.path())

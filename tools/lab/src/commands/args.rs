@@ -115,6 +115,9 @@ pub enum Command {
     /// Export part of a run as an SVG diagram.
     Draw(DrawArguments),
     /// Take the course: rerun the tests on each save, with hints.
+    ///
+    /// Saving a change to the code being graded stops the tests and starts over. Only a build of the kit's own crates
+    /// always finishes first. Ctrl-Z also stops the tests, and `fg` restarts them.
     Watch {
         /// Stages (2a) or tests (2a::initial_election). Default: the test you are working on, then every test that your edit
         /// may affect.

@@ -27,4 +27,4 @@ pub(crate) use self::paths::paths;
 pub(crate) use self::runs::replay;
 pub(crate) use self::stages::status;
 pub(crate) use self::trace::{Filter, trace};
-pub(crate) use self::watch::{WatchScreen, watched};
+pub(crate) use self::watch::{WatchScreen, watch_warnings, watched};

@@ -24,6 +24,10 @@ pub(crate) struct WatchScreen {
     pub(crate) next: String,
 }
 
+pub(crate) fn watch_warnings(warnings: &[String]) -> String {
+    warnings.iter().map(|warning| format!("{} {warning}\n", painted(DULL, "warning:"))).collect()
+}
+
 pub(crate) fn watched(watched: &WatchScreen) -> String {
     let heading = match &watched.grades {
         None => painted(BAD, "cannot be run"),
@@ -37,8 +41,7 @@ pub(crate) fn watched(watched: &WatchScreen) -> String {
             painted(style, format!("{passed} of {judged} tests pass, {points} points{running}"))
         }
     };
-    let warnings: String =
-        watched.warnings.iter().map(|warning| format!("{} {warning}\n", painted(DULL, "warning:"))).collect();
+    let warnings = watch_warnings(&watched.warnings);
     let above = format!("{heading}\n{warnings}{}", changes(&watched.changes, CHANGES_SHOWN, usize::MAX));
     let below = format!("{}Press q to quit. Saving a file reruns the tests.\n", watched.next);
     let report = watched.grades.as_ref().and_then(most_informative).map(|failure| failure.report.as_str());

@@ -20,7 +20,11 @@ pub(super) struct Job {
 impl Job {
     pub(super) fn start(arguments: Vec<String>) -> io::Result<Job> {
         let (reader, writer) = io::pipe()?;
-        let child = Command::new(env::current_exe()?)
+        let mut command = Command::new(env::current_exe()?);
+        // Ctrl-Z must not stop the debugger, or a browser that it has started.
+        #[cfg(unix)]
+        std::os::unix::process::CommandExt::process_group(&mut command, 0);
+        let child = command
             .args(&arguments)
             .env(UNTIL_INPUT_CLOSES, "1")
             .stdin(Stdio::piped())

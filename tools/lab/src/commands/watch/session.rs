@@ -1,13 +1,13 @@
 //! The state of the interactive screen, and what each key does to it.
 
 use std::collections::BTreeMap;
-use std::sync::mpsc::Sender;
+use std::mem;
 
-use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
+use crossterm::event::KeyCode;
 use labgrading::{Catalog, Stage, Test};
 
-use super::grading::Update;
 use super::job::Job;
+use super::round::Update;
 use crate::commands::hint;
 use crate::error::Error;
 use crate::kit::{Code, Kit, chapters};
@@ -17,7 +17,7 @@ use crate::run::saved_grades::{self, SavedGrades};
 use crate::run::scenario::SEARCH_STAGES;
 use crate::show::WatchScreen;
 use crate::show::dashboard::{self, Dashboard};
-use crate::terminal::{self, Size, interrupt};
+use crate::terminal::{self, Size};
 
 const KEYS: &str = "h hint  d debug  s search  b book  l list  q quit";
 const SEARCH_PURPOSE: &str =
@@ -42,7 +42,7 @@ pub(super) struct Session<'a> {
     kit: &'a Kit,
     /// The tests that are graded; empty to follow the course.
     selected: Vec<&'a Test>,
-    select: Sender<Vec<&'a Test>>,
+    is_selection_new: bool,
     /// The test that was chosen from the list, until it passes.
     chosen: Option<&'a Test>,
     /// The test to work on, and what to say if it has no report.
@@ -54,7 +54,6 @@ pub(super) struct Session<'a> {
     saved: SavedGrades,
     /// The latest report of each failing test.
     reports: BTreeMap<String, String>,
-    is_grading: bool,
     pane: Pane<'a>,
     /// The first line of the pane that is shown, and the number that fit.
     scroll: usize,
@@ -63,18 +62,13 @@ pub(super) struct Session<'a> {
 }
 
 impl<'a> Session<'a> {
-    pub(super) fn new(
-        catalog: &'a Catalog,
-        kit: &'a Kit,
-        selected: Vec<&'a Test>,
-        select: Sender<Vec<&'a Test>>,
-    ) -> Session<'a> {
+    pub(super) fn new(catalog: &'a Catalog, kit: &'a Kit, selected: Vec<&'a Test>) -> Session<'a> {
         let (guidance, results, saved, reports, jobs) = Default::default();
         let mut session = Session {
             catalog,
             kit,
             selected,
-            select,
+            is_selection_new: false,
             chosen: None,
             current: None,
             previous: None,
@@ -82,7 +76,6 @@ impl<'a> Session<'a> {
             results,
             saved,
             reports,
-            is_grading: true,
             pane: Pane::Main,
             scroll: 0,
             height: 0,
@@ -92,15 +85,29 @@ impl<'a> Session<'a> {
         session
     }
 
+    pub(super) fn begin_round(&mut self) {
+        self.previous = self.current;
+        // It was searching the old code.
+        self.end_search();
+        self.show(Pane::Main);
+    }
+
+    pub(super) fn end_search(&mut self) {
+        self.jobs.remove("search");
+        if matches!(self.pane, Pane::Job("search")) {
+            self.show(Pane::Main);
+        }
+    }
+
+    /// The tests to grade, if a key has changed them since the last call.
+    pub(super) fn take_new_selection(&mut self) -> Option<Vec<&'a Test>> {
+        mem::take(&mut self.is_selection_new).then(|| self.selected.clone())
+    }
+
     pub(super) fn update(&mut self, update: Update) {
         match update {
-            Update::Begun => {
-                (self.is_grading, self.previous) = (true, self.current);
-                // It was searching the old code.
-                self.jobs.remove("search");
-                self.show(Pane::Main);
-            }
-            Update::Ended => self.is_grading = false,
+            Update::Warnings(warnings) => self.results.warnings = warnings,
+            Update::Built => self.results.error.clear(),
             Update::Results(results) => {
                 for grade in results.grades.iter().flat_map(|grades| &grades.0) {
                     match grade.failure().filter(|_| is_reportable(grade)) {
@@ -155,7 +162,7 @@ impl<'a> Session<'a> {
         self.catalog.stage(test.stage()).expect("every test has a stage")
     }
 
-    pub(super) fn press(&mut self, KeyEvent { code, modifiers, .. }: KeyEvent) {
+    pub(super) fn press(&mut self, code: KeyCode) {
         let page = self.height.saturating_sub(1).max(1) as isize;
         let lines = match code {
             KeyCode::Up | KeyCode::Char('k') => -1,
@@ -167,9 +174,6 @@ impl<'a> Session<'a> {
             _ => 0,
         };
         match (&self.pane, code) {
-            (_, KeyCode::Char('c')) if modifiers == KeyModifiers::CONTROL => interrupt::request(),
-            (_, KeyCode::Char('q')) => interrupt::request(),
-            _ if modifiers.intersects(KeyModifiers::CONTROL | KeyModifiers::ALT) => {}
             (&Pane::List(test), KeyCode::Enter) => self.choose(Some(test)),
             (&Pane::List(test), KeyCode::Left | KeyCode::Right) => {
                 let firsts =
@@ -204,8 +208,7 @@ impl<'a> Session<'a> {
             test.map(Test::stage) != self.position().map(Test::stage) || !self.selected.is_empty();
         if is_elsewhere {
             self.selected = test.iter().flat_map(|test| self.catalog.tests_of(test.stage())).collect();
-            // The grader has ended only if the command is about to.
-            let _ = self.select.send(self.selected.clone());
+            self.is_selection_new = true;
         }
         self.chosen = test;
         self.refresh();
@@ -272,8 +275,8 @@ impl<'a> Session<'a> {
         })
     }
 
-    /// The whole screen. `progress` says what the grader is doing.
-    pub(super) fn frame(&mut self, size: Size, progress: &str) -> String {
+    /// The whole screen. `progress` says what the grader is doing, unless it is idle.
+    pub(super) fn frame(&mut self, size: Size, progress: Option<&str>) -> String {
         let (mut shown, mut keys) = (self.position(), format!("Esc back  {KEYS}"));
         self.height = dashboard::pane_height(size);
         let text = match self.pane {
@@ -301,7 +304,6 @@ impl<'a> Session<'a> {
         }
         self.scroll = self.scroll.min(text.lines().count().saturating_sub(self.height));
         let Session { catalog, ref saved, ref results, scroll, .. } = *self;
-        let progress = self.is_grading.then_some(progress);
         Dashboard { catalog, saved, test: shown, results, progress, text: &text, scroll, keys: &keys }
             .draw(size)
     }

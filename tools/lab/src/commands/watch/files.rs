@@ -1,0 +1,136 @@
+//! Detects saves by polling the content of the labs' files.
+//!
+//! With so few files, polling is cheap, works on every platform and file system, and avoids the dependencies of a file
+//! watcher.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use labgrading::file_hash;
+
+use crate::kit::{Code, Kit};
+use crate::students::{self, is_of_module};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// The time until the poll that confirms a change.
+const SETTLE_TIME: Duration = Duration::from_millis(50);
+
+/// The content of the labs' files at one time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Snapshot {
+    /// The hash of the labs' source folders. Saved grades are out of date if anything in them changes.
+    source: Option<String>,
+    /// The hash of each graded file, by path. A hash is `None` if the files cannot be read.
+    graded: BTreeMap<String, Option<String>>,
+}
+
+impl Snapshot {
+    pub(super) fn take(kit: &Kit) -> Snapshot {
+        let paths = students::modules().flat_map(|module| kit.paths_of(&[module].into()).unwrap_or_default());
+        let graded = paths.map(|path| (path.clone(), file_hash(&kit.root().join(path)).ok())).collect();
+        Snapshot { source: source(kit), graded }
+    }
+
+    /// True if the graded files of `modules` are the same in both snapshots.
+    pub(super) fn has_same_code(&self, other: &Snapshot, modules: &BTreeSet<&str>) -> bool {
+        let is_included = |(path, _): &(&String, _)| modules.iter().any(|module| is_of_module(path, module));
+        self.graded.iter().filter(is_included).eq(other.graded.iter().filter(is_included))
+    }
+}
+
+fn source(kit: &Kit) -> Option<String> {
+    kit.source_of(Code::STUDENT, students::labs()).ok()
+}
+
+/// Reports each change once two polls in a row have seen the same content. Editors truncate or rename a file while they
+/// save it, and that must not count as a change.
+pub(super) struct Poller<'a> {
+    kit: &'a Kit,
+    current: Snapshot,
+    /// A change that only the last poll has seen.
+    unconfirmed: Option<Snapshot>,
+    next_poll: Instant,
+}
+
+impl<'a> Poller<'a> {
+    pub(super) fn new(kit: &'a Kit) -> Poller<'a> {
+        Poller {
+            kit,
+            current: Snapshot::take(kit),
+            unconfirmed: None,
+            next_poll: Instant::now() + POLL_INTERVAL,
+        }
+    }
+
+    /// The content as of the last change.
+    pub(super) fn current(&self) -> &Snapshot {
+        &self.current
+    }
+
+    pub(super) fn time_to_next_poll(&self) -> Duration {
+        self.next_poll.saturating_duration_since(Instant::now())
+    }
+
+    /// Reads the files, and returns true if they have changed.
+    pub(super) fn poll(&mut self) -> bool {
+        let latest = (source(self.kit) != self.current.source).then(|| Snapshot::take(self.kit));
+        let confirmed = self.unconfirmed.take().filter(|earlier| Some(earlier) == latest.as_ref());
+        self.unconfirmed = latest.filter(|_| confirmed.is_none());
+        self.next_poll =
+            Instant::now() + if self.unconfirmed.is_some() { SETTLE_TIME } else { POLL_INTERVAL };
+        confirmed.map(|snapshot| self.current = snapshot).is_some()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+    use crate::os::disk;
+
+    const RAFT: &str = "labraft/src/raft.rs";
+
+    fn write(kit: &Kit, path: &str, text: &str) {
+        disk::write(&kit.root().join(path), text).unwrap();
+    }
+
+    fn small_kit() -> (tempfile::TempDir, Kit) {
+        let folder = tempfile::tempdir().unwrap();
+        let kit = Kit::at(folder.path().into(), folder.path().join("target"));
+        students::modules().for_each(|module| write(&kit, &format!("{module}.rs"), "old"));
+        (folder, kit)
+    }
+
+    #[test]
+    fn a_change_is_reported_once_and_a_save_of_the_same_bytes_never() {
+        let (_folder, kit) = small_kit();
+        let mut poller = Poller::new(&kit);
+        let mut poll_after = |text| {
+            write(&kit, RAFT, text);
+            poller.poll()
+        };
+        assert_eq!(["old", "old", "", "old", "", "old"].map(&mut poll_after), [false; 6]);
+        assert_eq!(["", "new", "new", "new", "new"].map(&mut poll_after), [false, false, true, false, false]);
+        fs::remove_dir_all(kit.root().join("labraft")).unwrap();
+        assert_eq!([(); 4].map(|()| poller.poll()), [false, true, false, false]);
+    }
+
+    #[test]
+    fn only_the_graded_files_of_the_tested_modules_count_as_code() {
+        let (_folder, kit) = small_kit();
+        let changes_code = |path: &str| {
+            let before = Snapshot::take(&kit);
+            write(&kit, path, "new");
+            !before.has_same_code(&Snapshot::take(&kit), &["labraft/src/raft"].into())
+        };
+        for path in
+            ["raft/notes.txt", "raft/.old/log.rs", "raft_old.rs", "#raft.rs#", "../../labkv/src/server.rs"]
+        {
+            assert!(!changes_code(&format!("labraft/src/{path}")), "{path}");
+        }
+        assert!(changes_code(RAFT));
+        assert!(changes_code("labraft/src/raft/log.rs"));
+    }
+}
