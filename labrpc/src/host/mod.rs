@@ -1,10 +1,13 @@
 //! The real operating system underneath a simulation.
 //!
-//! `interpose.rs` hides it from simulated code on Linux; `macos.rs` and `windows.rs` hide its randomness and clocks.
-//! `allocator.rs` saves most calls to its allocator, and `meter.rs` counts the others. `parent.rs` ends an orphaned
-//! process. The other files detect and locate stuck threads.
+//! `interpose.rs` (Linux), `macos.rs`, `posix.rs` (both) and `windows.rs` hide its randomness, clocks and threads from
+//! simulated code, and `forbidden.rs` fails a run that starts a real thread or waits in real time. `allocator.rs` saves
+//! most calls to its allocator, and `meter.rs` counts the others. `parent.rs` ends an orphaned process. The other files
+//! detect and locate stuck threads.
 
 mod allocator;
+#[cfg(any(target_os = "linux", target_os = "macos", windows))]
+mod forbidden;
 mod frames;
 #[cfg(target_os = "linux")]
 mod interpose;
@@ -14,6 +17,8 @@ mod meter;
 #[cfg(target_os = "linux")]
 mod os_thread;
 mod parent;
+#[cfg(any(target_os = "linux", target_os = "macos"))]
+mod posix;
 #[cfg(target_os = "linux")]
 mod signals;
 mod virtual_os;

@@ -9,15 +9,13 @@
 use std::mem::{self, MaybeUninit};
 use std::ptr;
 use std::sync::{Once, OnceLock};
-use std::time::Duration;
 
 use super::frames::students_frames;
 use super::os_thread::ASK;
-use super::watchdog::{Suspicion, Vitals, end_process};
+use super::watchdog::{Suspicion, Vitals, report_fatal};
 use crate::constants::STACK_BYTES;
-use crate::failure::{Cause, Failure};
-use crate::kernel::{Kernel, current};
-use crate::location::Place;
+use crate::failure::Cause;
+use crate::kernel::current;
 
 /// Stack size for signal handlers. Reporting a stack overflow resolves addresses to source lines, which
 /// needs a lot of stack.
@@ -114,17 +112,6 @@ fn is_in_guard(limit: usize, page_bytes: usize, address: usize) -> bool {
 fn page_bytes() -> usize {
     // SAFETY: this only queries a value that is available on every Linux system.
     unsafe { libc::sysconf(libc::_SC_PAGESIZE) as usize }
-}
-
-/// Terminates the process with a report on the running thread.
-fn report_fatal(kernel: &Kernel, cause: impl FnOnce(Place) -> Cause) -> ! {
-    let mut place = kernel.place_of_last_operation();
-    if kernel.is_outside() {
-        place.thread = "the kit".into();
-    }
-    let failure = Failure { at: Duration::from_nanos(kernel.now()), cause: cause(place) };
-    let vitals = Vitals::here().expect("a simulation is watched while it runs");
-    end_process(&vitals.fatal(failure));
 }
 
 #[cfg(test)]

@@ -8,12 +8,14 @@ use crate::kernel::{Kernel, current};
 use crate::sim::here;
 
 static IS_INTERCEPTING: AtomicBool = AtomicBool::new(cfg!(target_os = "linux"));
+static IS_SEEDING: AtomicBool = AtomicBool::new(cfg!(target_os = "linux"));
 
-/// Sets whether std's calls are intercepted in simulations.
-pub(crate) fn intercept_std(is_on: bool) {
+/// Intercepts std's calls in simulations from now on. Unless `is_seeding`, std keeps its real randomness and clocks.
+pub(crate) fn intercept_std(is_seeding: bool) {
     #[cfg(windows)]
     super::windows::replace_imports();
-    IS_INTERCEPTING.store(is_on, Ordering::Relaxed);
+    IS_INTERCEPTING.store(true, Ordering::Relaxed);
+    IS_SEEDING.store(is_seeding, Ordering::Relaxed);
 }
 
 /// Returns the kernel if the caller is simulated code, and `None` if its call must reach the operating system.
@@ -21,14 +23,18 @@ pub(super) fn simulation() -> Option<Current<Kernel>> {
     IS_INTERCEPTING.load(Ordering::Relaxed).then(current)?.filter(|kernel| !kernel.is_outside())
 }
 
+fn seeded_simulation() -> Option<Current<Kernel>> {
+    simulation().filter(|_| IS_SEEDING.load(Ordering::Relaxed))
+}
+
 /// Returns bytes that depend only on the seed, if the caller is simulated code.
 pub(super) fn random_bytes(length: usize) -> Option<Vec<u8>> {
-    let (sim, mut bytes) = (simulation().and_then(|_| here())?, vec![0; length]);
+    let (sim, mut bytes) = (seeded_simulation().and_then(|_| here())?, vec![0; length]);
     sim.fill_random(&mut bytes);
     Some(bytes)
 }
 
 /// Returns the time on the caller's node, if the caller is simulated code.
 pub(super) fn now() -> Option<Duration> {
-    simulation().map(|kernel| Duration::from_nanos(kernel.local_now()))
+    seeded_simulation().map(|kernel| Duration::from_nanos(kernel.local_now()))
 }

@@ -10,7 +10,7 @@
 //!   such as a timeout on a std channel, in a loop that does call into labrpc.
 //!
 //! Windows has the first of these checks. Otherwise, outside Linux, a simulation is stuck once it has not called into
-//! labrpc for 15 seconds of real time, by default.
+//! labrpc for 15 seconds of real time, by default. There, `forbidden.rs` detects real-time waits.
 //!
 //! A stuck thread cannot be unwound, so the watchdog terminates the process. The report goes to the hook set with
 //! [`on_fatal`].
@@ -24,8 +24,9 @@ use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
 use std::time::Duration;
 
 use crate::config::Config;
-use crate::failure::Failure;
-use crate::kernel::ProgressCounter;
+use crate::failure::{Cause, Failure};
+use crate::kernel::{Kernel, ProgressCounter};
+use crate::location::Place;
 
 /// The interval between watchdog checks.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -84,6 +85,17 @@ pub(super) fn end_process(fatal: &Fatal) -> ! {
         None => eprintln!("{}: {}", fatal.label, fatal.failure),
     }
     std::process::exit(EXIT_CODE);
+}
+
+/// Terminates the process with a report on the running thread.
+pub(super) fn report_fatal(kernel: &Kernel, cause: impl FnOnce(Place) -> Cause) -> ! {
+    let mut place = kernel.place_of_last_operation();
+    if kernel.is_outside() {
+        place.thread = "the kit".into();
+    }
+    let failure = Failure { at: Duration::from_nanos(kernel.now()), cause: cause(place) };
+    let vitals = Vitals::here().expect("a simulation is watched while it runs");
+    end_process(&vitals.fatal(failure));
 }
 
 /// The reason the watchdog is requesting a report from a simulation.

@@ -1,27 +1,39 @@
-//! The calls to Windows: std's hash keys and clocks, a thread's CPU time, and the end of another process.
+//! The calls to Windows: std's hash keys, clocks, threads and waits, a thread's CPU time, and the end of a process.
 //!
 //! This is one of the few files with `unsafe` code. std calls a DLL's function through a slot in the program's import
 //! table, `__imp_NAME`. Replacing the slots at run time needs nothing special from the linker.
 
 #![allow(unsafe_code)]
 
+use std::ffi::c_void;
 use std::mem::transmute;
 use std::os::windows::io::{AsRawHandle, HandleOrNull, OwnedHandle, RawHandle};
+use std::ptr::null_mut;
 use std::sync::Once;
 use std::sync::atomic::AtomicPtr;
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
 
-use super::virtual_os;
+use super::forbidden::{REAL_THREAD, note_timed_wait, refuse, skip_sleep};
+use super::virtual_os::{self, simulation};
+
+/// The timeout of a wait that has none.
+const INFINITE: u32 = u32::MAX;
 
 /// Hundreds of nanoseconds, as the low and the high half.
 type FileTime = [u32; 2];
 
-// With this declaration, the slot exists even if std stops using it.
+// With these declarations, the slots exist even if std stops using them.
 #[link(name = "bcryptprimitives", kind = "raw-dylib")]
 unsafe extern "system" {
     #[expect(dead_code)]
     fn ProcessPrng(buffer: *mut u8, length: usize) -> i32;
+}
+
+#[link(name = "api-ms-win-core-synch-l1-2-0", kind = "raw-dylib")]
+unsafe extern "system" {
+    #[expect(dead_code)]
+    fn WaitOnAddress(address: *const c_void, expected: *const c_void, size: usize, milliseconds: u32) -> i32;
 }
 
 #[link(name = "kernel32")]
@@ -30,6 +42,7 @@ unsafe extern "system" {
     safe fn OpenProcess(access: u32, inherit: i32, id: u32) -> HandleOrNull;
     safe fn OpenThread(access: u32, inherit: i32, id: u32) -> HandleOrNull;
     safe fn QueryPerformanceFrequency(ticks: &mut i64) -> i32;
+    safe fn SetLastError(code: u32);
     fn GetThreadTimes(
         thread: RawHandle,
         created: &mut FileTime,
@@ -45,13 +58,21 @@ unsafe extern "system" {
     static __imp_ProcessPrng: AtomicPtr<()>;
     static __imp_QueryPerformanceCounter: AtomicPtr<()>;
     static __imp_GetSystemTimePreciseAsFileTime: AtomicPtr<()>;
+    static __imp_CreateThread: AtomicPtr<()>;
+    static __imp_CreateWaitableTimerExW: AtomicPtr<()>;
+    static __imp_Sleep: AtomicPtr<()>;
+    static __imp_WaitOnAddress: AtomicPtr<()>;
 }
 
-static REAL_RANDOM: AtomicPtr<()> = AtomicPtr::new(std::ptr::null_mut());
-static REAL_COUNTER: AtomicPtr<()> = AtomicPtr::new(std::ptr::null_mut());
-static REAL_DATE: AtomicPtr<()> = AtomicPtr::new(std::ptr::null_mut());
+static REAL_RANDOM: AtomicPtr<()> = AtomicPtr::new(null_mut());
+static REAL_COUNTER: AtomicPtr<()> = AtomicPtr::new(null_mut());
+static REAL_DATE: AtomicPtr<()> = AtomicPtr::new(null_mut());
+static REAL_CREATE_THREAD: AtomicPtr<()> = AtomicPtr::new(null_mut());
+static REAL_CREATE_TIMER: AtomicPtr<()> = AtomicPtr::new(null_mut());
+static REAL_SLEEP: AtomicPtr<()> = AtomicPtr::new(null_mut());
+static REAL_WAIT: AtomicPtr<()> = AtomicPtr::new(null_mut());
 
-/// Routes std's calls through the functions below. A slot that cannot be replaced makes the self-test fail.
+/// Routes std's calls through the functions below. If the table cannot be written, the self-test fails.
 pub(super) fn replace_imports() {
     const PAGE_READWRITE: u32 = 4;
     static REPLACED: Once = Once::new();
@@ -62,6 +83,10 @@ pub(super) fn replace_imports() {
             (&__imp_ProcessPrng, &REAL_RANDOM, random as *mut ()),
             (&__imp_QueryPerformanceCounter, &REAL_COUNTER, counter as *mut ()),
             (&__imp_GetSystemTimePreciseAsFileTime, &REAL_DATE, date as *mut ()),
+            (&__imp_CreateThread, &REAL_CREATE_THREAD, create_thread as *mut ()),
+            (&__imp_CreateWaitableTimerExW, &REAL_CREATE_TIMER, create_timer as *mut ()),
+            (&__imp_Sleep, &REAL_SLEEP, sleep as *mut ()),
+            (&__imp_WaitOnAddress, &REAL_WAIT, wait_on_address as *mut ()),
         ] {
             let mut protection = 0;
             if VirtualProtect(slot.as_ptr(), size_of_val(slot), PAGE_READWRITE, &mut protection) != 0 {
@@ -114,6 +139,80 @@ unsafe extern "system" fn date(time: *mut FileTime) {
     }
 }
 
+/// Returns the null handle with which a function reports that it has failed.
+fn access_denied() -> RawHandle {
+    const ERROR_ACCESS_DENIED: u32 = 5;
+    SetLastError(ERROR_ACCESS_DENIED);
+    null_mut()
+}
+
+unsafe extern "system" fn create_thread(
+    attributes: *const c_void,
+    stack_bytes: usize,
+    start: *const c_void,
+    argument: *const c_void,
+    flags: u32,
+    id: *mut u32,
+) -> RawHandle {
+    type Real = unsafe extern "system" fn(
+        *const c_void,
+        usize,
+        *const c_void,
+        *const c_void,
+        u32,
+        *mut u32,
+    ) -> RawHandle;
+    if let Some(kernel) = simulation() {
+        refuse(&kernel, REAL_THREAD);
+        return access_denied();
+    }
+    // SAFETY: the real function has this signature, and the caller guarantees that the arguments are valid.
+    unsafe {
+        let real = transmute::<*mut (), Real>(REAL_CREATE_THREAD.load(SeqCst));
+        real(attributes, stack_bytes, start, argument, flags, id)
+    }
+}
+
+/// std sleeps on a timer if it can create one, and otherwise calls `Sleep`.
+unsafe extern "system" fn create_timer(
+    attributes: *const c_void,
+    name: *const u16,
+    flags: u32,
+    access: u32,
+) -> RawHandle {
+    type Real = unsafe extern "system" fn(*const c_void, *const u16, u32, u32) -> RawHandle;
+    if simulation().is_some() {
+        return access_denied();
+    }
+    // SAFETY: the real function has this signature, and the caller guarantees that the arguments are valid.
+    unsafe { transmute::<*mut (), Real>(REAL_CREATE_TIMER.load(SeqCst))(attributes, name, flags, access) }
+}
+
+extern "system" fn sleep(milliseconds: u32) {
+    type Real = extern "system" fn(u32);
+    // `Sleep(0)` only yields the processor. parking_lot calls it when a lock is contended, as in correct code.
+    match simulation().filter(|_| milliseconds > 0) {
+        Some(kernel) => skip_sleep(&kernel),
+        // SAFETY: the real function has this signature.
+        None => unsafe { transmute::<*mut (), Real>(REAL_SLEEP.load(SeqCst))(milliseconds) },
+    }
+}
+
+/// std's locks, condition variables and thread parking wait with this function.
+unsafe extern "system" fn wait_on_address(
+    address: *const c_void,
+    expected: *const c_void,
+    size: usize,
+    milliseconds: u32,
+) -> i32 {
+    type Real = unsafe extern "system" fn(*const c_void, *const c_void, usize, u32) -> i32;
+    if milliseconds != INFINITE {
+        note_timed_wait();
+    }
+    // SAFETY: the real function has this signature, and the caller guarantees that the arguments are valid.
+    unsafe { transmute::<*mut (), Real>(REAL_WAIT.load(SeqCst))(address, expected, size, milliseconds) }
+}
+
 /// An OS thread whose CPU time another thread can read.
 #[derive(Debug)]
 pub(super) struct OsThread(Option<OwnedHandle>);
@@ -142,7 +241,7 @@ pub(super) fn wait_for_exit(id: u32) -> bool {
     const ERROR_INVALID_PARAMETER: i32 = 87;
     match OwnedHandle::try_from(OpenProcess(SYNCHRONIZE, 0, id)) {
         // SAFETY: the handle is open.
-        Ok(process) => unsafe { WaitForSingleObject(process.as_raw_handle(), u32::MAX) == 0 },
+        Ok(process) => unsafe { WaitForSingleObject(process.as_raw_handle(), INFINITE) == 0 },
         Err(_) => std::io::Error::last_os_error().raw_os_error() == Some(ERROR_INVALID_PARAMETER),
     }
 }

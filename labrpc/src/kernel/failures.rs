@@ -66,9 +66,25 @@ impl Kernel {
 
     /// Records that simulated code made a forbidden operating system call at `line`. std is about to panic as a
     /// result, and `what` replaces the panic message.
-    #[cfg(target_os = "linux")]
+    #[cfg(any(target_os = "linux", target_os = "macos", windows))]
     pub(crate) fn note_refused(&self, what: &'static str, line: String) {
         *self.termination.refused.borrow_mut() = Some((what, line));
+    }
+
+    /// Fails the run for a forbidden call after which std does not panic, with the same report as if it did. The call
+    /// cannot unwind, so the thread stops at its next operation.
+    #[cfg(windows)]
+    pub(crate) fn fail_by_refusal(&self, what: &'static str, line: String) {
+        self.note_refused(what, line);
+        self.fail_by_panic(&what);
+        self.termination.has_refused.set(true);
+        self.running.until_preempted.set(1);
+    }
+
+    /// True after [`Kernel::fail_by_refusal`].
+    #[cfg(windows)]
+    pub(crate) fn has_refused(&self) -> bool {
+        self.termination.has_refused.get()
     }
 
     /// Describes a run in which no thread can ever run again.

@@ -77,6 +77,10 @@ impl Kernel {
         if std::thread::panicking() {
             return Mode::Unwinding;
         }
+        #[cfg(windows)]
+        if self.has_refused() {
+            self.wait_for_the_end();
+        }
         self.pulse.beat(self.now());
         let interval = self.random.borrow_mut().range(1..u64::from(2 * self.preemption_mean));
         self.running.until_preempted.set(interval as u32);

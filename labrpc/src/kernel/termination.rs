@@ -16,6 +16,9 @@ pub(super) struct Termination {
     pub(super) panics: RefCell<Vec<ThreadPanic>>,
     /// The message and line to substitute into std's next panic.
     pub(super) refused: RefCell<Option<(&'static str, String)>>,
+    /// True if the run has failed for a forbidden call, whose thread has yet to stop.
+    #[cfg(windows)]
+    pub(super) has_refused: Cell<bool>,
     /// The `todo!`s that threads reached, or `None` if the run is configured to fail on a `todo!`.
     pub(super) unwritten: Option<RefCell<Vec<Failure>>>,
 }
@@ -28,6 +31,8 @@ impl Termination {
             panicked: RefCell::default(),
             panics: RefCell::default(),
             refused: RefCell::default(),
+            #[cfg(windows)]
+            has_refused: Cell::new(false),
             unwritten: allow_unwritten.then(RefCell::default),
         }
     }
