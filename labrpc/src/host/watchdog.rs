@@ -19,6 +19,7 @@
 #![cfg_attr(not(target_os = "linux"), allow(dead_code, unused_imports))]
 
 use std::cell::RefCell;
+use std::io::{self, Write};
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError};
 use std::time::Duration;
@@ -61,7 +62,7 @@ static HOOK: OnceLock<Hook> = OnceLock::new();
 /// exceeding a memory limit.
 ///
 /// The process exits when the hook returns. Only the first call has an effect. Without a hook, the failure
-/// goes to standard error.
+/// goes to standard error. In a test, write to [`io::stderr`] directly, because output that libtest has captured is lost.
 ///
 /// This starts the watchdog thread, so restrictions later placed on the calling thread, such as a sandbox, do not
 /// apply to it.
@@ -82,7 +83,8 @@ pub(super) fn end_process(fatal: &Fatal) -> ! {
     IS_ENDING.store(true, Ordering::Relaxed);
     match HOOK.get() {
         Some(hook) => hook(fatal),
-        None => eprintln!("{}: {}", fatal.label, fatal.failure),
+        // libtest would capture `eprintln!` until the test returns, which it never does.
+        None => _ = writeln!(io::stderr(), "{}: {}", fatal.label, fatal.failure),
     }
     std::process::exit(EXIT_CODE);
 }

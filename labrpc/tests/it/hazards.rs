@@ -24,7 +24,7 @@ const HAZARD: &str = "LABRPC_HAZARD";
 fn last_words(hazard: &str) -> String {
     let program = std::env::current_exe().expect("this program has a path");
     let output = Command::new(program)
-        .args(["--exact", "hazards::child", "--nocapture"])
+        .args(["--exact", "hazards::child"])
         .env(HAZARD, hazard)
         .output()
         .expect("this program can be run");

@@ -117,12 +117,12 @@ fn end_with_report(fatal: &Fatal) {
     let Some(request) = request else {
         // `cargo test` runs several tests concurrently.
         let catalog = Catalog::load().expect("the build script has read it");
-        match catalog.test(&fatal.label) {
-            Some(test) => {
-                eprint!("{}", report(test, seed, &violation, RunDetails::default(), entry.replay_suffix))
-            }
-            None => eprint!("{}", violation.seen),
-        }
+        let text = match catalog.test(&fatal.label) {
+            Some(test) => report(test, seed, &violation, RunDetails::default(), entry.replay_suffix),
+            None => violation.seen,
+        };
+        // libtest would capture `eprint!` until the test returns, which it never does.
+        let _ = io::stderr().write_all(text.as_bytes());
         return;
     };
     let run = RunSpec::new(&entry.test, &entry.scenario);
