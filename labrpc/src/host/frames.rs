@@ -8,7 +8,10 @@ use crate::location::tidy;
 /// library.
 pub(crate) fn own_frames() -> Vec<String> {
     let trace = Backtrace::force_capture().to_string();
-    let places = trace.lines().filter_map(|line| line.trim().strip_prefix("at "));
+    // A frame's location is on the line after its function.
+    let frames =
+        trace.lines().zip(trace.lines().skip(1)).filter(|(function, _)| !is_allocator_shim(function));
+    let places = frames.filter_map(|(_, line)| line.trim().strip_prefix("at "));
     let own = places.map(|place| tidy(place).trim_start_matches("./").to_owned()).filter(|place| {
         // Paths that start with `src/` belong to this crate when it is built from its own directory.
         let others = ["/rustc/", "/rustlib/", "/.cargo/registry/", "labrpc/src/"]
@@ -19,6 +22,11 @@ pub(crate) fn own_frames() -> Vec<String> {
     let mut frames = Vec::from_iter(own);
     frames.dedup();
     frames
+}
+
+/// True for the functions that `#[global_allocator]` generates. They have the location of its `static`, in any crate.
+fn is_allocator_shim(function: &str) -> bool {
+    ["__rust_alloc", "__rust_realloc", "__rust_dealloc"].iter().any(|name| function.contains(name))
 }
 
 /// The first few of [`own_frames`].

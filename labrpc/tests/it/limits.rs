@@ -1,6 +1,7 @@
 //! The limits on work and memory, and on a worker's lifetime.
 
-use std::process::Command;
+use std::hint::black_box;
+use std::process::{Command, Output};
 
 use labrpc::limits::Limits;
 use labrpc::sync::{Arc, Mutex};
@@ -72,18 +73,21 @@ fn saving_a_long_log_again_and_again_is_work() {
 const TASK: &str = "LABRPC_WORKER";
 const WORKER: [&str; 3] = ["--exact", "limits::worker", "--nocapture"];
 
+/// Runs `allocate` on a node, with a memory limit of 5 MB.
+fn run_with_memory_limit(allocate: fn()) {
+    let mut limits = Limits::NONE;
+    limits.memory = 5_000_000;
+    labrpc::run_with_limits(&Config::new(1), limits, move |world| {
+        start_plain(&world, world.add_node("S0"), allocate)
+    });
+}
+
 #[test]
 fn worker() {
     match std::env::var(TASK).as_deref() {
-        Ok("allocate") => {
-            let mut limits = Limits::NONE;
-            limits.memory = 5_000_000;
-            labrpc::run_with_limits(&Config::new(1), limits, |world| {
-                start_plain(&world, world.add_node("S0"), || {
-                    _ = std::hint::black_box(vec![vec![1_u8; 1_000]; 10_000])
-                });
-            });
-        }
+        Ok("alloc") => run_with_memory_limit(|| _ = black_box(vec![vec![1_u8; 1_000]; 10_000])),
+        Ok("alloc_zeroed") => run_with_memory_limit(|| _ = black_box(vec![0_u8; 10_000_000])),
+        Ok("realloc") => run_with_memory_limit(|| black_box(&mut vec![1_u8; 1_000]).reserve(10_000_000)),
         Ok("linger") => {
             labrpc::exit_with_parent();
             std::thread::sleep(ms(60_000));
@@ -92,12 +96,21 @@ fn worker() {
     }
 }
 
-#[test]
-fn exceeding_the_memory_limit_names_the_node() {
+fn run_worker(task: &str) -> Output {
     let program = std::env::current_exe().expect("this program has a path");
-    let output = Command::new(program).args(WORKER).env(TASK, "allocate").output().expect("it can be run");
-    let text = String::from_utf8_lossy(&output.stderr);
-    assert!(!output.status.success() && text.contains("5 MB") && text.contains("node S0"), "{text}");
+    Command::new(program).args(WORKER).env(TASK, task).output().expect("it can be run")
+}
+
+#[test]
+fn exceeding_the_memory_limit_names_the_node_and_the_line() {
+    for task in ["alloc", "alloc_zeroed", "realloc"] {
+        let output = run_worker(task);
+        let text = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success() && text.contains("5 MB") && text.contains("node S0"), "{text}");
+        // The global allocator is declared in `main.rs`.
+        let first_frame = text.lines().find(|line| line.contains("the last allocation"));
+        assert!(first_frame.is_some_and(|line| line.contains("it/limits.rs:")), "{text}");
+    }
 }
 
 #[cfg(unix)]
