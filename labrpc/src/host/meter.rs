@@ -47,8 +47,10 @@ impl Meter {
     }
 
     /// Returns if the allocation is the test's or the kernel's. The next one on another node then ends the run.
+    ///
+    /// An allocator must not unwind. With this ABI, a panic in the report or in its hook aborts the process instead.
     #[cold]
-    fn exceeded(&self) {
+    extern "C" fn exceeded(&self) {
         let Some(sim) = here().filter(|_| !is_ending()) else { return };
         let kernel = &sim.kernel;
         if kernel.my_node() == NodeId::TESTER || !kernel.can_describe() || !sim.nodes.can_describe() {

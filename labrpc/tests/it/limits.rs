@@ -88,6 +88,10 @@ fn worker() {
         Ok("alloc") => run_with_memory_limit(|| _ = black_box(vec![vec![1_u8; 1_000]; 10_000])),
         Ok("alloc_zeroed") => run_with_memory_limit(|| _ = black_box(vec![0_u8; 10_000_000])),
         Ok("realloc") => run_with_memory_limit(|| black_box(&mut vec![1_u8; 1_000]).reserve(10_000_000)),
+        Ok("panicking_hook") => {
+            labrpc::on_fatal(|_| panic!("the hook fails"));
+            run_with_memory_limit(|| _ = black_box(vec![1_u8; 10_000_000]));
+        }
         Ok("linger") => {
             labrpc::exit_with_parent();
             std::thread::sleep(ms(60_000));
@@ -111,6 +115,15 @@ fn exceeding_the_memory_limit_names_the_node_and_the_line() {
         let first_frame = text.lines().find(|line| line.contains("the last allocation"));
         assert!(first_frame.is_some_and(|line| line.contains("it/limits.rs:")), "{text}");
     }
+}
+
+#[cfg(unix)]
+#[test]
+fn a_panic_in_the_memory_report_does_not_unwind_through_the_allocator() {
+    use std::os::unix::process::ExitStatusExt;
+
+    const SIGABRT: i32 = 6;
+    assert_eq!(run_worker("panicking_hook").status.signal(), Some(SIGABRT));
 }
 
 #[cfg(unix)]
