@@ -38,8 +38,8 @@ mod waits {
     /// timing them makes the verdict independent of the machine's speed.
     const WAITS_MAX: u32 = 30;
 
-    /// One millisecond of virtual time.
-    const WINDOW: Nanos = 1_000_000;
+    /// Ten milliseconds of virtual time.
+    const WINDOW: Nanos = 10_000_000;
 
     thread_local! {
         /// The start of the current window, and the number of waits in it. Each run has its own OS thread.
