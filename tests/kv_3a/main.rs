@@ -19,8 +19,6 @@ use harness::{
 };
 use labrpc::{Effect, InFlight, Kinds, Leg, LinkRule, Links, Moment, Stalls};
 
-harness::use_caching_allocator!();
-
 // The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/kv_3a.rs"));
 

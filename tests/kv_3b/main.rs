@@ -15,8 +15,6 @@ use harness::nemesis::scaled_stalls;
 use harness::{Graded, KvCluster, Load, Use, node_of, rule};
 use labrpc::{Effect, Kinds, Leg, LinkRule, Links, Stalls};
 
-harness::use_caching_allocator!();
-
 // The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/kv_3b.rs"));
 

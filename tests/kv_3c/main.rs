@@ -12,8 +12,6 @@ use harness::nemesis::scaled_stalls;
 use harness::{Graded, Load, node_of};
 use labrpc::{Effect, Leg, LinkRule, Links, Stalls};
 
-harness::use_caching_allocator!();
-
 // The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/kv_3c.rs"));
 

@@ -11,8 +11,6 @@ use std::time::Duration;
 use harness::{Graded, KvCluster};
 use labrpc::{InFlight, Leg, Moment};
 
-harness::use_caching_allocator!();
-
 // The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/kv_3d.rs"));
 

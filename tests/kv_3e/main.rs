@@ -13,8 +13,6 @@ use std::time::Duration;
 use harness::{Graded, Interruption, LEASE, Programs};
 use labrpc::{Effect, Kinds, Leg, LinkRule, Links};
 
-harness::use_caching_allocator!();
-
 // The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/kv_3e.rs"));
 

@@ -18,8 +18,6 @@ use harness::{Cluster, Graded, Mix, node_of};
 use labraft::ServerId;
 use labrpc::{Effect, Leg, LinkRule, Links, Stalls};
 
-harness::use_caching_allocator!();
-
 // The `#[test]` functions, one for each of this stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/raft_2e.rs"));
 

@@ -14,8 +14,6 @@ use harness::{Graded, Load, rule};
 use labrpc::{Effect, Leg};
 use labshard::{ExecuteArgs, InstallArgs, SHARDS};
 
-harness::use_caching_allocator!();
-
 // The `#[test]` functions, one for each of the stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/shard_4a.rs"));
 

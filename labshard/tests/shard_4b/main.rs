@@ -14,8 +14,6 @@ use harness::{Graded, Load, MOVE_PAUSE};
 use labrpc::{Effect, InFlight, Leg, Moment, Request};
 use labshard::{DeleteArgs, ExecuteArgs, FreezeArgs, InstallArgs, SHARDS};
 
-harness::use_caching_allocator!();
-
 // The `#[test]` functions, one for each of the stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/shard_4b.rs"));
 

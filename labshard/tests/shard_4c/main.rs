@@ -10,8 +10,6 @@ use harness::shard::{LIST, Retried, Setup, ShardCluster, X, Y, Z};
 use harness::{Graded, rule};
 use labshard::SHARDS;
 
-harness::use_caching_allocator!();
-
 // The `#[test]` functions, one for each of the stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/shard_4c.rs"));
 

@@ -14,8 +14,6 @@ use harness::{Graded, Load, TRANSACTION_TIME};
 use labrpc::{Effect, InFlight, Leg, Moment, Request};
 use labshard::transactions::{PrepareArgs, ResolveArgs};
 
-harness::use_caching_allocator!();
-
 // The `#[test]` functions, one for each of the stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/shard_4d.rs"));
 

@@ -14,8 +14,6 @@ use labrpc::{Effect, Leg};
 use labshard::ShardId;
 use labshard::transactions::{DecideArgs, PrepareArgs, ResolveArgs};
 
-harness::use_caching_allocator!();
-
 // The `#[test]` functions, one for each of the stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/shard_4e.rs"));
 

@@ -10,8 +10,6 @@ use harness::shard::{Client, Decisions, Job, Retried, Returned, Setup, ShardClus
 use harness::{Graded, Load};
 use labshard::transactions::{DecideArgs, PrepareArgs, ResolveArgs};
 
-harness::use_caching_allocator!();
-
 // The `#[test]` functions, one for each of the stage's entries in `catalog.toml`.
 include!(concat!(env!("OUT_DIR"), "/shard_4f.rs"));
 

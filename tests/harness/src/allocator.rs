@@ -1,8 +1,8 @@
-//! Lets a stage's test program choose the simulator's memory allocator.
+//! Installs the simulator's memory allocator in a test program.
 
 /// Makes [`labrpc::CachingAllocator`] the program's global allocator, which speeds up its runs and limits their memory.
 ///
-/// A program can have only one global allocator, so the harness leaves this choice to each program.
+/// A stage need not call this: its [generated tests](labgrading::write_tests) do, unless it declares a global allocator.
 #[macro_export]
 macro_rules! use_caching_allocator {
     () => {

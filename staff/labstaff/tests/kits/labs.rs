@@ -23,6 +23,29 @@ fn catalogue(entries: &str) -> String {
     read(&workspace().join("tests/catalog.toml")) + entries
 }
 
+/// A course's own stage has the memory limit. Its report survives libtest's output capture, and starts at the student's line.
+fn check_memory_limit(kit: &Path) {
+    let growing = "pub fn serve(_: u64, _: impl Fn(u64)) -> labrpc::Handlers {\n\
+                   std::hint::black_box(vec![0_u8; 1 << 30]);\nlabrpc::Handlers::new()\n}\n";
+    fs::write(kit.join("labtoy/src/toy.rs"), growing).expect("it can be written");
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.current_dir(kit).env("CARGO_TARGET_DIR", target().join("copies"));
+    cargo.args([
+        "test",
+        "--package",
+        "labtoy",
+        "--features",
+        "reference-raft",
+        "--test",
+        "toy_9a",
+        "fault_storm",
+    ]);
+    let output = cargo.output().expect("cargo can be run");
+    let report = String::from_utf8_lossy(&output.stderr).split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(report.contains("exceeded its memory limit"), "{report}");
+    assert!(report.contains("thread 'main', at labtoy/src/toy.rs:2:"), "{report}");
+}
+
 #[test]
 fn a_lab_and_a_stage_are_added_by_their_files_and_their_entries() {
     let toy = workspace().join("staff/labstaff/tests/kits/toy");
@@ -56,6 +79,7 @@ fn a_lab_and_a_stage_are_added_by_their_files_and_their_entries() {
     let (exit, said, _) = cargo_lab(kit, &["test", "9a", "--raft", "reference"]);
     assert_eq!(exit, 1);
     assert!(said.contains("a mark never falls") && said.contains(" --keep "), "{said}");
+    check_memory_limit(kit);
     fs::copy(toy.join("labtoy/src/toy.rs"), kit.join("labtoy/src/toy.rs")).expect("it can be copied");
 
     // Student kits include them, without the reference.
