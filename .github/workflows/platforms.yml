@@ -5,6 +5,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_dispatch:
 
 permissions:
   contents: read
@@ -23,6 +24,7 @@ jobs:
           - { os: ubuntu-24.04, rust: "1.89" }
           - { os: ubuntu-24.04-arm, rust: stable }
           - { os: macos-15, rust: stable }
+          - { os: xcode-27, rust: stable }
           - { os: windows-2025, rust: stable }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 60
@@ -45,11 +47,30 @@ jobs:
           cargo lab doctor
           cargo lab test 2a --json >grades.json || [ $? -eq 1 ]
           jq --exit-status '[.tests[].class] | unique == ["not-started"]' grades.json
+      - name: Run a scenario
+        if: ${{ !cancelled() }}
+        run: cargo lab play handouts/scenarios/figure-8.scenario --check --solution
       - name: Grade a service with a HashMap in its snapshot
+        if: ${{ !cancelled() }}
         run: |
           cp staff/variants/one_thread_kv/*.rs staff/solutions/kv/
           cargo lab test 3b --solution --seeds 2
+      - name: Grade runaway code
+        if: ${{ !cancelled() }}
+        run: |
+          perl -pi.old -e '$_ .= "hazard();" if /fn request_vote\(/' staff/solutions/raft/election.rs
+          cat staff/ci/cross/hazards.rs >>staff/solutions/raft/election.rs
+          expect() {
+            HAZARD=$1 cargo lab test 2a::vote_table --solution --seeds 1 --json >grades.json || [ $? -eq 1 ]
+            jq --exit-status --arg text "$2" '.tests[0].report | debug | gsub("\\s+"; " ") | contains($text)' grades.json
+          }
+          expect sleep_and_lock "std::thread::sleep blocks all servers"
+          expect spawn "std::thread::spawn starts a real thread"
+          expect memory "exceeded its memory limit"
+          expect loop "is in an endless loop"
+          expect recursion "overflowed its stack"
       - uses: actions/upload-artifact@v7
+        if: ${{ !cancelled() }}
         with:
           name: ${{ matrix.os }}-${{ matrix.rust }}
           path: hashes.txt
@@ -69,6 +90,7 @@ jobs:
 
   compare:
     needs: grade
+    if: ${{ !cancelled() }}
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/download-artifact@v8
