@@ -1,6 +1,7 @@
 //! Reads and edits a `Cargo.toml`, preserving its comments.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use toml_edit::{Array, DocumentMut, Item, TableLike, Value};
 
@@ -34,21 +35,41 @@ pub(super) fn table<'a>(root: &'a mut DocumentMut, name: &str) -> Result<&'a mut
     item.and_then(Item::as_table_like_mut).ok_or(format!("{ROOT} has no table `{name}`"))
 }
 
-/// The packages that a member of the workspace `root` depends on, for any purpose and platform.
-pub(super) fn dependencies<'a>(manifest: &'a DocumentMut, root: &'a DocumentMut) -> BTreeSet<&'a str> {
+/// The entries of a manifest's dependency tables, for any purpose and platform.
+fn dependency_entries<'a>(manifest: &'a DocumentMut) -> impl Iterator<Item = (&'a str, &'a Item)> {
     let entries = |item: &'a Item| item.as_table_like().into_iter().flat_map(TableLike::iter);
     let platforms = manifest.get("target").into_iter().flat_map(entries).map(|(_, platform)| platform);
     let tables = platforms.chain([manifest.as_item()]).flat_map(entries);
+    tables.filter(|(key, _)| key.ends_with("dependencies")).flat_map(move |(_, table)| entries(table))
+}
+
+/// The packages that a member of the workspace `root` depends on, for any purpose and platform.
+pub(super) fn dependencies<'a>(manifest: &'a DocumentMut, root: &'a DocumentMut) -> BTreeSet<&'a str> {
     let package = |(name, entry): (&'a str, &'a Item)| {
         let inherited =
             entry.get("workspace").and_then(|_| root.get("workspace")?.get("dependencies")?.get(name));
         inherited.unwrap_or(entry).get("package").and_then(Item::as_str).unwrap_or(name)
     };
-    tables
-        .filter(|(key, _)| key.ends_with("dependencies"))
-        .flat_map(|(_, table)| entries(table))
-        .map(package)
-        .collect()
+    dependency_entries(manifest).map(package).collect()
+}
+
+/// Removes the workspace dependencies that no member inherits. Cargo would warn about them before every command.
+pub(super) fn prune_workspace_dependencies(files: &mut BTreeMap<String, Vec<u8>>) -> Result<(), String> {
+    let mut inherited = BTreeSet::new();
+    for (path, content) in files.iter().filter(|(path, _)| Path::new(path).ends_with("Cargo.toml")) {
+        let manifest = parse(path, content)?;
+        let entries = dependency_entries(&manifest).filter(|(_, entry)| entry.get("workspace").is_some());
+        inherited.extend(entries.map(|(name, _)| name.to_owned()));
+    }
+    let mut root = parse(ROOT, &files[ROOT])?;
+    let declared = table(&mut root, "workspace.dependencies")?;
+    for name in Vec::from_iter(declared.iter().map(|(name, _)| name.to_owned())) {
+        if !inherited.contains(&name) {
+            declared.remove(&name);
+        }
+    }
+    files.insert(ROOT.into(), root.to_string().into_bytes());
+    Ok(())
 }
 
 /// The manifest at `path` without the tables that only tests and benchmarks need.
@@ -73,6 +94,17 @@ mod tests {
         let tests = "# Slow.\n[[bench]]\nname = \"a\"\n\n[target.'cfg(unix)'.dev-dependencies]\ntar.workspace = true\n\n";
         let full = [before, tests, after].concat();
         assert_eq!(without_tests("", full.as_bytes()).unwrap(), [before, after].concat().as_bytes());
+    }
+
+    #[test]
+    fn only_inherited_workspace_dependencies_remain() {
+        let kept =
+            "[dependencies]\na.workspace = true\n[workspace.dependencies]\na = '1'\nb = { package = 'c' }\n";
+        let root = format!("{kept}# For tests.\nunused = '1'\ndirect = '1'\n");
+        let member = "[target.'cfg(unix)'.build-dependencies]\nb = { workspace = true }\ndirect = '2'\n";
+        let mut files = [(ROOT.into(), root.into()), ("member/Cargo.toml".into(), member.into())].into();
+        prune_workspace_dependencies(&mut files).unwrap();
+        assert_eq!(String::from_utf8_lossy(&files[ROOT]), kept);
     }
 
     #[test]
