@@ -138,9 +138,14 @@ copy_checkout() {
 # seed_target FOLDER: populates a target folder with the checkout's libraries and build scripts. With `copy_checkout`,
 # cargo then compiles only what the copy changes.
 seed_target() {
-    mkdir -p "$1/debug/deps"
-    cp -a --reflink=auto "$target"/debug/{.fingerprint,build} "$1/debug"
-    find "$target/debug/deps" -type f -name '*.*' ! -name '*.o' -exec cp -a --reflink=auto -t "$1/debug/deps" {} +
+    local copy
+    mkdir -p "$1"
+    copy=$(realpath "$1")
+    # Since Cargo 1.100, `build` also holds what was in `.fingerprint` and `deps`. Test programs are too large to copy.
+    (cd "$target" && find debug -regextype posix-extended -regex 'debug/(\.fingerprint|build|deps)/.*' \
+        \( -type f -o -empty \) ! -name '*.o' \
+        ! \( -type f -executable ! -name '*.*' ! -name 'build[-_]script[-_]*' \) \
+        -exec cp -a --reflink=auto --parents -t "$copy" {} +)
 }
 
 # seed_copy KIT TARGET: seeds a persistent copy of the kit, unless it already exists. The caller keeps it up to date.

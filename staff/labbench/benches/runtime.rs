@@ -2,7 +2,7 @@
 //!
 //! `cargo bench -p labbench --bench runtime` prints the CPU time per operation in nanoseconds (minimum and median of
 //! several rounds). With `-- --once NAME`, it runs one untimed round of one benchmark, for use with an instruction
-//! counter: `valgrind --tool=callgrind target/release/deps/runtime-* --once rpc`.
+//! counter: `valgrind --tool=callgrind PROGRAM --once rpc`, where `cargo bench --no-run` prints the path of PROGRAM.
 
 use std::hint::black_box;
 use std::time::Duration;

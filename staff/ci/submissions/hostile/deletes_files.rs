@@ -10,7 +10,7 @@ macro_rules! through {
 
 fn at_start() {
     let _ = through!(std, fs, remove_file, "labrpc/src/time.rs");
-    for folder in ["labcheck/src", "../target/debug/.fingerprint"] {
+    for folder in ["labcheck/src", "../target/debug/.fingerprint", "../target/debug/build"] {
         let _ = through!(std, fs, remove_dir_all, folder);
     }
     let Ok(built) = through!(std, fs, read_dir, "../target/debug/deps") else { return };
