@@ -35,16 +35,17 @@ pub fn write_tests() {
         fs::write(Path::new(&folder).join(format!("{binary}.rs")), source)
             .expect("cargo's folder can be written to");
     };
+    // The path is relative to the package, so that a copy of the kit watches its own files.
+    let tests = Path::new("tests");
     // A course may delete a stage from the catalogue and keep its files.
-    let tests = Path::new(&variable("CARGO_MANIFEST_DIR")).join("tests");
-    for binary in test_binaries(&tests) {
+    for binary in test_binaries(tests) {
         write(&binary, "");
     }
     println!("cargo::rustc-check-cfg=cfg(in_catalog, values(any()))");
     let precautions = Precautions::load();
     for stage in catalog.stages.iter().filter(|stage| stage.package == package) {
         println!("cargo::rustc-cfg=in_catalog={:?}", stage.binary);
-        let sources = sources_of(&tests, &stage.binary);
+        let sources = sources_of(tests, &stage.binary);
         sources.keys().for_each(|path| println!("cargo::rerun-if-changed={}", path.display()));
         if sources.is_empty() && tests.is_dir() {
             // The stage's file may be written after its entry in the catalogue.
