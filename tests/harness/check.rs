@@ -6,6 +6,9 @@
 //!
 //! For lab 4, run `cargo doc -p labshard --no-deps --open`.
 
+// Only the stages use the harness, so plain `cargo check` would warn that the dependency is unused.
+use harness as _;
+
 // A student kit's root package has no library, so without this empty program, plain `cargo check` and `cargo build`
 // would not compile the labs.
 fn main() {}

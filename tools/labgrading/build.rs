@@ -7,6 +7,9 @@
 use std::path::Path;
 use std::{env, fs};
 
+// Without this, cargo would warn that the dependency is unused. The manifest explains it.
+use syn as _;
+
 #[allow(dead_code, unreachable_pub)]
 #[path = "src/text.rs"]
 mod text;
