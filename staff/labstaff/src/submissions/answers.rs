@@ -19,12 +19,15 @@ use crate::folder::{VARIANTS, entries, name_of};
 /// Files with fewer tokens, such as a list of modules, can be equal by chance.
 const TOKENS_MIN: usize = 100;
 
+/// The name of the reference among the [`designs`].
+pub(crate) const REFERENCE_NAME: &str = "reference";
+
 /// The files of the reference and of each complete variant, by its name.
 pub(crate) fn designs(kit: &Kit) -> Result<BTreeMap<String, Vec<SourceFile>>, Error> {
     // A course may have deleted these folders.
     let variants = entries(&kit.root().join(VARIANTS)).unwrap_or_default();
     let folders = variants.into_iter().map(|folder| (name_of(&folder), folder));
-    let folders = folders.chain([("reference".into(), kit.root().join(REFERENCE))]);
+    let folders = folders.chain([(REFERENCE_NAME.into(), kit.root().join(REFERENCE))]);
     let mut designs = BTreeMap::<_, Vec<_>>::new();
     for (name, folder) in folders.filter(|(_, folder)| folder.is_dir()) {
         for file in sources_under(&folder).map_err(|error| Error::file("read", &folder, &error))? {
@@ -74,5 +77,28 @@ fn index(kit: &Kit) -> BTreeMap<Vec<String>, String> {
 }
 
 fn tokens(code: &str) -> Option<Vec<String>> {
-    normalized(code).filter(|tokens| tokens.len() >= TOKENS_MIN)
+    normalized(code).map(without_attributes).filter(|tokens| tokens.len() >= TOKENS_MIN)
+}
+
+/// Removes outer and inner attributes, which differ between releases and do not make an answer one's own.
+fn without_attributes(tokens: Vec<String>) -> Vec<String> {
+    let (mut kept, mut depth) = (Vec::<String>::new(), 0);
+    for token in tokens {
+        let opening = match &kept[..] {
+            [.., hash, bang] if hash == "#" && bang == "!" => 2,
+            [.., hash] if hash == "#" => 1,
+            _ => 0,
+        };
+        match token.as_str() {
+            "[" if depth > 0 => depth += 1,
+            "]" if depth > 0 => depth -= 1,
+            _ if depth > 0 => {}
+            "[" if opening > 0 => {
+                kept.truncate(kept.len() - opening);
+                depth = 1;
+            }
+            _ => kept.push(token),
+        }
+    }
+    kept
 }

@@ -31,6 +31,8 @@ pub(super) struct Budget {
     pub(super) bytes: u64,
     pub(super) entries: usize,
     pub(super) skipped_bytes: u64,
+    /// Selects the entries to skip.
+    pub(super) is_skipped: fn(&str) -> bool,
 }
 
 impl Budget {
@@ -38,6 +40,7 @@ impl Budget {
         bytes: SIZE_MAX * ARCHIVES_MAX as u64,
         entries: ENTRIES_MAX * ARCHIVES_MAX,
         skipped_bytes: SKIPPED_MAX,
+        is_skipped,
     };
 
     /// The entries of an archive whose first bytes are `start`. A gzipped file that is not a tar archive is one entry.
@@ -52,7 +55,7 @@ impl Budget {
         self.bytes -= room.get();
         packed.rewind()?;
         let entries = if start.starts_with(ZIP) {
-            unzip(packed, room)?
+            unzip(packed, room, self.is_skipped)?
         } else if start.starts_with(GZIP) {
             match self.untar(GzDecoder::new(&mut packed), room) {
                 Err(error) if error.kind() != ErrorKind::FileTooLarge => {
@@ -81,7 +84,7 @@ impl Budget {
             let mut entry = entry?;
             let (kind, path) =
                 (entry.header().entry_type(), String::from_utf8_lossy(&entry.path_bytes()).into_owned());
-            if is_skipped(&path) {
+            if (self.is_skipped)(&path) {
                 let size = entry.size().saturating_add(before - room.get());
                 self.skipped_bytes = self.skipped_bytes.checked_sub(size).ok_or(ErrorKind::FileTooLarge)?;
                 room.set(size);
@@ -101,7 +104,7 @@ impl Budget {
 }
 
 /// The entries of a zip archive. Their sizes are subtracted from `room`.
-fn unzip(packed: impl Read + Seek, room: &Cell<u64>) -> io::Result<Vec<Entry>> {
+fn unzip(packed: impl Read + Seek, room: &Cell<u64>, is_skipped: fn(&str) -> bool) -> io::Result<Vec<Entry>> {
     // This also limits the archive's directory, which is read into memory.
     let packed_room = Cell::new(SIZE_MAX);
     let mut archive = ZipArchive::new(Limited { source: packed, room: &packed_room })?;

@@ -15,11 +15,16 @@ const UNRESOLVED: [&str; 2] = ["E0432", "E0433"];
 /// rustc's codes for a method, a field or a trait that a type lacks, or keeps private.
 const NO_MEMBER: [&str; 6] = ["E0061", "E0277", "E0599", "E0609", "E0616", "E0624"];
 
+/// rustc's codes for an unknown trait, type, struct, value, pattern or field, and for a field that is not initialized.
+const UNDEFINED: [&str; 7] = ["E0405", "E0412", "E0422", "E0425", "E0531", "E0560", "E0063"];
+
 /// Why code that does not compile here may have compiled for the student.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum BuildDoubt {
     MissingModule,
+    /// The student has changed a file such as `lib.rs`, of which the grader uses its own.
+    ChangedKitFile,
     /// The reference has replaced a lab to which the student may have added something.
     Reference,
     NewerCompiler,
@@ -41,11 +46,15 @@ impl BuildDoubt {
             _ => return Vec::new(),
         };
         let has = |codes: &[&str]| codes.iter().any(|code| errors.contains(&format!("error[{code}]")));
+        let mut own_files =
+            submission.ignored.iter().filter(|file| !submission.changed_kit_files.contains(&file.path));
         let has_other_source =
-            submission.ignored.iter().any(|file| file.why != KIT_FILE && may_be_work(&file.path, file.why));
+            own_files.any(|file| file.why != KIT_FILE && may_be_work(&file.path, file.why));
+        let lacks_item = has(&UNRESOLVED) || has(&UNDEFINED) || has(&NO_MEMBER);
         let names_given_code = ["Raft", "labraft", "labkv::"].iter().any(|name| errors.contains(name));
         let doubts = [
             (BuildDoubt::MissingModule, has(&[NO_FILE]) || (has(&UNRESOLVED) && has_other_source)),
+            (BuildDoubt::ChangedKitFile, lacks_item && !submission.changed_kit_files.is_empty()),
             (
                 BuildDoubt::Reference,
                 code != Code::STUDENT && (has(&NO_MEMBER) || has(&UNRESOLVED)) && names_given_code,
@@ -71,9 +80,36 @@ pub(super) fn newer(students: Option<&str>, graders: Option<&str>) -> Option<Str
 
 #[cfg(test)]
 mod tests {
-    use super::BuildDoubt::{MissingModule, NewerCompiler, Reference};
+    use super::BuildDoubt::{ChangedKitFile, MissingModule, NewerCompiler, Reference};
     use super::*;
     use crate::submissions::outcome::Refused;
+    use crate::submissions::samples::{RAFT, kit, write};
+
+    #[test]
+    fn a_change_to_the_kits_own_file_is_not_a_missing_module() {
+        let (import, path) =
+            ("error[E0432]: unresolved import `crate::TICK`", "error[E0425]: cannot find value `TICK`");
+        for (file, errors, expected) in [
+            ("labraft/src/lib.rs", import, &[ChangedKitFile][..]),
+            ("labraft/src/lib.rs", path, &[ChangedKitFile]),
+            ("labraft/Cargo.toml", import, &[ChangedKitFile]),
+            ("lib.rs", import, &[ChangedKitFile]),
+            ("labraft/src/lib.rs", "error[E0308]: mismatched types", &[]),
+            ("labraft/src/timing.rs", import, &[MissingModule]),
+        ] {
+            let folder = tempfile::tempdir().unwrap();
+            write(folder.path(), &[(RAFT, b"use crate::TICK;"), (file, b"const TICK: u64 = 1;")]);
+            let submission =
+                Submission::read(&kit(), &[folder.path().into()], &["labraft/src/raft"].into()).unwrap();
+            let outcome =
+                SubmissionOutcome::Refused(Refused { status: Status::DoesNotCompile, errors: errors.into() });
+            assert_eq!(
+                BuildDoubt::of(&outcome, &submission, Code::STUDENT, None),
+                expected,
+                "{file}: {errors}"
+            );
+        }
+    }
 
     #[test]
     fn a_compile_error_is_doubtful_only_if_the_grader_may_have_caused_it() {

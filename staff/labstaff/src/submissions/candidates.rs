@@ -127,6 +127,44 @@ impl<'a> Candidate<'a> {
     }
 }
 
+/// The files of any name and format that contain a version of one of the `needed` modules, such as a text file or a patch.
+/// Skeletons and copies of the files with the hashes `known` do not count.
+pub(super) fn versions_by_content(
+    kit: &Kit,
+    contents: &Contents,
+    needed: &BTreeSet<&str>,
+    known: &BTreeSet<&String>,
+) -> BTreeSet<String> {
+    let read = |module| fs::read(kit.root().join(format!("{module}.rs"))).unwrap_or_default();
+    let skeletons = Vec::from_iter(needed.iter().map(read));
+    let declarations = Vec::from_iter(skeletons.iter().flat_map(|skeleton| declarations(skeleton)));
+    let is_version = |content: &[u8]| {
+        let text = text_of(content).0;
+        let is_declared = |declaration: &String| {
+            let mut rests = text.split(declaration.as_str()).skip(1);
+            rests.any(|rest| rest.trim_start().starts_with(['{', '(', ';', '<']))
+        };
+        declarations.iter().any(is_declared) && {
+            let hash = text_hash(content);
+            !known.contains(&hash)
+                && !SKELETONS.contains(&hash)
+                && skeletons.iter().all(|own| text_hash(own) != hash)
+        }
+    };
+    let versions = contents.iter().filter(|(_, content)| content.as_deref().is_ok_and(is_version));
+    versions.map(|(path, _)| path.clone()).collect()
+}
+
+/// How a skeleton's public structs and their trait implementations begin, as in `impl RaftServer for Raft`.
+fn declarations(skeleton: &[u8]) -> Vec<String> {
+    let (text, structs) = (text_of(skeleton).0, structs(skeleton));
+    let headers =
+        text.lines().filter(|line| line.starts_with("impl ")).map(|line| line.trim_end_matches([' ', '{']));
+    let implementations =
+        headers.filter(|header| header.split_once(" for ").is_some_and(|(_, name)| structs.contains(name)));
+    implementations.map(String::from).chain(structs.iter().map(|name| format!("pub struct {name}"))).collect()
+}
+
 /// The module that a file is named after, even if a user or a browser has altered the name, as in `Raft (1).rs`.
 pub(super) fn by_name(path: &str) -> Option<&'static str> {
     let path = path.to_lowercase();

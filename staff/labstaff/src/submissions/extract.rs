@@ -12,7 +12,7 @@ use labgrading::text::Encoding;
 
 use super::candidates::{self, Candidate, Sources, by_name};
 use super::files::{
-    GradedFile, Ignored, KIT_FILE, NOT_GRADED, TOO_LARGE, UNOPENED, folders_of, may_be_work, split,
+    GradedFile, Ignored, KIT_FILE, MISNAMED, NOT_GRADED, TOO_LARGE, UNOPENED, folders_of, may_be_work, split,
 };
 use super::kit_copies::KitCopies;
 use super::unpack::Contents;
@@ -43,14 +43,16 @@ pub(super) fn choose(kit: &Kit, mut contents: Contents, needed: &BTreeSet<&str>)
     let covered = candidates.iter().filter(|one| one.is_skeleton || chosen.is_err());
     let covered = covered.chain(chosen.iter().flatten().copied()).flat_map(|one| one.files.values());
     let covered: BTreeSet<&String> = covered.map(|path| &sources[path].hash).collect();
-    let mut ignored =
-        ignored(&contents, |path| sources.get(path).is_some_and(|file| covered.contains(&file.hash)));
+    let versions = candidates::versions_by_content(kit, &contents, needed, &covered);
+    let is_covered = |path: &str| sources.get(path).is_some_and(|file| covered.contains(&file.hash));
+    let mut ignored = ignored(&contents, is_covered, &versions);
     let files = chosen.and_then(|chosen| {
         selection.check_ignored(&chosen, &contents, &ignored)?;
         Ok(selection.files(&chosen))
     });
     ignored.truncate(IGNORED_MAX);
-    let others = ignored.iter().filter(|file| selection.may_be_version(file));
+    let others =
+        ignored.iter().filter(|file| versions.contains(&file.path) || selection.may_be_version(file));
     let other_versions = others.map(|file| file.path.clone()).collect();
     Choice { files, ignored, other_versions }
 }
@@ -180,11 +182,16 @@ impl<'a> Selection<'a> {
     }
 }
 
-/// The files that are not covered, with possible work first.
-fn ignored(contents: &Contents, is_covered: impl Fn(&str) -> bool) -> Vec<Ignored> {
+/// The files that are not covered, with possible work first. `versions` are the files that contain a module.
+fn ignored(
+    contents: &Contents,
+    is_covered: impl Fn(&str) -> bool,
+    versions: &BTreeSet<String>,
+) -> Vec<Ignored> {
     let others = contents.iter().filter(|(path, _)| !is_covered(path)).map(|(path, content)| {
         let why = match content {
             Ok(content) if content.is_empty() && by_name(path).is_some() => "empty",
+            Ok(_) if versions.contains(path) && !may_be_work(path, "") => MISNAMED,
             Ok(_) => NOT_GRADED,
             Err(why) => why,
         };

@@ -11,26 +11,41 @@ pub(crate) fn is_junk(name: &str) -> bool {
     name.starts_with("._") || JUNK.contains(&name.to_lowercase().as_str())
 }
 
-/// True for a path in build output, Git data, a cluster's data, or junk.
+/// True for a path in build output, a cluster's data, junk, or Git's data other than refs.
 pub(super) fn is_skipped(path: &str) -> bool {
+    if let Some((folder, file)) = split_git_path(path) {
+        let has_refs = ["", "HEAD", "packed-refs", "refs", "reftable", "reftable/tables.list"]
+            .contains(&file)
+            || file.starts_with("refs/");
+        return !has_refs || is_skipped(folder) || is_junk(split(file).1);
+    }
     // A submodule may be called `target` too.
     let module = modules().filter_map(|module| path.find(&format!("{module}/"))).min();
     path[..module.unwrap_or(path.len())].split('/').any(|name| name == "target")
-        || path.split('/').any(|name| [".git", ".raftlab"].contains(&name) || is_junk(name))
+        || path.split('/').any(|name| name == ".raftlab" || is_junk(name))
+}
+
+/// Splits a path at its first `.git` into the working tree's folder and the path within `.git`.
+pub(super) fn split_git_path(path: &str) -> Option<(&str, &str)> {
+    let folders = folders_of(path).filter(|folder| path[folder.len()..].split('/').next() == Some(".git"));
+    folders.last().map(|folder| (folder, path[folder.len() + ".git".len()..].trim_start_matches('/')))
 }
 
 // Reasons for ignoring a file. They are stored with the results.
 pub(crate) const NOT_GRADED: &str = "not a file to grade";
 pub(crate) const KIT_FILE: &str = "part of the kit";
+pub(super) const MISNAMED: &str = "a module under another extension";
 pub(super) const TOO_LARGE: &str = "larger than 1 MiB";
 
 /// The reasons for which an archive is not opened.
 pub(super) const UNOPENED: [&str; 4] =
     ["too large to unpack", "too many files to unpack", "nested too deeply", "damaged or unsupported"];
 
-/// True for a file that may hold a student's work: Rust source, even as `raft.rs.txt`, or an unopened archive.
+/// True for a file that may hold a student's work: Rust source, even as `raft.txt`, or an unopened archive.
 pub(crate) fn may_be_work(path: &str, why: &str) -> bool {
-    UNOPENED.contains(&why) || split(path).1.split('.').skip(1).any(|part| part.eq_ignore_ascii_case("rs"))
+    why == MISNAMED
+        || UNOPENED.contains(&why)
+        || split(path).1.split('.').skip(1).any(|part| part.eq_ignore_ascii_case("rs"))
 }
 
 /// Splits a path into its folder, with the trailing slash, and its last component.

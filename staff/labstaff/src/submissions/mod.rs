@@ -4,10 +4,11 @@
 //! builds and runs them. `report.rs` summarizes one result, `results.rs` writes it, and `summary.rs` prints the table.
 //! `plan.rs`, `hidden_seeds.rs` and `late_days.rs` hold the data shared by all shards of a class.
 //! `feedback.rs` renders a result from its report and `details.rs`. `kit_hash.rs` decides which edits outdate it.
-//! `review.rs` and `answers.rs` find the results that the staff should look at.
+//! `review.rs`, `branches.rs` and `answers.rs` find the results that the staff should look at.
 
 pub(crate) mod answers;
 mod archives;
+mod branches;
 pub(crate) mod build_doubt;
 mod candidates;
 mod details;
@@ -32,7 +33,7 @@ pub(crate) mod review;
 pub(crate) mod samples;
 pub(crate) mod submission;
 pub(crate) mod summary;
-mod unpack;
+pub(crate) mod unpack;
 pub(crate) mod unstarted;
 #[cfg(test)]
 mod working_copies;

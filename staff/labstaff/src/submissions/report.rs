@@ -47,6 +47,12 @@ pub(crate) struct Report {
     /// The ignored files that are other versions of a graded module.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) other_versions: Vec<String>,
+    /// The branches of its Git repository that were not checked out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) other_branches: Vec<String>,
+    /// The ignored files that are changed versions of the kit's own files in a lab's crate.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) changed_kit_files: Vec<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) build_doubts: Vec<BuildDoubt>,
     /// The version of the student's compiler, if the submission records it.
@@ -168,6 +174,8 @@ impl Report {
             moved: Vec::new(),
             ignored: Vec::new(),
             other_versions: Vec::new(),
+            other_branches: Vec::new(),
+            changed_kit_files: Vec::new(),
             build_doubts: Vec::new(),
             students_compiler: None,
             provenance: Provenance::default(),
@@ -184,6 +192,8 @@ impl Report {
     pub(crate) fn annotate(&mut self, submission: &Submission) {
         self.moved = submission.files.iter().filter_map(Moved::of).collect();
         self.other_versions.clone_from(&submission.other_versions);
+        self.other_branches.clone_from(&submission.other_branches);
+        self.changed_kit_files.clone_from(&submission.changed_kit_files);
         self.students_compiler.clone_from(&submission.compiler);
         let ignored = submission.ignored.iter();
         self.ignored = ignored.map(|file| Left { path: file.path.clone(), why: file.why.into() }).collect();

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use labgrading::Class;
+
 use super::build_doubt::{BuildDoubt, newer};
 use super::hidden_seeds::KEPT;
 use super::outcome::Status;
@@ -33,10 +35,30 @@ pub(crate) fn notes(plan: &Plan, out: &Path, name: &str, report: &Report) -> Vec
             regrade.in_place("cargo"),
         );
     }
+    let is_unstarted = report.status == Status::NothingToGrade
+        || report.tests.iter().any(|test| test.class == Some(Class::NotStarted));
+    if is_unstarted && !report.other_branches.is_empty() {
+        let branches = shortened(&report.other_branches);
+        add(
+            format!(
+                "work is not started, but its Git repository has other branches: {branches}. If the work is on one of \
+                 them, replace the submission with the files of that branch, and run:"
+            ),
+            regrade.in_place("cargo"),
+        );
+    }
     for doubt in &report.build_doubts {
         match doubt {
             BuildDoubt::MissingModule => add(
                 "a module is missing. If its file has another name or folder in the submission, correct that, and run:".into(),
+                regrade.in_place("cargo"),
+            ),
+            BuildDoubt::ChangedKitFile => add(
+                format!(
+                    "it does not compile, and may need its changes to the kit's own files, which are ignored: {}. To \
+                     accept them, move them into the student's module, and run:",
+                    shortened(&report.changed_kit_files)
+                ),
                 regrade.in_place("cargo"),
             ),
             BuildDoubt::Reference => add(

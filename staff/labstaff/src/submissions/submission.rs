@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use lab::Error;
 use lab::commands::submit::MANIFEST;
 use lab::kit::Kit;
-use lab::students::{is_of_module, labs, modules};
+use lab::students::{is_of_module, is_students, labs, modules};
 use labgrading::bytes_hash;
 
 use super::files::{GradedFile, Ignored, split};
-use super::{extract, unpack};
+use super::{branches, extract, unpack};
 
 /// The content of a submission.
 #[derive(Debug, Default)]
@@ -23,6 +23,10 @@ pub(crate) struct Submission {
     pub(crate) doubt: Option<String>,
     /// The ignored files that are other versions of a needed module.
     pub(crate) other_versions: Vec<String>,
+    /// The branches of its Git repository that are not checked out.
+    pub(crate) other_branches: Vec<String>,
+    /// The ignored files that are changed versions of those that the kit provides in a lab's crate, such as `lib.rs`.
+    pub(crate) changed_kit_files: Vec<String>,
     /// The version of the compiler that `cargo lab submit` recorded.
     pub(crate) compiler: Option<String>,
 }
@@ -30,12 +34,15 @@ pub(crate) struct Submission {
 impl Submission {
     /// Reads the submission that consists of these folders and files, for tests that need the modules `needed`.
     pub(crate) fn read(kit: &Kit, places: &[PathBuf], needed: &BTreeSet<&str>) -> Result<Submission, Error> {
-        let contents = unpack::contents(places)?;
+        let mut contents = unpack::contents(places)?;
+        let other_branches = branches::take_from(&mut contents);
         let mut manifests = contents.iter().filter(|(path, _)| split(path).1 == MANIFEST);
         let compiler = manifests.find_map(|(_, content)| recorded_compiler(content.as_ref().ok()?));
         let extract::Choice { files, ignored, other_versions } = extract::choose(kit, contents, needed);
         let doubt = files.as_ref().err().cloned();
-        Ok(Submission { files: files.unwrap_or_default(), ignored, doubt, other_versions, compiler })
+        let changed = ignored.iter().map(|file| &file.path).filter(|path| is_provided_in_lab(kit, path));
+        let (files, changed_kit_files) = (files.unwrap_or_default(), changed.cloned().collect());
+        Ok(Submission { files, ignored, doubt, other_versions, other_branches, changed_kit_files, compiler })
     }
 
     /// A hash of the graded files, or of the reason why there are none.
@@ -63,6 +70,17 @@ impl Submission {
         let modules = modules().filter(|module| is_handed_in(module));
         modules.flat_map(|module| [PathBuf::from(format!("{module}.rs")), PathBuf::from(module)]).collect()
     }
+}
+
+/// True if a path in a submission is that of a lab's manifest, or of one of its sources that students do not write.
+fn is_provided_in_lab(kit: &Kit, path: &str) -> bool {
+    let (folder, name) = split(path);
+    labs().iter().any(|lab| {
+        let own_folder = if name == "Cargo.toml" { lab.package.clone() } else { lab.source() };
+        let own = format!("{own_folder}/{name}");
+        let is_loose_source = folder.is_empty() && name.ends_with(".rs");
+        (path.ends_with(&own) || is_loose_source) && !is_students(&own) && kit.root().join(&own).is_file()
+    })
 }
 
 fn recorded_compiler(manifest: &[u8]) -> Option<String> {

@@ -9,11 +9,12 @@ use std::path::{Path, PathBuf};
 
 use lab::Error;
 use lab::kit::pristine::ORIGINAL;
-use lab::os::archive::{SIZE_MAX, read_within, stays_inside};
+use lab::os::archive::{Entry, SIZE_MAX, read_within, stays_inside};
 
 use super::archives::{ARCHIVES_MAX, Budget, GZIP, ZIP};
-use super::files::{NOT_GRADED, TOO_LARGE, UNOPENED, is_skipped, may_be_work, split};
+use super::files::{NOT_GRADED, TOO_LARGE, UNOPENED, is_skipped, may_be_work, split, split_git_path};
 use crate::folder::{below, file_name, readable};
+use crate::roster::csv::text_of;
 use crate::roster::systems;
 
 /// The maximum size of a graded file, in bytes: no Raft implementation needs a megabyte.
@@ -29,7 +30,7 @@ const MAGIC: [&[u8]; 7] = [ZIP, GZIP, b"7z\xbc\xaf", b"Rar!\x1a", b"\xfd7zXZ", b
 const EXTENSIONS: [&str; 11] = ["zip", "tar", "gz", "tgz", "bz2", "xz", "txz", "zst", "7z", "rar", "cpio"];
 
 /// Each file's content or the reason why it was not read, keyed by a path such as `code.zip/src/raft.rs`.
-pub(super) type Contents = BTreeMap<String, Result<Vec<u8>, &'static str>>;
+pub(crate) type Contents = BTreeMap<String, Result<Vec<u8>, &'static str>>;
 
 /// Reads the folders and files that make up one submission.
 pub(super) fn contents(places: &[PathBuf]) -> Result<Contents, Error> {
@@ -75,7 +76,7 @@ fn read(file: &Path, path: String, budget: &mut Budget) -> Result<Contents, Erro
 }
 
 /// A printable path, with single forward slashes.
-fn normalized(path: &str) -> String {
+pub(super) fn normalized(path: &str) -> String {
     let parts: Vec<&str> = path.split(['/', '\\']).filter(|part| !["", "."].contains(part)).collect();
     parts
         .join("/")
@@ -101,7 +102,6 @@ fn unpack(
     depth: usize,
     budget: &mut Budget,
 ) -> io::Result<Contents> {
-    let [too_large, too_many, too_deep, damaged] = UNOPENED;
     let only = |content| Ok(Contents::from([(path.clone(), content)]));
     // A student kit's pristine copy holds no work, but shows which files are the kit's.
     if split(&path).1 == ORIGINAL {
@@ -110,16 +110,13 @@ fn unpack(
     }
     let mut start = Vec::new();
     file.by_ref().take(FILE_MAX as u64 + 1).read_to_end(&mut start)?;
-    if !is_archive(&path, &start) {
+    // A branch may be named like an archive.
+    if !is_archive(&path, &start) || split_git_path(&path).is_some() {
         return only(if start.len() > FILE_MAX { Err(TOO_LARGE) } else { Ok(start) });
-    } else if depth == ARCHIVES_MAX {
-        return only(Err(too_deep));
     }
-    let entries = match budget.open(&path, &start, file).map_err(|error| error.kind()) {
+    let entries = match open(&path, &start, file, depth, budget) {
         Ok(entries) => entries,
-        Err(ErrorKind::FileTooLarge) => return only(Err(too_large)),
-        Err(ErrorKind::QuotaExceeded) => return only(Err(too_many)),
-        Err(_) => return only(Err(damaged)),
+        Err(why) => return only(Err(why)),
     };
     let mut files = Contents::new();
     for entry in entries {
@@ -131,7 +128,50 @@ fn unpack(
         });
     }
     // Office documents are archives too, and their parts are not worth listing.
-    if has_work(&files) { Ok(files) } else { only(Err(NOT_GRADED)) }
+    let has_code = |content: &Vec<u8>| {
+        let text = text_of(content).0;
+        text.contains("pub struct ") || text.contains("impl ")
+    };
+    if has_work(&files) || files.values().flatten().any(has_code) { Ok(files) } else { only(Err(NOT_GRADED)) }
+}
+
+/// The entries of an archive that is inside `depth` others, or the reason why it is not opened.
+fn open(
+    path: &str,
+    start: &[u8],
+    file: impl Read + Seek,
+    depth: usize,
+    budget: &mut Budget,
+) -> Result<Vec<Entry>, &'static str> {
+    let [too_large, too_many, too_deep, damaged] = UNOPENED;
+    if depth == ARCHIVES_MAX {
+        return Err(too_deep);
+    }
+    budget.open(path, start, file).map_err(|error| match error.kind() {
+        ErrorKind::FileTooLarge => too_large,
+        ErrorKind::QuotaExceeded => too_many,
+        _ => damaged,
+    })
+}
+
+/// Every file in an archive, including those that grading skips; or else the file itself.
+pub(crate) fn everything(path: &str, content: &[u8]) -> Contents {
+    let mut budget = Budget { is_skipped: |_| false, ..Budget::FULL };
+    let (mut files, mut pending) = (Contents::new(), vec![(path.to_owned(), content.to_owned(), 0)]);
+    while let Some((path, content, depth)) = pending.pop() {
+        // Only the content decides, so that a name can neither hide an archive nor pretend to be one.
+        if !is_archive("", &content) {
+            files.insert(path, Ok(content));
+            continue;
+        }
+        match open(&path, &content, Cursor::new(&content), depth, &mut budget) {
+            Ok(entries) => pending.extend(entries.into_iter().filter_map(|entry| {
+                Some((format!("{path}/{}", normalized(&entry.path)), entry.content?, depth + 1))
+            })),
+            Err(why) => drop(files.insert(path, Err(why))),
+        }
+    }
+    files
 }
 
 #[cfg(test)]
@@ -166,7 +206,7 @@ mod tests {
     fn build_output_does_not_count_towards_the_limits() {
         let large = &[7; 50_000][..];
         let files = [("kit/.git/pack", large), ("kit/target/a.rs", large), ("kit/z/raft.rs", b"x")];
-        let budget = |skipped_bytes| Budget { bytes: 10_000, entries: 1, skipped_bytes };
+        let budget = |skipped_bytes| Budget { bytes: 10_000, entries: 1, skipped_bytes, ..Budget::FULL };
         for archive in [zip(&files), tar(&files), tar_gz(&files)] {
             assert_eq!(unpacked_within(&archive, budget(110_000)), ["x/kit/z/raft.rs: read"]);
         }

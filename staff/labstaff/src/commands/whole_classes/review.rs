@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::course::Course;
-use crate::submissions::samples::{kit_file, tar_gz};
+use crate::submissions::samples::{from_windows, kit_file, tar_gz, zip};
 
 const WORK: &[u8] = b"pub struct Raft;";
 
@@ -15,6 +15,15 @@ fn an_ignored_version_is_listed_only_beside_lost_points() {
         ("labraft/src/raft.rs.bak", WORK, "3", true),
         ("raftlab/labraft/src/raft.rs", WORK, "3", true),
         ("submission.tar.gz", &tar_gz(&[("labraft/src/raft.rs", WORK)]), "0", true),
+        ("raft.txt", WORK, "3", true),
+        ("raft_v2.rs.txt", WORK, "3", true),
+        ("final", &from_windows(b"```\n  pub struct Raft {\n  }\n```"), "3", true),
+        ("work.patch", b"@@ -1 +1 @@ impl RaftHandlers for Raft {\n+ mine", "3", true),
+        ("code.zip", &zip(&[("raft.txt", WORK)]), "3", true),
+        ("raft.txt", WORK, "1000", false),
+        ("raft.txt", &from_windows(&kit_file("labraft/src/raft.rs")), "3", false),
+        ("notes.txt", b"I changed `pub struct Raft`, and added pub struct RaftLog {}.", "3", false),
+        ("server.txt", b"pub struct KvServer;", "3", false),
         ("raft.rs", WORK, "1000", false),
         ("raft.rs", &kit_file("labraft/src/raft.rs"), "3", false),
         ("labraft/tests/raft.rs", b"fn my_test() {}", "3", false),
@@ -34,14 +43,55 @@ fn an_ignored_version_is_listed_only_beside_lost_points() {
 }
 
 #[test]
+fn work_in_a_text_file_is_listed_beside_a_skeleton_or_alone() {
+    let course = Course::new();
+    let skeleton = kit_file("labraft/src/raft.rs");
+    course.hand_in(&[("ann/labraft/src/raft.rs", &skeleton), ("ann/raft.txt", WORK), ("bob/raft.txt", WORK)]);
+    course.grade("2a").unwrap();
+    let summary = course.export("csv", "").unwrap().1;
+    for line in ["review: ann", "ignored: ann: raft.txt", "review: bob", "ignored: bob: raft.txt"] {
+        assert!(summary.contains(line), "{summary}");
+    }
+}
+
+#[test]
+fn a_clone_with_other_branches_is_listed_only_if_work_is_not_started() {
+    let skeleton = kit_file("labraft/src/raft.rs");
+    for (raft, other_commit, is_listed) in
+        [(&skeleton[..], "b", true), (&skeleton, "a", false), (b"1000", "b", false)]
+    {
+        let course = Course::new();
+        course.hand_in(&[
+            ("ann/labraft/src/raft.rs", raft),
+            ("ann/.git/HEAD", b"ref: refs/heads/main\n"),
+            ("ann/.git/refs/heads/main", b"a\n"),
+            ("ann/.git/refs/heads/lab2", other_commit.as_bytes()),
+        ]);
+        course.grade("2a").unwrap();
+        let summary = course.export("csv", "").unwrap().1;
+        assert_eq!(
+            summary.contains("review: ann") && summary.contains("branches: lab2."),
+            is_listed,
+            "{summary}"
+        );
+    }
+}
+
+#[test]
 fn a_copied_answer_of_the_graded_lab_is_recorded_for_the_staff_only() {
     let answer = "staff/variants/sleeping_ticker/raft.rs";
     let original = String::from_utf8(kit_file(answer)).unwrap();
     let disguised = original.replace("/// ", "// Mine: ").replace("    ", "\t").replace('\n', "\r\n");
     let changed = original.replacen(" > ", " >= ", 1);
-    for (code, stage, is_noted) in
-        [(&disguised, "2a", true), (&disguised, "3a", false), (&changed, "2a", false)]
-    {
+    let untraced = original.replace("#[labrpc::traced]\n", "");
+    let annotated = format!("#![allow(unused)]\n{}", original.replace("    fn ", "    #[x([1], [2])] fn "));
+    for (code, stage, is_noted) in [
+        (&disguised, "2a", true),
+        (&untraced, "2a", true),
+        (&annotated, "2a", true),
+        (&disguised, "3a", false),
+        (&changed, "2a", false),
+    ] {
         let course = Course::new();
         course.hand_in(&[("ann/raft.rs", code.as_bytes())]);
         course.grade(stage).unwrap();
