@@ -1,8 +1,9 @@
 //! Builds student kits.
 //!
-//! [`student_kit`] defines their contents, [`check`] keeps answers out of them, and [`write()`] writes one to a new
-//! folder. Both `cargo lab release` and the `raftlab` program use this library.
+//! [`student_kit`] defines their contents, [`check`] and [`answers`] keep answers out of them, and [`write()`] writes one
+//! to a new folder. Both `cargo lab release` and the `raftlab` program use this library.
 
+pub mod answers;
 mod output;
 mod skeleton;
 pub mod student_kit;

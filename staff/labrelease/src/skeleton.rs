@@ -3,7 +3,7 @@
 use labgrading::find_todos;
 
 /// Functions that the skeletons provide fully implemented.
-const GIVEN: [&str; 3] = ["make", "fmt", "parse"];
+pub(super) const GIVEN: [&str; 3] = ["make", "fmt", "parse"];
 
 /// Functions that are provided in one file only, identified by signature prefix. In other files, students implement
 /// functions with some of these names.
@@ -15,9 +15,13 @@ const GIVEN_IN: [(&str, &[&str]); 5] = [
     ("labshard/src/shards.rs", &["apply(", "execute(&self", "install(&self", "freeze(&self", "delete(&self"]),
 ];
 
+/// The signature prefixes of the functions that are provided only in the skeleton at `path`.
+pub(super) fn given_in(path: &str) -> impl Iterator<Item = &'static str> {
+    GIVEN_IN.iter().filter(move |(file, _)| *file == path).flat_map(|(_, starts)| *starts).copied()
+}
+
 /// The first function in a student's file that has no `todo!`, and may therefore contain an answer.
 pub(super) fn first_written<'a>(path: &str, text: &'a str) -> Option<&'a str> {
-    let given_here = GIVEN_IN.iter().filter(|(file, _)| *file == path).flat_map(|(_, starts)| *starts);
     let code = |line: &&str| !line.trim_start().starts_with("//");
     let mut written = None;
     for line in text.lines().filter(code) {
@@ -27,7 +31,7 @@ pub(super) fn first_written<'a>(path: &str, text: &'a str) -> Option<&'a str> {
             if written.is_some() {
                 return written;
             }
-            let is_given_here = given_here.clone().any(|start| rest.starts_with(start));
+            let is_given_here = given_in(path).any(|start| rest.starts_with(start));
             written = rest.split(['(', '<']).next().filter(|name| !is_given_here && !GIVEN.contains(name));
         }
         if !find_todos(line).is_empty() {

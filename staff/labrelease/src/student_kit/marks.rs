@@ -47,6 +47,59 @@ pub(super) fn without_omitted(text: &str) -> Result<String, String> {
     Ok(kept.concat())
 }
 
+/// Checks that everything in `text` that looks like a marker takes effect.
+///
+/// # Errors
+///
+/// With the first line that does not, and what to do about it.
+pub(super) fn check(text: &str, is_utf8: bool) -> Result<(), String> {
+    let mut previous = None;
+    for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !is_blank(line)) {
+        let advice = match mark(line) {
+            Some(_) if !is_utf8 => "Save the file as UTF-8.".into(),
+            Some(END) if previous == Some(BEGIN) => "Put the lines to omit between the two markers.".into(),
+            None if resembles_mark(line) => format!(
+                "A marker is a comment on a line of its own, with exactly one of these texts:\n  {BEGIN}\n  {END}\n\
+                 To mention a marker in a sentence, put it in backticks."
+            ),
+            mark => {
+                previous = mark;
+                continue;
+            }
+        };
+        return Err(format!("line {number}: this marker has no effect:\n  {}\n{advice}", line.trim()));
+    }
+    Ok(())
+}
+
+/// True for a marker, even if it is misspelled, reworded or shares its line. A sentence may quote one in backticks.
+pub(super) fn resembles_mark(line: &str) -> bool {
+    let line = line.to_ascii_lowercase();
+    if !line.contains("omit") && !line.contains("release") {
+        return false;
+    }
+    let unquoted = String::from_iter(line.split('`').step_by(2));
+    let text = if unquoted.contains(char::is_alphabetic) { &unquoted } else { &line };
+    let words = Vec::from_iter(
+        text.split(|letter: char| !letter.is_ascii_alphabetic()).filter(|word| !word.is_empty()),
+    );
+    let is_boundary = |word: &str| ["begin", "start", "end", "stop"].contains(&word.trim_end_matches('s'));
+    let is_verb = |word: &str| {
+        word.starts_with("om") || ["hide", "hidden", "skip", "exclude", "remove"].contains(&word)
+    };
+    let has_pair = words.windows(2).any(|pair| match *pair {
+        ["release", "omit"] => true,
+        ["omit", other] | [other, "omit"] => words.len() <= 4 && is_boundary(other),
+        _ => false,
+    });
+    // The comment begins like a marker.
+    let is_labelled = text.trim_start().starts_with(['/', '#', '<', '*'])
+        && words.first() == Some(&"release")
+        && text.split_once("release").is_some_and(|(_, rest)| rest.trim_start().starts_with([':', '-', '_']))
+        && words[1..].iter().take(2).any(|word| is_verb(word) || is_boundary(word));
+    has_pair || is_labelled
+}
+
 /// The marker on this line, if any.
 fn mark(line: &str) -> Option<&'static str> {
     let line = line.trim();
@@ -65,7 +118,7 @@ fn needs_no_blank_before(line: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::without_omitted;
+    use super::{check, without_omitted};
 
     #[test]
     fn marks_of_every_file_type_are_understood() {
@@ -90,6 +143,45 @@ mod tests {
         ];
         for (text, expected) in cases {
             assert_eq!(without_omitted(&text.replace('@', omitted)).unwrap(), expected);
+        }
+    }
+
+    #[test]
+    fn whatever_resembles_a_mark_must_have_an_effect() {
+        for line in [
+            "// release: omit start",
+            "# release: omit stop",
+            "// Release: omit begin",
+            "// release:omit begin",
+            "// release: omit begin (exam)",
+            "<!-- release: omit begin --> For the staff. <!-- release: omit end -->",
+            "fn exam() {} // release: omit end",
+            "/* release: omit begin */",
+            "/// release: omit begin",
+            "release: omit begin",
+            "`// release: omit begin`",
+            "// RELEASE_OMIT_BEGIN",
+            "// relase: omit begin",
+            "// release: ommit begin",
+            "// release: hide from here",
+            "// release: begin omit",
+            "// release\u{ff1a}omit\u{a0}begin",
+            "// omit end",
+        ] {
+            let error = check(&format!("a\n\n{line}\n"), true).expect_err(line);
+            assert!(error.starts_with(&format!("line 3: this marker has no effect:\n  {line}\n")), "{error}");
+        }
+        let pair = |inside| format!("# release: omit begin\n{inside}\n# release: omit end\n");
+        assert!(check(&pair(""), true).unwrap_err().starts_with("line 3"));
+        assert!(check(&pair("a"), false).unwrap_err().ends_with("UTF-8."));
+        for text in [
+            &pair("a"),
+            "Hidden tests follow the line `// release: omit begin`.",
+            "// Release the lock at the end.",
+            "// Release: swap in an empty record.",
+            "This release omits lab 4, and you may omit start times from your report.",
+        ] {
+            assert_eq!(check(text, true), Ok(()));
         }
     }
 

@@ -76,7 +76,7 @@ const START: &str = "{{start}}";
 ///
 /// # Errors
 ///
-/// If a file cannot be read, has unbalanced markers, or mentions the reference.
+/// If a file cannot be read, has a marker without effect, or mentions the reference.
 pub fn files(root: &Path) -> Result<Files, String> {
     files_and_untracked(root).map(|(files, _)| files)
 }
@@ -93,14 +93,13 @@ pub fn files_and_untracked(root: &Path) -> Result<(Files, Untracked), String> {
         read(root, part, &mut files)?;
     }
     let mut untracked = untracked::remove(root, &mut files);
-    let catalog = String::from_utf8_lossy(files.get(CATALOG).ok_or(format!("{CATALOG} is missing"))?);
-    // The strings that matter here are ASCII, so this is enough to read UTF-16.
-    let catalog = catalog.replace('\0', "");
+    let catalog = ascii_text(files.get(CATALOG).ok_or(format!("{CATALOG} is missing"))?);
     for package in
         parts.iter().filter(|part| !PARTS.iter().chain(&TOOLCHAIN_FILES).any(|other| other == part))
     {
         own_tests::remove(&mut files, package, &catalog)?;
     }
+    check_markers(root, &files)?;
     for (path, content) in &files {
         check_leaks(path, content)?;
     }
@@ -111,6 +110,7 @@ pub fn files_and_untracked(root: &Path) -> Result<(Files, Untracked), String> {
     files.extend(OF_STUDENT_KITS.map(|(path, text)| (path.into(), text.into())));
     begin_with(include_str!("texts/start.md"), &mut files);
     untracked.included.retain(|path| files.contains_key(path));
+    untracked.committed_backups.retain(|path| files.contains_key(path));
     Ok((files.into_iter().map(|(path, content)| (student_path(path), content)).collect(), untracked))
 }
 
@@ -128,6 +128,7 @@ pub fn with_reference(mut files: Files, root: &Path, from: &str, to: &str) -> Re
     let mut reference = Files::new();
     read(root, from, &mut reference)?;
     untracked::remove(root, &mut reference);
+    check_markers(root, &reference)?;
     // A module cannot be both `raft.rs` and `raft/mod.rs`.
     files.remove(&format!("{to}.rs"));
     files.extend(reference.into_iter().map(|(path, content)| (path.replacen(from, to, 1), content)));
@@ -268,6 +269,26 @@ fn read(root: &Path, path: &str, files: &mut Files) -> Result<(), String> {
         }
     }
     Ok(())
+}
+
+/// Checks the markers in the originals of `files`, whose line numbers the staff sees.
+fn check_markers(root: &Path, files: &Files) -> Result<(), String> {
+    for path in files.keys() {
+        let content = fs::read(root.join(path)).map_err(|error| format!("cannot read {path}: {error}"))?;
+        let is_utf8 = std::str::from_utf8(&content).is_ok() && !content.contains(&0);
+        marks::check(&ascii_text(&content), is_utf8).map_err(|why| format!("{path}, {why}"))?;
+    }
+    Ok(())
+}
+
+/// The number of the first line that has a marker, or something like one. No file of a student kit may have one.
+pub fn find_marker(content: &[u8]) -> Option<usize> {
+    ascii_text(content).lines().position(marks::resembles_mark).map(|index| index + 1)
+}
+
+/// Decodes the ASCII characters of a file in any common encoding, including UTF-16. Others may be garbled.
+pub(crate) fn ascii_text(content: &[u8]) -> String {
+    String::from_utf8_lossy(content).replace('\0', "")
 }
 
 /// Checks that a file does not mention the reference.

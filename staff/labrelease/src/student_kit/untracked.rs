@@ -1,6 +1,6 @@
 //! Decides which of the files that Git does not track belong in a student kit.
 //!
-//! An instructor who has tried a lab may have left a solution beside the skeleton. A committed file is always released.
+//! An instructor who has tried a lab may have left a solution beside the skeleton. A committed file is never left out.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -19,6 +19,8 @@ pub struct Untracked {
     pub left_out: Vec<String>,
     /// The others. Empty outside a Git repository, where this would be every file.
     pub included: Vec<String>,
+    /// The backups that are included, because Git tracks them.
+    pub committed_backups: Vec<String>,
 }
 
 /// Removes the untracked files that are not meant for students.
@@ -29,7 +31,8 @@ pub(super) fn remove(root: &Path, files: &mut Files) -> Untracked {
     let (left_out, included): (Vec<_>, _) =
         untracked.partition(|path| is_backup(path) || is_stray(path, files));
     files.retain(|path, _| !left_out.contains(path));
-    Untracked { left_out, included: if listed.is_some() { included } else { Vec::new() } }
+    let committed_backups = files.keys().filter(|path| is_backup(path)).cloned().collect();
+    Untracked { left_out, included: if listed.is_some() { included } else { Vec::new() }, committed_backups }
 }
 
 fn is_backup(path: &str) -> bool {

@@ -10,9 +10,10 @@ use labrelease::student_kit::CATALOG;
 
 use super::files::is_junk;
 use super::plan::{PLAN, Plan};
+use crate::folder::ALLOWED;
 
 /// Documentation, and the settings of other tools.
-const UNUSED: [&str; 9] = [
+const UNUSED: [&str; 10] = [
     "handouts",
     "docs",
     ".ci",
@@ -22,6 +23,7 @@ const UNUSED: [&str; 9] = [
     ".vscode",
     "staff/ci",
     "staff/labstaff/engines",
+    ALLOWED,
 ];
 
 /// The extensions of tables, exports, logs and downloads. Below the top level, such a file may be a test's data.

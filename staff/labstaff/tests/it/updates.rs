@@ -1,10 +1,12 @@
-//! A mid-term update, from `cargo lab release` to `cargo lab update`.
+//! What `cargo lab release` publishes, and a mid-term update from there to `cargo lab update`.
 
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::support::{code, copy_of_the_kit, hand_in, lab_in, path, read, workspace};
+use crate::support::{code, copy_folder, copy_of_the_kit, hand_in, lab_in, path, read, workspace};
+
+const RAFT: &str = "labraft/src/raft.rs";
 
 /// Runs `cargo lab` in a folder, and checks its exit code and that its output contains `words`.
 #[track_caller]
@@ -13,6 +15,15 @@ fn expect(folder: &Path, arguments: &[&str], exit: i32, words: &str) -> String {
     let said = String::from_utf8_lossy(&[&output.stdout[..], &output.stderr[..]].concat()).into_owned();
     assert!(code(&output) == exit && said.contains(words), "{arguments:?}: {said}");
     said
+}
+
+/// Makes a folder a Git repository that tracks all its files.
+fn track_all(folder: &Path) {
+    for arguments in [["init", "--quiet"], ["add", "--all"]] {
+        assert!(
+            Command::new("git").current_dir(folder).args(arguments).status().expect("Git runs").success()
+        );
+    }
 }
 
 #[test]
@@ -71,11 +82,7 @@ fn an_update_is_published_into_the_folder_that_students_clone() {
 fn an_update_leaves_out_stray_solutions_and_names_what_it_adds() {
     let (staffs, kit) = (copy_of_the_kit(), tempfile::tempdir().expect("a folder can be created"));
     let (staffs, kit) = (staffs.path(), kit.path());
-    for arguments in [["init", "--quiet"], ["add", "--all"]] {
-        assert!(
-            Command::new("git").current_dir(staffs).args(arguments).status().expect("Git runs").success()
-        );
-    }
+    track_all(staffs);
     expect(staffs, &["release", path(kit)], 0, "The student kit");
     let strays = ["raft_mine.rs", "raft_mine/log.rs", "raft.rs.bak", "raft.rs~", "raft/old.rs", "../raft.rs"];
     hand_in(staffs, "labraft/src", &strays.map(|file| (file, "mod log; // MY ANSWER")));
@@ -117,4 +124,82 @@ fn an_update_leaves_out_stray_solutions_and_names_what_it_adds() {
         "`fn many_elections` in tests/raft_2a/hidden.rs",
     );
     assert!(!kit.join("tests/raft_2a/hidden.rs").exists());
+
+    fs::remove_file(staffs.join("tests/raft_2a/hidden.rs")).expect("it can be removed");
+    let tests = read(&staffs.join("tests/raft_2a/main.rs"));
+    let start = tests.find("fn many_elections").expect("2A has this test");
+    let function = tests[start..].split_inclusive("\n}\n").next().expect("it has an end");
+    let hide = |begin: &str, end: &str| {
+        let code = tests.replace(function, &format!("// {begin}\n{function}// {end}\n"));
+        let catalog = catalog.replace(line, &format!("# {begin}\n{line}\n# {end}"));
+        hand_in(staffs, "tests", &[("catalog.toml", &catalog), ("raft_2a/main.rs", &code)]);
+    };
+    let update = ["release", path(kit), "--update", "--force"];
+    hide("release: omit start", "release: omit stop");
+    let number = catalog.lines().position(|other| other == line).expect("it is there") + 1;
+    expect(staffs, &update, 3, &format!("tests/catalog.toml, line {number}: this marker has no effect"));
+    hide("release: omit begin", "release: omit end");
+    expect(staffs, &update, 0, "hidden from students:\n  2a::many_elections\n");
+}
+
+#[test]
+fn answers_stop_a_release_even_if_they_are_committed() {
+    let (staffs, folder) = (copy_of_the_kit(), tempfile::tempdir().expect("a folder can be created"));
+    let (staffs, kit) = (staffs.path(), folder.path().join("kit"));
+    let (good, skeleton) =
+        (read(&staffs.join("staff/variants/sleeping_ticker/raft.rs")), read(&staffs.join(RAFT)));
+    let commented = skeleton.clone() + &good.replace('\n', "\n// ");
+    let committed =
+        [("labraft/src/raft_mine.rs", &*good), ("labraft/src/raft.rs.bak", &good), (RAFT, &commented)];
+    hand_in(staffs, "", &committed);
+    track_all(staffs);
+    copy_folder(&staffs.join("labraft"), &staffs.join("labraft-solved"));
+    let untracked = [
+        "labraft-solved/src/raft.rs",
+        "labraft/src/raft.txt",
+        "labraft/examples/mine.rs",
+        "tests/raft_2a/mine.rs",
+    ];
+    hand_in(staffs, "", &untracked.map(|file| (file, &*good)));
+    let release = ["release", path(&kit)];
+    let output = expect(staffs, &release, 2, "add its path as a line to staff/release-allow.txt");
+    for file in committed.map(|(file, _)| file).iter().chain(&untracked) {
+        assert!(output.contains(&format!("  {file}\n    line ")), "{file}: {output}");
+    }
+    assert!(!kit.exists());
+
+    // Asking for one answer does not ask for the others.
+    fs::remove_dir_all(staffs.join("labraft-solved")).expect("it can be removed");
+    for option in ["--as-it-is", "--with-reference-raft"] {
+        expect(staffs, &[&release[..], &[option]].concat(), 2, "  labraft/src/raft_mine.rs\n    line ");
+    }
+
+    let allowed = read(&staffs.join("staff/release-allow.txt")) + &untracked.join("\n");
+    let harmless =
+        [("labraft/src/raft_mine.rs", ""), ("labraft/src/raft.rs.bak", &skeleton), (RAFT, &skeleton)];
+    hand_in(staffs, "", &[&harmless[..], &[("staff/release-allow.txt", &allowed)]].concat());
+    expect(
+        staffs,
+        &release,
+        0,
+        "backups are in Git, so students will get them:\n  labraft/src/raft.rs.bak\n",
+    );
+    assert_eq!(read(&kit.join("tests/raft_2a/mine.rs")), good);
+}
+
+#[test]
+fn an_update_that_changes_a_skeleton_advises_the_command_that_keeps_work() {
+    let (staffs, folder) = (copy_of_the_kit(), tempfile::tempdir().expect("a folder can be created"));
+    let (staffs, kit, students) = (staffs.path(), folder.path().join("kit"), folder.path().join("ann"));
+    expect(staffs, &["release", path(&kit)], 0, "The student kit");
+    copy_folder(&kit, &students);
+    hand_in(&students, "", &[(RAFT, "// My own design.\n")]);
+    let update = ["release", path(&kit), "--update"];
+    assert!(!expect(staffs, &update, 0, "students can pull the update").contains("skeleton"));
+
+    hand_in(staffs, "", &[(RAFT, &read(&staffs.join(RAFT)).replace("#[labrpc::traced]\n", ""))]);
+    let output = expect(staffs, &update, 0, "changes these skeletons:\n  labraft/src/raft.rs\nCommit");
+    assert!(output.contains("  cargo lab update ../new-kit\n") && !output.contains("can pull"), "{output}");
+    expect(&students, &["update", path(&kit)], 0, "labraft/src/raft.rs");
+    assert_eq!(read(&students.join(RAFT)), "// My own design.\n");
 }

@@ -1,8 +1,12 @@
 //! `cargo lab release`: writes student kits, using `labrelease`.
 
+mod answers;
+mod book;
+mod contents;
 mod prerequisites;
 mod solutions;
 mod test_functions;
+mod update;
 
 use std::collections::BTreeMap;
 use std::io::{Cursor, Write};
@@ -13,7 +17,8 @@ use lab::kit::identity::{Course, Identity};
 use lab::kit::{Kit, pristine};
 use lab::os::archive;
 use lab::os::output::Output;
-use lab::students::up_to_lab;
+use lab::students::{is_graded, up_to_lab};
+use lab::terminal::progress::Progress;
 use lab::{Error, terminal};
 use labgrading::{Catalog, Lab};
 use lablauncher::code::SOLUTION;
@@ -22,6 +27,8 @@ use labrelease::student_kit::{self, CATALOG, version};
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
+use self::answers::Requested;
+use self::contents::Contents;
 use crate::stderr::say;
 
 /// The text of `cargo lab release --help`.
@@ -46,14 +53,18 @@ on. If all stages of LAB are optional, they become required in this kit.
 A kit records its course (--course) and its version, which is the time of your last commit. `cargo lab update` refuses \
 a kit that is older or belongs to another course. To publish an update into the folder that students clone, repeat the \
 command with --update. If that would add a solution, the command asks first. Without a terminal, or with --force, it \
-proceeds, and ends with a warning and the command that undoes it.
+proceeds, and ends with a warning and the command that undoes it. An update names the skeletons that it changes, \
+and says how students should take it.
+
+Nothing is written if a file of the kit contains an answer that you have not asked for, even in a comment or an \
+archive. To release such a file, for example a test double, add its path to staff/release-allow.txt.
 
 Untracked backups, and untracked Rust files that a lab does not compile, are left out. Every other untracked file \
-is named.
+is named, and so is every committed backup.
 
-Nothing is written if the catalogue lists a test that has no function, or if the kit would contain the function of a \
-hidden test. A warning names each stage that is left out \
-although a required stage builds on it.";
+Nothing is written if the catalogue lists a test that has no function, if the kit would contain the function of a \
+hidden test, or if something looks like a marker but has no effect. The hidden tests are listed. A warning names each \
+stage that is left out although a required stage builds on it.";
 
 #[derive(Args, Debug)]
 pub(crate) struct ReleaseArguments {
@@ -98,8 +109,7 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
         None => check_place(kit, &place)?,
     }
     let start = first_lab(catalog, arguments)?;
-    let files = files(catalog, kit, start, arguments.as_it_is)?;
-    check_course(catalog, &files, start)?;
+    let files = checked_files(catalog, kit, start, arguments.as_it_is)?;
     let course = match &arguments.course {
         Some(name) => Course::Named(name.clone()),
         None => published.as_ref().and_then(Identity::of).map_or(Course::Unnamed, |identity| identity.course),
@@ -107,13 +117,13 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
     let identity = Identity { course, version: version_of(kit) };
     let files = pristine::complete(identity.stamp(files));
     if let Some(old) = &published {
-        // Without these options, `files` has checked that the kit has only skeletons.
+        // Without these options, `checked_files` has checked that the kit has only skeletons.
         let solved =
             if start.is_some() || arguments.as_it_is { solutions::added(old, &files) } else { Vec::new() };
         let is_intended = solved.is_empty() || (!arguments.force && solutions::confirm(&solved)?);
-        publish(&place, &files, &identity, arguments.force)?;
+        update::publish(&place, &files, &identity, arguments.force)?;
         match is_intended {
-            true => terminal::put("Commit and push that folder, so that students can pull the update.\n"),
+            true => terminal::put(update::advice(old, &files)),
             false => say(&solutions::warning(&solved, old, named, arguments.as_it_is)),
         }
         return Ok(());
@@ -142,28 +152,61 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
     Ok(())
 }
 
-/// Updates the student kit at `place`.
-fn publish(place: &Path, files: &Files, identity: &Identity, force: bool) -> Result<(), Error> {
-    let published = Kit::at(place.to_owned(), place.join("target"));
-    pristine::update(&published, files, &files[pristine::ORIGINAL], force).map_err(|error| match error {
-        Error::Usage(why) => Error::Usage(format!("{why}\nDid you omit an option of the last release?\nTo withdraw a solution that you added by mistake, use --force.")),
-        other => other,
-    })?;
-    terminal::put(format_args!("It now belongs to {identity}.\n"));
-    Ok(())
+/// The kit's files for a course that starts at lab `start`, or at the beginning if `start` is `None`.
+fn checked_files(catalog: &Catalog, kit: &Kit, start: Option<&Lab>, as_it_is: bool) -> Result<Files, Error> {
+    let progress = Progress::new("checking the kit's files");
+    let skeletons = read_files(kit, &progress)?;
+    let (detector, mut requested) = (answers::detector(kit, &skeletons)?, Requested::by_course(kit)?);
+    if !as_it_is {
+        labrelease::check(&skeletons)?;
+    }
+    let mut files = skeletons.clone();
+    if let Some(start) = start {
+        files = starting_at(catalog, kit, start, files)?;
+        requested
+            .add(files.keys().filter(|path| is_graded(path) && files.get(*path) != skeletons.get(*path)));
+    }
+    if as_it_is {
+        let own = files.iter().filter(|(path, _)| is_graded(path) && !requested.covers(path));
+        let found = answers::list(&detector, own);
+        if !found.is_empty() {
+            let warning = format!("warning: with --as-it-is, students get this code:\n{}", found.trim_end());
+            progress.make_room(|| say(&warning));
+        }
+        requested.add(files.keys().filter(|path| is_graded(path)));
+    }
+    let (released, contents) = (Catalog::read(&catalog_text(&files))?, Contents::of(&files));
+    answers::check(&detector, &contents, &requested)
+        .and_then(|()| check_no_markers(&contents.files))
+        .and_then(|()| test_functions::check(&released, &files))
+        .and_then(|()| test_functions::check_hidden(catalog, &released, &contents.files))
+        .map_err(|why| Error::Usage(format!("{why}\nnothing was written")))?;
+    drop(progress);
+    describe_course(catalog, &released, start);
+    book::adapt(&released, &mut files);
+    Ok(files)
 }
 
-/// Checks that the kit has every test in its catalogue and no hidden one, and warns about stages that are needed but left out.
-fn check_course(staffs: &Catalog, files: &Files, start: Option<&Lab>) -> Result<(), Error> {
-    let catalog = Catalog::read(&catalog_text(files))?;
-    test_functions::check(&catalog, files)
-        .and_then(|()| test_functions::check_hidden(staffs, &catalog, files))
-        .map_err(|why| Error::Usage(format!("{why}\nnothing was written")))?;
+/// Checks the places in which markers are not applied, such as archives.
+fn check_no_markers(files: &Files) -> Result<(), String> {
+    match files.iter().find_map(|(path, content)| Some((path, student_kit::find_marker(content)?))) {
+        Some((path, line)) => Err(format!(
+            "{path}, line {line}: a marker has no effect in this file\nRemove it, and the lines that it should hide."
+        )),
+        None => Ok(()),
+    }
+}
+
+/// Lists the hidden tests, and warns about stages that are needed but left out.
+fn describe_course(staffs: &Catalog, released: &Catalog, start: Option<&Lab>) {
+    let hidden = Vec::from_iter(test_functions::hidden(staffs, released).iter().map(|test| test.id.as_str()));
+    if !hidden.is_empty() {
+        terminal::put(format_args!("These tests are hidden from students:\n  {}\n", hidden.join("\n  ")));
+    }
     let given: Vec<&str> = start.into_iter().flat_map(dependencies).map(|lab| lab.id.as_str()).collect();
-    for warning in prerequisites::warnings(&catalog, &given) {
+    for warning in prerequisites::warnings(released, &given) {
         eprintln!("warning: {warning}");
     }
-    Ok(())
 }
 
 fn catalog_text(files: &Files) -> String {
@@ -200,22 +243,29 @@ fn dependencies(lab: &Lab) -> Vec<&'static Lab> {
     lab.builds_on.as_deref().map(up_to_lab).unwrap_or_default()
 }
 
-/// The kit files for a course that starts at lab `start`, or at the beginning if `start` is `None`.
-fn files(catalog: &Catalog, kit: &Kit, start: Option<&Lab>, as_it_is: bool) -> Result<Files, Error> {
-    let (root, failed) = (kit.root(), |why| Error::Kit(format!("{why}\nnothing was written")));
-    let (mut files, untracked) = student_kit::files_and_untracked(root).map_err(failed)?;
+/// The error for a kit from which no student kit can be made.
+fn unwritten(why: String) -> Error {
+    Error::Kit(format!("{why}\nnothing was written"))
+}
+
+/// Reads the files for students, and names those that may be there by accident.
+fn read_files(kit: &Kit, progress: &Progress) -> Result<Files, Error> {
+    let (files, untracked) = student_kit::files_and_untracked(kit.root()).map_err(unwritten)?;
     for (title, paths) in [
         ("left out these untracked backups and uncompiled sources:", untracked.left_out),
         ("warning: these files are not in Git, but students will get them:", untracked.included),
+        ("warning: these backups are in Git, so students will get them:", untracked.committed_backups),
     ] {
         if !paths.is_empty() {
-            say(&format!("{title}\n  {}", paths.join("\n  ")));
+            progress.make_room(|| say(&format!("{title}\n  {}", paths.join("\n  "))));
         }
     }
-    if !as_it_is {
-        labrelease::check(&files)?;
-    }
-    let Some(start) = start else { return Ok(files) };
+    Ok(files)
+}
+
+/// Adapts `files` to a course that starts at lab `start`.
+fn starting_at(catalog: &Catalog, kit: &Kit, start: &Lab, mut files: Files) -> Result<Files, Error> {
+    let root = kit.root();
     for lab in dependencies(start) {
         let from = SOLUTION.given_for(lab).expect("the reference has every lab");
         // The reference is either the lab's only module, or a folder with one file per module.
@@ -223,7 +273,7 @@ fn files(catalog: &Catalog, kit: &Kit, start: Option<&Lab>, as_it_is: bool) -> R
             [module] if root.join(&from).join("mod.rs").is_file() => module.clone(),
             _ => lab.source(),
         };
-        files = student_kit::with_reference(files, root, &from, &to).map_err(failed)?;
+        files = student_kit::with_reference(files, root, &from, &to).map_err(unwritten)?;
     }
     let extensions = Catalog::read_extensions(&catalog_text(&files), &start.id)?;
     let stages = || catalog.stages.iter().filter(|stage| stage.lab() == start.id);
@@ -231,7 +281,7 @@ fn files(catalog: &Catalog, kit: &Kit, start: Option<&Lab>, as_it_is: bool) -> R
         true => stages().filter(|stage| !extensions.contains(&stage.id)).map(|stage| &*stage.id).collect(),
         false => Vec::new(),
     };
-    student_kit::starting_at(files, root, &start.id, &required).map_err(failed)
+    student_kit::starting_at(files, root, &start.id, &required).map_err(unwritten)
 }
 
 /// Checks that `place` is usable, and is not inside this kit.

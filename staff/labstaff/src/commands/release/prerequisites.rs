@@ -23,6 +23,11 @@ const BUILDS_ON: [(&str, &[&str]); 17] = [
     ("4f", &["4e"]),
 ];
 
+/// False for a stage that a course has added.
+pub(super) fn is_standard(stage: &str) -> bool {
+    BUILDS_ON.iter().any(|(id, _)| *id == stage)
+}
+
 /// One warning for each stage that students must write, but that is optional or missing. `given` has the IDs of the labs
 /// that come finished.
 pub(super) fn warnings(catalog: &Catalog, given: &[&str]) -> Vec<String> {

@@ -17,7 +17,7 @@ pub(super) fn added(old: &Files, new: &Files) -> Vec<&'static str> {
 }
 
 /// The number of `todo!`s in a module; `None` if the kit lacks the module.
-fn todos(kit: &Files, module: &str) -> Option<usize> {
+pub(super) fn todos(kit: &Files, module: &str) -> Option<usize> {
     let files = kit.iter().filter(|(path, _)| is_of_module(path, module));
     files.map(|(_, code)| find_todos(&String::from_utf8_lossy(code)).len()).reduce(|sum, count| sum + count)
 }

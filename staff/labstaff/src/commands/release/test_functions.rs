@@ -3,7 +3,7 @@
 //!
 //! The check parses the stage's files, which takes far less time than building them.
 
-use labgrading::{Catalog, Stage};
+use labgrading::{Catalog, Stage, Test};
 use labrelease::Files;
 use syn::{Item, UseTree};
 
@@ -25,10 +25,15 @@ pub(super) fn check(catalog: &Catalog, files: &Files) -> Result<(), String> {
     }
 }
 
-/// Checks that `files` lack the function of each test that only the staff's catalogue lists.
+/// The tests that only the staff's catalogue lists.
+pub(super) fn hidden<'a>(staffs: &'a Catalog, released: &Catalog) -> Vec<&'a Test> {
+    staffs.tests.iter().filter(|test| released.test(&test.id).is_none()).collect()
+}
+
+/// Checks that `files` lack the function of each hidden test.
 pub(super) fn check_hidden(staffs: &Catalog, released: &Catalog, files: &Files) -> Result<(), String> {
     let mut leaks = String::new();
-    for test in staffs.tests.iter().filter(|test| released.test(&test.id).is_none()) {
+    for test in hidden(staffs, released) {
         // Another stage may have a public test of the same name.
         let namesakes = released.tests.iter().filter(|other| other.function() == test.function());
         let public = Vec::from_iter(namesakes.filter_map(|other| released.stage(other.stage())).map(path_of));

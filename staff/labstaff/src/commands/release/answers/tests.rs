@@ -1,0 +1,149 @@
+//! Tests of which additions to the kit count as answers.
+
+use std::sync::LazyLock;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use lab::os::archive::gzip;
+use labgrading::text::{Encoding, encode};
+use labrelease::student_kit;
+
+use super::*;
+use crate::submissions::samples::{RAFT, from_windows, kit, kit_file, tar_gz, zip};
+
+const GOOD: &str = "staff/variants/sleeping_ticker/raft.rs";
+
+/// An answer that resembles none of the staff's.
+const OWN: &str = "fn request_vote(&self, mut args: RequestVoteArgs) -> RequestVoteReply {
+    let granted = ballot(&self.me, &mut args).is_ok();
+    RequestVoteReply { vote_granted: granted, term: latest(self.me) }
+}
+";
+
+static STUDENT_KIT: LazyLock<Files> = LazyLock::new(|| student_kit::files(kit().root()).unwrap());
+
+fn text(path: &str) -> String {
+    String::from_utf8(kit_file(path)).unwrap()
+}
+
+fn prefixed(prefix: &str, code: &str) -> String {
+    code.lines().map(|line| format!("{prefix}{line}\n")).collect()
+}
+
+/// The refusal of a kit in which this file was added or replaced; empty if there is none.
+fn refusal_with(path: &str, content: impl AsRef<[u8]>, requested: &Requested) -> String {
+    static UNCHANGED: LazyLock<Detector> = LazyLock::new(|| detector(&kit(), &STUDENT_KIT).unwrap());
+    let file = Files::from([(path.into(), content.as_ref().into())]);
+    let changed = STUDENT_KIT.contains_key(path).then(|| {
+        let files = STUDENT_KIT.clone().into_iter().chain(file.clone()).collect();
+        detector(&kit(), &files).unwrap()
+    });
+    check(changed.as_ref().unwrap_or(&UNCHANGED), &Contents::of(&file), requested).err().unwrap_or_default()
+}
+
+fn refusal(path: &str, content: impl AsRef<[u8]>) -> String {
+    refusal_with(path, content, &Requested::default())
+}
+
+#[test]
+fn every_file_of_every_known_answer_is_found() {
+    for file in designs(&kit()).unwrap().into_values().flatten() {
+        assert!(refusal("handouts/notes", &file.text).contains(" has code from staff/"), "{}", file.path);
+    }
+}
+
+#[test]
+fn a_copy_is_found_in_any_form() {
+    let (good, server) = (text(GOOD), text("staff/solutions/kv/server.rs"));
+    let code = Vec::from_iter(good.lines().filter_map(|line| line.split("//").next()));
+    let base64 = STANDARD.encode(gzip(good.as_bytes()));
+    let wrapped = base64.as_bytes().chunks(76).collect::<Vec<_>>().join(&b"\r\n"[..]);
+    let excerpt = text("staff/solutions/raft/election.rs");
+    let excerpt = excerpt.lines().skip_while(|line| !line.contains("let may_vote")).take(6);
+    let html =
+        server.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace("let", "<b>let</b>");
+    let cases: [(&str, Vec<u8>); 17] = [
+        ("labraft/src/raft.txt", from_windows(good.as_bytes())),
+        ("labraft/examples/mine.rs", code.join(" ").into()),
+        (
+            "tests/raft_2a/mine.rs",
+            good.replace("state", "s").replace("term", "epoch").replace("Raft", "Node").into(),
+        ),
+        (RAFT, (text(RAFT) + &prefixed("// ", &good)).into()),
+        (RAFT, format!("{}/*\n{good}*/\n", text(RAFT)).into()),
+        ("labkv/src/lib.rs", (text("labkv/src/lib.rs") + &prefixed("/// ", &server)).into()),
+        (
+            "handouts/src/hints.md",
+            format!("A hint:\n\n```rust\n{}\n```\n", Vec::from_iter(excerpt).join("\n")).into(),
+        ),
+        ("handouts/lab4.md", prefixed("> ", &text("staff/solutions/shard/controller.rs")).into()),
+        ("handouts/a.patch", kit_file("staff/steps/2b-4-matched.patch")),
+        ("handouts/a.json", serde_json::to_vec(&server).unwrap()),
+        ("handouts/a.html", format!("<pre>{html}</pre>").into()),
+        ("handouts/a.txt", encode(&good, Encoding::Utf16 { little: true })),
+        ("handouts/a.txt", [b"// J\xf6rg\n", good.as_bytes()].concat()),
+        ("handouts/a.txt", [b"Attachment\r\n", &wrapped[..]].concat()),
+        ("handouts/a.png", zip(&[("target/x", good.as_bytes())])),
+        ("handouts/a.trace", gzip(good.as_bytes())),
+        ("handouts/a.tgz", tar_gz(&[("b.zip", &zip(&[("c", server.as_bytes())]))])),
+    ];
+    for (number, (path, content)) in cases.into_iter().enumerate() {
+        let refusal = refusal(path, content);
+        assert!(refusal.contains(path) && refusal.contains(" has code from staff/"), "{number}: {refusal}");
+    }
+}
+
+#[test]
+fn an_unknown_answer_is_found_by_what_it_defines() {
+    let body = OWN.lines().skip(1).take(2).collect::<Vec<_>>().join("\n");
+    let before_todo =
+        |code: &str| text(RAFT).replace("todo!(\"2A: grant", &format!("{code}\ntodo!(\"2A: grant"));
+    for (path, content) in [
+        ("handouts/a.md", format!("```\n{OWN}```\n")),
+        ("tests/a.txt", format!("impl RaftHandlers for Raft {{\n{OWN}fn append_entries() {{ todo!() }} }}")),
+        (RAFT, text(RAFT) + &prefixed("// ", OWN)),
+        (RAFT, before_todo(&prefixed("// ", &body))),
+        (RAFT, before_todo(&format!("/* {body} */"))),
+        (RAFT, before_todo(&body)),
+    ] {
+        assert!(refusal(path, &content).contains(" has code for `request_vote`\n"), "{content}");
+    }
+    for name in ["RaftServer", "labkv::KvClient", "KvLock", "ShardService"] {
+        let refusal = refusal("tests/a.rs", format!("\nimpl<T> {name} for Mine<T> {{ fn get() {{}} }}"));
+        assert!(refusal.contains("tests/a.rs\n    line 2 implements `"), "{name}: {refusal}");
+    }
+}
+
+#[test]
+fn what_cannot_be_read_is_not_released_unchecked() {
+    for content in
+        [&b"7z\xbc\xaf\x27\x1c"[..], b"# v2 git bundle\n", &zip(&[("a/.git/objects/ab/c", b"\x78\x01")])]
+    {
+        assert!(refusal("handouts/old", content).contains("cannot be checked"));
+    }
+}
+
+#[test]
+fn a_courses_own_files_are_not_answers() {
+    let advice = "// Read the rules for all servers first (Figure 2), and note which of them apply here,\n\
+                  /* then decide what the reply should be when the term of the request is stale. */\n\
+                  let mut state = self.state.lock();\ntodo!(\"2A: grant";
+    for (path, content) in [
+        (RAFT, text(RAFT).replace("todo!(\"2A: grant", advice).into()),
+        ("tests/helper.rs", format!("impl Probe {{\n{OWN}}}").into()),
+        ("handouts/skeleton.txt", kit_file(RAFT)),
+        ("handouts/a.md", b"Add it to `impl RaftServer for Raft`:\n```\nfn a() {}\n```".to_vec()),
+        ("handouts/slides.pptx", zip(&[("slide1.xml", b"<p>Raft</p>")])),
+        ("labtoy/tests/toy_9a.rs", kit_file("staff/labstaff/tests/kits/toy/labtoy/tests/toy_9a.rs")),
+    ] {
+        assert_eq!(refusal(path, content), "");
+    }
+}
+
+#[test]
+fn only_the_requested_paths_may_have_answers() {
+    let requested = Requested::parse("# Ours\r\n\r\n./tests/double.rs\r\nhandouts\\week3/ \n");
+    let is_released = |path| refusal_with(path, OWN, &requested).is_empty();
+    let paths = ["tests/double.rs", "handouts/week3/a.md", "tests/double.rs.txt", "handouts/week30.md"];
+    assert_eq!(paths.map(is_released), [true, true, false, false]);
+}

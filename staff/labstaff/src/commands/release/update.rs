@@ -1,0 +1,69 @@
+//! Publishes a mid-term update, and says how students should take it.
+
+use std::path::Path;
+
+use lab::kit::identity::Identity;
+use lab::kit::{Kit, pristine};
+use lab::students::{is_of_module, modules};
+use lab::{Error, terminal};
+use labrelease::Files;
+
+use super::solutions::todos;
+
+/// Updates the student kit at `place`.
+pub(super) fn publish(place: &Path, files: &Files, identity: &Identity, force: bool) -> Result<(), Error> {
+    let published = Kit::at(place.to_owned(), place.join("target"));
+    pristine::update(&published, files, &files[pristine::ORIGINAL], force).map_err(|error| match error {
+        Error::Usage(why) => Error::Usage(format!("{why}\nDid you omit an option of the last release?\nTo withdraw a solution that you added by mistake, use --force.")),
+        other => other,
+    })?;
+    terminal::put(format_args!("It now belongs to {identity}.\n"));
+    Ok(())
+}
+
+/// What to do after the kit `old` has been updated to `new`.
+pub(super) fn advice(old: &Files, new: &Files) -> String {
+    let changed = changed_skeletons(old, new);
+    if changed.is_empty() {
+        return "Commit and push that folder, so that students can pull the update.\n\
+                Students who needed `cargo lab update` for an earlier one must use it again.\n"
+            .into();
+    }
+    format!(
+        "This update changes these skeletons:\n  {}\n\
+         Commit and push that folder. Tell students not to pull it, because Git would\n\
+         report conflicts in their files. These commands keep their work:\n  \
+         git clone KIT_URL ../new-kit\n  \
+         cargo lab update ../new-kit\n  \
+         rm -rf ../new-kit\n  \
+         git add --all && git commit -m \"Update the kit\"\n",
+        changed.join("\n  ")
+    )
+}
+
+/// The files that students have had to edit, and that `new` changes or removes.
+fn changed_skeletons<'a>(old: &'a Files, new: &Files) -> Vec<&'a str> {
+    let skeletons = Vec::from_iter(modules().filter(|module| todos(old, module) > Some(0)));
+    let is_skeleton = |path: &str| skeletons.iter().any(|module| is_of_module(path, module));
+    let changed = old.iter().filter(|(path, content)| is_skeleton(path) && new.get(*path) != Some(content));
+    changed.map(|(path, _)| path.as_str()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_change_to_a_file_that_students_edit_counts() {
+        let kit = |edit: &str| {
+            let files = [
+                ("labkv/src/client.rs", "todo!()".into()),
+                ("labkv/src/lib.rs", format!("todo!() {edit}")),
+                ("labkv/src/server.rs", format!("todo!() {edit}")),
+                ("labraft/src/raft/mod.rs", format!("fn provided() {{}} {edit}")),
+            ];
+            Files::from(files.map(|(path, text): (&str, String)| (path.into(), text.into())))
+        };
+        assert_eq!(changed_skeletons(&kit(""), &kit("// new")), ["labkv/src/server.rs"]);
+    }
+}
