@@ -44,9 +44,14 @@ fn is_backup(path: &str) -> bool {
 
 /// True for a Rust file in a lab's crate that is neither a target of cargo nor one of the crate's modules.
 fn is_stray(path: &str, files: &Files) -> bool {
-    let Some((package, inside)) = path.split_once('/') else { return false };
     let targets = ["build.rs", "src/lib.rs", "src/main.rs", "src/bin/", "tests/", "examples/", "benches/"];
-    let is_module = package.starts_with("lab") && !targets.iter().any(|target| inside.starts_with(target));
+    // A crate's folder may contain another crate.
+    let is_target = path.match_indices('/').any(|(slash, _)| {
+        let (package, inside) = path.split_at(slash + 1);
+        files.contains_key(&format!("{package}Cargo.toml"))
+            && targets.iter().any(|target| inside.starts_with(target))
+    });
+    let is_module = path.starts_with("lab") && !is_target;
     if !is_module || !path.to_lowercase().ends_with(".rs") {
         return false;
     }
@@ -62,4 +67,24 @@ fn is_stray(path: &str, files: &Files) -> bool {
     };
     let parents = [".rs", "/mod.rs", "/lib.rs", "/main.rs"].map(|end| format!("{folder}{end}"));
     !parents.iter().any(|parent| declares(parent) && !is_stray(parent, files))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_modules_of_a_nested_crate_are_not_stray() {
+        let files = [
+            ("labx/Cargo.toml", ""),
+            ("labx/macros/Cargo.toml", ""),
+            ("labx/macros/src/lib.rs", "mod used;"),
+            ("labx/macros/src/unused.rs", ""),
+            ("labx/macros/src/used.rs", ""),
+            ("labx/old/src/lib.rs", ""),
+        ];
+        let files = Files::from(files.map(|(path, text)| (path.into(), text.into())));
+        let stray = Vec::from_iter(files.keys().filter(|path| is_stray(path, &files)));
+        assert_eq!(stray, ["labx/macros/src/unused.rs", "labx/old/src/lib.rs"]);
+    }
 }
