@@ -1,0 +1,28 @@
+//! The error type.
+
+use std::fmt::{self, Display};
+use std::io;
+use std::path::{Path, PathBuf};
+
+/// A file operation that failed.
+#[derive(Debug)]
+pub struct Error {
+    verb: &'static str,
+    path: PathBuf,
+    cause: io::Error,
+}
+
+impl Error {
+    /// Adds the operation and its path to an I/O error.
+    pub(crate) fn cannot(verb: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Error {
+        move |cause| Error { verb, path: path.into(), cause }
+    }
+}
+
+impl Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "cannot {} {}: {}", self.verb, self.path.display(), self.cause)
+    }
+}
+
+impl std::error::Error for Error {}

@@ -1,0 +1,15 @@
+//! Writes to paths that the user has named, without losing a byte of their work.
+//!
+//! A file is replaced or deleted only if a checksum proves that the kit wrote it, and that nobody has edited it since.
+//! A single file carries that checksum in its signature ([`write()`]), and an output folder has a list of checksums
+//! ([`Folder`]). Any other file that is in the way is renamed, with a note on standard error ([`back_up`]).
+
+mod error;
+mod file;
+mod folder;
+mod signature;
+
+pub use self::error::Error;
+pub use self::file::{back_up, resolved, write, write_atomically};
+pub use self::folder::Folder;
+pub use self::signature::Kind;
