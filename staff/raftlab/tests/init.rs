@@ -7,6 +7,9 @@ use std::process::Command;
 use lab::kit::identity::{Course, Identity};
 use lab::kit::pristine;
 
+#[path = "../../../tools/laboutput/tests/support/mod.rs"]
+mod foreign;
+
 /// Runs `raftlab init` in a folder. Returns whether it succeeded, and its output.
 fn init(here: &Path, folder: &str) -> (bool, String) {
     let mut raftlab = Command::new(env!("CARGO_BIN_EXE_raftlab"));
@@ -32,6 +35,8 @@ fn a_kit_is_written_once_and_then_updated() {
     }
     assert_eq!(fs::read(&work).expect("it is there"), b"my work");
     assert_eq!(fs::read(&own).expect("it is there"), shipped);
+    let copy = kit.join(".raftlab/backups/1/tests/harness/core/src/runner/run.rs");
+    assert_eq!(fs::read(copy).expect("it was kept"), b"changed");
     assert!(!kit.join("labs").exists());
     for (here, name, why) in
         [(&*kit, "other", "is inside a kit"), (folder.path(), "labs/tests", "is inside a kit")]
@@ -39,6 +44,11 @@ fn a_kit_is_written_once_and_then_updated() {
         let (is_done, said) = init(here, name);
         assert!(!is_done && said.contains(why), "{said}");
     }
+}
+
+#[test]
+fn foreign_files_with_the_names_of_a_kit_are_refused() {
+    foreign::assert_refuses_folders(|folder| init(folder, ".").0);
 }
 
 /// Writes a student kit with the files of `standard`, but with this catalogue and this course.

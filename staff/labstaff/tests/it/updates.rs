@@ -49,6 +49,11 @@ fn an_update_is_read_from_either_archive_and_keeps_the_given_raft() {
             "1 file of the kit",
         );
     }
+    let test = read(&kit.join("tests/raft_2a/main.rs")) + "fn my_own_test() {}\n";
+    hand_in(&kit, "tests", &[("raft_2a/main.rs", &test), ("mine.rs", "")]);
+    expect(&kit, &["update", path(&folder.path().join("new.zip"))], 0, "copies of your versions are in");
+    assert_eq!(read(&kit.join(".raftlab/backups/1/tests/raft_2a/main.rs")), test);
+    assert!(kit.join("tests/mine.rs").exists());
     let forgetful = release("forgetful", &[]);
     expect(&kit, &["update", path(&forgetful)], 2, "  labraft/src/raft/mod.rs\n");
     assert!(kit.join("labraft/src/raft/mod.rs").is_file());

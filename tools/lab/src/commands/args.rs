@@ -186,7 +186,7 @@ pub enum Command {
     },
     /// Check the compiler, the disk space and the kit's own files.
     Doctor {
-        /// Restore any of the kit's own files that have changed.
+        /// Restore any of the kit's own files that have changed, and keep a copy of your versions.
         #[arg(long, conflicts_with = "write_list")]
         restore: bool,
         /// Regenerate the checksums after a deliberate change to the kit.

@@ -18,7 +18,7 @@ use crate::students::{is_students, labs};
 pub(crate) const LIST: &str = "kit-files.txt";
 
 /// The folders and files that affect grading, apart from the student's crates.
-const KIT_OWNED: [&str; 14] = [
+const KIT_OWNED: [&str; 15] = [
     ".cargo",
     ".clippy.toml",
     ".rustfmt.toml",
@@ -31,6 +31,7 @@ const KIT_OWNED: [&str; 14] = [
     "tools/lab",
     "tools/labcheck",
     "tools/labgrading",
+    "tools/laboutput",
     "tools/labtrace",
     "tools/labtxn",
 ];
@@ -91,7 +92,9 @@ pub(crate) fn changes(kit: &Kit) -> Result<Vec<Change>, Error> {
         }
     }
     // Any other file in the student's crates belongs to the student.
-    let is_added = |file: &&String| !shipped.contains_key(*file) && !is_in_students_crate(file);
+    let is_added = |file: &&String| {
+        !shipped.contains_key(*file) && !is_in_students_crate(file) && !is_own_test(file, &shipped)
+    };
     present.keys().filter(is_added).for_each(|file| note("added", file));
     Ok(changes)
 }
@@ -115,6 +118,15 @@ fn is_in_students_crate(file: &str) -> bool {
     labs().iter().any(|lab| file.starts_with(&format!("{}/", lab.package)))
 }
 
+/// True for a file of a test program that the kit does not have, such as `tests/mine.rs` or `tests/mine/main.rs`.
+fn is_own_test(file: &str, shipped: &BTreeMap<String, String>) -> bool {
+    fn program(path: &str) -> Option<&str> {
+        let path = path.strip_prefix("tests/")?;
+        path.split_once('/').map(|(folder, _)| folder).or_else(|| path.strip_suffix(".rs"))
+    }
+    program(file).is_some_and(|name| shipped.keys().all(|path| program(path) != Some(name)))
+}
+
 /// Hashes every file that needs a checksum, keyed by its path in the kit.
 fn hashes(kit: &Kit) -> Result<BTreeMap<String, String>, Error> {
     let mut hashes = BTreeMap::new();
@@ -131,4 +143,23 @@ fn hashes(kit: &Kit) -> Result<BTreeMap<String, String>, Error> {
         }
     }
     Ok(hashes)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_students_own_test_program_is_no_change_to_the_kit() {
+        let folder = tempfile::tempdir().unwrap();
+        let kit = Kit::at(folder.path().into(), folder.path().join("target"));
+        let add = |path: &str| disk::write(&kit.root().join(path), "").unwrap();
+        add("tests/raft_2a/main.rs");
+        write(&kit).unwrap();
+        ["tests/mine.rs", "tests/more/main.rs", "tests/raft_2a.rs", "tests/raft_2a/mine.rs"]
+            .into_iter()
+            .for_each(add);
+        let added = Vec::from_iter(changes(&kit).unwrap().into_iter().map(|change| change.file));
+        assert_eq!(added, ["tests/raft_2a.rs", "tests/raft_2a/mine.rs"]);
+    }
 }

@@ -14,10 +14,9 @@ use crate::error::Error;
 use crate::kit::identity::Identity;
 use crate::kit::plan::Plan;
 use crate::kit::succession::{CATALOG, objections, removed_tests};
-use crate::kit::{Kit, checksums};
+use crate::kit::{Kit, backups, checksums};
 pub use crate::os::archive::Files;
 use crate::os::archive::{SIZE_MAX, read_file, stays_inside, tar, untar};
-use crate::os::{disk, transaction};
 use crate::terminal::{self, fitted, put};
 
 /// The name of the archive that contains the pristine copy, in the kit's folder.
@@ -95,24 +94,28 @@ pub(crate) fn released(kit: &Kit, path: &str) -> Option<String> {
     Some(text)
 }
 
-/// Restores the kit's files that have changed or are missing. The student's own files are not touched.
+/// Restores the kit's files that have changed or are missing, and keeps a copy of the changed ones. The student's own
+/// files are not touched.
 pub(crate) fn restore(kit: &Kit) -> Result<(), Error> {
-    let original = read(kit.root())?;
-    let mut count = 0;
-    for change in checksums::changes(kit)? {
-        match original.get(&change.file) {
-            Some(content) => {
-                disk::write(&kit.root().join(&change.file), content)?;
-                put(format_args!("restored {}\n", change.file));
-                count += 1;
-            }
-            None => {
-                put(format_args!("{} is not part of the kit; delete it if you do not need it\n", change.file))
-            }
-        }
+    let (original, changes) = (read(kit.root())?, checksums::changes(kit)?);
+    let (restored, added): (Vec<&str>, Vec<&str>) =
+        changes.iter().map(|change| change.file.as_str()).partition(|path| original.contains_key(*path));
+    let writes = Vec::from_iter(restored.iter().map(|path| (*path, Some(original[*path].as_slice()))));
+    let edited = Vec::from_iter(restored.iter().copied().filter(|path| kit.root().join(path).is_file()));
+    let backup = backups::apply(kit.root(), &writes, &edited)?;
+    restored.iter().for_each(|path| put(format_args!("restored {path}\n")));
+    for path in added {
+        put(format_args!("{path} is not part of the kit; delete it if you do not need it\n"));
     }
-    put(format_args!("{count} files restored\n"));
+    put(format_args!("{} files restored\n", restored.len()));
+    name_backup(backup.as_deref());
     Ok(())
+}
+
+fn name_backup(folder: Option<&Path>) {
+    folder
+        .iter()
+        .for_each(|folder| put(format_args!("copies of your versions are in {}\n", folder.display())));
 }
 
 /// [`update`], without `force`.
@@ -125,7 +128,7 @@ pub fn replace(kit: &Kit, new: &Files, copy: &[u8]) -> Result<(), Error> {
 }
 
 /// Replaces the kit's files with those of a newer kit, whose pristine copy is `copy`. Keeps the student's work, as
-/// well as any other modified file that does not affect grading.
+/// well as any other modified file that does not affect grading. Keeps a copy of the other modified files.
 ///
 /// # Errors
 ///
@@ -143,7 +146,9 @@ pub fn update(kit: &Kit, new: &Files, copy: &[u8], force: bool) -> Result<(), Er
     let writes = plan.written.iter().map(|path| (*path, Some(new[*path].as_slice())));
     // The copy is replaced last, so that an update that was killed can simply be repeated.
     let changes: Vec<_> = removals.chain(writes).chain([(ORIGINAL, Some(copy))]).collect();
-    transaction::apply(kit.root(), &changes)?;
+    // Without a checksum file in it, the archive may be someone's own.
+    plan.discarded.extend((!old.contains_key(checksums::LIST)).then_some(ORIGINAL));
+    let backup = backups::apply(kit.root(), &changes, &plan.discarded)?;
     match plan.written.len() + plan.removed.len() {
         0 => put("the kit is up to date\n"),
         1 => put("1 file of the kit was updated\n"),
@@ -159,6 +164,7 @@ pub fn update(kit: &Kit, new: &Files, copy: &[u8], force: bool) -> Result<(), Er
     put(list("removed tests:", &removed_tests(&old, new)));
     put(list("removed files:", &plan.removed));
     put(list("discarded your changes to these files, which affect grading:", &plan.discarded));
+    name_backup(backup.as_deref());
     for path in plan.kept {
         put(format_args!("kept your version: {path}\n"));
     }
@@ -237,6 +243,7 @@ fn remove_empty(folder: &Path) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::os::disk;
 
     /// A kit with these files, whose pristine copy contains `original`.
     fn kit(files: &[(&str, &str)], original: &[(&str, &str)]) -> tempfile::TempDir {
@@ -295,6 +302,30 @@ mod tests {
             [Some("my work"), Some("new"), Some("new"), None, Some("new"), Some("my own"), Some("my notes")];
         assert_eq!(texts.each_ref().map(Option::as_deref), expected);
         assert_eq!(read(here.path()).unwrap(), read(newer.path()).unwrap());
+    }
+
+    #[test]
+    fn an_update_and_a_restore_keep_a_copy_of_each_edited_file() {
+        let (edited, moved, added) = ("tests/raft_2a/main.rs", "tests/raft_2b.rs", "tests/raft_2e.rs");
+        let release =
+            |paths: [&str; 2], text: &str| complete(paths.map(|path| (path.into(), text.into())).into());
+        let (old, new) = (release([edited, moved], "old"), release([edited, added], "new"));
+        let folder = tempfile::tempdir().unwrap();
+        let (root, kit) = (folder.path(), Kit::at(folder.path().into(), folder.path().join("target")));
+        old.iter().for_each(|(path, content)| disk::write(&root.join(path), content).unwrap());
+        let mine = [edited, moved, added];
+        mine.iter().for_each(|path| disk::write(&root.join(path), path).unwrap());
+        let text = |path: &str| fs::read_to_string(root.join(path)).unwrap();
+
+        replace(&kit, &new, &new[ORIGINAL]).unwrap();
+        assert_eq!(mine.map(|path| text(&format!(".raftlab/backups/1/{path}"))), mine);
+        assert_eq!([edited, added].map(text), ["new"; 2]);
+        replace(&kit, &new, &new[ORIGINAL]).unwrap();
+        assert!(checksums::changes(&kit).unwrap().is_empty());
+
+        disk::write(&root.join(edited), "edited again").unwrap();
+        restore(&kit).unwrap();
+        assert_eq!([edited, &format!(".raftlab/backups/2/{edited}")].map(text), ["new", "edited again"]);
     }
 
     /// Rust rejects a module that has both `raft.rs` and `raft/mod.rs`.
