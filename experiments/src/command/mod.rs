@@ -94,7 +94,7 @@ fn trace_of(arguments: &Arguments) -> (&'static str, TraceFile) {
 
 fn save(arguments: &Arguments, rows: &[(&str, Row)], file: &Path) -> Result<(), Error> {
     if let Some(svg) = chart_of(arguments, rows).filter(|_| arguments.design.is_none() || is_svg(file)) {
-        Output::Recording.write(file, &svg)?;
+        Output::Diagram.write(file, &svg)?;
         put(format_args!("\nwrote the chart to {}\n", file.display()));
     } else {
         let (design, trace) = trace_of(arguments);

@@ -12,6 +12,9 @@ use crate::experiment::Experiment;
 use crate::families::{FAMILIES, experiments};
 use crate::record::record;
 
+#[path = "../../../tools/laboutput/tests/support/mod.rs"]
+mod foreign;
+
 fn parse(experiment: &'static Experiment, options: &str) -> Result<Arguments, clap::Error> {
     Arguments::parse(experiment, &Vec::from_iter(options.split_whitespace().map(OsString::from)))
 }
@@ -168,6 +171,15 @@ fn no_output_replaces_a_source_file() {
     }
     assert_eq!(std::fs::read(&file).unwrap(), b"my work");
     std::fs::remove_file(file).unwrap();
+}
+
+#[test]
+fn no_output_loses_a_foreign_or_edited_file() {
+    for line in ["redlock --out", "zookeeper-lock --out", "--story redlock-restart"] {
+        foreign::assert_keeps_files("out", |file| {
+            super::run(&Vec::from_iter(line.split(' ').map(OsString::from).chain([file.into()]))).is_ok()
+        });
+    }
 }
 
 #[test]

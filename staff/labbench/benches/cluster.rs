@@ -83,8 +83,8 @@ fn main() {
             let length_us = length.as_micros() as u64;
             let run = labtrace::Run { test: "a minute".into(), seed: 1, length_us, ..Default::default() };
             let text = labtrace::TraceFile::new(run, &trace, None).write();
-            if let Err(error) = std::fs::write(file, text) {
-                eprintln!("cannot write {file}: {error}");
+            if let Err(error) = laboutput::write(file.as_ref(), laboutput::Kind::Export, text.as_bytes()) {
+                eprintln!("{error}");
                 std::process::exit(1);
             }
         }

@@ -78,6 +78,12 @@ impl Error {
     }
 }
 
+impl From<laboutput::Error> for Error {
+    fn from(error: laboutput::Error) -> Error {
+        Error::Kit(error.to_string())
+    }
+}
+
 impl From<CatalogError> for Error {
     fn from(mistake: CatalogError) -> Error {
         Error::Kit(mistake.to_string())

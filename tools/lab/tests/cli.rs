@@ -155,6 +155,25 @@ fn earlier_output_of_each_format_is_replaced() {
 }
 
 #[test]
+fn a_drawing_or_a_saved_run_is_renamed_with_a_note_but_own_output_is_not() {
+    let run = workspace().join("staff/released/run.lab");
+    let drawing = b"<svg xmlns=\"http://www.w3.org/2000/svg\"/>".to_vec();
+    for content in [drawing, fs::read(&run).expect("the kit has it")] {
+        for command in [&["submit"][..], &["draw", path(&run), "--out"], &["trace", path(&run), "--shiviz"]] {
+            let folder = tempfile::tempdir().expect("a temporary folder can be made");
+            let [file, backup] = ["mine", "mine.bak"].map(|name| folder.path().join(name));
+            fs::write(&file, &content).expect("it can be written");
+            for is_renamed in [true, false] {
+                let output = lab(&[command, &[path(&file)]].concat());
+                let has_note = String::from_utf8_lossy(&output.stderr).contains("was renamed to");
+                assert_eq!((code(&output), has_note), (0, is_renamed), "{command:?}: {output:?}");
+            }
+            assert_eq!(fs::read(backup).expect("it was kept"), content);
+        }
+    }
+}
+
+#[test]
 fn a_target_that_is_a_file_is_reported() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let file = folder.path().join("target");

@@ -2,14 +2,14 @@
 //!
 //! It exits with 0 if the history is linearizable, 1 if it is not, 2 if the file is malformed, and 4 if the search
 //! reached its limit. If the second argument is non-empty, it also writes the data for a diagram of the history to
-//! that file as JSON. The third argument is the initial value of registers.
+//! that file as JSON, and keeps any earlier content as a backup. The third argument is the initial value of registers.
 //!
 //! `labcheck --has-transactions FILE` instead prints `true` if the history is one for `labtxn`, and otherwise `false`.
 
 use std::fmt::Write as _;
 use std::fs;
-use std::io::ErrorKind;
-use std::path::Path;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use labcheck::events::has_transactions;
@@ -55,7 +55,7 @@ fn judge(file: &Path, picture: Option<&Path>, first: Option<&str>) -> Result<(u8
     if let Some(to) = picture {
         let proof = report.verdict.witness().map_or(&[][..], Vec::as_slice);
         let drawn = picture_of_file(&text, proof).map_err(|error| error.to_string())?;
-        fs::write(to, json(&drawn))
+        write(to, &json(&drawn), file)
             .map_err(|error| format!("'{}' cannot be written: {error}", to.display()))?;
     }
     let code = match report.verdict {
@@ -68,6 +68,33 @@ fn judge(file: &Path, picture: Option<&Path>, first: Option<&str>) -> Result<(u8
         text.push_str("\nIf registers did not start as nil, pass their initial value: --first 0");
     }
     Ok((code, text))
+}
+
+/// Writes `file`, unless it is the `input`. Other content is first renamed to `FILE.bak` or `FILE.N.bak`, as in the
+/// crate `laboutput`, which this package cannot use because it is published without dependencies.
+fn write(file: &Path, text: &str, input: &Path) -> io::Result<()> {
+    if file.is_file() {
+        let file = file.canonicalize()?;
+        if input.canonicalize().is_ok_and(|input| input == file) {
+            return Err(io::Error::other("it is the history"));
+        }
+        if !fs::read(&file).is_ok_and(|old| old.is_empty() || old == text.as_bytes()) {
+            let numbered = |number: u64| {
+                let mut name = file.clone().into_os_string();
+                name.push(if number == 1 { ".bak".into() } else { format!(".{number}.bak") });
+                PathBuf::from(name)
+            };
+            let backup = (1..).map(numbered).find(|name| fs::symlink_metadata(name).is_err());
+            let backup = backup.expect("the range is endless");
+            fs::rename(&file, &backup)?;
+            eprintln!(
+                "note: {} may contain your work, so it was renamed to\n  {}",
+                file.display(),
+                backup.display()
+            );
+        }
+    }
+    fs::write(file, text)
 }
 
 fn json(picture: &FilePicture) -> String {

@@ -7,6 +7,7 @@ use std::process::{self, Command, ExitCode};
 use clap::{Parser, Subcommand};
 use labgrading::text::decode;
 use labgrading::{Class, early_exit};
+use laboutput::Kind;
 use labrpc::Recording;
 use labscenario::{
     Action, BYTES_MAX, ClockReading, Conclusion, Ending, Execution, Outcome, Runner, Scenario, Search, Skip,
@@ -205,8 +206,8 @@ fn search(search: &Search, out: Option<String>, options: &str) -> Result<ExitCod
     print(&report);
     if let Ending::Found(scenario) = &ending {
         let file = out.unwrap_or_else(|| file_for(scenario));
-        fs::write(&file, scenario)
-            .map_err(|error| format!("cannot write {file}: {error}; choose another file with --out"))?;
+        laboutput::write(file.as_ref(), Kind::Scenario, scenario.as_bytes())
+            .map_err(|error| format!("{error}; choose another file with --out"))?;
         let play = format!("cargo lab play {}{options}", quoted(&file));
         print(&format!("  replay    {play}\n  retest    {play} --retest"));
     }
@@ -220,9 +221,8 @@ fn search(search: &Search, out: Option<String>, options: &str) -> Result<ExitCod
 /// A file name that overwrites no other counterexample, since those serve as regression tests.
 fn file_for(scenario: &str) -> String {
     let mut names = (1_u64..).map(|number| format!("search-{number}.scenario"));
-    names
-        .find(|name| fs::read(name).ok().is_none_or(|old| old == scenario.as_bytes()))
-        .expect("the range is endless")
+    let is_same = |old: Vec<u8>| Kind::Scenario.verify(&old).unwrap_or(old) == scenario.as_bytes();
+    names.find(|name| fs::read(name).ok().is_none_or(is_same)).expect("the range is endless")
 }
 
 /// Quotes a file name so that a shell reads it as one word, and not as an option.

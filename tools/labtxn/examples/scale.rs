@@ -10,6 +10,7 @@ use std::error::Error;
 use std::fs;
 use std::time::Instant;
 
+use laboutput::Kind;
 use labtxn::Verdict;
 
 const USAGE: &str = "usage: scale valid|stale|torus OPERATIONS [FILE]";
@@ -25,7 +26,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         _ => return Err(USAGE.into()),
     };
     if let [file] = file {
-        return Ok(fs::write(file, workloads::edn(&history))?);
+        return Ok(laboutput::write(file.as_ref(), Kind::Export, workloads::edn(&history).as_bytes())?);
     }
     let (before, start) = (peak_memory(), Instant::now());
     let verdict = match labtxn::check(&history) {

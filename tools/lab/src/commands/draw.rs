@@ -55,10 +55,10 @@ pub fn draw_with(
     build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
     runner: Option<Runner>,
 ) -> Result<u8, Error> {
-    Output::Recording.check(&arguments.out)?;
+    Output::Diagram.check_with_input(&arguments.out, arguments.run.run.as_ref())?;
     let (_, trace) = recorded(catalog, kit, &arguments.run, build, runner)?;
     let drawing = picture::draw(&trace, arguments.part.from, arguments.part.to)?;
-    Output::Recording.write(&arguments.out, drawing)?;
+    Output::Diagram.write(&arguments.out, drawing)?;
     let is_svg = arguments.out.extension().is_some_and(|kind| kind.eq_ignore_ascii_case("svg"));
     let note = if is_svg { "" } else { "; it is an SVG file, so its name should end in .svg" };
     put(format_args!("wrote the diagram to {}{note}\n", arguments.out.display()));

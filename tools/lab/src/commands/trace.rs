@@ -1,16 +1,17 @@
 //! `cargo lab trace`: prints the events of a run, or saves them to a file.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use labgrading::{Catalog, Test};
 
+use super::run_kind::RunKind;
 use super::select_run::{Part, RecordedRun, recorded};
 use crate::build::Binaries;
 use crate::error::Error;
 use crate::exit::{FAILED, PASSED};
 use crate::kit::Kit;
-use crate::os::output::Output;
+use crate::os::output::{Output, is_same_file};
 use crate::picture;
 use crate::run::scenario::Runner;
 use crate::show::{self, Filter};
@@ -93,10 +94,16 @@ pub fn trace_with(
     build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
     runner: Option<Runner>,
 ) -> Result<u8, Error> {
-    arguments.save.iter().chain(&arguments.shiviz).try_for_each(|file| Output::Recording.check(file))?;
+    let input = Path::new(&arguments.run.run);
+    // A trace that is saved under its own name is already there.
+    let is_saved = arguments.save.as_ref().is_some_and(|file| is_same_file(file, input))
+        && RunKind::of(&arguments.run.run)? == RunKind::Trace;
+    let save = arguments.save.as_ref().filter(|_| !is_saved);
+    save.iter().try_for_each(|file| Output::Trace.check_with_input(file, input))?;
+    arguments.shiviz.iter().try_for_each(|file| Output::Recording.check_with_input(file, input))?;
     let (packed, trace) = recorded(catalog, kit, &arguments.run, build, runner)?;
     if let Some(file) = &arguments.save {
-        packed.export(file)?;
+        save.iter().try_for_each(|file| packed.export(file))?;
         put(format_args!("saved the run to {}; open it with cargo lab play {0}\n", file.display()));
     } else if let Some(file) = &arguments.shiviz {
         Output::Recording.write(file, picture::shiviz(&trace))?;

@@ -54,7 +54,10 @@ pub fn view_with(
     build: impl FnOnce(&Kit, &Test) -> Result<Binaries, Error>,
     runner: Option<Runner>,
 ) -> Result<u8, Error> {
-    arguments.out.iter().try_for_each(|file| Output::Recording.check(file))?;
+    arguments
+        .out
+        .iter()
+        .try_for_each(|file| Output::Page.check_with_input(file, arguments.run.run.as_ref()))?;
     let (packed, trace) = recorded(catalog, kit, &arguments.run, build, runner)?;
     picture::show(kit, &trace.run, &packed, arguments.out.as_deref(), !arguments.no_open)?;
     Ok(PASSED)

@@ -1,11 +1,14 @@
 //! Atomic file writes: an interruption never leaves a file half-written.
+//!
+//! These functions replace any file. For a path that the user has named, use [`output`](super::output).
 
 use std::fs;
-use std::io::{self, ErrorKind};
+use std::io::ErrorKind;
 use std::path::Path;
 
+use laboutput::write_atomically;
+
 use crate::error::Error;
-use crate::os::nonce;
 
 /// Writes a file, creating its folder if necessary. The previous version stays intact until the new one is complete.
 ///
@@ -14,6 +17,7 @@ use crate::os::nonce;
 /// If the file cannot be written.
 pub fn write(file: &Path, content: impl AsRef<[u8]>) -> Result<(), Error> {
     write_atomically(file, content.as_ref(), |draft| fs::rename(draft, file))
+        .map_err(|error| Error::file("write", file, &error))
 }
 
 /// Writes a file unless it already exists. If several processes try concurrently, exactly one succeeds.
@@ -30,27 +34,7 @@ pub fn write_first(file: &Path, content: impl AsRef<[u8]>) -> Result<(), Error> 
         fs::remove_file(draft)?;
         linked.or_else(|error| if error.kind() == ErrorKind::AlreadyExists { Ok(()) } else { Err(error) })
     })
-}
-
-/// Writes a temporary file next to `file`, then calls `publish` to move it into place.
-fn write_atomically(
-    file: &Path,
-    content: &[u8],
-    publish: impl FnOnce(&Path) -> io::Result<()>,
-) -> Result<(), Error> {
-    let name = file.file_name().unwrap_or_default().to_string_lossy();
-    // Processes on other machines may write to the same folder and have the same process ID.
-    let draft = file.with_file_name(format!(".{name}.{}", nonce()));
-    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
-    let written = folder
-        .map_or(Ok(()), fs::create_dir_all)
-        .and_then(|()| fs::write(&draft, content))
-        .and_then(|()| publish(&draft));
-    written.map_err(|error| {
-        // The temporary file may never have been created.
-        let _ = fs::remove_file(&draft);
-        Error::file("write", file, &error)
-    })
+    .map_err(|error| Error::file("write", file, &error))
 }
 
 #[cfg(test)]

@@ -1,15 +1,15 @@
-//! Writes to a path that the user has named, without destroying their work.
+//! Writes to a file that the user has named.
 //!
-//! A mistyped argument can name any file, so a file is replaced only if it is empty, or its content shows that one of
-//! the kit's commands wrote it.
+//! `laboutput` makes sure that nothing is lost. This module also refuses a path that is probably a mistake: a source
+//! file, the command's input, or a file in an unrelated format.
 
 use std::fs::{self, File};
 use std::io::Read;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 use flate2::read::GzDecoder;
+use laboutput::Kind;
 
-use super::disk;
 use crate::error::Error;
 
 /// The extensions of source files, manifests and chapters.
@@ -22,7 +22,7 @@ const HEAD: u64 = 1024;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Output {
-    /// A trace, a page, a diagram or a log. It can be generated again, so any output may replace it.
+    /// A run in a format that cannot have a signature, such as a ShiViz log.
     Recording,
     /// A scenario.
     Scenario,
@@ -30,6 +30,12 @@ pub enum Output {
     Submission,
     /// The archive of a student kit.
     Kit,
+    /// A gzipped trace.
+    Trace,
+    /// An HTML page.
+    Page,
+    /// A diagram or a chart in SVG.
+    Diagram,
 }
 
 impl Output {
@@ -37,7 +43,7 @@ impl Output {
     ///
     /// # Errors
     ///
-    /// If `file` is a folder, a source file, or any other file that may hold work.
+    /// If `file` is a folder, a source file, or a file that has neither this format nor that of a recording.
     pub fn check(self, file: &Path) -> Result<(), Error> {
         let real = resolved(file)?;
         let why = match fs::metadata(&real) {
@@ -54,21 +60,40 @@ impl Output {
         Err(Error::Usage(format!("{} {why}\nNothing was written. Name a new file.", file.display())))
     }
 
-    /// Writes `file` atomically, if [`Output::check`] allows it.
+    /// Like [`Output::check`], but also refuses `input`, the file that the command reads.
+    pub(crate) fn check_with_input(self, file: &Path, input: &Path) -> Result<(), Error> {
+        self.check(file)?;
+        if is_same_file(file, input) {
+            return Err(Error::Usage(format!(
+                "{} is the input of this command\nNothing was written. Name a new file.",
+                file.display()
+            )));
+        }
+        Ok(())
+    }
+
+    /// Writes `file` atomically, if [`Output::check`] allows it. An existing file is backed up, unless it is unedited
+    /// output of this kind.
     ///
     /// # Errors
     ///
     /// If it does not, or if the file cannot be written.
     pub fn write(self, file: &Path, content: impl AsRef<[u8]>) -> Result<(), Error> {
         self.check(file)?;
-        // Renaming a new file into place would replace a pipe or a device.
-        if fs::metadata(file).is_ok_and(|found| !found.is_file()) {
-            return fs::write(file, content).map_err(|error| Error::file("write", file, &error));
-        }
-        disk::write(file, content)
+        let kind = match self {
+            Output::Recording => Kind::Export,
+            Output::Scenario => Kind::Scenario,
+            Output::Submission => Kind::Submission,
+            Output::Kit => Kind::Kit,
+            Output::Trace => Kind::Trace,
+            Output::Page => Kind::Page,
+            Output::Diagram => Kind::Diagram,
+        };
+        Ok(laboutput::write(file, kind, content.as_ref())?)
     }
 
-    /// The kind of output in a file, if it holds any.
+    /// The format of a file, if the kit writes that format. Traces, pages and diagrams are all `Recording`. This does not
+    /// show who wrote the file.
     pub(crate) fn of(file: &Path) -> Option<Output> {
         let head = |source: &mut dyn Read| {
             let mut bytes = Vec::new();
@@ -126,23 +151,18 @@ pub(crate) fn is_source(file: &Path) -> bool {
     has_extension(file) || resolved(file).is_ok_and(|real| has_extension(&real))
 }
 
+/// True if both paths lead to the same regular file.
+pub(crate) fn is_same_file(one: &Path, other: &Path) -> bool {
+    other.is_file() && resolved(one).is_ok_and(|one| resolved(other).is_ok_and(|other| one == other))
+}
+
 /// The absolute path, without links or `..`, that `path` leads to once its missing folders have been created.
 ///
 /// # Errors
 ///
 /// If the path is empty, or the current folder is unknown.
 pub fn resolved(path: &Path) -> Result<PathBuf, Error> {
-    let mut real = PathBuf::new();
-    for part in std::path::absolute(path).map_err(|error| Error::file("find", path, &error))?.components() {
-        match part {
-            Component::ParentDir => _ = real.pop(),
-            Component::Normal(name) => {
-                real = real.join(name).canonicalize().unwrap_or_else(|_| real.join(name))
-            }
-            root => real.push(root),
-        }
-    }
-    Ok(real)
+    laboutput::resolved(path).map_err(|error| Error::file("find", path, &error))
 }
 
 #[cfg(test)]
@@ -151,7 +171,7 @@ mod tests {
     use crate::os::archive::{gzip, tar};
 
     #[test]
-    fn only_an_empty_file_or_earlier_output_is_replaced() {
+    fn a_file_in_an_unrelated_format_is_refused() {
         let folder = tempfile::tempdir().unwrap();
         let archive =
             |paths: &[&str]| gzip(&tar(&paths.iter().map(|&path| (path.into(), vec![1])).collect()));

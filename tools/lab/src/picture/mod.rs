@@ -48,7 +48,7 @@ pub(crate) fn show(
 /// If it cannot be written.
 pub fn write_page(kit: &Kit, name: &str, page: &str, file: Option<&Path>, open: bool) -> Result<(), Error> {
     let default = kit.target().join("lab").join("pages").join(name);
-    file.map_or_else(|| disk::write(&default, page), |file| Output::Recording.write(file, page))?;
+    file.map_or_else(|| disk::write(&default, page), |file| Output::Page.write(file, page))?;
     let file = file.unwrap_or(&default);
     let what = if open && browser::open(file) { "opening" } else { "the diagram is in" };
     put(format_args!("{what} {}\n", file.display()));

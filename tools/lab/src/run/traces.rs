@@ -72,7 +72,7 @@ impl PackedTrace {
     }
 
     /// The compressed bytes.
-    pub(crate) fn bytes(&self) -> &[u8] {
+    pub fn bytes(&self) -> &[u8] {
         &self.0
     }
 
@@ -91,7 +91,7 @@ impl PackedTrace {
     ///
     /// As for [`Output::write`].
     pub fn export(&self, file: &Path) -> Result<(), Error> {
-        Output::Recording.write(file, &self.0)
+        Output::Trace.write(file, &self.0)
     }
 }
 

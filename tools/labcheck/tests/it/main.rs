@@ -6,5 +6,6 @@ mod common;
 mod differential;
 mod files;
 mod layouts;
+mod outputs;
 mod proofs;
 mod swaps;

@@ -1,12 +1,14 @@
 //! The recorded runs in the book, their diagrams and its animations, as listed in `handouts/runs.toml`.
 
 use std::fs;
+use std::path::Path;
 
 use lab::Error;
 use lab::build::scenario::Subject;
 use lab::kit::Kit;
 use lab::os::disk;
 use lab::run::traces::PackedTrace;
+use laboutput::Kind;
 use labtrace::{Row, seconds};
 use serde::Deserialize;
 
@@ -73,23 +75,51 @@ impl Experiment {
     /// Writes the picture. The book does not include the trace, because readers can repeat the run.
     fn draw(&self, kit: &Kit, student: &mut Student<'_>) -> Result<(), Error> {
         let picture = kit.root().join(PICTURES).join(format!("experiment-{}.svg", self.name));
-        let result = kit.target().join("lab/experiment");
-        let (out, file) = (picture.to_string_lossy(), result.to_string_lossy());
         let seed = self.seed.map(|seed| seed.to_string());
-        let mut command = vec!["lab", "experiment", &self.name, "--out", &file];
+        let mut command = vec!["lab", "experiment", &self.name];
         command.extend(self.design.iter().flat_map(|design| ["--design", design]));
         command.extend(seed.iter().flat_map(|seed| ["--seed", seed]));
         command.extend(self.options.split_whitespace());
-        student.cargo(SKELETON, &command)?;
-        if let Some([from, to]) = &self.picture {
-            student.cargo(SKELETON, &["lab", "draw", &file, "--from", from, "--to", to, "--out", &out])?;
-            return Ok(());
-        }
-        match fs::read(&result).map_err(|error| Error::file("read", &result, &error))? {
-            chart if chart.starts_with(b"<svg") => disk::write(&picture, chart),
-            _ => Err(Error::Kit(format!("{LIST}: {} gives a trace, so it needs `picture`", self.name))),
-        }
+        command.push("--out");
+        let Some(times) = &self.picture else {
+            return generate(student, SKELETON, &command, Kind::Diagram, &picture);
+        };
+        let trace = kit.target().join("lab/experiment");
+        generate(student, SKELETON, &command, Kind::Trace, &trace)?;
+        draw(student, SKELETON, &trace, times, &picture)
     }
+}
+
+/// Runs a command that lacks only its output file, and stores that output in `file` without its signature. The
+/// book's files are sources, which no command may take for its own output.
+fn generate(
+    student: &mut Student<'_>,
+    work: &str,
+    command: &[&str],
+    kind: Kind,
+    file: &Path,
+) -> Result<(), Error> {
+    let folder = tempfile::tempdir().map_err(|error| Error::file("create", &std::env::temp_dir(), &error))?;
+    let output = folder.path().join("output");
+    student.cargo(work, &[command, &[&output.to_string_lossy()]].concat())?;
+    let signed = fs::read(&output).map_err(|error| Error::file("read", &output, &error))?;
+    let wrong_kind = || {
+        let command = command.join(" ");
+        Error::Kit(format!("{LIST}: `cargo {command}` wrote another kind of file; a trace needs `picture`"))
+    };
+    disk::write(file, kind.verify(&signed).ok_or_else(wrong_kind)?)
+}
+
+/// Draws the part of a trace between two times.
+fn draw(
+    student: &mut Student<'_>,
+    work: &str,
+    trace: &Path,
+    [from, to]: &[String; 2],
+    picture: &Path,
+) -> Result<(), Error> {
+    let command = ["lab", "draw", &trace.to_string_lossy(), "--from", from, "--to", to, "--out"];
+    generate(student, work, &command, Kind::Diagram, picture)
 }
 
 /// A run of a scenario, which the book plays.
@@ -171,16 +201,21 @@ impl Recording {
     /// Repeats the run, and writes its trace and its diagram.
     pub(super) fn make(&self, kit: &Kit, student: &mut Student<'_>) -> Result<(), Error> {
         let path = kit.root().join(RUNS).join(format!("{}.trace", self.name()));
-        let file = path.to_string_lossy();
         let (work, picture) = match self {
             Recording::Test(TestRun { work, test, seed, picture, .. }) => {
                 let seed = seed.to_string();
-                student.cargo(work, &["lab", "trace", test, "--seed", &seed, "--save", &file])?;
+                generate(
+                    student,
+                    work,
+                    &["lab", "trace", test, "--seed", &seed, "--save"],
+                    Kind::Trace,
+                    &path,
+                )?;
                 (work.as_str(), picture)
             }
             Recording::Story(Story { name, experiment, picture }) => {
-                student
-                    .cargo(SKELETON, &["lab", "experiment", experiment, "--design", name, "--out", &file])?;
+                let command = ["lab", "experiment", experiment, "--design", name, "--out"];
+                generate(student, SKELETON, &command, Kind::Trace, &path)?;
                 // The book calls the run by its design alone.
                 let (_, mut trace) = PackedTrace::read(&path)?;
                 trace.run.test.clone_from(name);
@@ -190,11 +225,7 @@ impl Recording {
             Recording::Experiment(experiment) => return experiment.draw(kit, student),
             Recording::Animation(animation) => return animation.record(kit, student),
         };
-        if let Some([from, to]) = picture {
-            let picture = kit.root().join(PICTURES).join(format!("{}.svg", self.name()));
-            let out = picture.to_string_lossy();
-            student.cargo(work, &["lab", "draw", &file, "--from", from, "--to", to, "--out", &out])?;
-        }
-        Ok(())
+        let file = kit.root().join(PICTURES).join(format!("{}.svg", self.name()));
+        picture.iter().try_for_each(|times| draw(student, work, &path, times, &file))
     }
 }
