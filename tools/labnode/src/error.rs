@@ -57,6 +57,12 @@ impl Display for Error {
     }
 }
 
+impl From<laboutput::Error> for Error {
+    fn from(error: laboutput::Error) -> Error {
+        Error::failed(error.to_string())
+    }
+}
+
 /// Prints the error and exits immediately, before the server can send another message.
 pub(crate) fn stop(error: &Error) -> ! {
     let mut stderr = io::stderr().lock();

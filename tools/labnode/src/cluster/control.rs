@@ -100,6 +100,11 @@ impl Control {
         let endpoint =
             Endpoint { port, password: format!("{:016x}{:016x}", rng::next_u64(), rng::next_u64()) };
         let path = folder.join(FILE);
+        if fs::read(&path)
+            .is_ok_and(|old| !old.is_empty() && serde_json::from_slice::<Endpoint>(&old).is_err())
+        {
+            laboutput::back_up(&path)?;
+        }
         // Create a new file, so that no process can have opened it before its permissions were set.
         _ = fs::remove_file(&path);
         let text = serde_json::to_vec(&endpoint).expect("a port can be written");

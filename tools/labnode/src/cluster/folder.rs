@@ -160,7 +160,8 @@ fn retired(cluster: &Path, server: usize) -> PathBuf {
     cluster.join(format!("{server}.removed"))
 }
 
-/// Removes a cluster and all of its data from a folder, leaving other files untouched.
+/// Removes a cluster and all of its data from a folder. Other files are untouched, except that a file or folder
+/// with one of the cluster's names is backed up.
 pub(crate) fn remove(folder: &Path) -> Result<(), Error> {
     let path = folder.join(DESCRIPTION);
     // An unreadable description must not prevent a new cluster from being created.
@@ -170,12 +171,31 @@ pub(crate) fn remove(folder: &Path) -> Result<(), Error> {
     let _lock = lock(folder)?;
     let data = (0..IDS).flat_map(|server| [folder.join(server.to_string()), retired(folder, server)]);
     for data in data.filter(|data| disk::is_data(data)) {
-        removed(&data, fs::remove_dir_all(&data))?;
+        match disk::has_only_data(&data) {
+            true => removed(&data, fs::remove_dir_all(&data))?,
+            false => laboutput::back_up(&data)?,
+        }
     }
     // This removes only empty folders.
     (0..IDS).for_each(|server| _ = fs::remove_dir(retired(folder, server)));
     remove_witnesses(folder)?;
+    if fs::read(&path).is_ok_and(|text| !text.is_empty() && Description::decode(&text).is_err()) {
+        laboutput::back_up(&path)?;
+    }
     removed(&path, fs::remove_file(&path))
+}
+
+/// Makes room for a new cluster in `folder`. Removes the cluster there if `is_disposable` accepts its name, and backs
+/// up the folder if anything else is left.
+pub(crate) fn vacate(folder: &Path, is_disposable: impl FnOnce(&str) -> bool) -> Result<(), Error> {
+    if read(folder).is_ok_and(|found| found.is_some_and(|found| is_disposable(&found.name))) {
+        remove(folder)?;
+    }
+    if fs::read_dir(folder).into_iter().flatten().flatten().any(|entry| entry.file_name() != LOCK) {
+        let _lock = lock(folder)?;
+        laboutput::back_up(folder)?;
+    }
+    Ok(())
 }
 
 /// The witness file of a supervised server. It is outside the server's folder, so that it outlives a deletion or a
@@ -187,7 +207,10 @@ pub(crate) fn witness_file(cluster: &Path, server: usize) -> PathBuf {
 /// Removes the witness files of an earlier cluster, which would keep the servers of a new one from starting.
 fn remove_witnesses(folder: &Path) -> Result<(), Error> {
     let mut files = (0..IDS).map(|server| witness_file(folder, server));
-    files.try_for_each(|file| removed(&file, fs::remove_file(&file)))
+    files.try_for_each(|file| {
+        disk::back_up_unless_witness(&file)?;
+        removed(&file, fs::remove_file(&file))
+    })
 }
 
 fn removed(path: &Path, result: io::Result<()>) -> Result<(), Error> {
@@ -209,7 +232,8 @@ impl Drop for Lock {
 
 pub(super) fn lock(folder: &Path) -> Result<Lock, Error> {
     let path = folder.join(LOCK);
-    let file = File::create(&path).map_err(|error| Error::file("create", &path, &error))?;
+    let file = File::options().write(true).create(true).truncate(false).open(&path);
+    let file = file.map_err(|error| Error::file("create", &path, &error))?;
     match file.try_lock() {
         Err(TryLockError::WouldBlock) => Err(Error::usage(format!(
             "the cluster in {} is running; `{}` stops it",

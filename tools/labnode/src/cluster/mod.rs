@@ -18,7 +18,7 @@ mod supervisor;
 mod wording;
 
 pub(crate) use self::action::Action;
-pub(crate) use self::folder::{SERVERS_MAX, remove, witness_file};
+pub(crate) use self::folder::{SERVERS_MAX, remove, vacate, witness_file};
 pub(crate) use self::reconcile::State;
 pub(crate) use self::servers::Cluster;
 pub(crate) use self::supervisor::{ClusterArguments, run};

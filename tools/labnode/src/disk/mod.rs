@@ -23,8 +23,8 @@ mod store_error;
 mod store_file;
 mod witness;
 
-use std::fs::File;
-use std::io::ErrorKind;
+use std::fs::{self, DirEntry, File};
+use std::io::{self, ErrorKind};
 use std::panic;
 use std::path::Path;
 use std::sync::Arc;
@@ -48,7 +48,7 @@ use self::witness::{Witness, is_behind};
 pub(crate) use self::owner::{OWNER, Owner, owner, write_owner};
 pub(crate) use self::progress::Progress;
 pub(crate) use self::refusal::lost_state;
-pub(crate) use self::witness::{Evidence, highest_id_seen};
+pub(crate) use self::witness::{Evidence, back_up_unless_witness, highest_id_seen};
 
 pub use self::incremental::IncrementalStore;
 #[doc(hidden)]
@@ -140,6 +140,7 @@ fn create(folder: &Path, owner: &Owner, evidence: &Evidence) -> Result<Store<Fil
     if folder.join(OWNER).exists() {
         return Err(unusable(&path, &StoreError::InUse));
     }
+    back_up_unless_witness(&evidence.file)?;
     let store = Store::create(file).map_err(|error| unusable(&path, &error))?;
     write_owner(folder, &owner.original())?;
     Ok(store)
@@ -200,6 +201,15 @@ pub(crate) fn is_blank(folder: &Path) -> bool {
 /// True if a server has saved something in this folder.
 pub(crate) fn is_data(folder: &Path) -> bool {
     [OWNER, STORE].iter().any(|file| folder.join(file).exists())
+}
+
+/// True if a folder names its server, and contains only the files that a supervised server writes there.
+pub(crate) fn has_only_data(folder: &Path) -> bool {
+    let is_ours = |entry: io::Result<DirEntry>| {
+        entry.is_ok_and(|entry| [OWNER, STORE].iter().any(|name| entry.file_name() == *name))
+    };
+    owner(folder).is_ok_and(|owner| owner.is_some())
+        && fs::read_dir(folder).is_ok_and(|mut entries| entries.all(is_ours))
 }
 
 #[cfg(test)]

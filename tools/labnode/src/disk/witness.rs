@@ -138,6 +138,17 @@ pub(crate) fn highest_id_seen(path: &Path) -> Option<usize> {
     read(path, IDS).ok()?.iter().rposition(Option::is_some)
 }
 
+/// Backs up the file at `path` unless it is an intact witness file, whose slots are all either valid or unused.
+pub(crate) fn back_up_unless_witness(path: &Path) -> Result<(), Error> {
+    let Ok(bytes) = fs::read(path) else { return Ok(()) };
+    let is_intact =
+        |slot: &[u8]| slot.len() == SLOT_BYTES && (decode(slot).is_some() || slot == [0; SLOT_BYTES]);
+    if !bytes.chunks(SLOT_BYTES).all(is_intact) {
+        laboutput::back_up(path)?;
+    }
+    Ok(())
+}
+
 /// Reads the first `servers` slots of a witness file. A missing or corrupt slot is no evidence.
 fn read(path: &Path, servers: usize) -> Result<Vec<Option<Progress>>, Error> {
     let mut bytes = match fs::read(path) {
@@ -145,11 +156,12 @@ fn read(path: &Path, servers: usize) -> Result<Vec<Option<Progress>>, Error> {
         bytes => bytes.unwrap_or_default(),
     };
     bytes.resize(servers * SLOT_BYTES, 0);
-    let slot = |slot: &[u8]| {
-        let (bytes, check) = slot.split_first_chunk()?;
-        Progress::from_bytes(*bytes).filter(|_| bytes.map(|byte| !byte) == check)
-    };
-    Ok(bytes.chunks(SLOT_BYTES).map(slot).collect())
+    Ok(bytes.chunks(SLOT_BYTES).map(decode).collect())
+}
+
+fn decode(slot: &[u8]) -> Option<Progress> {
+    let (bytes, check) = slot.split_first_chunk()?;
+    Progress::from_bytes(*bytes).filter(|_| bytes.map(|byte| !byte) == check)
 }
 
 #[cfg(test)]

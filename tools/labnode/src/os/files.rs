@@ -18,7 +18,7 @@ pub(crate) fn default_cluster() -> PathBuf {
 /// Atomically creates or replaces a file. Returns once it is durable. On a full disk, the old file is kept.
 pub(crate) fn write_whole(path: &Path, content: &[u8]) -> io::Result<()> {
     let mut draft = path.as_os_str().to_owned();
-    draft.push(".new");
+    draft.push(".raftlab-draft");
     let write = || {
         fs::write(&draft, content)?;
         File::open(&draft)?.sync_all()?;
@@ -125,7 +125,7 @@ mod tests {
         create_folder(file.parent().expect("it has one")).expect("the disk has space");
         write_whole(&file, b"old").expect("the disk has space");
         // A folder at the temporary file's path has the same effect as a full disk.
-        let draft = folder.path().join("a/b/file.new");
+        let draft = folder.path().join("a/b/file.raftlab-draft");
         fs::create_dir(&draft).expect("the disk has space");
         write_whole(&file, b"new").expect_err("the draft is in the way");
         assert_eq!(fs::read(&file).expect("it is there"), b"old");

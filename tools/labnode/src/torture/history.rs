@@ -2,15 +2,18 @@
 //!
 //! The history is also written to a file in the `cargo lab check-history` format, with faults recorded as comments.
 
-use std::fs::File;
+use std::fs::{self, File};
 use std::io::{BufWriter, Write};
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use labcheck::{KvHistory, KvInput, OpId};
+use laboutput::Folder;
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::error::Error;
+
+/// The name of the history in the output folder.
+const FILE: &str = "history.edn";
 
 /// The record of a run, to which all clients write.
 pub(super) struct History {
@@ -33,8 +36,10 @@ pub(super) enum Outcome {
 }
 
 impl History {
-    pub(super) fn new(file: &Path) -> Result<History, Error> {
-        let created = File::create(file).map_err(|error| Error::file("create", file, &error))?;
+    pub(super) fn new(folder: &Folder) -> Result<History, Error> {
+        folder.remove(FILE)?;
+        let file = folder.path().join(FILE);
+        let created = File::create(&file).map_err(|error| Error::file("create", &file, &error))?;
         let inside = Inside { history: KvHistory::new(), file: BufWriter::new(created) };
         Ok(History { begun: Instant::now(), inside: Mutex::new(inside) })
     }
@@ -74,10 +79,12 @@ impl History {
         _ = writeln!(self.inside().file, "; {seconds:.3} s  {text}");
     }
 
-    /// Flushes the file and returns the history.
-    pub(super) fn finish(self) -> Result<KvHistory, Error> {
+    /// Flushes the file, lists it in its folder, and returns the history.
+    pub(super) fn finish(self, folder: &Folder) -> Result<KvHistory, Error> {
         let Inside { history, mut file } = self.inside.into_inner();
         file.flush().map_err(Error::cannot("write the history"))?;
+        folder
+            .record(FILE, &fs::read(folder.path().join(FILE)).map_err(Error::cannot("read the history"))?)?;
         Ok(history)
     }
 

@@ -24,8 +24,7 @@ mod verdict;
 mod workload;
 
 use std::collections::BTreeSet;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc;
 use std::thread;
@@ -33,6 +32,7 @@ use std::time::Duration;
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
+use laboutput::Folder;
 use labrpc::{Purpose, Stream, rng};
 use parking_lot::Mutex;
 
@@ -49,6 +49,9 @@ use crate::error::{Error, PASSED, UNDECIDED};
 use crate::membership::IDS;
 use crate::membership::probe;
 use crate::os::program::termination_flag;
+
+/// The subfolder for the cluster. The output folder's list identifies that cluster by its name.
+const SERVERS: &str = "servers";
 
 /// The number of clients that perform the final reads.
 const READERS: usize = 8;
@@ -128,11 +131,11 @@ pub(crate) fn run(arguments: &TortureArguments) -> Result<u8, Error> {
         put(format_args!("This run makes no membership changes, because\n{lack}\n"));
     }
 
-    fs::create_dir_all(&out).map_err(|error| Error::file("create", &out, &error))?;
-    write(&out.join("plan.txt"), &plan.to_string())?;
-    let data = out.join("servers");
-    cluster::remove(&data)?;
+    let (folder, data) = (Folder::new(&out), out.join(SERVERS));
+    folder.write("plan.txt", plan.to_string())?;
+    cluster::vacate(&data, |name| folder.has_written(SERVERS, name.as_bytes()))?;
     let mut cluster = Cluster::open(&data, Some(nodes.into()), arguments.port)?;
+    folder.record(SERVERS, cluster.name().as_bytes())?;
     // With such a low threshold, a snapshot is always in progress.
     cluster.options.push("--snapshot-at=10000");
     cluster.options.extend(arguments.no_batch.then_some("--no-batch"));
@@ -140,8 +143,7 @@ pub(crate) fn run(arguments: &TortureArguments) -> Result<u8, Error> {
         cluster.act(&start).map_err(|error| cluster.explain(&start, error))?;
     }
     let addresses = (0..IDS).map(|server| cluster.address(server)).collect();
-    let load =
-        Workload::new(addresses, cluster.members(), History::new(&out.join("history.edn"))?, plan.rest);
+    let load = Workload::new(addresses, cluster.members(), History::new(&folder)?, plan.rest);
     let locks = arguments.locks.then(|| LockWorkload::start(&cluster)).transpose()?;
     let cluster = Mutex::new(cluster);
     let (findings, gap) = thread::scope(|scope| {
@@ -153,7 +155,7 @@ pub(crate) fn run(arguments: &TortureArguments) -> Result<u8, Error> {
     });
     drop(cluster);
 
-    let history = load.record.finish()?;
+    let history = load.record.finish(&folder)?;
     let Some(findings) = findings? else {
         put("interrupted, so there is no verdict\n");
         return Ok(UNDECIDED);
@@ -161,7 +163,7 @@ pub(crate) fn run(arguments: &TortureArguments) -> Result<u8, Error> {
     let findings = Findings { gap, max_gap: arguments.max_gap.map(Duration::from_secs), ..findings };
     let (code, verdict) = verdict::judge(&history, &findings);
     let text = format!("{}\n{verdict}", verdict::work_done(&history));
-    write(&out.join("verdict.txt"), &text)?;
+    folder.write("verdict.txt", &text)?;
     if code == PASSED {
         cluster::remove(&data)?;
     }
@@ -334,8 +336,4 @@ fn read(load: &Workload, keys: &[String]) -> Vec<(String, Option<String>)> {
         let readers: Vec<_> = parts.map(|part| scope.spawn(|| read(part))).collect();
         readers.into_iter().flat_map(|reader| reader.join().expect("a reader does not panic")).collect()
     })
-}
-
-fn write(path: &Path, text: &str) -> Result<(), Error> {
-    fs::write(path, text).map_err(|error| Error::file("write", path, &error))
 }

@@ -9,6 +9,7 @@ mod disk;
 mod folders;
 mod lost_state;
 mod membership;
+mod outputs;
 mod size_limit;
 mod strangers;
 mod supervisor;
