@@ -10,6 +10,7 @@ use lab::run::runner;
 use lab::run::traces::file_name;
 use labgrading::{Catalog, SeedRange, Test};
 use lablauncher::code::SOLUTION;
+use laboutput::Folder;
 
 use super::builder::Builder;
 use super::bundle::Bundle;
@@ -201,7 +202,7 @@ impl Grader<'_> {
             let test = &grade.test.id;
             let is_wanted = *test == detection.first.test || Some(test) == bug.report.as_ref();
             if let Some(trace) = grade.trace().filter(|_| is_wanted) {
-                trace.write(&folder.join(format!("{}-{}.trace", bug.id, file_name(test))))?;
+                Folder::new(folder).write(&format!("{}-{}.trace", bug.id, file_name(test)), trace.bytes())?;
             }
         }
         Ok(())

@@ -11,7 +11,7 @@ use super::sweep;
 use crate::stderr::say;
 use crate::submissions::plan::Plan;
 use crate::submissions::report::Report;
-use crate::submissions::{late_days, results};
+use crate::submissions::{late_days, ownership, results};
 
 /// The text of `cargo lab collect --help`.
 pub(crate) const HELP: &str = "\
@@ -71,7 +71,11 @@ pub(super) fn combine(
 ) -> Result<Vec<Report>, Error> {
     let mut reports = results::read_all(out, plan)?;
     if table.is_some() {
+        ownership::check_inputs(out, plan, table.into_iter())?;
         plan.late = late_days::late_days(table, Some(&plan.late), &plan.authors())?.0;
+    }
+    let out = &ownership::open(out)?;
+    if table.is_some() {
         results::prepare(out, false)?;
         plan.write(out)?;
     }

@@ -11,12 +11,12 @@ use lab::Error;
 use lab::build::{self, Binaries};
 use lab::commands::parse_count;
 use lab::kit::Kit;
-use lab::os::disk;
 use lab::run::grade::Grade;
 use lab::run::runner;
 use lab::terminal::put;
 use labgrading::{Catalog, Class, SeedRange, Test};
 use lablauncher::{WhichCode, code};
+use laboutput::Folder;
 use serde::{Deserialize, Serialize};
 
 use crate::bugs;
@@ -125,7 +125,7 @@ pub(crate) fn sweep(catalog: &Catalog, kit: &Kit, arguments: &SweepArguments) ->
         failures: failures.collect(),
     };
     let text = serde_json::to_string_pretty(&part).expect("a part is plain data");
-    disk::write(&arguments.out.join(format!("sweep-{}.json", shard.number)), text + "\n")?;
+    Folder::new(&arguments.out).write(&format!("sweep-{}.json", shard.number), text + "\n")?;
     tell(&[part]);
     Ok(has_passed)
 }

@@ -12,6 +12,9 @@ use super::hidden_tests;
 use super::outcome::{NotBuilt, SubmissionOutcome};
 use super::report::{Report, Score};
 
+/// The version marker of a result file.
+pub(super) const SCHEMA: &str = "raftlab/submission/1";
+
 /// The details of a result. Files from earlier releases lack some fields.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -22,7 +25,7 @@ pub(super) struct Details {
     /// The lab that `errors` belong to, if earlier labs were graded.
     pub(super) unbuilt_lab: Option<String>,
     /// The file names of the diagrams.
-    pages: Vec<String>,
+    pub(super) pages: Vec<String>,
     /// The ID of one test for each cause of failure, most informative first.
     featured: Option<Vec<String>>,
     /// The IDs of the tests that scored more in the previous result.
@@ -83,7 +86,7 @@ pub(super) fn to_json(
     before: Option<&Report>,
 ) -> Value {
     let mut object = json!(report);
-    object["schema"] = "raftlab/submission/1".into();
+    object["schema"] = SCHEMA.into();
     object["kit_version"] = env!("CARGO_PKG_VERSION").into();
     object["pages"] = pages.into();
     object["regressions"] = before.map(|before| regressions(before, report)).unwrap_or_default().into();

@@ -11,8 +11,8 @@ use lab::students::labs;
 use lablauncher::code::SOLUTION;
 
 use super::files::is_junk;
+use super::ownership::SUMMARY;
 use super::plan::PLAN;
-use super::results::SUMMARY;
 use super::unpack;
 use crate::folder::{entries, file_name, stem};
 use crate::roster::systems::{self, is_metadata};

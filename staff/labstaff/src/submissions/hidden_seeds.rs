@@ -11,6 +11,7 @@ use hmac::{Hmac, KeyInit, Mac};
 use lab::Error;
 use lab::os::{disk, nonce};
 use labgrading::{SeedRange, Test, bytes_hash};
+use laboutput::Folder;
 use serde::{Deserialize, Serialize};
 use sha2::Sha256;
 
@@ -55,8 +56,11 @@ impl Secret {
         let kept = out.join(KEPT);
         let file = match file {
             Some(file) => file,
+            None if kept.exists() => &kept,
             None => {
-                disk::write_first(&kept, nonce() + "\n")?;
+                let secret = nonce() + "\n";
+                Folder::new(out).record(KEPT, secret.as_bytes())?;
+                disk::write_first(&kept, secret)?;
                 &kept
             }
         };

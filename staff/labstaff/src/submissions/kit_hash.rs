@@ -26,10 +26,10 @@ const UNUSED: [&str; 10] = [
     ALLOWED,
 ];
 
-/// The extensions of tables, exports, logs and downloads. Below the top level, such a file may be a test's data.
-const DOCUMENTS: [&str; 17] = [
+/// The extensions of tables, exports, logs, downloads and backups. Below the top level, such a file may be a test's data.
+const DOCUMENTS: [&str; 18] = [
     "csv", "tsv", "xls", "xlsx", "ods", "json", "xml", "html", "pdf", "md", "txt", "log", "out", "err",
-    "zip", "gz", "tgz",
+    "zip", "gz", "tgz", "bak",
 ];
 
 /// The keys of the policy that are applied to existing results.

@@ -4,6 +4,7 @@
 //! builds and runs them. `report.rs` summarizes one result, `results.rs` writes it, and `summary.rs` prints the table.
 //! `plan.rs`, `hidden_seeds.rs` and `late_days.rs` hold the data shared by all shards of a class.
 //! `feedback.rs` renders a result from its report and `details.rs`. `kit_hash.rs` decides which edits outdate it.
+//! `ownership.rs` decides which files in the results folder may be replaced, and `changes.rs` lists changed grades.
 //! `review.rs`, `branches.rs` and `answers.rs` find the results that the staff should look at.
 
 pub(crate) mod answers;
@@ -11,6 +12,7 @@ mod archives;
 mod branches;
 pub(crate) mod build_doubt;
 mod candidates;
+pub(crate) mod changes;
 mod details;
 pub(crate) mod discover;
 mod extract;
@@ -24,6 +26,7 @@ mod kit_copies;
 pub(crate) mod kit_hash;
 pub(crate) mod late_days;
 pub(crate) mod outcome;
+pub(crate) mod ownership;
 pub(crate) mod plan;
 mod rebuild;
 pub(crate) mod report;

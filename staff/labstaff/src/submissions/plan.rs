@@ -9,15 +9,15 @@ use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use lab::Error;
-use lab::os::disk;
 use labgrading::bytes_hash;
+use laboutput::Folder;
 use serde::{Deserialize, Serialize};
 
 use super::hidden_seeds::{Derivation, KEPT};
 use super::late_days::LateDays;
 use super::submission::Submission;
 use crate::roster::authors::{Author, authors};
-use crate::roster::identity::Submitters;
+use crate::roster::identity::{Submitter, Submitters};
 use crate::roster::matcher::Roster;
 use crate::stderr::{folded, shortened};
 
@@ -28,7 +28,7 @@ pub(crate) const PLAN: &str = "class";
 pub(crate) const EVERYTHING: &str = "everything";
 
 /// The settings shared by all shards of a class.
-#[derive(Debug, Default, PartialEq, Deserialize, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 pub(crate) struct Plan {
     /// The number of seeds per test, if it overrides the catalogue.
     pub(crate) seeds: Option<u64>,
@@ -58,10 +58,23 @@ pub(crate) struct Plan {
     /// `None` in a folder from a release that did not record it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) assignment: Option<Assignment>,
+    /// The grades that still have to be compared with their students' new ones, once the class is complete.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) former: Vec<Former>,
+}
+
+/// A student's grade for a submission that has been replaced or removed.
+#[derive(Clone, Debug, PartialEq, Deserialize, Serialize)]
+pub(crate) struct Former {
+    pub(crate) submission: String,
+    /// The student, if a metadata file named them.
+    pub(crate) submitter: Option<Submitter>,
+    /// The points out of the maximum.
+    pub(crate) grade: String,
 }
 
 /// What the results in a folder must be for.
-#[derive(Debug, Default, PartialEq, Deserialize, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 pub(crate) struct Assignment {
     /// The folder of submissions, as the instructor named it.
     pub(crate) folder: String,
@@ -171,9 +184,9 @@ impl Plan {
         Ok(Derivation::default())
     }
 
-    pub(crate) fn write(&self, out: &Path) -> Result<(), Error> {
+    pub(crate) fn write(&self, out: &Folder) -> Result<(), Error> {
         let text = serde_json::to_string_pretty(self).expect("a plan is plain data");
-        disk::write(&out.join(format!("{PLAN}.json")), text + "\n")
+        Ok(out.write(&format!("{PLAN}.json"), text + "\n")?)
     }
 
     /// The shard that grades the submission at this index.
@@ -220,7 +233,7 @@ mod tests {
         assert_eq!([0, 1, 2].map(|place| plan.shard_of(place).number), [1, 2, 1]);
         let out = tempfile::tempdir().unwrap();
         assert_eq!(Plan::read(out.path()).unwrap(), None);
-        plan.write(out.path()).unwrap();
+        plan.write(&Folder::new(out.path())).unwrap();
         assert_eq!(Plan::read(out.path()).unwrap(), Some(plan));
         fs::write(out.path().join("class.json"), "{}").unwrap();
         assert!(Plan::read(out.path()).unwrap_err().to_string().contains("is not from `cargo lab grade`"));
@@ -237,7 +250,7 @@ mod tests {
         assert_eq!([None, Some(given)].map(|secret| of(&old, secret, true)), [HmacSha256, Fnv1a]);
         assert_eq!([None, Some(given)].map(|secret| of(new, secret, false)), [HmacSha256, HmacSha256]);
         assert_eq!(of(new, Some(&borrowed), false), Fnv1a);
-        Plan::default().write(new).unwrap();
+        Plan::default().write(&Folder::new(new)).unwrap();
         assert_eq!(of(new, Some(&borrowed), false), HmacSha256);
     }
 

@@ -5,44 +5,31 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::io::ErrorKind;
 use std::path::Path;
 
-use lab::os::disk;
 use lab::picture::{page, page_name};
 use lab::terminal::put;
 use lab::{Error, show};
 use labgrading::{Catalog, Policy};
+use laboutput::Folder;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use super::details::{self, Details, TestDetails};
-use super::feedback::{self, FEEDBACK};
 use super::outcome::{Status, SubmissionOutcome};
+use super::ownership::{self, SUMMARY, SUMMARY_SCHEMA};
 use super::plan::Plan;
 use super::report::Report;
-use super::{hidden_seeds, review, summary, unstarted};
+use super::{changes, feedback, hidden_seeds, review, summary, unstarted};
 use crate::stderr::{folded, say, shortened};
 
-/// The name of the summary, without its extension.
-pub(crate) const SUMMARY: &str = "grades";
-
-/// Creates the results folder. Removes an earlier run's summary immediately, so that it cannot be mistaken for this
-/// run's after an interruption. With `new_secret`, also removes the secret.
-pub(crate) fn prepare(out: &Path, new_secret: bool) -> Result<(), Error> {
-    fs::create_dir_all(out).map_err(|error| Error::file("create", out, &error))?;
-    let mut old = vec![format!("{SUMMARY}.json")];
+/// Removes an earlier run's summary, so that it cannot be mistaken for this run's after an interruption. With
+/// `new_secret`, also removes the secret.
+pub(crate) fn prepare(out: &Folder, new_secret: bool) -> Result<(), Error> {
+    out.remove(&format!("{SUMMARY}.json"))?;
     if new_secret {
-        old.push(hidden_seeds::KEPT.into());
-    }
-    for file in old.iter().map(|name| out.join(name)) {
-        match fs::remove_file(&file) {
-            Err(error) if error.kind() != ErrorKind::NotFound => {
-                return Err(Error::file("remove", &file, &error));
-            }
-            _ => {}
-        }
+        out.remove(hidden_seeds::KEPT)?;
     }
     Ok(())
 }
@@ -99,7 +86,7 @@ pub(crate) fn read_all(out: &Path, plan: &Plan) -> Result<Vec<Report>, Error> {
 
 /// Applies the plan's late days to the reports on all its submissions.
 pub(crate) fn deduct_all(
-    out: &Path,
+    out: &Folder,
     plan: &Plan,
     policy: &Policy,
     reports: &mut [Report],
@@ -108,13 +95,14 @@ pub(crate) fn deduct_all(
     let mut all = plan.submissions.iter().zip(reports);
     all.try_for_each(|(name, report)| {
         let handed_in = handed_in.get(name).copied().unwrap_or_default();
-        amend(out, name, report, |report| report.deduct(policy, handed_in))
+        amend(out, plan, name, report, |report| report.deduct(policy, handed_in))
     })
 }
 
-/// Writes the summary, which marks the folder as complete.
-pub(crate) fn write_summary(out: &Path, plan: &Plan, reports: &[Report]) -> Result<(), Error> {
-    disk::write(&out.join(format!("{SUMMARY}.json")), pretty(&summary(reports, plan)))
+/// Sets aside the results that have no submission, and writes the summary, which marks the folder as complete.
+pub(crate) fn write_summary(out: &Folder, plan: &Plan, reports: &[Report]) -> Result<(), Error> {
+    changes::conclude(out, plan, reports)?;
+    Ok(out.write(&format!("{SUMMARY}.json"), pretty(&summary(reports, plan)))?)
 }
 
 /// Prints the table of class results.
@@ -160,21 +148,22 @@ pub(crate) fn print(
 /// Writes a submission's result files, its feedback page, and up to `pages` diagrams of its failures.
 /// `hidden` has the IDs of the hidden tests.
 pub(crate) fn write(
-    out: &Path,
+    out: &Folder,
+    plan: &Plan,
     name: &str,
     report: &Report,
     outcome: &SubmissionOutcome,
     pages: usize,
     hidden: &BTreeSet<String>,
-    before: Option<&Report>,
 ) -> Result<(), Error> {
-    let pages = write_pages(&out.join(name), outcome, pages, hidden)?;
-    save(out, name, report, &details::to_json(report, outcome, pages, hidden, before))
+    let (pages, before) = (write_pages(out, name, outcome, pages, hidden)?, read(out.path(), name));
+    save(out, plan, name, report, &details::to_json(report, outcome, pages, hidden, before.as_ref()))
 }
 
 /// Changes the report of a submission that was graded earlier, and renders its files again if that made a difference.
 pub(crate) fn amend(
-    out: &Path,
+    out: &Folder,
+    plan: &Plan,
     name: &str,
     report: &mut Report,
     change: impl FnOnce(&mut Report),
@@ -185,25 +174,26 @@ pub(crate) fn amend(
     if old == new {
         return Ok(());
     }
-    let mut object: Map<String, Value> = read_as(out, name).ok_or_else(|| damaged(name))?;
+    let mut object: Map<String, Value> = read_as(out.path(), name).ok_or_else(|| damaged(name))?;
     // The other fields stay as they are, because the file says more about each test than the report does.
     let is_changed = |field: &String| old.get(field) != new.get(field);
     object.retain(|field, _| !is_changed(field));
     object.extend(new.as_object().cloned().into_iter().flatten().filter(|(field, _)| is_changed(field)));
-    save(out, name, report, &object.into())
+    save(out, plan, name, report, &object.into())
 }
 
 /// Writes a result file, and the feedback that is rendered from it. Every change to a stored grade passes
 /// through here, and is listed.
-fn save(out: &Path, name: &str, report: &Report, object: &Value) -> Result<(), Error> {
+fn save(out: &Folder, plan: &Plan, name: &str, report: &Report, object: &Value) -> Result<(), Error> {
     let details = Details::deserialize(object).map_err(|_| damaged(name))?;
-    disk::write(&out.join(name).join(FEEDBACK), feedback::page(report, &details))?;
-    disk::write(&out.join(format!("{name}.txt")), feedback::text(report, &details))?;
-    let stored = read(out, name).map(|stored| stored.out_of());
+    let [data, text, page] = ownership::result_files(name);
+    out.write(&page, feedback::page(report, &details))?;
+    out.write(&text, feedback::text(report, &details))?;
+    let stored = read(out.path(), name).map(|stored| stored.out_of());
     // This file is written last because it marks the submission as graded.
-    disk::write(&out.join(format!("{name}.json")), pretty(object))?;
+    out.write(&data, pretty(object))?;
     if let Some(old) = stored.filter(|old| *old != report.out_of()) {
-        say(&format!("changed: {}: {old} -> {}", report.name, report.out_of()));
+        say(&changes::line(&plan.submitters, name, &old, &report.out_of()));
     }
     Ok(())
 }
@@ -214,17 +204,13 @@ fn damaged(name: &str) -> Error {
 
 /// Writes the pages to a folder of their own, replacing those of an earlier run. Returns their names.
 fn write_pages(
-    folder: &Path,
+    out: &Folder,
+    submission: &str,
     outcome: &SubmissionOutcome,
     count: usize,
     hidden: &BTreeSet<String>,
 ) -> Result<Vec<String>, Error> {
-    for old in fs::read_dir(folder).into_iter().flatten().flatten() {
-        let page = old.path();
-        if page.extension().is_some_and(|kind| kind == "html") {
-            fs::remove_file(&page).map_err(|error| Error::file("remove", &page, &error))?;
-        }
-    }
+    ownership::diagrams(out, submission).iter().try_for_each(|old| out.remove(old))?;
     let SubmissionOutcome::Graded { grades, .. } = outcome else { return Ok(Vec::new()) };
     let mut telling = show::telling(grades);
     // A diagram would show a hidden test's whole run, and a command that students cannot use.
@@ -233,7 +219,7 @@ fn write_pages(
     let mut names = Vec::new();
     for (grade, trace) in traces.take(count) {
         let name = page_name(&grade.test.id, grade.failed_seed());
-        disk::write(&folder.join(&name), page(trace))?;
+        out.write(&format!("{submission}/{name}"), page(trace))?;
         names.push(name);
     }
     Ok(names)
@@ -243,7 +229,7 @@ fn write_pages(
 fn summary(reports: &[Report], plan: &Plan) -> Value {
     let count = |status| reports.iter().filter(|report| report.status == status).count();
     json!({
-        "schema": "raftlab/class/1",
+        "schema": SUMMARY_SCHEMA,
         "kit_version": env!("CARGO_PKG_VERSION"),
         "seeds": plan.seeds,
         "hidden_seeds": plan.hidden_seeds,

@@ -158,6 +158,18 @@ fn a_changed_grade_is_listed_once_and_records_its_policy() {
 }
 
 #[test]
+fn a_result_whose_submission_has_gone_is_listed_once() {
+    let (out, class) = (released_grades(), tempfile::tempdir().expect("a folder can be created"));
+    hand_in(class.path(), "bob", &[("essay.md", "")]);
+    for expected in [&["changed: ann: 1/1 -> no submission"][..], &[]] {
+        let output = lab(&["grade", path(class.path()), "2a::vote_table", "--out", path(out.path())]);
+        let text = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(Vec::from_iter(text.lines().filter(|line| line.starts_with("changed: ann"))), expected);
+    }
+    assert!(out.path().join(".earlier-results/ann/index.html").exists() && !out.path().join("ann").exists());
+}
+
+#[test]
 fn regrading_one_submission_warns_of_the_results_that_it_outdates() {
     let [class, out] = [(); 2].map(|()| tempfile::tempdir().expect("a folder can be created"));
     hand_in(class.path(), "", &[("ann/essay.md", ""), ("bob/essay.md", "")]);

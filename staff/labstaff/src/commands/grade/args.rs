@@ -48,6 +48,10 @@ about the remaining risk.
 
 Once three tests of a stage have hung or exited, its remaining tests are skipped and score no points.
 
+The results folder has a list of the files that were written there. Any other file with the name of a result, and any \
+result that you have edited, is renamed to NAME.bak instead of being replaced. Changed grades are listed by student. The \
+results of submissions that were replaced or removed move to the subfolder .earlier-results.
+
 Rerunning the same command resumes an earlier run, however it ended. A submission is regraded if its graded files, \
 the options or the kit have changed; the book, and tables or logs in the kit's top folder, do not count. Late days \
 are kept until you supply another --metadata file, and changing the late penalty does not trigger regrading. Use one \

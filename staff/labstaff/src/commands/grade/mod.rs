@@ -13,6 +13,7 @@ use lab::kit::{Code, Kit};
 use lab::os::compiler_version;
 use labgrading::{Catalog, Test, bytes_hash};
 use lablauncher::code;
+use laboutput::Folder;
 use labrelease::student_kit::version;
 
 use crate::roster::systems;
@@ -27,7 +28,7 @@ use crate::submissions::outcome::SubmissionOutcome;
 use crate::submissions::plan::{Assignment, Plan, Shard};
 use crate::submissions::report::{Provenance, Report};
 use crate::submissions::submission::Submission;
-use crate::submissions::{discover, hidden_tests, kit_hash, results, summary};
+use crate::submissions::{changes, discover, hidden_tests, kit_hash, ownership, results, summary};
 use crate::work_tree::{WorkTree, read_kit};
 
 pub(crate) use self::args::{GradeArguments, HELP};
@@ -43,11 +44,11 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &GradeArguments) -> R
         Ok(kit_hash::of(&read_kit(kit, left_out)?))
     })?;
     let (code, Class { plan, out, .. }) = (arguments.code(), &class);
-    let secret = Secret::of(out, arguments.secret.as_deref(), plan.seed_derivation)?;
+    let secret = Secret::of(out.path(), arguments.secret.as_deref(), plan.seed_derivation)?;
     let tree = WorkTree::of(kit, &class.left_out)?;
     let mut grader = Grader::new(catalog, tree, class.tests.clone(), code, plan, secret, &arguments.without);
     match class.grade(&mut grader)? {
-        Some(reports) => results::print(catalog, out, &reports, plan, arguments.json),
+        Some(reports) => results::print(catalog, out.path(), &reports, plan, arguments.json),
         None => Ok(()),
     }
 }
@@ -71,7 +72,7 @@ pub(super) struct Class<'a> {
     /// The parts of the kit that submissions are built without.
     left_out: Vec<PathBuf>,
     /// The results folder.
-    out: PathBuf,
+    out: Folder,
     submissions: Submissions,
     plan: Plan,
     /// The submission that `--only` selects.
@@ -125,11 +126,15 @@ impl<'a> Class<'a> {
             only.iter().try_for_each(|only| confirm_outdating(&out, earlier, &plan, only))?;
             // `--only` keeps the other results, which have no hashes in an older folder.
             plan.assignment.take_if(|_| only.is_some() && earlier.assignment.is_none());
+            plan.former = changes::former(earlier, &plan, |name| Some(results::read(&out, name)?.out_of()));
         }
         let earlier = earlier.map(|plan| plan.late);
         let (late, handed_in) =
             late_days::late_days(arguments.metadata.as_deref(), earlier.as_ref(), &authors)?;
         plan.late = late;
+        let inputs = [Some(&*folder), secret, arguments.metadata.as_deref()];
+        ownership::check_inputs(&out, &plan, inputs.into_iter().flatten())?;
+        let out = ownership::open(&out)?;
         results::prepare(&out, fresh && secret.is_none())?;
         plan.write(&out)?;
         let hidden = hidden_tests::among(kit, &tests);
@@ -163,13 +168,13 @@ impl<'a> Class<'a> {
         mine.into_iter().try_for_each(|(_, name)| self.grade_one(grader, name, &mut pace))?;
         pace.end();
         if shard != Shard::WHOLE {
-            let (Shard { number, of }, out) = (shard, summary::near(out).display());
+            let (Shard { number, of }, out) = (shard, summary::near(out.path()).display());
             say(&format!(
                 "shard {number}/{of} is graded. Once all shards are done, run\n  cargo lab collect {out}"
             ));
             return Ok(None);
         }
-        let mut reports = match results::read_all(out, plan) {
+        let mut reports = match results::read_all(out.path(), plan) {
             Err(missing) if self.only.is_some() => {
                 say(&missing.to_string());
                 return Ok(None);
@@ -183,22 +188,21 @@ impl<'a> Class<'a> {
 
     /// Grades a submission, unless an earlier run graded the same files.
     fn grade_one(&self, grader: &mut impl Grading, name: &str, pace: &mut Eta) -> Result<(), Error> {
-        let Class { catalog, out, .. } = self;
+        let Class { catalog, out, plan, .. } = self;
         let needed = self.arguments.code().needed_modules(catalog, &self.tests);
         let read = Submission::read(self.kit, &self.submissions[name], &needed);
-        let input =
-            self.plan.assignment.as_ref().map(|tests| tests.hash(read.as_ref().ok())).unwrap_or_default();
+        let input = plan.assignment.as_ref().map(|tests| tests.hash(read.as_ref().ok())).unwrap_or_default();
         // These two change the feedback, but no points, so shards may differ in them.
         let hash = grader.hash(&format!("{input} {} {:?}", self.arguments.pages, self.hidden));
         let handed_in = self.handed_in.get(name).copied().unwrap_or_default();
-        let mut before = results::read(out, name);
+        let mut before = results::read(out.path(), name);
         if let Some(report) = before.as_mut().filter(|_| !self.arguments.fresh && self.only.is_none())
             && (&report.graded_as, &report.input) == (&hash, &input)
             && report.is_final()
             && let Ok(submission) = &read
         {
             pace.find();
-            return results::amend(out, name, report, |report| {
+            return results::amend(out, plan, name, report, |report| {
                 report.annotate(submission);
                 report.deduct(&catalog.policy, handed_in);
             });
@@ -210,7 +214,7 @@ impl<'a> Class<'a> {
                 }
                 pace.begin();
                 let (mut report, outcome) =
-                    grader.grade(name, &submission).map_err(|error| pace.ended(error, out))?;
+                    grader.grade(name, &submission).map_err(|error| pace.ended(error, out.path()))?;
                 let compiler = self.provenance.compiler.as_deref();
                 report.build_doubts = BuildDoubt::of(&outcome, &submission, self.arguments.code(), compiler);
                 (report, outcome)
@@ -222,7 +226,7 @@ impl<'a> Class<'a> {
         };
         (report.graded_as, report.input, report.provenance) = (hash, input, self.provenance.clone());
         report.deduct(&catalog.policy, handed_in);
-        results::write(out, name, &report, &outcome, self.arguments.pages, &self.hidden, before.as_ref())?;
+        results::write(out, plan, name, &report, &outcome, self.arguments.pages, &self.hidden)?;
         pace.step(&report);
         Ok(())
     }

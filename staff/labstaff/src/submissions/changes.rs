@@ -1,0 +1,202 @@
+//! Lists changed grades by student.
+//!
+//! A course system gives each upload a new name, so a student's new result need not replace the files of the old one.
+//! The plan remembers such results until the class is complete. They are then compared and set aside.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::Path;
+
+use lab::Error;
+use lab::os::output::resolved;
+use laboutput::Folder;
+
+use super::ownership::{diagrams, result_files};
+use super::plan::{Former, Plan};
+use super::report::Report;
+use super::summary::near;
+use crate::roster::authors::{Author, authors};
+use crate::roster::identity::{Submitter, Submitters};
+use crate::roster::systems::canvas;
+use crate::stderr::say;
+
+/// The subfolder for results without a submission. No submission's name starts with a dot.
+const SET_ASIDE: &str = ".earlier-results";
+
+/// The grades under the `earlier` plan whose authors no longer have that submission in `plan`. `grade_of` returns a
+/// submission's stored grade.
+pub(crate) fn former(earlier: &Plan, plan: &Plan, grade_of: impl Fn(&str) -> Option<String>) -> Vec<Former> {
+    let (mut former, current) = (earlier.former.clone(), BTreeSet::from_iter(&plan.submissions));
+    for submission in &earlier.submissions {
+        let is_gone = !current.contains(submission);
+        let submitters: Vec<Option<&Submitter>> = match earlier.submitters.get(submission) {
+            None => Vec::from_iter(is_gone.then_some(None)),
+            Some(all) => {
+                let now = plan.submitters.get(submission);
+                let has_left = |submitter: &&Submitter| now.is_some_and(|now| !now.contains(submitter));
+                all.iter().filter(|submitter| is_gone || has_left(submitter)).map(Some).collect()
+            }
+        };
+        for submitter in submitters {
+            let entry =
+                |grade| Former { submission: submission.clone(), submitter: submitter.cloned(), grade };
+            let new = grade_of(submission).map(entry).filter(|entry| !former.contains(entry));
+            former.extend(new);
+        }
+    }
+    former
+}
+
+/// The line for a submission whose stored grade has changed.
+pub(super) fn line(submitters: &Submitters, submission: &str, old: &str, new: &str) -> String {
+    describe(&authors(&[submission.into()], submitters), submission, old, new)
+}
+
+/// One line for each former grade that differs from its student's grade now. `grades` are in the order of the plan.
+fn lines(plan: &Plan, grades: impl Iterator<Item = String>) -> Vec<String> {
+    let grades: BTreeMap<&String, String> = plan.submissions.iter().zip(grades).collect();
+    let (current, mut lines) = (plan.authors(), Vec::new());
+    let certain = canvas::with_certain_user(plan.submissions.iter().map(String::as_str));
+    for Former { submission, submitter, grade } in &plan.former {
+        let submitters = submitter.iter().map(|one| (submission.clone(), vec![one.clone()])).collect();
+        let author = &authors(std::slice::from_ref(submission), &submitters)[0];
+        let is_from_canvas = canvas::generated(submission).is_some();
+        let is_certain = |other: &Author| is_from_canvas && certain.contains(&*other.submission);
+        let successors =
+            Vec::from_iter(current.iter().filter(|other| is_same_student(author, other, is_certain(other))));
+        if successors.is_empty() {
+            lines.push(describe(std::slice::from_ref(author), submission, grade, "no submission"));
+        }
+        // A change under the same name has been listed already.
+        for successor in successors.into_iter().filter(|other| other.submission != *submission) {
+            let (name, new) = (&successor.submission, &grades[&successor.submission]);
+            lines.extend((new != grade).then(|| describe(std::slice::from_ref(successor), name, grade, new)));
+        }
+    }
+    lines
+}
+
+/// True if the IDs of two authors agree. A number from a file name counts only if the names agree too, or if it
+/// `is_certain` to be a user's.
+fn is_same_student(one: &Author, other: &Author, is_certain: bool) -> bool {
+    let (old, new) = (&one.identity, &other.identity);
+    let matches = Vec::from_iter(old.ids.iter().filter_map(|(kind, id)| Some(new.ids.get(kind)? == id)));
+    // The most reliable kind of ID comes first.
+    match matches.first() {
+        Some(&is_equal) => {
+            is_equal && (is_certain || old.name == new.name || !(old.needs_name || new.needs_name))
+        }
+        None => one.submission == other.submission,
+    }
+}
+
+fn describe(authors: &[Author], submission: &str, old: &str, new: &str) -> String {
+    let names = authors.iter().filter_map(|Author { identity, .. }| {
+        Some(&identity.name).filter(|name| !name.is_empty()).or(identity.ids.values().next()).cloned()
+    });
+    let who = match Vec::from_iter(names).join("; ") {
+        names if names.is_empty() => submission.into(),
+        names => format!("{names} ({submission})"),
+    };
+    format!("changed: {}: {old} -> {new}", who.replace(char::is_control, "?"))
+}
+
+/// Lists the changes from the plan's former grades to the complete `reports`, and sets the former results aside.
+pub(super) fn conclude(out: &Folder, plan: &Plan, reports: &[Report]) -> Result<(), Error> {
+    if plan.former.is_empty() {
+        return Ok(());
+    }
+    lines(plan, reports.iter().map(Report::out_of)).iter().for_each(|line| say(line));
+    // On some file systems, the results of `ann` and of `Ann` are the same files.
+    let real = |name: &String| resolved(&out.path().join(format!("{name}.json")));
+    let current: BTreeSet<_> = plan.submissions.iter().map(real).collect::<Result<_, _>>()?;
+    let mut has_moved = false;
+    for Former { submission, .. } in &plan.former {
+        if !current.contains(&real(submission)?) {
+            has_moved |= set_aside(out, submission)?;
+        }
+    }
+    if has_moved {
+        let folder = out.path().join(SET_ASIDE);
+        say(&format!(
+            "the results of replaced or removed submissions were moved to\n  {}",
+            near(&folder).display()
+        ));
+    }
+    Plan { former: Vec::new(), ..plan.clone() }.write(out)
+}
+
+/// Moves a submission's result files, and leaves any others. Returns false if there were none.
+fn set_aside(out: &Folder, name: &str) -> Result<bool, Error> {
+    let mut files = diagrams(out, name);
+    files.extend(result_files(name));
+    files.retain(|file| out.path().join(file).is_file());
+    for file in &files {
+        let (from, to) = (out.path().join(file), out.path().join(SET_ASIDE).join(file));
+        laboutput::back_up(&to)?;
+        let created = fs::create_dir_all(to.parent().unwrap_or(Path::new("")));
+        created.and_then(|()| fs::rename(&from, &to)).map_err(|error| Error::file("move", &from, &error))?;
+    }
+    // This removes only an empty folder.
+    _ = fs::remove_dir(out.path().join(name));
+    Ok(!files.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A class, in which a submission may have a list of student numbers after a colon.
+    fn plan(class: &[&str]) -> Plan {
+        let mut plan = Plan::default();
+        for entry in class {
+            let (name, numbers) = entry.split_once(':').unwrap_or((entry, ""));
+            for number in numbers.split_whitespace() {
+                let submitter =
+                    Submitter { name: format!("N{number}"), number: number.into(), ..Submitter::default() };
+                plan.submitters.entry(name.into()).or_default().push(submitter);
+            }
+            plan.submissions.push(name.into());
+        }
+        plan
+    }
+
+    /// The changes from a class in which everyone had 1/1 to one in which everyone has `grade`.
+    fn changes(before: &[&str], after: &[&str], grade: &str) -> Vec<String> {
+        let mut now = plan(after);
+        now.former = former(&plan(before), &now, |_| Some("1/1".into()));
+        lines(&now, after.iter().map(|_| grade.into()))
+    }
+
+    #[test]
+    fn a_resubmission_is_compared_with_the_same_students_earlier_grade() {
+        let attempt = |day| format!("Raft_enagy_attempt_2030-01-0{day}-03-04-05");
+        for (before, after, student) in [
+            ("s001_101_9001", "s001_101_9077", "s001"),
+            ("s001_101_9001", "s001_LATE_101_9077", "s001"),
+            ("nagyeva_31_900", "bergeva_31_977", "bergeva"),
+            (&attempt(1), &attempt(2), "enagy"),
+            ("submission_7:31", "submission_8:31", "N31"),
+        ] {
+            let name = after.split(':').next().unwrap();
+            assert_eq!(
+                changes(&[before], &[after], "0/1"),
+                [format!("changed: {student} ({name}): 1/1 -> 0/1")]
+            );
+            assert_eq!(changes(&[before], &[after], "1/1"), [""; 0]);
+        }
+    }
+
+    #[test]
+    fn a_student_without_a_submission_is_listed() {
+        for (before, after, who) in [
+            (&["ann", "bob"][..], "bob", "ann"),
+            (&["moss_101_9001"], "moss_102_9077", "moss (moss_101_9001)"),
+            (&["Moss_2_1"], "Berg_2_1", "Moss (Moss_2_1)"),
+            (&["submission_7:31 32"], "submission_7:32", "N31 (submission_7)"),
+        ] {
+            assert_eq!(changes(before, &[after], "1/1"), [format!("changed: {who}: 1/1 -> no submission")]);
+        }
+        assert_eq!(changes(&["submission_7:31"], &["submission_7"], "1/1"), [""; 0]);
+    }
+}
