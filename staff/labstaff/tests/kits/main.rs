@@ -5,7 +5,10 @@ mod building;
 mod copy;
 mod grading;
 mod labs;
+mod outputs;
 mod submitting;
 
+#[path = "../../../../tools/laboutput/tests/support/mod.rs"]
+mod foreign;
 #[path = "../../../../tools/lab/tests/support/mod.rs"]
 mod support;
