@@ -22,18 +22,17 @@ pub fn write(file: &Path, kind: Kind, content: &[u8]) -> Result<(), Error> {
     // The content may have been read from a signed file.
     let unsigned = kind.verify(content);
     let content = unsigned.as_deref().unwrap_or(content);
-    if let Ok(found) = fs::metadata(file) {
-        // Renaming a new file into place would replace a pipe or a device.
-        if !found.is_file() {
-            return fs::write(file, content).map_err(Error::cannot("write", file));
-        }
-        if found.len() == content.len() as u64 && fs::read(file).is_ok_and(|old| old == content) {
-            return Ok(());
-        }
+    // Renaming a new file into place would replace a pipe or a device.
+    if fs::metadata(file).is_ok_and(|found| !found.is_file()) {
+        return fs::write(file, content).map_err(Error::cannot("write", file));
     }
     // Messages keep the user's spelling of the path, unless it is indirect.
     let is_direct = !file.is_symlink() && file.parent().is_some_and(|up| up.is_dir() || up == Path::new(""));
     let target = if is_direct { file.into() } else { resolved(file).map_err(Error::cannot("find", file))? };
+    let has_length = fs::metadata(&target).is_ok_and(|found| found.len() == content.len() as u64);
+    if has_length && fs::read(&target).is_ok_and(|old| old == content) {
+        return Ok(());
+    }
     replace(&target, &kind.sign(content), |old| kind.verify(old).is_some())
 }
 
