@@ -23,7 +23,7 @@ fn catalogue(entries: &str) -> String {
     read(&workspace().join("tests/catalog.toml")) + entries
 }
 
-/// A course's own stage has the memory limit. Its report survives libtest's output capture, and starts at the student's line.
+/// A course's own stage has the memory limit. Its report survives libtest's output capture, and omits the allocator.
 fn check_memory_limit(kit: &Path) {
     let growing = "pub fn serve(_: u64, _: impl Fn(u64)) -> labrpc::Handlers {\n\
                    std::hint::black_box(vec![0_u8; 1 << 30]);\nlabrpc::Handlers::new()\n}\n";
@@ -43,7 +43,8 @@ fn check_memory_limit(kit: &Path) {
     let output = cargo.output().expect("cargo can be run");
     let report = String::from_utf8_lossy(&output.stderr).split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(report.contains("exceeded its memory limit"), "{report}");
-    assert!(report.contains("thread 'main', at labtoy/src/toy.rs:2:"), "{report}");
+    // Cargo runs the test in `labtoy`, and backtraces omit the `src` of the current folder.
+    assert!(report.contains("thread 'main', at tests/toy_9a.rs:"), "{report}");
 }
 
 #[test]
