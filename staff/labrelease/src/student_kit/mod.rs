@@ -106,6 +106,7 @@ pub fn files_and_untracked(root: &Path) -> Result<(Files, Untracked), String> {
     name_members(root, &mut files)?;
     stage_tests::exclude(&mut files);
     harness_library::split_off(&mut files)?;
+    manifest::prune_workspace_dependencies(&mut files)?;
     prune_lockfile(&mut files)?;
     files.extend(OF_STUDENT_KITS.map(|(path, text)| (path.into(), text.into())));
     begin_with(include_str!("texts/start.md"), &mut files);
