@@ -126,8 +126,9 @@ pub(crate) fn print(
         review::notes(plan, out, name, report).iter().for_each(|note| say(&format!("\n{note}")));
     }
     for (name, copies) in plan.assignment.iter().flat_map(|assignment| &assignment.copies) {
-        let title =
-            format!("copy: {name} has files that equal public answers, apart from comments and layout:");
+        let title = format!(
+            "copy: {name} has files that equal public answers, apart from comments, attributes and layout:"
+        );
         let files = copies.iter().map(|(file, answer)| format!("\n  {file} = {answer}"));
         say(&format!("\n{}{}", folded(&title), String::from_iter(files)));
     }
