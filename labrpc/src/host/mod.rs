@@ -25,6 +25,8 @@ mod virtual_os;
 mod watchdog;
 #[cfg(windows)]
 mod windows;
+#[cfg(windows)]
+mod windows_process;
 
 pub(crate) use self::allocator::CacheLoan;
 pub use self::allocator::CachingAllocator;

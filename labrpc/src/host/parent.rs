@@ -31,5 +31,5 @@ fn wait_for_exit(parent: Option<u32>) -> bool {
 
 #[cfg(windows)]
 fn wait_for_exit(parent: Option<u32>) -> bool {
-    parent.is_some_and(super::windows::wait_for_exit)
+    parent.is_some_and(super::windows_process::wait_for_exit)
 }

@@ -119,7 +119,7 @@ pub(super) struct Vitals {
     #[cfg(target_os = "linux")]
     thread: super::os_thread::OsThread,
     #[cfg(windows)]
-    thread: super::windows::OsThread,
+    thread: super::windows_process::OsThread,
 }
 
 thread_local! {
@@ -163,7 +163,7 @@ impl Watched {
             #[cfg(target_os = "linux")]
             thread: super::os_thread::OsThread::current(),
             #[cfg(windows)]
-            thread: super::windows::OsThread::current(),
+            thread: super::windows_process::OsThread::current(),
         });
         start();
         WATCHED.lock().unwrap_or_else(PoisonError::into_inner).push(vitals.clone());

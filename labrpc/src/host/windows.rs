@@ -1,4 +1,4 @@
-//! The calls to Windows: std's hash keys, clocks, threads and waits, a thread's CPU time, and the end of a process.
+//! Overrides the functions of Windows with which std gets its hash keys, reads the time, starts threads and waits.
 //!
 //! This is one of the few files with `unsafe` code. std calls a DLL's function through a slot in the program's import
 //! table, `__imp_NAME`. Replacing the slots at run time needs nothing special from the linker.
@@ -7,7 +7,7 @@
 
 use std::ffi::c_void;
 use std::mem::transmute;
-use std::os::windows::io::{AsRawHandle, HandleOrNull, OwnedHandle, RawHandle};
+use std::os::windows::io::RawHandle;
 use std::ptr::null_mut;
 use std::sync::Once;
 use std::sync::atomic::AtomicPtr;
@@ -16,12 +16,7 @@ use std::time::Duration;
 
 use super::forbidden::{REAL_THREAD, note_timed_wait, refuse, skip_sleep};
 use super::virtual_os::{self, simulation};
-
-/// The timeout of a wait that has none.
-const INFINITE: u32 = u32::MAX;
-
-/// Hundreds of nanoseconds, as the low and the high half.
-type FileTime = [u32; 2];
+use super::windows_process::{FileTime, INFINITE};
 
 // With these declarations, the slots exist even if std stops using them.
 #[link(name = "bcryptprimitives", kind = "raw-dylib")]
@@ -38,20 +33,9 @@ unsafe extern "system" {
 
 #[link(name = "kernel32")]
 unsafe extern "system" {
-    safe fn GetCurrentThreadId() -> u32;
-    safe fn OpenProcess(access: u32, inherit: i32, id: u32) -> HandleOrNull;
-    safe fn OpenThread(access: u32, inherit: i32, id: u32) -> HandleOrNull;
     safe fn QueryPerformanceFrequency(ticks: &mut i64) -> i32;
     safe fn SetLastError(code: u32);
-    fn GetThreadTimes(
-        thread: RawHandle,
-        created: &mut FileTime,
-        exited: &mut FileTime,
-        system: &mut FileTime,
-        user: &mut FileTime,
-    ) -> i32;
     fn VirtualProtect(at: *mut *mut (), size: usize, new: u32, old: &mut u32) -> i32;
-    fn WaitForSingleObject(handle: RawHandle, milliseconds: u32) -> u32;
 }
 
 unsafe extern "system" {
@@ -211,37 +195,4 @@ unsafe extern "system" fn wait_on_address(
     }
     // SAFETY: the real function has this signature, and the caller guarantees that the arguments are valid.
     unsafe { transmute::<*mut (), Real>(REAL_WAIT.load(SeqCst))(address, expected, size, milliseconds) }
-}
-
-/// An OS thread whose CPU time another thread can read.
-#[derive(Debug)]
-pub(super) struct OsThread(Option<OwnedHandle>);
-
-impl OsThread {
-    pub(super) fn current() -> OsThread {
-        const THREAD_QUERY_LIMITED_INFORMATION: u32 = 0x800;
-        OsThread(OpenThread(THREAD_QUERY_LIMITED_INFORMATION, 0, GetCurrentThreadId()).try_into().ok())
-    }
-
-    pub(super) fn cpu_time(&self) -> Option<Duration> {
-        let [created, exited, system, user] = &mut [FileTime::default(); 4];
-        // SAFETY: the handle is open.
-        let result =
-            unsafe { GetThreadTimes(self.0.as_ref()?.as_raw_handle(), created, exited, system, user) };
-        let time =
-            |[low, high]: FileTime| Duration::from_nanos(100 * (u64::from(high) << 32 | u64::from(low)));
-        (result != 0).then(|| time(*system) + time(*user))
-    }
-}
-
-/// Blocks until a process has ended. Returns false at once if it may not be waited for.
-pub(super) fn wait_for_exit(id: u32) -> bool {
-    const SYNCHRONIZE: u32 = 0x10_0000;
-    /// The error for an ID that no process has.
-    const ERROR_INVALID_PARAMETER: i32 = 87;
-    match OwnedHandle::try_from(OpenProcess(SYNCHRONIZE, 0, id)) {
-        // SAFETY: the handle is open.
-        Ok(process) => unsafe { WaitForSingleObject(process.as_raw_handle(), INFINITE) == 0 },
-        Err(_) => std::io::Error::last_os_error().raw_os_error() == Some(ERROR_INVALID_PARAMETER),
-    }
 }
