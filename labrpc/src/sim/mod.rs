@@ -1,9 +1,10 @@
 //! Assembles a simulation from its parts.
 //!
-//! `run.rs` runs a simulation, and `world.rs` is a test's handle to it. Each part depends only on those that
-//! come before it in [`Sim`].
+//! `run.rs` runs a simulation, and `world.rs` and `network.rs` are a test's handle to it. Each part depends only on those
+//! that come before it in [`Sim`].
 
 mod log;
+mod network;
 mod run;
 mod seeding;
 mod watching;
