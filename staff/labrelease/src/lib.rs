@@ -26,8 +26,8 @@ pub fn check(files: &Files) -> Result<(), Error> {
         }
         if let Some(function) = skeleton::first_written(path, &String::from_utf8_lossy(content)) {
             return Err(Error::Usage(format!(
-                "{path} may contain answers, because `{function}` has no `todo!`; restore that file, or add \
-                 --as-it-is if students are to start with it; nothing was written"
+                "{path} may contain answers, because `{function}` has no `todo!`\nRestore that file, or add \
+                 --as-it-is if students are to start with it.\nnothing was written"
             )));
         }
     }

@@ -9,9 +9,6 @@ use walkdir::{DirEntry, WalkDir};
 /// The path of the variants folder within the kit.
 pub(crate) const VARIANTS: &str = "staff/variants";
 
-/// The list of the files that a release may publish even if they look like answers.
-pub(crate) const ALLOWED: &str = "staff/release-allow.txt";
-
 /// Everything under `folder`, sorted by name, with each folder before its contents. Links are not followed.
 pub(crate) fn below(folder: &Path) -> WalkDir {
     WalkDir::new(folder).min_depth(1).sort_by_file_name()

@@ -53,16 +53,25 @@ pub(super) fn without_omitted(text: &str) -> Result<String, String> {
 ///
 /// With the first line that does not, and what to do about it.
 pub(super) fn check(text: &str, is_utf8: bool) -> Result<(), String> {
-    let mut previous = None;
+    let (mut previous, mut is_after_docs) = (None, false);
     for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !is_blank(line)) {
         let advice = match mark(line) {
             Some(_) if !is_utf8 => "Save the file as UTF-8.".into(),
             Some(END) if previous == Some(BEGIN) => "Put the lines to omit between the two markers.".into(),
+            None if previous == Some(BEGIN) && is_after_docs && line.split(' ').any(|word| word == "fn") => {
+                return Err(format!(
+                    "line {number}: students would get the comment of this omitted function:\n  {}\n\
+                     Move the marker above the comment.",
+                    line.trim()
+                ));
+            }
             None if resembles_mark(line) => format!(
-                "A marker is a comment on a line of its own, with exactly one of these texts:\n  {BEGIN}\n  {END}\n\
+                "A marker is a comment (//, # or <!-- -->) on a line of its own, with exactly\n\
+                 one of these texts:\n  {BEGIN}\n  {END}\n\
                  To mention a marker in a sentence, put it in backticks."
             ),
             mark => {
+                is_after_docs = line.trim_start().starts_with("///") || (is_after_docs && mark.is_some());
                 previous = mark;
                 continue;
             }
@@ -75,7 +84,7 @@ pub(super) fn check(text: &str, is_utf8: bool) -> Result<(), String> {
 /// True for a marker, even if it is misspelled, reworded or shares its line. A sentence may quote one in backticks.
 pub(super) fn resembles_mark(line: &str) -> bool {
     let line = line.to_ascii_lowercase();
-    if !line.contains("omit") && !line.contains("release") {
+    if !["omit", "release", "hid"].iter().any(|part| line.contains(part)) {
         return false;
     }
     let unquoted = String::from_iter(line.split('`').step_by(2));
@@ -92,17 +101,22 @@ pub(super) fn resembles_mark(line: &str) -> bool {
         ["omit", other] | [other, "omit"] => words.len() <= 4 && is_boundary(other),
         _ => false,
     });
+    let is_comment = text.trim_start().starts_with(['/', '#', '<', '*', '%']);
     // The comment begins like a marker.
-    let is_labelled = text.trim_start().starts_with(['/', '#', '<', '*'])
+    let is_labelled = is_comment
         && words.first() == Some(&"release")
         && text.split_once("release").is_some_and(|(_, rest)| rest.trim_start().starts_with([':', '-', '_']))
         && words[1..].iter().take(2).any(|word| is_verb(word) || is_boundary(word));
-    has_pair || is_labelled
+    // The comment begins with a marker's words, in any order.
+    let is_of_marker =
+        |word: &&str| is_verb(word) || is_boundary(word) || word.starts_with("rel") || *word == "from";
+    let leading = || words.iter().copied().take_while(is_of_marker);
+    has_pair || is_labelled || (is_comment && leading().any(is_verb) && leading().any(is_boundary))
 }
 
 /// The marker on this line, if any.
 fn mark(line: &str) -> Option<&'static str> {
-    let line = line.trim();
+    let line = line.trim_start_matches('\u{feff}').trim();
     let words = COMMENTS.iter().find_map(|(before, after)| line.strip_prefix(before)?.strip_suffix(after))?;
     [BEGIN, END].into_iter().find(|mark| words.trim() == *mark)
 }
@@ -167,6 +181,12 @@ mod tests {
             "// release: begin omit",
             "// release\u{ff1a}omit\u{a0}begin",
             "// omit end",
+            "<!-- omit from release: begin -->",
+            "<!-- omit begin: answer to exam question 3 -->",
+            "<!-- relase: omit begin (final exam) -->",
+            "<!-- hide begin -->",
+            "// BEGIN HIDDEN TESTS",
+            "% release: omit begin",
         ] {
             let error = check(&format!("a\n\n{line}\n"), true).expect_err(line);
             assert!(error.starts_with(&format!("line 3: this marker has no effect:\n  {line}\n")), "{error}");
@@ -183,6 +203,15 @@ mod tests {
         ] {
             assert_eq!(check(text, true), Ok(()));
         }
+    }
+
+    #[test]
+    fn a_hidden_function_takes_its_comment_along() {
+        let (begin, docs, rest) =
+            ("// release: omit begin\n", "/// Secret.\n", "fn exam() {}\n// release: omit end\n");
+        assert!(check(&[docs, begin, rest].concat(), true).unwrap_err().contains("above the comment"));
+        let correct = ["\u{feff}", begin, docs, rest].concat();
+        assert_eq!((check(&correct, true), without_omitted(&correct)), (Ok(()), Ok(String::new())));
     }
 
     #[test]

@@ -9,6 +9,7 @@ mod lockfile;
 mod manifest;
 mod marks;
 mod own_tests;
+mod requested;
 mod stage_tests;
 mod test_items;
 mod untracked;
@@ -21,6 +22,7 @@ use std::path::Path;
 use toml_edit::{Array, Value};
 
 use self::manifest::ROOT;
+pub use self::requested::{ALLOWED, Requested};
 pub use self::untracked::Untracked;
 
 /// File contents, keyed by path within the kit.
@@ -99,9 +101,11 @@ pub fn files_and_untracked(root: &Path) -> Result<(Files, Untracked), String> {
     {
         own_tests::remove(&mut files, package, &catalog)?;
     }
-    check_markers(root, &files)?;
-    for (path, content) in &files {
-        check_leaks(path, content)?;
+    let requested = Requested::by_course(root)?;
+    for (path, content) in files.iter().filter(|(path, _)| !requested.covers(path)) {
+        check_markers(root, path).and_then(|()| check_leaks(path, content)).map_err(|why| {
+            format!("{why}\nIf students should get this file as it is, add its path to\n{ALLOWED}.")
+        })?;
     }
     name_members(root, &mut files)?;
     stage_tests::exclude(&mut files);
@@ -129,7 +133,7 @@ pub fn with_reference(mut files: Files, root: &Path, from: &str, to: &str) -> Re
     let mut reference = Files::new();
     read(root, from, &mut reference)?;
     untracked::remove(root, &mut reference);
-    check_markers(root, &reference)?;
+    reference.keys().try_for_each(|path| check_markers(root, path))?;
     // A module cannot be both `raft.rs` and `raft/mod.rs`.
     files.remove(&format!("{to}.rs"));
     files.extend(reference.into_iter().map(|(path, content)| (path.replacen(from, to, 1), content)));
@@ -272,14 +276,11 @@ fn read(root: &Path, path: &str, files: &mut Files) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks the markers in the originals of `files`, whose line numbers the staff sees.
-fn check_markers(root: &Path, files: &Files) -> Result<(), String> {
-    for path in files.keys() {
-        let content = fs::read(root.join(path)).map_err(|error| format!("cannot read {path}: {error}"))?;
-        let is_utf8 = std::str::from_utf8(&content).is_ok() && !content.contains(&0);
-        marks::check(&ascii_text(&content), is_utf8).map_err(|why| format!("{path}, {why}"))?;
-    }
-    Ok(())
+/// Checks the markers in the original of a file, whose line numbers the staff sees.
+fn check_markers(root: &Path, path: &str) -> Result<(), String> {
+    let content = fs::read(root.join(path)).map_err(|error| format!("cannot read {path}: {error}"))?;
+    let is_utf8 = std::str::from_utf8(&content).is_ok() && !content.contains(&0);
+    marks::check(&ascii_text(&content), is_utf8).map_err(|why| format!("{path}, {why}"))
 }
 
 /// The number of the first line that has a marker, or something like one. No file of a student kit may have one.
@@ -297,9 +298,9 @@ fn check_leaks(path: &str, content: &[u8]) -> Result<(), String> {
     let text = std::str::from_utf8(content).unwrap_or_default();
     match leaks::find(text, path.ends_with(".md")) {
         Some((number, line)) if !NOT_READ.contains(&path) => Err(format!(
-            "{path} mentions the reference, which student kits do not include; rephrase it, or put it between the \
-             markers `release: omit begin` and `release: omit end`. This is line {number} in the student \
-             kit:\n  {line}"
+            "{path} mentions the reference,\nwhich student kits do not include. This is line {number} in the student \
+             kit:\n  {line}\nRephrase it, or put it between the markers `release: omit begin` and\n\
+             `release: omit end`."
         )),
         _ => Ok(()),
     }

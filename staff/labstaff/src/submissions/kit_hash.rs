@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use labgrading::bytes_hash;
+use labrelease::student_kit::ALLOWED;
 use labrelease::student_kit::CATALOG;
 
 use super::files::is_junk;
 use super::plan::{PLAN, Plan};
-use crate::folder::ALLOWED;
 
 /// Documentation, and the settings of other tools.
 const UNUSED: [&str; 10] = [

@@ -179,7 +179,10 @@ fn answers_stop_a_release_even_if_they_are_committed() {
         expect(staffs, &[&release[..], &[option]].concat(), 2, "  labraft/src/raft_mine.rs\n    line ");
     }
 
-    let allowed = read(&staffs.join("staff/release-allow.txt")) + &untracked.join("\n");
+    hand_in(staffs, "handouts", &[("syllabus.txt", "* Release: start of week 5\nBring the reference card.")]);
+    expect(staffs, &release, 3, "add its path to\nstaff/release-allow.txt");
+    let allowed =
+        read(&staffs.join("staff/release-allow.txt")) + "handouts/syllabus.txt\n" + &untracked.join("\n");
     let harmless =
         [("labraft/src/raft_mine.rs", ""), ("labraft/src/raft.rs.bak", &skeleton), (RAFT, &skeleton)];
     hand_in(staffs, "", &[&harmless[..], &[("staff/release-allow.txt", &allowed)]].concat());

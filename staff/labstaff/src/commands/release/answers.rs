@@ -1,48 +1,13 @@
 //! Stops a release that would publish an answer that was not asked for.
 
-use std::fs;
-use std::io::ErrorKind;
-
 use lab::Error;
 use lab::kit::Kit;
 use labrelease::Files;
 use labrelease::answers::Detector;
+use labrelease::student_kit::{ALLOWED, Requested};
 
 use super::contents::Contents;
-use crate::folder::ALLOWED;
-use crate::roster::csv::text_of;
 use crate::submissions::answers::{REFERENCE_NAME, designs};
-
-/// The files and folders of a student kit that may contain answers, because the staff has asked for them.
-#[derive(Debug, Default)]
-pub(super) struct Requested(Vec<String>);
-
-impl Requested {
-    /// The paths that the course allows in every release.
-    pub(super) fn by_course(kit: &Kit) -> Result<Requested, Error> {
-        let file = kit.root().join(ALLOWED);
-        match fs::read(&file) {
-            Ok(content) => Ok(Requested::parse(&text_of(&content).0)),
-            Err(error) if error.kind() == ErrorKind::NotFound => Ok(Requested::default()),
-            Err(error) => Err(Error::file("read", &file, &error)),
-        }
-    }
-
-    fn parse(list: &str) -> Requested {
-        let lines = list.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
-        let path = |line: &str| line.replace('\\', "/").trim_start_matches("./").trim_end_matches('/').into();
-        Requested(lines.map(path).collect())
-    }
-
-    pub(super) fn add<'a>(&mut self, paths: impl IntoIterator<Item = &'a String>) {
-        self.0.extend(paths.into_iter().cloned());
-    }
-
-    pub(super) fn covers(&self, path: &str) -> bool {
-        let mut rests = self.0.iter().filter_map(|requested| path.strip_prefix(requested));
-        rests.any(|rest| rest.is_empty() || rest.starts_with('/'))
-    }
-}
 
 /// A detector for the labs whose skeletons are in `files`. It knows the answers in the staff's `kit`.
 pub(super) fn detector(kit: &Kit, files: &Files) -> Result<Detector, Error> {

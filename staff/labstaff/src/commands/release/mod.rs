@@ -23,11 +23,10 @@ use lab::{Error, terminal};
 use labgrading::{Catalog, Lab};
 use lablauncher::code::SOLUTION;
 use labrelease::Files;
-use labrelease::student_kit::{self, CATALOG, version};
+use labrelease::student_kit::{self, CATALOG, Requested, version};
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
-use self::answers::Requested;
 use self::contents::Contents;
 use crate::stderr::say;
 
@@ -156,7 +155,8 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
 fn checked_files(catalog: &Catalog, kit: &Kit, start: Option<&Lab>, as_it_is: bool) -> Result<Files, Error> {
     let progress = Progress::new("checking the kit's files");
     let skeletons = read_files(kit, &progress)?;
-    let (detector, mut requested) = (answers::detector(kit, &skeletons)?, Requested::by_course(kit)?);
+    let (detector, mut requested) =
+        (answers::detector(kit, &skeletons)?, Requested::by_course(kit.root()).map_err(unwritten)?);
     if !as_it_is {
         labrelease::check(&skeletons)?;
     }
@@ -177,7 +177,7 @@ fn checked_files(catalog: &Catalog, kit: &Kit, start: Option<&Lab>, as_it_is: bo
     }
     let (released, contents) = (Catalog::read(&catalog_text(&files))?, Contents::of(&files));
     answers::check(&detector, &contents, &requested)
-        .and_then(|()| check_no_markers(&contents.files))
+        .and_then(|()| check_no_markers(&contents.files, &requested))
         .and_then(|()| test_functions::check(&released, &files))
         .and_then(|()| test_functions::check_hidden(catalog, &released, &contents.files))
         .map_err(|why| Error::Usage(format!("{why}\nnothing was written")))?;
@@ -188,8 +188,9 @@ fn checked_files(catalog: &Catalog, kit: &Kit, start: Option<&Lab>, as_it_is: bo
 }
 
 /// Checks the places in which markers are not applied, such as archives.
-fn check_no_markers(files: &Files) -> Result<(), String> {
-    match files.iter().find_map(|(path, content)| Some((path, student_kit::find_marker(content)?))) {
+fn check_no_markers(files: &Files, requested: &Requested) -> Result<(), String> {
+    let mut checked = files.iter().filter(|(path, _)| !requested.covers(path));
+    match checked.find_map(|(path, content)| Some((path, student_kit::find_marker(content)?))) {
         Some((path, line)) => Err(format!(
             "{path}, line {line}: a marker has no effect in this file\nRemove it, and the lines that it should hide."
         )),
