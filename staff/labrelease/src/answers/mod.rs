@@ -32,6 +32,10 @@ pub struct Detector {
     fingerprints: BTreeMap<u64, String>,
     /// The distinctive signatures of the functions that students must write.
     signatures: BTreeSet<String>,
+    /// The names of all functions that students must write.
+    stubs: BTreeSet<String>,
+    /// The signatures of the functions that the skeletons provide.
+    provided: BTreeSet<String>,
     /// The traits that students must implement.
     traits: BTreeSet<String>,
     /// The structs that the skeletons declare.
@@ -69,6 +73,8 @@ impl Detector {
         let mut detector = Detector {
             fingerprints: BTreeMap::new(),
             signatures: BTreeSet::new(),
+            stubs: BTreeSet::new(),
+            provided: BTreeSet::new(),
             traits: BTreeSet::new(),
             structs: BTreeSet::new(),
         };
@@ -93,11 +99,13 @@ impl Detector {
     fn add_skeleton(&mut self, path: &str, tokens: &[Token<'_>], declared_traits: &[&str]) {
         for function in items(tokens, "fn") {
             if is_given(path, &function) {
+                self.provided.insert(signature(&function));
                 for (hash, _) in fingerprints(function.body) {
                     self.fingerprints.remove(&hash);
                 }
-            } else if has_todo(&function) && is_distinctive(&function) {
-                self.signatures.insert(signature(&function));
+            } else if has_todo(&function) {
+                self.stubs.insert(name(&function).into());
+                self.signatures.extend(is_distinctive(&function).then(|| signature(&function)));
             }
         }
         self.structs.extend(items(tokens, "struct").iter().map(|item| name(item).to_owned()));
@@ -116,7 +124,7 @@ impl Detector {
         let tokens = tokenize(text);
         self.copy(&tokens).or_else(|| match is_graded(path) {
             true => first_written(&tokens, |function| !is_given(path, function)),
-            false => self.definition(&tokens),
+            false => self.definition(&tokens).or_else(|| self.stray_method(path, &tokens)),
         })
     }
 
@@ -131,8 +139,10 @@ impl Detector {
         let blocks = items(tokens, "impl");
         let implementation = blocks.iter().find_map(|block| {
             let name = self.traits.get(trait_of(block)?)?;
-            let is_written = block.body.iter().any(|token| token.text == "fn") && !has_todo(block);
-            is_written.then(|| Finding { line: block.line, evidence: Evidence::Implements(name.clone()) })
+            let is_finished = block.body.iter().any(|token| token.text == "fn") && !has_todo(block);
+            (is_finished
+                || first_written(block.body, |function| self.is_stub_in_skeleton(function)).is_some())
+            .then(|| Finding { line: block.line, evidence: Evidence::Implements(name.clone()) })
         });
         // A test's helper type may have a method that is named after the one that it calls.
         let is_of_other_type = |function: &Item<'_>| {
@@ -142,10 +152,25 @@ impl Detector {
                 blocks.iter().filter(|block| block.body.as_ptr_range().contains(&function.header.as_ptr()));
             outer.next_back().is_some_and(|block| !block.header.iter().any(is_known))
         };
-        implementation.or_else(|| {
-            first_written(tokens, |function| {
-                self.signatures.contains(&signature(function)) && !is_of_other_type(function)
-            })
+        let is_students = |function: &Item<'_>| {
+            self.signatures.contains(&signature(function)) && !is_of_other_type(function)
+        };
+        first_written(tokens, is_students).or(implementation)
+    }
+
+    fn is_stub_in_skeleton(&self, function: &Item<'_>) -> bool {
+        self.stubs.contains(name(function)) && !self.provided.contains(&signature(function))
+    }
+
+    /// The first method of a skeleton's struct in a lab's crate, such as in a submodule of an old solution. Elsewhere,
+    /// a name such as `Client` may belong to another type.
+    fn stray_method(&self, path: &str, tokens: &[Token<'_>]) -> Option<Finding> {
+        labs().iter().find(|lab| path.starts_with(&format!("{}/", lab.source())))?;
+        let is_of_skeleton =
+            |block: &Item<'_>| block.header.last().is_some_and(|name| self.structs.contains(name.text));
+        let mut blocks = items(tokens, "impl").into_iter().filter(is_of_skeleton);
+        blocks.find_map(|block| {
+            first_written(block.body, |function| !self.provided.contains(&signature(function)))
         })
     }
 }

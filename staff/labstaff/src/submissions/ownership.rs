@@ -113,6 +113,12 @@ fn adopt(out: &Folder, name: &str, is_ours: impl FnOnce(&[u8]) -> bool) -> Resul
     Ok(())
 }
 
+/// True for a result, a summary or a generated secret, whatever its name.
+pub(crate) fn is_confidential(content: &[u8]) -> bool {
+    let has_schema = |json: Value| json["schema"] == SUMMARY_SCHEMA || json["schema"] == details::SCHEMA;
+    is_generated_secret(content) || serde_json::from_slice(content).is_ok_and(has_schema)
+}
+
 /// True for a line with a token from `lab::os::nonce`.
 fn is_generated_secret(text: &[u8]) -> bool {
     let digits = text.strip_prefix(b"lab-").and_then(|rest| rest.strip_suffix(b"\n"));

@@ -8,6 +8,7 @@ use labrelease::student_kit::{ALLOWED, Requested};
 
 use super::contents::Contents;
 use crate::submissions::answers::{REFERENCE_NAME, designs};
+use crate::submissions::ownership::is_confidential;
 
 /// A detector for the labs whose skeletons are in `files`. It knows the answers in the staff's `kit`.
 pub(super) fn detector(kit: &Kit, files: &Files) -> Result<Detector, Error> {
@@ -27,9 +28,19 @@ pub(super) fn list<'a>(
     files.filter_map(describe).collect()
 }
 
-/// Checks that only the requested files contain answers, and that all others can be read.
+/// Checks that only the requested files contain answers or grades, and that all others can be read.
 pub(super) fn check(detector: &Detector, contents: &Contents, requested: &Requested) -> Result<(), String> {
-    let mut found = list(detector, contents.files.iter().filter(|(path, _)| !requested.covers(path)));
+    let checked = || contents.files.iter().filter(|(path, _)| !requested.covers(path));
+    let confidential =
+        Vec::from_iter(checked().filter(|(_, content)| is_confidential(content)).map(|(path, _)| &**path));
+    if !confidential.is_empty() {
+        return Err(format!(
+            "these files have students' grades or submissions, or the secret of hidden seeds:\n  {}\n\
+             Move them out of the kit.",
+            confidential.join("\n  ")
+        ));
+    }
+    let mut found = list(detector, checked());
     for (path, why) in contents.unreadable.iter().filter(|(path, _)| !requested.covers(path)) {
         found += &format!("  {path}\n    cannot be checked: {why}\n");
     }

@@ -115,6 +115,28 @@ fn an_unknown_answer_is_found_by_what_it_defines() {
 }
 
 #[test]
+fn a_part_of_an_unknown_answer_is_found() {
+    let helper = format!("impl Raft {{\n{}}}", OWN.replace("request_vote", "on_vote"));
+    assert!(refusal("labraft/src/raft_2025/election.rs", helper).contains(" has code for `on_vote`\n"));
+    let client = "impl KvClient for Client {
+        fn get(&self, key: &str) -> String { todo!() }
+        fn put(&self, key: &str, value: &str) { while self.send(key, Some(value), self.next()).is_err() {} }
+    }";
+    assert!(refusal("tests/client.txt", client).contains(" implements `KvClient`\n"));
+    for (path, skeleton) in STUDENT_KIT.iter().filter(|(path, _)| lab::students::is_graded(path)) {
+        assert_eq!(refusal(&format!("{path}.bak"), skeleton), "");
+    }
+}
+
+#[test]
+fn results_are_not_released() {
+    for file in ["ann.json", "grades.json", "secret.txt"] {
+        let refusal = refusal("handouts/old", kit_file(&format!("staff/released/grades/{file}")));
+        assert!(refusal.contains("students' grades"), "{file}: {refusal}");
+    }
+}
+
+#[test]
 fn what_cannot_be_read_is_not_released_unchecked() {
     for content in
         [&b"7z\xbc\xaf\x27\x1c"[..], b"# v2 git bundle\n", &zip(&[("a/.git/objects/ab/c", b"\x78\x01")])]
