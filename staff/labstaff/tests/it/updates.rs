@@ -205,6 +205,14 @@ fn an_update_that_changes_a_skeleton_advises_the_command_that_keeps_work() {
     let update = ["release", path(&kit), "--update"];
     assert!(!expect(staffs, &update, 0, "students can pull the update").contains("skeleton"));
 
+    // The instructor has tried the lab in the published folder.
+    let (skeleton, good) =
+        (read(&kit.join(RAFT)), read(&staffs.join("staff/variants/sleeping_ticker/raft.rs")));
+    hand_in(&kit, "", &[(RAFT, &good), ("notes/mine.txt", &good), ("target/lab/raft.rs", &good)]);
+    let output = expect(staffs, &update, 2, "in the folder to update,\n");
+    assert_eq!([RAFT, "notes/mine.txt", "target/"].map(|file| output.contains(file)), [true, true, false]);
+    hand_in(&kit, "", &[(RAFT, &skeleton), ("notes/mine.txt", "")]);
+
     hand_in(staffs, "", &[(RAFT, &read(&staffs.join(RAFT)).replace("#[labrpc::traced]\n", ""))]);
     let output = expect(staffs, &update, 0, "changes these skeletons:\n  labraft/src/raft.rs\nCommit");
     assert!(output.contains("  cargo lab update ../new-kit\n") && !output.contains("can pull"), "{output}");

@@ -108,7 +108,8 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
         None => check_place(kit, &place)?,
     }
     let start = first_lab(catalog, arguments)?;
-    let files = checked_files(catalog, kit, start, arguments.as_it_is)?;
+    let local = published.as_ref().map(|old| update::local_changes(&place, old)).transpose()?;
+    let files = checked_files(catalog, kit, start, arguments.as_it_is, local.unwrap_or_default())?;
     let course = match &arguments.course {
         Some(name) => Course::Named(name.clone()),
         None => published.as_ref().and_then(Identity::of).map_or(Course::Unnamed, |identity| identity.course),
@@ -151,12 +152,19 @@ pub(super) fn run(catalog: &Catalog, kit: &Kit, arguments: &ReleaseArguments) ->
     Ok(())
 }
 
-/// The kit's files for a course that starts at lab `start`, or at the beginning if `start` is `None`.
-fn checked_files(catalog: &Catalog, kit: &Kit, start: Option<&Lab>, as_it_is: bool) -> Result<Files, Error> {
+/// The kit's files for a course that starts at lab `start`, or at the beginning if `start` is `None`. Also checks the
+/// `local` changes in the folder that is being updated.
+fn checked_files(
+    catalog: &Catalog,
+    kit: &Kit,
+    start: Option<&Lab>,
+    as_it_is: bool,
+    mut local: Files,
+) -> Result<Files, Error> {
     let progress = Progress::new("checking the kit's files");
     let skeletons = read_files(kit, &progress)?;
-    let (detector, mut requested) =
-        (answers::detector(kit, &skeletons)?, Requested::by_course(kit.root()).map_err(unwritten)?);
+    let allowed = Requested::by_course(kit.root()).map_err(unwritten)?;
+    let (detector, mut requested) = (answers::detector(kit, &skeletons)?, allowed.clone());
     if !as_it_is {
         labrelease::check(&skeletons)?;
     }
@@ -175,11 +183,20 @@ fn checked_files(catalog: &Catalog, kit: &Kit, start: Option<&Lab>, as_it_is: bo
         }
         requested.add(files.keys().filter(|path| is_graded(path)));
     }
-    let (released, contents) = (Catalog::read(&catalog_text(&files))?, Contents::of(&files));
-    answers::check(&detector, &contents, &requested)
-        .and_then(|()| check_no_markers(&contents.files, &requested))
+    let released = Catalog::read(&catalog_text(&files))?;
+    let check_content = |files: &Files, requested: &Requested| {
+        let contents = Contents::of(files);
+        answers::check(&detector, &contents, requested)?;
+        check_no_markers(&contents.files, requested)?;
+        test_functions::check_hidden(catalog, &released, &contents.files)
+    };
+    // An update that was killed has already written some of the new files.
+    local.retain(|path, content| files.get(path) != Some(content));
+    check_content(&files, &requested)
         .and_then(|()| test_functions::check(&released, &files))
-        .and_then(|()| test_functions::check_hidden(catalog, &released, &contents.files))
+        .and_then(|()| {
+            check_content(&local, &allowed).map_err(|why| format!("in the folder to update,\n{why}"))
+        })
         .map_err(|why| Error::Usage(format!("{why}\nnothing was written")))?;
     drop(progress);
     describe_course(catalog, &released, start);

@@ -1,5 +1,6 @@
 //! Publishes a mid-term update, and says how students should take it.
 
+use std::fs;
 use std::path::Path;
 
 use lab::kit::identity::Identity;
@@ -9,6 +10,25 @@ use lab::{Error, terminal};
 use labrelease::Files;
 
 use super::solutions::todos;
+use crate::folder::{below, readable};
+
+/// The entries of a published kit that are never pushed, or that every update writes.
+const SKIPPED: [&str; 4] = [".git", ".raftlab", "target", pristine::ORIGINAL];
+
+/// The files that have been edited or added in `folder` since it was released as `old`. An update may keep them.
+pub(super) fn local_changes(folder: &Path, old: &Files) -> Result<Files, Error> {
+    let is_skipped = |path: &Path| SKIPPED.iter().any(|name| path == folder.join(name));
+    let mut changes = Files::new();
+    for entry in below(folder).into_iter().filter_entry(|entry| !is_skipped(entry.path())) {
+        let file = readable(entry)?.into_path();
+        if file.is_file() {
+            let path = file.strip_prefix(folder).unwrap_or(&file).to_string_lossy().replace('\\', "/");
+            let content = fs::read(&file).map_err(|error| Error::file("read", &file, &error))?;
+            changes.extend((old.get(&path) != Some(&content)).then_some((path, content)));
+        }
+    }
+    Ok(changes)
+}
 
 /// Updates the student kit at `place`.
 pub(super) fn publish(place: &Path, files: &Files, identity: &Identity, force: bool) -> Result<(), Error> {
