@@ -21,7 +21,7 @@ use crate::roster::systems::canvas;
 use crate::stderr::say;
 
 /// The subfolder for results without a submission. No submission's name starts with a dot.
-const SET_ASIDE: &str = ".earlier-results";
+pub(super) const SET_ASIDE: &str = ".earlier-results";
 
 /// The grades under the `earlier` plan whose authors no longer have that submission in `plan`. `grade_of` returns a
 /// submission's stored grade.
@@ -45,6 +45,20 @@ pub(crate) fn former(earlier: &Plan, plan: &Plan, grade_of: impl Fn(&str) -> Opt
         }
     }
     former
+}
+
+/// The grades in `summarized` whose submissions are still in `plan`, but whose results are no longer readable.
+pub(crate) fn lost(
+    plan: &Plan,
+    summarized: &BTreeMap<String, String>,
+    is_readable: impl Fn(&str) -> bool,
+) -> Vec<Former> {
+    let lost = plan.submissions.iter().filter(|name| !is_readable(name));
+    let former = |name: &String| {
+        let submitter = plan.submitters.get(name).and_then(|all| all.first().cloned());
+        Some(Former { submission: name.clone(), submitter, grade: summarized.get(name)?.clone() })
+    };
+    lost.filter_map(former).collect()
 }
 
 /// The line for a submission whose stored grade has changed.
@@ -106,7 +120,7 @@ pub(super) fn conclude(out: &Folder, plan: &Plan, reports: &[Report]) -> Result<
     if plan.former.is_empty() {
         return Ok(());
     }
-    lines(plan, reports.iter().map(Report::out_of)).iter().for_each(|line| say(line));
+    lines(plan, reports.iter().map(Report::grade)).iter().for_each(|line| say(line));
     // On some file systems, the results of `ann` and of `Ann` are the same files.
     let real = |name: &String| resolved(&out.path().join(format!("{name}.json")));
     let current: BTreeSet<_> = plan.submissions.iter().map(real).collect::<Result<_, _>>()?;

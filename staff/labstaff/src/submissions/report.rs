@@ -222,6 +222,14 @@ impl Report {
         out_of(self.points, self.max_points)
     }
 
+    /// The grade, for comparisons. Exports give no score to a submission with nothing to grade, which differs from 0.
+    pub(crate) fn grade(&self) -> String {
+        match self.status {
+            Status::NothingToGrade => self.status.describe().into(),
+            _ => self.out_of(),
+        }
+    }
+
     /// False if the kit or the machine failed, so the submission must be regraded.
     pub(crate) fn is_final(&self) -> bool {
         self.status != Status::KitTrouble

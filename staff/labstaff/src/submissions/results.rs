@@ -39,6 +39,13 @@ pub(crate) fn read(out: &Path, name: &str) -> Option<Report> {
     read_as(out, name)
 }
 
+/// The grades in an earlier run's summary, by submission.
+pub(crate) fn summarized(out: &Path) -> BTreeMap<String, String> {
+    let summary: Value = read_as(out, SUMMARY).unwrap_or_default();
+    let reports = Vec::<Report>::deserialize(&summary["submissions"]).unwrap_or_default();
+    reports.iter().map(|report| (report.name.clone(), report.grade())).collect()
+}
+
 /// The hidden seed that each test of a graded submission ran first, by test ID.
 pub(crate) fn first_hidden_seeds(out: &Path, name: &str) -> BTreeMap<String, u64> {
     let first = |test: TestDetails| {
@@ -190,13 +197,22 @@ fn save(out: &Folder, plan: &Plan, name: &str, report: &Report, object: &Value) 
     let [data, text, page] = ownership::result_files(name);
     out.write(&page, feedback::page(report, &details))?;
     out.write(&text, feedback::text(report, &details))?;
-    let stored = read(out.path(), name).map(|stored| stored.out_of());
+    let stored = last_grade(out.path(), plan, name);
     // This file is written last because it marks the submission as graded.
     out.write(&data, pretty(object))?;
-    if let Some(old) = stored.filter(|old| *old != report.out_of()) {
-        say(&changes::line(&plan.submitters, name, &old, &report.out_of()));
+    if let Some(old) = stored.filter(|old| *old != report.grade()) {
+        say(&changes::line(&plan.submitters, name, &old, &report.grade()));
     }
     Ok(())
+}
+
+/// A submission's last grade, even if its result was lost, or set aside while the submission was missing.
+fn last_grade(out: &Path, plan: &Plan, name: &str) -> Option<String> {
+    let stored_in = |folder: &Path| read(folder, name).map(|report| report.grade());
+    let former = || plan.former.iter().find(|former| former.submission == name);
+    stored_in(out)
+        .or_else(|| Some(former()?.grade.clone()))
+        .or_else(|| stored_in(&out.join(changes::SET_ASIDE)))
 }
 
 fn damaged(name: &str) -> Error {

@@ -170,6 +170,25 @@ fn a_result_whose_submission_has_gone_is_listed_once() {
 }
 
 #[test]
+fn a_grade_is_compared_even_if_its_result_was_lost_or_set_aside() {
+    let [class, late] = [(); 2].map(|()| tempfile::tempdir().expect("a folder can be created"));
+    hand_in(class.path(), "ann", &[("essay.md", "")]);
+    hand_in(late.path(), "cy", &[("essay.md", "")]);
+    let grade = |class: &Path, out: &Path| {
+        let output = lab(&["grade", path(class), "2a::vote_table", "--out", path(out)]);
+        String::from_utf8_lossy(&output.stderr).into_owned()
+    };
+    let (lost, set_aside) = (released_grades(), released_grades());
+    fs::remove_file(lost.path().join("ann.json")).expect("it can be removed");
+    grade(late.path(), set_aside.path());
+    for out in [lost, set_aside] {
+        let text = grade(class.path(), out.path());
+        let changes = Vec::from_iter(text.lines().filter(|line| line.starts_with("changed: ann")));
+        assert_eq!(changes, ["changed: ann: 1/1 -> nothing to grade"]);
+    }
+}
+
+#[test]
 fn regrading_one_submission_warns_of_the_results_that_it_outdates() {
     let [class, out] = [(); 2].map(|()| tempfile::tempdir().expect("a folder can be created"));
     hand_in(class.path(), "", &[("ann/essay.md", ""), ("bob/essay.md", "")]);
@@ -178,6 +197,10 @@ fn regrading_one_submission_warns_of_the_results_that_it_outdates() {
     let warns =
         || String::from_utf8_lossy(&lab(&grade).stderr).contains("the results of bob will no longer count");
     assert!(!warns());
+    fs::remove_dir_all(class.path().join("bob")).expect("it can be removed");
+    assert!(warns());
+    hand_in(class.path(), "bob", &[("essay.md", "")]);
+    said(&grade[..5]);
     hand_in(class.path(), "bob", &[("raft.rs", "pub struct Raft;")]);
     assert!(warns());
 }

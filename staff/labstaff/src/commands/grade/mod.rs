@@ -25,7 +25,7 @@ use crate::submissions::grader::{Grader, Grading};
 use crate::submissions::hidden_seeds::Secret;
 use crate::submissions::late_days::{self, HandedIn};
 use crate::submissions::outcome::SubmissionOutcome;
-use crate::submissions::plan::{Assignment, Plan, Shard};
+use crate::submissions::plan::{Assignment, Former, Plan, Shard};
 use crate::submissions::report::{Provenance, Report};
 use crate::submissions::submission::Submission;
 use crate::submissions::{changes, discover, hidden_tests, kit_hash, ownership, results, summary};
@@ -126,7 +126,7 @@ impl<'a> Class<'a> {
             only.iter().try_for_each(|only| confirm_outdating(&out, earlier, &plan, only))?;
             // `--only` keeps the other results, which have no hashes in an older folder.
             plan.assignment.take_if(|_| only.is_some() && earlier.assignment.is_none());
-            plan.former = changes::former(earlier, &plan, |name| Some(results::read(&out, name)?.out_of()));
+            plan.former = former_grades(&out, earlier, &plan);
         }
         let earlier = earlier.map(|plan| plan.late);
         let (late, handed_in) =
@@ -281,6 +281,16 @@ fn assignment(
     assignment
 }
 
+/// The stored grades that cannot be compared with a result of the same name.
+fn former_grades(out: &Path, earlier: &Plan, plan: &Plan) -> Vec<Former> {
+    let summarized = results::summarized(out);
+    let stored = |name: &str| results::read(out, name).map(|report| report.grade());
+    let mut former =
+        changes::former(earlier, plan, |name| stored(name).or_else(|| summarized.get(name).cloned()));
+    former.extend(changes::lost(plan, &summarized, |name| stored(name).is_some()));
+    former
+}
+
 /// Checks that `plan` may replace the `earlier` one in a results folder.
 fn check_reuse(earlier: &Plan, plan: &Plan, arguments: &GradeArguments) -> Result<(), Error> {
     let (before, asked) = (&earlier.asked, &plan.asked);
@@ -309,14 +319,17 @@ fn confirm_outdating(out: &Path, earlier: &Plan, plan: &Plan, only: &str) -> Res
     let is_outdated = |name: &&String| {
         let result = results::read(out, name);
         *name != only
-            && result.is_some_and(|it| earlier.accepts(name, &it.input) && !plan.accepts(name, &it.input))
+            && result.is_some_and(|it| {
+                earlier.accepts(name, &it.input)
+                    && !(plan.submissions.contains(name) && plan.accepts(name, &it.input))
+            })
     };
-    let outdated = Vec::from_iter(plan.submissions.iter().filter(is_outdated));
+    let outdated = Vec::from_iter(earlier.submissions.iter().filter(is_outdated));
     if outdated.is_empty() {
         return Ok(());
     }
     let cause = match &earlier.commit {
-        _ if old.tests_hash == new.tests_hash => "their files have changed".into(),
+        _ if old.tests_hash == new.tests_hash => "their files have changed or gone".into(),
         Some(commit) => format!("the kit has changed since they were graded, at commit {commit}"),
         None => "the kit has changed since they were graded".into(),
     };
