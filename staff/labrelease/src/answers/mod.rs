@@ -40,6 +40,8 @@ pub struct Detector {
     traits: BTreeSet<String>,
     /// The structs that the skeletons declare.
     structs: BTreeSet<String>,
+    /// Those that implement one of the traits.
+    implementors: BTreeSet<String>,
 }
 
 /// The reason why a file seems to contain an answer. It is displayed with its line number.
@@ -77,6 +79,7 @@ impl Detector {
             provided: BTreeSet::new(),
             traits: BTreeSet::new(),
             structs: BTreeSet::new(),
+            implementors: BTreeSet::new(),
         };
         for answer in answers {
             for function in items(&tokenize(&answer.text), "fn") {
@@ -109,8 +112,12 @@ impl Detector {
             }
         }
         self.structs.extend(items(tokens, "struct").iter().map(|item| name(item).to_owned()));
-        let implemented = items(tokens, "impl").into_iter().filter_map(|block| trait_of(&block));
-        self.traits.extend(implemented.filter(|name| declared_traits.contains(name)).map(String::from));
+        for block in items(tokens, "impl") {
+            if let Some(name) = trait_of(&block).filter(|name| declared_traits.contains(name)) {
+                self.traits.insert(name.into());
+                self.implementors.extend(block.header.last().map(|token| token.text.into()));
+            }
+        }
     }
 
     /// The first sign of an answer in the file at `path`, whatever its format and text encoding.
@@ -162,12 +169,12 @@ impl Detector {
         self.stubs.contains(name(function)) && !self.provided.contains(&signature(function))
     }
 
-    /// The first method of a skeleton's struct in a lab's crate, such as in a submodule of an old solution. Elsewhere,
+    /// The first method of a type such as `Raft` in a lab's crate, such as in a submodule of an old solution. Elsewhere,
     /// a name such as `Client` may belong to another type.
     fn stray_method(&self, path: &str, tokens: &[Token<'_>]) -> Option<Finding> {
         labs().iter().find(|lab| path.starts_with(&format!("{}/", lab.source())))?;
         let is_of_skeleton =
-            |block: &Item<'_>| block.header.last().is_some_and(|name| self.structs.contains(name.text));
+            |block: &Item<'_>| block.header.last().is_some_and(|name| self.implementors.contains(name.text));
         let mut blocks = items(tokens, "impl").into_iter().filter(is_of_skeleton);
         blocks.find_map(|block| {
             first_written(block.body, |function| !self.provided.contains(&signature(function)))

@@ -242,7 +242,7 @@ fn a_student_kit_is_not_written_over_anything_nor_from_a_kit_with_answers_in_it(
         2,
         "labraft/src/raft.rs may contain answers, because `answer` has no `todo!`",
     );
-    refused(copy.path(), &folder.path().join("kit.zip"), 2, "restore that file, or add --as-it-is");
+    refused(copy.path(), &folder.path().join("kit.zip"), 2, "Restore that file, or add --as-it-is");
     assert_eq!(listing(folder.path()), ["full/file"]);
 }
 

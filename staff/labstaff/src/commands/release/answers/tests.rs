@@ -119,8 +119,10 @@ fn a_part_of_an_unknown_answer_is_found() {
     let helper = format!("impl Raft {{\n{}}}", OWN.replace("request_vote", "on_vote"));
     assert!(refusal("labraft/src/raft_2025/election.rs", helper).contains(" has code for `on_vote`\n"));
     let client = "impl KvClient for Client {
-        fn get(&self, key: &str) -> String { todo!() }
-        fn put(&self, key: &str, value: &str) { while self.send(key, Some(value), self.next()).is_err() {} }
+        fn get(&self, key: &str) -> String {
+            for server in self.servers.iter().cycle() { if let Some(value) = ask(server, key) { return value; } }
+            todo!(\"cannot happen\")
+        }
     }";
     assert!(refusal("tests/client.txt", client).contains(" implements `KvClient`\n"));
     for (path, skeleton) in STUDENT_KIT.iter().filter(|(path, _)| lab::students::is_graded(path)) {
