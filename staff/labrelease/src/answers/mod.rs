@@ -32,8 +32,8 @@ pub struct Detector {
     fingerprints: BTreeMap<u64, String>,
     /// The distinctive signatures of the functions that students must write.
     signatures: BTreeSet<String>,
-    /// The names of all functions that students must write.
-    stubs: BTreeSet<String>,
+    /// The trait methods that students must write, as the names of the trait and the method.
+    stubs: BTreeSet<(String, String)>,
     /// The signatures of the functions that the skeletons provide.
     provided: BTreeSet<String>,
     /// The traits that students must implement.
@@ -106,15 +106,18 @@ impl Detector {
                 for (hash, _) in fingerprints(function.body) {
                     self.fingerprints.remove(&hash);
                 }
-            } else if has_todo(&function) {
-                self.stubs.insert(name(&function).into());
-                self.signatures.extend(is_distinctive(&function).then(|| signature(&function)));
+            } else if has_todo(&function) && is_distinctive(&function) {
+                self.signatures.insert(signature(&function));
             }
         }
         self.structs.extend(items(tokens, "struct").iter().map(|item| name(item).to_owned()));
         for block in items(tokens, "impl") {
-            if let Some(name) = trait_of(&block).filter(|name| declared_traits.contains(name)) {
-                self.traits.insert(name.into());
+            if let Some(implemented) = trait_of(&block).filter(|name| declared_traits.contains(name)) {
+                self.traits.insert(implemented.into());
+                let stubs = items(block.body, "fn")
+                    .into_iter()
+                    .filter(|function| has_todo(function) && !is_given(path, function));
+                self.stubs.extend(stubs.map(|function| (implemented.into(), name(&function).into())));
                 self.implementors.extend(block.header.last().map(|token| token.text.into()));
             }
         }
@@ -145,11 +148,13 @@ impl Detector {
     fn definition(&self, tokens: &[Token<'_>]) -> Option<Finding> {
         let blocks = items(tokens, "impl");
         let implementation = blocks.iter().find_map(|block| {
-            let name = self.traits.get(trait_of(block)?)?;
+            let implemented = self.traits.get(trait_of(block)?)?;
             let is_finished = block.body.iter().any(|token| token.text == "fn") && !has_todo(block);
-            (is_finished
-                || first_written(block.body, |function| self.is_stub_in_skeleton(function)).is_some())
-            .then(|| Finding { line: block.line, evidence: Evidence::Implements(name.clone()) })
+            let is_stub =
+                |function: &Item<'_>| self.stubs.contains(&(implemented.clone(), name(function).into()));
+            let has_answer = is_finished || first_written(block.body, is_stub).is_some();
+            has_answer
+                .then(|| Finding { line: block.line, evidence: Evidence::Implements(implemented.clone()) })
         });
         // A test's helper type may have a method that is named after the one that it calls.
         let is_of_other_type = |function: &Item<'_>| {
@@ -163,10 +168,6 @@ impl Detector {
             self.signatures.contains(&signature(function)) && !is_of_other_type(function)
         };
         first_written(tokens, is_students).or(implementation)
-    }
-
-    fn is_stub_in_skeleton(&self, function: &Item<'_>) -> bool {
-        self.stubs.contains(name(function)) && !self.provided.contains(&signature(function))
     }
 
     /// The first method of a type such as `Raft` in a lab's crate, such as in a submodule of an old solution. Elsewhere,

@@ -132,7 +132,8 @@ fn an_update_leaves_out_stray_solutions_and_names_what_it_adds() {
 
     fs::remove_file(staffs.join("tests/raft_2a/hidden.rs")).expect("it can be removed");
     let tests = read(&staffs.join("tests/raft_2a/main.rs"));
-    let start = tests.find("fn many_elections").expect("2A has this test");
+    let name = tests.find("fn many_elections").expect("2A has this test");
+    let start = tests[..name].rfind("\n\n").expect("a blank line precedes its comment") + 2;
     let function = tests[start..].split_inclusive("\n}\n").next().expect("it has an end");
     let hide = |begin: &str, end: &str| {
         let code = tests.replace(function, &format!("// {begin}\n{function}// {end}\n"));
