@@ -149,9 +149,11 @@ impl Detector {
         let blocks = items(tokens, "impl");
         let implementation = blocks.iter().find_map(|block| {
             let implemented = self.traits.get(trait_of(block)?)?;
-            let is_finished = block.body.iter().any(|token| token.text == "fn") && !has_todo(block);
             let is_stub =
                 |function: &Item<'_>| self.stubs.contains(&(implemented.clone(), name(function).into()));
+            let is_students =
+                |function: &Item<'_>| is_stub(function) || !self.provided.contains(&signature(function));
+            let is_finished = !has_todo(block) && items(block.body, "fn").iter().any(is_students);
             let has_answer = is_finished || first_written(block.body, is_stub).is_some();
             has_answer
                 .then(|| Finding { line: block.line, evidence: Evidence::Implements(implemented.clone()) })
