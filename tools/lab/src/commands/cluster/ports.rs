@@ -84,10 +84,24 @@ fn named(options: &[OsString]) -> Option<OsString> {
 
 #[cfg(test)]
 mod tests {
+    use std::process::Command;
+
     use super::*;
 
+    /// A child that another test has forked keeps copies of the listeners until it calls `exec`, so a released port can
+    /// still be bound. The assertions therefore run in a process without other tests.
     #[test]
     fn a_port_that_is_in_use_is_passed_over_or_named() {
+        let (_crate, module) = module_path!().split_once("::").unwrap();
+        let name = format!("{module}::reserve_and_release");
+        let output = Command::new(std::env::current_exe().unwrap()).args(["--ignored", "--exact", &name]).output();
+        let stdout = String::from_utf8(output.unwrap().stdout).unwrap();
+        assert!(stdout.contains("1 passed"), "{stdout}");
+    }
+
+    #[test]
+    #[ignore = "the test above runs it in a child process"]
+    fn reserve_and_release() {
         let words = |text: &str| text.split_whitespace().map(OsString::from).collect::<Vec<_>>();
         let held = ReservedPorts::take(&[]).unwrap();
         let first = held.chosen.unwrap();
