@@ -148,6 +148,7 @@ pub struct Warning {
     /// The violated rule.
     pub rule: String,
     /// The ID of the test that deducts points for the rule; for a precaution, of the stage that teaches it.
+    /// Empty if the rule costs no points in any test.
     pub owner: String,
     /// The first seed that showed the violation.
     pub seed: u64,

@@ -10,9 +10,6 @@ use crate::abbreviation::abbreviated;
 use crate::nodes::{Nodes, ServerId};
 use crate::rule::Rule;
 
-/// The stage that teaches the precautions, which are the only warnings without an owning test.
-const PERSISTENCE: &str = "2c";
-
 /// A broken rule, with the evidence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
@@ -101,9 +98,7 @@ impl Violation {
 
     /// The violation as a warning from `test`, which does not own the rule.
     pub(crate) fn to_warning(&self, test: &Test, seed: u64) -> Warning {
-        let owners = self.rule.owners();
-        let owner = owners.iter().find(|owner| owner.starts_with(test.lab())).or(owners.first());
-        let owner = owner.copied().unwrap_or(PERSISTENCE).to_owned();
+        let owner = self.rule.charged_by(test.lab()).unwrap_or_default().to_owned();
         Warning { rule: self.rule.to_string(), owner, seed, seen: self.seen.clone() }
     }
 

@@ -40,7 +40,9 @@ pub struct Rule {
     source: &'static str,
     owners: &'static [&'static str],
     by_action: bool,
-    is_precaution: bool,
+    /// For a precaution, the stage that teaches it.
+    precaution_of: Option<&'static str>,
+    is_advisory: bool,
     subjects: &'static [Subject],
     symptom: Option<Symptom>,
 }
@@ -53,7 +55,8 @@ impl Rule {
             source,
             owners: &[],
             by_action: false,
-            is_precaution: false,
+            precaution_of: None,
+            is_advisory: false,
             subjects: &[],
             symptom: None,
         }
@@ -94,20 +97,35 @@ impl Rule {
         Rule { owners: tests, ..self }
     }
 
-    /// Marks a rule about saving before sending, whose violation does harm only if the server then crashes. The tests
-    /// with `precautions = "warn"` report it as a warning, and continue.
+    /// Marks a rule about what is on disk, whose violation does harm only if the server then crashes. The tests with
+    /// `precautions = "warn"` report it as a warning, and continue.
     pub const fn precaution(self) -> Rule {
-        Rule { is_precaution: true, ..self }
+        self.precaution_of("2c")
+    }
+
+    const fn precaution_of(self, stage: &'static str) -> Rule {
+        Rule { precaution_of: Some(stage), ..self }
+    }
+
+    /// Marks a rule that Raft does not require. A violation is a warning in every test.
+    const fn advisory(self) -> Rule {
+        Rule { is_advisory: true, ..self }
+    }
+
+    /// The test that deducts points for the rule in `lab`, or the stage that teaches a precaution.
+    pub(crate) fn charged_by(self, lab: &str) -> Option<&'static str> {
+        let owner = self.owners.iter().find(|owner| owner.starts_with(lab)).or(self.owners.first());
+        owner.copied().or(self.precaution_of)
     }
 
     /// True for a [precaution](Rule::precaution).
     pub const fn is_precaution(self) -> bool {
-        self.is_precaution
+        self.precaution_of.is_some()
     }
 
     /// True if a run continues after violating it, in a test in which precautions do or do not only warn.
     pub const fn is_tolerated(self, precautions_warn: bool) -> bool {
-        if self.is_precaution { precautions_warn } else { !self.owners.is_empty() }
+        if self.is_precaution() { precautions_warn } else { self.is_advisory || !self.owners.is_empty() }
     }
 
     /// The IDs of the tests that own the rule; empty if it applies to every test alike.

@@ -36,6 +36,12 @@ pub const LEADER_STEPS_DOWN_AT_ONCE: Rule =
 pub const REFUSING_LEADER_STEPS_DOWN: Rule =
     liveness("a leader steps down on any higher term, even in a request that it rejects", "Raft 5.1")
         .about(TERMS);
+pub const HIGHER_TERM_REQUEST_HANDLED: Rule = contract(
+    "a server that adopts the term of a request goes on to handle that request",
+    "Raft 5.1, Figure 2",
+)
+.owned_by(&["2a::old_leader_rejected"])
+.about(TERMS);
 pub const LEADER_STAYS: Rule =
     liveness("a leader steps down only when it sees a higher term", "Raft 5.1, Figure 2").about(TERMS);
 
@@ -126,6 +132,10 @@ pub const STABLE_UNDER_LOAD: Rule = performance("a burst of commands causes no e
 pub const STABLE_WITH_DEAD_PEERS: Rule =
     performance("an unreachable minority causes no election", "Raft 5.2")
         .owned_by(&["2b::dead_peers"])
+        .about(TIMERS);
+pub const WAITS_AFTER_STEPPING_DOWN: Rule =
+    performance("a leader that steps down gives its successor time before it starts an election", "")
+        .advisory()
         .about(TIMERS);
 pub const HEARTBEAT_HOLDS_OFF: Rule =
     liveness("a server that hears from its leader does not start an election", "Raft 5.2").about(TIMERS);
@@ -255,6 +265,9 @@ pub const IDLE_CATCH_UP: Rule =
 pub const IDLE_TRAFFIC: Rule =
     performance("an idle leader sends only heartbeats to a follower that is up to date", "Raft 5.2, 5.3")
         .owned_by(&["2b::random_peers"])
+        .about(REPLICATION);
+pub const COMMANDS_REACH_FOLLOWER: Rule =
+    liveness("new commands reach every follower, even if no new snapshot is taken", "Raft 5.3")
         .about(REPLICATION);
 pub const SILENT_FOLLOWER: Rule =
     performance("a leader sends no more requests to an unresponsive follower than to any other", "Raft 5.3")
@@ -386,6 +399,10 @@ pub const VOTE_SAVED_WITH_TERM: Rule =
     contract("a server saves a vote together with its term", "Raft Figure 2, persistent state")
         .owned_by(&["2c::vote_is_saved"])
         .about(SAVES);
+pub const VOTE_STAYS_SAVED: Rule =
+    safety("a server keeps its vote on disk until it saves a higher term", "Raft Figure 2, persistent state")
+        .precaution()
+        .about(VOTING);
 pub const SAVED_BEFORE_LEADING: Rule = safety(
     "a server persists its term and its own vote before it sends anything as leader",
     "Raft Figure 2, persistent state",
@@ -420,7 +437,13 @@ pub const HINT_AFTER_COMPACTION: Rule =
 pub const OWN_INDEXES: Rule =
     safety("every entry is stored at its own index", "Raft 5.3, 7").about(SNAPSHOTS);
 pub const NO_HOLE: Rule =
-    safety("the snapshot and the log together cover every entry, with no gap", "Raft 7").about(SNAPSHOTS);
+    safety("the snapshot and the log together cover every entry, with no gap", "Raft 7")
+        .precaution_of("2d")
+        .about(SNAPSHOTS);
+pub const SNAPSHOT_SAVED_WITH_INDEX: Rule =
+    safety("a server saves a snapshot together with its index", "contract of `save_with_snapshot`")
+        .precaution_of("2d")
+        .about(SNAPSHOTS);
 pub const SNAPSHOT_TERM: Rule =
     safety("a snapshot carries the term of the last entry it covers", "Raft 7, Figure 13").about(SNAPSHOTS);
 pub const SNAPSHOT_INDEX: Rule =

@@ -46,6 +46,8 @@ pub(crate) struct ClusterState {
 pub(crate) struct DiskImage {
     pub(crate) state: PersistentState,
     pub(crate) snapshot: Bytes,
+    /// True if the last save replaced the snapshot, but not its index.
+    has_old_index: bool,
 }
 
 impl DiskImage {
@@ -64,6 +66,8 @@ impl DiskImage {
     /// Applies a save. The first `kept` entries of the saved log were already on disk.
     fn update(&mut self, state: &PersistentState, kept: usize, snapshot: Option<&Bytes>) {
         let known = &mut self.state;
+        self.has_old_index =
+            known.last_included == state.last_included && snapshot.is_some_and(|new| *new != self.snapshot);
         known.current_term = state.current_term;
         known.voted_for = state.voted_for;
         if kept == 0 {
@@ -157,6 +161,21 @@ impl ClusterState {
         made.map_or(0, |(index, _)| *index)
     }
 
+    /// True if this save supplies the index of a snapshot that the previous one stored. The index of a snapshot that a
+    /// service under test takes is known only from then on.
+    pub(super) fn is_index_late(
+        &self,
+        server: ServerId,
+        state: &PersistentState,
+        snapshot: Option<&Bytes>,
+    ) -> bool {
+        let disk = &self.disks[server];
+        self.scope == Scope::Service
+            && disk.has_old_index
+            && snapshot.is_none()
+            && state.last_included.index > disk.state.last_included.index
+    }
+
     /// The highest term in which a leader has contacted the server.
     pub(crate) fn heard_by(&self, server: ServerId) -> Term {
         self.heard[server]
@@ -187,10 +206,7 @@ impl ClusterState {
     #[inline(always)]
     pub(crate) fn on_event(&mut self, seen: &RaftEvent<'_>) -> Result<(), Violation> {
         if let RaftEvent::Snapshotted { index, snapshot, .. } = *seen {
-            let here = self.snapshots.get_or_insert_with(index, Vec::new);
-            if !here.contains(snapshot) {
-                here.push(snapshot.clone());
-            }
+            self.note_snapshot(index, snapshot);
             return Ok(());
         }
         if self.scope < Scope::Logs {
@@ -238,6 +254,13 @@ impl ClusterState {
                 self.saved(by.server, state, kept, snapshot)
             }
             _ => Ok(()),
+        }
+    }
+
+    fn note_snapshot(&mut self, index: Index, snapshot: &Bytes) {
+        let here = self.snapshots.get_or_insert_with(index, Vec::new);
+        if !here.contains(snapshot) {
+            here.push(snapshot.clone());
         }
     }
 
@@ -294,6 +317,9 @@ impl ClusterState {
         kept: usize,
         snapshot: Option<&Bytes>,
     ) -> Result<(), Violation> {
+        if self.is_index_late(server, state, snapshot) {
+            self.note_snapshot(state.last_included.index, &self.disks[server].snapshot.clone());
+        }
         self.disks[server].update(state, kept, snapshot);
         let covered = state.last_included;
         let previous = match kept.checked_sub(1) {

@@ -4,6 +4,9 @@
 //! Only replies are checked, never the state between them: one save may cover several handlers, and a reply may rely
 //! on a much earlier save. A vote is binding forever. An acknowledgement is binding until the leader of a higher term
 //! contacts the server, or forever once the acknowledged entries are committed.
+//!
+//! A disk proves only what a crash would lose, so every violation of [`Durability`] is a precaution or harmless.
+//! Otherwise a server that saves something wrong would lose more points than one that saves nothing.
 
 use harness_core::{Incarnation, Scope, Violation, rule};
 use labraft::{AppendEntriesArgs, EntryId, Index, PersistentState, ServerId, Term};
@@ -124,12 +127,9 @@ impl Durability {
         let stored = stored.filter(|stored| !cluster.has_lapsed(server, stored.term));
         let promised = vote.map(|(term, _)| term).max(stored.map(|stored| stored.term));
         if promised.is_some_and(|term| state.current_term < term) {
-            return Err(fallen(
-                server,
-                cluster.disks[server].state.current_term,
-                state.current_term,
-                "saved",
-            ));
+            let fallen =
+                fallen(server, cluster.disks[server].state.current_term, state.current_term, "saved");
+            return Err(Violation { rule: fallen.rule.precaution(), ..fallen });
         }
         if let Some(stored) = stored.filter(|&stored| !holds(state, stored)) {
             return Err(lost(server, stored, state, "the server has acknowledged it"));
@@ -141,7 +141,11 @@ impl Durability {
         }
         let Some((term, candidate)) = vote.filter(|&vote| !keeps_vote(state, vote)) else { return Ok(()) };
         Err(Violation::new(
-            if has_void_vote(server, state, cluster) { rule::VOTE_SAVED_WITH_TERM } else { rule::ONE_VOTE },
+            if has_void_vote(server, state, cluster) {
+                rule::VOTE_SAVED_WITH_TERM
+            } else {
+                rule::VOTE_STAYS_SAVED
+            },
             format!("S{server} keeps its vote for S{candidate} on disk until it saves a term above {term}"),
             format!(
                 "S{server} voted for S{candidate} in term {term}, but then saved {}",
@@ -169,7 +173,7 @@ fn term_and_vote(state: &PersistentState) -> String {
 fn lost(server: ServerId, entry: EntryId, state: &PersistentState, why: &str) -> Violation {
     let EntryId { index, term } = entry;
     Violation::new(
-        rule::STORED_IS_KEPT,
+        rule::STORED_IS_KEPT.precaution(),
         format!("entry {index} of term {term} stays on S{server}'s disk: {why}"),
         format!("S{server} saved a state without entry {index} of term {term}: {state:?}"),
     )

@@ -15,13 +15,19 @@ pub(super) struct SnapshotConsistency;
 fn check_save(
     server: ServerId,
     state: &PersistentState,
-    snapshot: &Bytes,
+    new_snapshot: Option<&Bytes>,
     cluster: &ClusterState,
 ) -> Result<(), Violation> {
-    let last = state.last_included;
-    let index = last.index;
-    let covers_it = index == 0 || cluster.snapshots_at(index).contains(snapshot);
+    let (last, disk) = (state.last_included, &cluster.disks[server]);
+    let (index, snapshot) = (last.index, new_snapshot.unwrap_or(&disk.snapshot));
+    if cluster.is_index_late(server, state, new_snapshot) {
+        return Err(saved_with_old_index(server, index, disk.state.last_included.index));
+    }
+    let covers_it = (index == 0 && snapshot.is_empty()) || cluster.snapshots_at(index).contains(snapshot);
     let covered = if covers_it { index } else { cluster.covered_by(snapshot) };
+    if covered > index && cluster.scope < Scope::Service {
+        return Err(saved_with_old_index(server, covered, index));
+    }
     if covered < index {
         let has = match covered {
             0 => "no snapshot taken by a service".to_owned(),
@@ -36,6 +42,14 @@ fn check_save(
         ));
     }
     check_term(server, "saved", last, cluster)
+}
+
+fn saved_with_old_index(server: ServerId, covered: Index, index: Index) -> Violation {
+    Violation::new(
+        rule::SNAPSHOT_SAVED_WITH_INDEX,
+        format!("S{server} saves the snapshot and the index {covered} in one `save_with_snapshot`"),
+        format!("S{server} saved the snapshot up to entry {covered} with `last_included` {index}"),
+    )
 }
 
 /// Checks that a leader sends a snapshot with the correct index. The stub service embeds the index in its snapshots;
@@ -77,10 +91,7 @@ impl SnapshotConsistency {
     #[inline(always)]
     pub(super) fn on_event(&mut self, seen: &RaftEvent<'_>, cluster: &ClusterState) -> Result<(), Violation> {
         match *seen {
-            RaftEvent::Saved { by, state, snapshot, .. } => {
-                let on_disk = snapshot.unwrap_or(&cluster.disks[by.server].snapshot);
-                check_save(by.server, state, on_disk, cluster)
-            }
+            RaftEvent::Saved { by, state, snapshot, .. } => check_save(by.server, state, snapshot, cluster),
             RaftEvent::Applied { by, message: ApplyMsg::Snapshot { index, term, .. } } => {
                 // Unlike a saved or sent term, this one never takes part in a comparison of logs.
                 check_term(by.server, "delivered", entry_id(*index, *term), cluster)

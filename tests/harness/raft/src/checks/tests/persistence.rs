@@ -41,14 +41,14 @@ fn an_acknowledgement_despite_a_conflicting_entry() {
 #[test]
 fn a_save_that_withdraws_a_vote() {
     let voted = || run().save(1, 2, Some(0), &[]).accept(1, &vote(0, 2, (0, 0)));
-    voted().save(1, 2, None, &[]).violates(rule::ONE_VOTE, "then saved term 2 and no vote");
-    voted().save(1, 1, Some(0), &[]).violates(rule::TERM_NEVER_FALLS, "S1 saved term 1");
+    voted().save(1, 2, None, &[]).violates(rule::VOTE_STAYS_SAVED, "then saved term 2 and no vote");
+    voted().save(1, 1, Some(0), &[]).violates(rule::TERM_NEVER_FALLS.precaution(), "S1 saved term 1");
 }
 
 #[test]
 fn a_save_that_drops_an_acknowledged_or_committed_entry() {
     let acknowledged = run().save(1, 1, None, &[(1, "a")]).accept(1, &append(0, 1, (0, 0), &[(1, "a")]));
     for run in [acknowledged, run().commit_a()] {
-        run.save(1, 1, None, &[]).violates(rule::STORED_IS_KEPT, "without entry 1 of term 1");
+        run.save(1, 1, None, &[]).violates(rule::STORED_IS_KEPT.precaution(), "without entry 1 of term 1");
     }
 }

@@ -38,3 +38,16 @@ fn an_unsaved_entry_can_be_committed_but_hides_no_other_violation() {
         run().send(0, &next).apply(0, 2, "b").violates(rule::COMMITTED_ONCE_STORED, "entry 2");
     }
 }
+
+#[test]
+fn a_vote_that_is_cleared_on_disk_hides_no_second_vote() {
+    let voted = run().save(1, 2, Some(0), &[]).accept(1, &vote(0, 2, (0, 0)));
+    let cleared = voted.save(1, 2, None, &[]).warns(rule::VOTE_STAYS_SAVED);
+    cleared.accept(1, &vote(2, 2, (0, 0))).violates(rule::ONE_VOTE, "voted for S0 and for S2");
+}
+
+#[test]
+fn an_entry_that_is_dropped_from_disk_stays_committed() {
+    let dropped = run().commit_a().save(1, 1, None, &[]).warns(rule::STORED_IS_KEPT.precaution());
+    dropped.apply(0, 1, "a").apply(2, 1, "b").violates(rule::STATE_MACHINE_SAFETY, "at index 1");
+}

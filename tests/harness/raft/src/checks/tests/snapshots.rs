@@ -37,6 +37,20 @@ fn a_compacted_log_without_its_snapshot() {
 }
 
 #[test]
+fn a_snapshot_that_is_saved_before_its_index() {
+    let save = |run: Run, index, snapshot: Option<&str>| {
+        let last_included = entry_id(index, index as Term);
+        let state = &PersistentState { current_term: 1, last_included, ..Default::default() };
+        run.event(RaftEvent::Saved { by: server(0), state, kept: 0, snapshot: snapshot.map(bytes).as_ref() })
+    };
+    let seen = "saved the snapshot up to entry 1 with `last_included` 0";
+    save(run(), 0, Some("A")).violates(rule::SNAPSHOT_SAVED_WITH_INDEX, seen);
+    // Only the second save reveals the index of a snapshot that a service under test has taken.
+    save(save(Run::new(Scope::Service), 0, Some("A")), 1, None)
+        .violates(rule::SNAPSHOT_SAVED_WITH_INDEX, seen);
+}
+
+#[test]
 fn a_snapshot_with_the_wrong_term_or_index() {
     save(2, Some("A")).violates(rule::SNAPSHOT_TERM, "saved a snapshot up to entry 1 with term 2");
     send(1, 2).violates(rule::SNAPSHOT_TERM, "sent a snapshot up to entry 1 with term 2");
