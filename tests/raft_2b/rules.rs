@@ -249,9 +249,9 @@ pub(super) fn backs_up(test: Graded) {
         ];
         let which = script.random().below(7) as usize;
         let hints = script.random().chance(0.5);
-        script.append_entries(1, append(6, 1, NO_ENTRY, leaders, 0));
+        script.replicate(1, append(6, 1, NO_ENTRY, leaders, 0));
         // S0's own term must be higher than the term that only S1 has.
-        script.append_entries(1, append(8, 1, entry_id(10, 6), &[], 0));
+        script.replicate(1, append(8, 1, entry_id(10, 6), &[], 0));
         let log = |terms| FollowerLog { hints, ..FollowerLog::new(terms) };
         let logs = script.answer_appends_truthfully(&[log(followers[which]), log(leaders)]);
         let term = script.elect();
@@ -279,7 +279,7 @@ pub(super) fn backs_up(test: Graded) {
 /// A leader does not backtrack past the beginning of the log, even if many delayed rejections arrive together.
 pub(super) fn late_refusals(test: Graded) {
     test.with_script(3, |script| {
-        script.append_entries(1, append(3, 1, NO_ENTRY, &[1], 0));
+        script.replicate(1, append(3, 1, NO_ENTRY, &[1], 0));
         // S1's log is empty, so it rejects every heartbeat; the rejections reach S0 only later.
         let logs = script.answer_appends_truthfully(&[FollowerLog::default(), FollowerLog::new(&[1])]);
         script.hold_replies(1);

@@ -83,7 +83,7 @@ pub(super) fn term_survives(test: Graded) {
     test.with_script(3, |script| {
         script.append_entries(1, heartbeat(10, 1));
         // Once S0 has acknowledged an entry in a term, it must not forget that term.
-        script.append_entries(1, append(10, 1, NO_ENTRY, &[10], 0));
+        script.replicate(1, append(10, 1, NO_ENTRY, &[10], 0));
         script.restart();
         let (term, _) = script.get_state();
         let reply = script.append_entries(2, heartbeat(9, 2));
@@ -267,7 +267,7 @@ pub(super) fn crash_before_save(test: Graded) {
 /// first.
 pub(super) fn applies_again(test: Graded) {
     test.with_script(3, |script| {
-        script.append_entries(1, append(3, 1, NO_ENTRY, &[3, 3, 3], 2));
+        script.replicate(1, append(3, 1, NO_ENTRY, &[3, 3, 3], 2));
         script.wait_applied(2);
         script.restart();
         let term = script.lead(1);

@@ -98,7 +98,7 @@ pub(super) fn entries_under_snapshot(test: Graded) {
 /// A snapshot that is ahead of the server's state is delivered to its service and persisted.
 pub(super) fn snapshot_is_installed(test: Graded) {
     test.with_script(3, |script| {
-        script.append_entries(1, append(2, 1, NO_ENTRY, &[1, 1], 1));
+        script.replicate(1, append(2, 1, NO_ENTRY, &[1, 1], 1));
         script.wait_applied(1);
         let sent = snapshot(3, 1, entry_id(10, 2));
         script.install_snapshot(1, sent.clone());
@@ -147,7 +147,7 @@ pub(super) fn snapshot_is_installed(test: Graded) {
 pub(super) fn old_snapshot_ignored(test: Graded) {
     test.with_script(3, |script| {
         script.snapshot_at(7);
-        script.append_entries(1, append(3, 1, NO_ENTRY, &[3; 6], 5));
+        script.replicate(1, append(3, 1, NO_ENTRY, &[3; 6], 5));
         script.wait_applied(5);
         script.install_snapshot(1, snapshot(3, 1, entry_id(2, 3)));
         script.sleep(Duration::from_millis(200));
@@ -212,7 +212,7 @@ pub(super) fn snapshots_hold_off(test: Graded) {
 pub(super) fn snapshot_keeps_suffix(test: Graded) {
     test.with_script(3, |script| {
         // S0 has acknowledged entries 1 to 6, but knows only the first to be committed.
-        script.append_entries(1, append(3, 1, NO_ENTRY, &[3; 6], 1));
+        script.replicate(1, append(3, 1, NO_ENTRY, &[3; 6], 1));
         script.wait_applied(1);
         script.install_snapshot(1, snapshot(3, 1, entry_id(4, 3)));
         script.sleep(Duration::from_millis(50));
@@ -233,7 +233,7 @@ pub(super) fn snapshot_replaces_log(test: Graded) {
     test.with_script(3, |script| {
         // S0's entries come from a term that is either lower or higher than the term of the snapshot's last entry.
         let old = *script.random().pick(&[1, 3]).expect("there are two");
-        script.append_entries(1, append(old, 1, NO_ENTRY, &[old; 6], 0));
+        script.replicate(1, append(old, 1, NO_ENTRY, &[old; 6], 0));
         script.install_snapshot(2, snapshot(4, 2, entry_id(4, 2)));
         script.wait_applied(1);
         let kept = terms_of(&script.disk());
@@ -275,13 +275,13 @@ pub(super) fn leader_sends_snapshot(test: Graded) {
         // As a follower, S0 receives either the covered entries or the snapshot. None of its own messages has them.
         let bytes = if script.world().seed() % 4 < 2 {
             script.snapshot_at(4);
-            script.append_entries(2, append(2, 2, NO_ENTRY, &[2; 6], 6));
+            script.replicate(2, append(2, 2, NO_ENTRY, &[2; 6], 6));
             script.wait_applied(6);
             "everything up to 4"
         } else {
             script.install_snapshot(2, snapshot(2, 2, entry_id(4, 2)));
             script.wait_applied(1);
-            script.append_entries(2, append(2, 2, entry_id(4, 2), &[2; 2], 6));
+            script.replicate(2, append(2, 2, entry_id(4, 2), &[2; 2], 6));
             script.wait_applied(3);
             "state at 4"
         };
@@ -331,7 +331,7 @@ pub(super) fn snapshot_survives(test: Graded) {
 /// remain consistent, and the server recovers from them.
 pub(super) fn crash_in_install(test: Graded) {
     test.with_script(3, |script| {
-        script.append_entries(1, append(3, 1, NO_ENTRY, &[3; 4], 2));
+        script.replicate(1, append(3, 1, NO_ENTRY, &[3; 4], 2));
         script.wait_applied(2);
         let nth = 1 + script.random().below(2) as u32;
         script.crash_at(Moment::AfterSave, nth);
@@ -368,7 +368,7 @@ pub(super) fn crash_in_install(test: Graded) {
 /// A server ignores a snapshot from a stale leader, and does not reset its election timer for it.
 pub(super) fn old_leaders_snapshot(test: Graded) {
     test.with_script(3, |script| {
-        script.append_entries(1, append(5, 1, NO_ENTRY, &[5], 0));
+        script.replicate(1, append(5, 1, NO_ENTRY, &[5], 0));
         let reply = script.install_snapshot(2, snapshot(4, 2, entry_id(10, 4)));
         script.sleep(Duration::from_millis(100));
         script.expect(
@@ -393,7 +393,7 @@ pub(super) fn old_leaders_snapshot(test: Graded) {
 /// S0 receives entries [1, 1, 2, 2, 2], all committed, and its service takes a snapshot up to entry 3.
 fn take_snapshot(script: &Script) {
     script.snapshot_at(3);
-    script.append_entries(1, append(2, 1, NO_ENTRY, &[1, 1, 2, 2, 2], 5));
+    script.replicate(1, append(2, 1, NO_ENTRY, &[1, 1, 2, 2, 2], 5));
     script.wait_applied(5);
     script.wait_for_cut(3);
 }

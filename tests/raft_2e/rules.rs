@@ -40,7 +40,7 @@ pub(super) fn tells_commit_index(test: Graded) {
 pub(super) fn own_term_first(test: Graded) {
     test.with_script(3, |script| {
         // S1 was the previous leader. It replicated both entries, and crashed before sending its commit index.
-        script.append_entries(1, append(3, 1, NO_ENTRY, &[1, 1], 0));
+        script.replicate(1, append(3, 1, NO_ENTRY, &[1, 1], 0));
         script.answer_appends_truthfully(&[FollowerLog::new(&[1, 1]), FollowerLog::new(&[1, 1])]);
         script.elect_after(3);
         for _ in 0..3 {

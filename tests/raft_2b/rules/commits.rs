@@ -23,7 +23,7 @@ pub(super) fn commits_by_majority(script: &mut Script) {
 
 pub(super) fn applies_in_order(script: &mut Script) {
     let expected = entries(1, &[1, 1, 1]);
-    script.append_entries(1, append(3, 1, NO_ENTRY, &[1], 0));
+    script.replicate(1, append(3, 1, NO_ENTRY, &[1], 0));
     script.append_entries(1, append(3, 1, entry_id(1, 1), &[1, 1], 2));
     script.wait_applied(2);
     script.append_entries(1, append(3, 1, entry_id(3, 1), &[], 3));
@@ -41,7 +41,7 @@ pub(super) fn applies_in_order(script: &mut Script) {
 }
 
 pub(super) fn commits_with_leader(script: &mut Script) {
-    script.append_entries(1, append(3, 1, NO_ENTRY, &[1, 1, 1], 1));
+    script.replicate(1, append(3, 1, NO_ENTRY, &[1, 1, 1], 1));
     script.wait_applied(1);
     // The next leader has different entries at indexes 3 and 4. Both are committed, but it does not send them yet.
     script.append_entries(2, append(4, 2, entry_id(2, 1), &[], 4));
@@ -98,7 +98,7 @@ pub(super) fn commit_travels(script: &mut Script) {
 pub(super) fn commit_index_stays(script: &mut Script) {
     let first = script.get_state().0;
     let term = first + 10;
-    script.append_entries(1, append(term, 1, NO_ENTRY, &[first, term, term, term], 4));
+    script.replicate(1, append(term, 1, NO_ENTRY, &[first, term, term, term], 4));
     script.wait_applied(4);
     let log = FollowerLog::new(&[first, term, term, term]);
     script.answer_appends_truthfully(&[log.clone(), log]);
@@ -128,7 +128,7 @@ pub(super) fn commit_index_stays(script: &mut Script) {
 
 pub(super) fn figure_8_rule(script: &mut Script) {
     // (a) S0 has [1, 2, 2]: entries 2 and 3 came from S1, the leader of term 2.
-    script.append_entries(1, append(2, 1, NO_ENTRY, &[1, 2, 2], 1));
+    script.replicate(1, append(2, 1, NO_ENTRY, &[1, 2, 2], 1));
     script.wait_applied(1);
     // (b) S4 was leader in term 3. (c) S0 wins a higher term and sends its entries to the others.
     script.append_entries(4, heartbeat(3, 4));

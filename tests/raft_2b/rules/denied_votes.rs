@@ -9,7 +9,7 @@ const LAST: EntryId = EntryId { index: 3, term: 2 };
 
 pub(super) fn refused_votes_keep_timer(script: &mut Script) {
     let timeouts = script.watch_timeouts();
-    script.append_entries(1, append(timeouts.term + 10, 1, NO_ENTRY, &[1, 2, 2], 0));
+    script.replicate(1, append(timeouts.term + 10, 1, NO_ENTRY, &[1, 2, 2], 0));
 
     let logs = [
         ("an empty log", NO_ENTRY),

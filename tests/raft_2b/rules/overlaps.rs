@@ -26,7 +26,7 @@ fn send_and_stall<R: Request>(script: &Script, peer: usize, args: R) -> Rc<RefCe
 
 /// Gives S0 a log with a single entry, in term [`TERM`].
 fn begin(script: &Script) -> (Term, EntryId) {
-    script.append_entries(1, append(TERM, 1, NO_ENTRY, &[TERM], 0));
+    script.replicate(1, append(TERM, 1, NO_ENTRY, &[TERM], 0));
     (TERM, entry_id(1, TERM))
 }
 

@@ -21,7 +21,7 @@ const TERM: Term = 1_000;
 /// when the second message shows that the leader has a different entry at that index.
 pub(super) fn refusal_changes_nothing(script: &mut Script) {
     let (stale, current) = (TERM + 5, TERM + 20);
-    script.append_entries(1, append(TERM + 10, 1, NO_ENTRY, &[TERM, TERM, TERM + 10], 1));
+    script.replicate(1, append(TERM + 10, 1, NO_ENTRY, &[TERM, TERM, TERM + 10], 1));
     script.wait_applied(1);
     let rows = [
         (append(stale, 2, entry_id(2, TERM), &[stale], 2), "it comes from a stale leader"),
@@ -64,7 +64,7 @@ pub(super) fn refusal_changes_nothing(script: &mut Script) {
 pub(super) fn hints_are_in_range(script: &mut Script) {
     let current = TERM + 20;
     let theirs = [TERM, TERM, TERM, TERM + 10, TERM + 10];
-    script.append_entries(1, append(TERM + 10, 1, NO_ENTRY, &theirs, 0));
+    script.replicate(1, append(TERM + 10, 1, NO_ENTRY, &theirs, 0));
     let probes = [(9, current), (6, current), (5, TERM + 15), (4, TERM + 15), (2, TERM - 10), (1, TERM - 10)];
     for previous in probes.map(|(index, term)| entry_id(index, term)) {
         let args = append(current, 2, previous, &[], 0);

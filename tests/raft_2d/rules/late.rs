@@ -24,7 +24,7 @@ const SILENCED: Duration = Duration::from_secs(1);
 /// one. It then rolls back its service or, if it has a newer snapshot, its disk.
 pub(super) fn commit_index_stays(script: &mut Script) {
     script.snapshot_at(7);
-    script.append_entries(1, append(TERM, 1, NO_ENTRY, &[TERM; 6], 6));
+    script.replicate(1, append(TERM, 1, NO_ENTRY, &[TERM; 6], 6));
     script.wait_applied(6);
     // Any server that rolls back to an old snapshot fails here.
     script.install_snapshot(1, snapshot(TERM, 1, entry_id(2, TERM)));
@@ -99,7 +99,7 @@ pub(super) fn stale_snapshots_keep_timer(script: &mut Script) {
 pub(super) fn newer_snapshot_stays(script: &mut Script) {
     script.slow_at(4, SLOW);
     script.snapshot_at(4);
-    script.append_entries(1, append(TERM, 1, NO_ENTRY, &[TERM; 6], 4));
+    script.replicate(1, append(TERM, 1, NO_ENTRY, &[TERM; 6], 4));
     script.wait_applied(4);
     // The service is busy with its snapshot up to entry 4.
     let newer = snapshot(TERM, 1, entry_id(10, TERM));
@@ -128,7 +128,7 @@ pub(super) fn newer_snapshot_stays(script: &mut Script) {
 
 pub(super) fn snapshot_overtakes_entries(script: &mut Script) {
     script.slow_at(1, SLOW);
-    script.append_entries(1, append(TERM, 1, NO_ENTRY, &[TERM; 8], 8));
+    script.replicate(1, append(TERM, 1, NO_ENTRY, &[TERM; 8], 8));
     script.wait_applied(1);
     // Entry 1 keeps the service busy, and entries 2 to 8 are committed.
     script.install_snapshot(1, snapshot(TERM, 1, entry_id(12, TERM)));

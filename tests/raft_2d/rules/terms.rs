@@ -6,7 +6,7 @@ use labraft::Term;
 /// More terms than S0 could advance on its own.
 const AHEAD: Term = 1_000;
 
-/// S0 is leader, with six entries of term 2 and a snapshot up to entry 4. S1's log is empty.
+/// S0 is leader, with six entries of term 2 and a snapshot up to entry 4. S1 has received them.
 pub(super) fn higher_terms(script: &mut Script) {
     // The term counts whether or not the snapshot is new.
     let later = script.get_state().0 + AHEAD;
@@ -28,6 +28,9 @@ pub(super) fn higher_terms(script: &mut Script) {
         format_args!("S0 replied with term {}", reply.term),
     );
 
+    // Either way, S0 now has a snapshot that S1 lacks.
+    script.install_snapshot(2, snapshot(later, 2, entry_id(10, later)));
+    script.wait_for_cut(10);
     script.answer_snapshots_ahead(AHEAD);
     let led = script.elect_after(later);
     let later = led + AHEAD;

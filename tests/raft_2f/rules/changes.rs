@@ -51,7 +51,7 @@ pub(crate) fn change_takes_effect(test: Graded) {
 pub(crate) fn invalid_changes(test: Graded) {
     test.with_membership_script(7, 0..5, |script| {
         let five = Configuration::new(0..5);
-        script.append_entries(1, append(10, 1, NO_ENTRY, &[10], 1));
+        script.replicate(1, append(10, 1, NO_ENTRY, &[10], 1));
         for new in [five.without(4), five.with(5), five.without(0)] {
             check_error(script, new, ChangeError::NotLeader, "S0 is a follower");
         }
@@ -114,7 +114,7 @@ pub(crate) fn one_change_at_a_time(test: Graded) {
 /// term, every time it is elected.
 pub(crate) fn own_term_first(test: Graded) {
     test.with_membership_script(5, 0..5, |script| {
-        script.append_entries(1, append(10, 1, NO_ENTRY, &[10], 1));
+        script.replicate(1, append(10, 1, NO_ENTRY, &[10], 1));
         let term = change_as_new_leader(script, 10, Configuration::new(0..4)) + 10;
         script.append_entries(1, append(term, 1, entry_id(3, term - 10), &[], 3));
         change_as_new_leader(script, term, Configuration::new(0..3));

@@ -41,7 +41,7 @@ pub(crate) fn catches_up_first(test: Graded) {
 pub(crate) fn lagging_learner(test: Graded) {
     test.with_membership_script(4, 0..3, |script| {
         let terms = vec![10; LEARNER_LAG_MAX + 200];
-        script.append_entries(1, append(10, 1, NO_ENTRY, &terms, terms.len()));
+        script.replicate(1, append(10, 1, NO_ENTRY, &terms, terms.len()));
         let (full, short) = (FollowerLog::with_hints(&terms), FollowerLog::with_hints(&terms[..100]));
         let logs = script.answer_appends_truthfully(&[full.clone(), full, short]);
         let four = Configuration::new(0..4);

@@ -16,8 +16,8 @@ pub(crate) fn latest_configuration(test: Graded) {
     test.with_membership_script(5, 0..3, |script| {
         let [three, four, five] = [3, 4, 5].map(|voters| Configuration::new(0..voters));
         check_configuration(script, three, "its log is empty, so the initial configuration applies");
-        script.append_entries(1, append(10, 1, NO_ENTRY, &[10], 0));
-        script.append_entries(1, change(10, 1, entry_id(1, 10), four));
+        script.replicate(1, append(10, 1, NO_ENTRY, &[10], 0));
+        script.replicate(1, change(10, 1, entry_id(1, 10), four));
         check_configuration(script, four, "entry 2 adds S3, and need not be committed");
         script.append_entries(2, append(20, 2, entry_id(1, 10), &[20], 1));
         check_configuration(script, three, "its only configuration entry has been overwritten");
@@ -69,8 +69,8 @@ pub(crate) fn counts_votes_of_voters(test: Graded) {
         check_loses(script, &[3, 4]);
         let term = check_wins(script, &[1]) + 10;
         grant_only(script, &[]);
-        script.append_entries(1, append(term, 1, NO_ENTRY, &[term], 0));
-        script.append_entries(1, change(term, 1, entry_id(1, term), Configuration::new(0..4)));
+        script.replicate(1, append(term, 1, NO_ENTRY, &[term], 0));
+        script.replicate(1, change(term, 1, entry_id(1, term), Configuration::new(0..4)));
         check_loses(script, &[1, 4]);
         check_wins(script, &[1, 3]);
     });
@@ -103,8 +103,8 @@ pub(crate) fn counts_replicas_of_voters(test: Graded) {
 pub(crate) fn non_voter_waits(test: Graded) {
     test.with_membership_script(4, 1..4, |script| {
         check_waits(script, 0, "it is not in the initial configuration");
-        script.append_entries(1, append(10, 1, NO_ENTRY, &[10], 0));
-        script.append_entries(1, change(10, 1, entry_id(1, 10), Configuration::new(0..4)));
+        script.replicate(1, append(10, 1, NO_ENTRY, &[10], 0));
+        script.replicate(1, change(10, 1, entry_id(1, 10), Configuration::new(0..4)));
         let term = script.wait_for_candidate(10).1.term + 10;
         script.append_entries(2, append(term, 2, entry_id(2, 10), &[term], 2));
         script.append_entries(2, change(term, 2, entry_id(3, term), Configuration::new(1..4)));

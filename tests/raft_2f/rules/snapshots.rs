@@ -10,10 +10,10 @@ pub(crate) fn own_snapshot(test: Graded) {
     test.with_membership_script(5, 0..3, |script| {
         let (four, five) = (Configuration::new(0..4), Configuration::new(0..5));
         script.snapshot_at(3);
-        script.append_entries(1, append(10, 1, NO_ENTRY, &[10], 0));
-        script.append_entries(1, change(10, 1, entry_id(1, 10), four));
-        script.append_entries(1, append(10, 1, entry_id(2, 10), &[10], 2));
-        script.append_entries(1, change(10, 1, entry_id(3, 10), five));
+        script.replicate(1, append(10, 1, NO_ENTRY, &[10], 0));
+        script.replicate(1, change(10, 1, entry_id(1, 10), four));
+        script.replicate(1, append(10, 1, entry_id(2, 10), &[10], 2));
+        script.replicate(1, change(10, 1, entry_id(3, 10), five));
         check_saved(script, 3, four);
         check_configuration(script, five, "entry 4, which follows its snapshot, holds another one");
         script.append_entries(2, append(100, 2, entry_id(3, 10), &[100], 3));
@@ -62,8 +62,8 @@ pub(crate) fn own_snapshot(test: Graded) {
 pub(crate) fn installed_snapshot(test: Graded) {
     test.with_membership_script(5, 0..3, |script| {
         let three = Configuration::new(0..3);
-        script.append_entries(1, append(10, 1, NO_ENTRY, &[10], 0));
-        script.append_entries(1, change(10, 1, entry_id(1, 10), three.with(3)));
+        script.replicate(1, append(10, 1, NO_ENTRY, &[10], 0));
+        script.replicate(1, change(10, 1, entry_id(1, 10), three.with(3)));
         script.wait_applied(1);
         let state = install(script, 20, entry_id(5, 20), three.with(4));
         check_configuration(script, three.with(4), "a snapshot with another one has replaced its whole log");

@@ -137,8 +137,9 @@ impl Model {
         let Some(leader) = self.peers.lock().leader else { return };
         let log = self.peers.lock().all[leader].log.clone();
         let (shared, last) = (log.shared_with(&self.estimate), log.last().index);
-        // The estimate may be too low, and S0 may reject a request that begins inside its snapshot.
-        for previous in (0..=shared).rev().chain(shared + 1..=last) {
+        // The estimate may be too low, and S0 may reject a request that begins inside its snapshot. It may also have
+        // dropped the first request, which can bring a new term.
+        for previous in (0..=shared).rev().chain(shared + 1..=last).chain([shared]) {
             let args = self.peers.lock().request(leader, previous, usize::MAX);
             self.deliver(RaftRequest::Append(args));
             if self.await_replies().is_some_and(|reply| reply.is_positive()) {

@@ -79,6 +79,8 @@ impl Script {
         let wanted = |arrived: &Arrived| arrived.request.is_leaders() && arrived.request.term() > after;
         match self.next_request(STANDS_WITHIN, wanted) {
             Some(arrived) => {
+                // The test may be waiting for this very request.
+                self.read -= 1;
                 self.expected_term.elected(arrived.request.term());
                 self.stalled_when_elected = self.stalled_time();
                 arrived.request.term()

@@ -7,6 +7,9 @@ use labraft::{
 
 use crate::entry_id::NO_ENTRY;
 
+/// No script has a longer log. A snapshot with a higher index is wrong, and must not exhaust the memory.
+const COVERED_MAX: Index = 100_000;
+
 /// The command with this text.
 pub fn command(text: &str) -> Command {
     Command(text.as_bytes().into())
@@ -104,6 +107,14 @@ impl FollowerLog {
             }
         }
         AppendEntriesReply { term, success: true, conflict: None }
+    }
+
+    /// Handles InstallSnapshot as specified in Figure 13. The covered entries all get the snapshot's term.
+    pub(super) fn install_snapshot(&mut self, args: &InstallSnapshotArgs) {
+        let (index, term) = (args.last_included_index, args.last_included_term);
+        if (1..=COVERED_MAX).contains(&index) && self.terms.get(index - 1) != Some(&term) {
+            self.terms = vec![term; index];
+        }
     }
 
     fn hint(&self, of_previous: Option<Term>) -> ConflictHint {

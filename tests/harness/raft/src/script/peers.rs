@@ -11,6 +11,7 @@ use labraft::{
 use labrpc::sync::{Arc, Mutex};
 use labrpc::{Handlers, World};
 
+use super::messages::FollowerLog;
 use crate::message::RaftRequest;
 
 /// A request from S0 that has reached a scripted peer.
@@ -36,6 +37,8 @@ pub(super) struct Peers {
     pub(super) arrived: Vec<Arrived>,
     pub(super) vote: Box<AnswerVote>,
     pub(super) append: Box<AnswerAppend>,
+    /// The logs of S1, S2 and so on, while they respond like correct followers.
+    pub(super) logs: Option<Arc<Mutex<Vec<FollowerLog>>>>,
     /// By how much the term in a reply to InstallSnapshot exceeds that of the request.
     pub(super) snapshot_terms_ahead: Term,
 }
@@ -50,6 +53,7 @@ impl Default for Peers {
             arrived: Vec::new(),
             vote: Box::new(|_, args| RequestVoteReply { term: args.term, vote_granted: false }),
             append: Box::new(|_, args| AppendEntriesReply { term: args.term, success: true, conflict: None }),
+            logs: None,
             snapshot_terms_ahead: 0,
         }
     }
@@ -77,6 +81,9 @@ pub(super) fn start_peer(world: &World, peer: ServerId, peers: &Arc<Mutex<Peers>
                 let mut peers = snapshots.lock();
                 let request = RaftRequest::of_snapshot(&args);
                 peers.arrived.push(Arrived { at: too.now(), peer, request });
+                if let Some(logs) = peers.logs.as_ref().filter(|_| peers.snapshot_terms_ahead == 0) {
+                    logs.lock()[peer - 1].install_snapshot(&args);
+                }
                 InstallSnapshotReply { term: args.term.saturating_add(peers.snapshot_terms_ahead) }
             })
     });
