@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use harness::{Arrived, DEPOSED_WITHIN, POLL_INTERVAL, SILENCE_MAX, Script, heartbeat, rule, vote_request};
-use labraft::{RequestVoteReply, ServerId, Term};
+use labraft::{AppendEntriesArgs, AppendEntriesReply, RequestVoteReply, ServerId, Term};
 use labrpc::Leg;
 
 /// A term far above any that S0 could have reached on its own.
@@ -307,4 +307,40 @@ fn elect_by(script: &mut Script, last: ServerId, after: Term) -> Term {
             format_args!("S0 received {}, and sent no AppendEntries", script.describe_votes(after + 1..)),
         ),
     }
+}
+
+/// A leader whose election deadline stays in the past deposes its successor. With a timer that keeps running, a single
+/// election can follow just as quickly, but ten in a row do so in fewer than one run in 100,000.
+pub(super) fn waits_after_stepping_down(script: &mut Script) {
+    const ROUNDS: usize = 10;
+    const AT_ONCE: Duration = Duration::from_millis(60);
+    let reply = |ahead: Term| {
+        move |_, args: &AppendEntriesArgs| AppendEntriesReply {
+            term: args.term + ahead,
+            success: ahead == 0,
+            conflict: None,
+        }
+    };
+    let stands_at_once = (0..ROUNDS).all(|_| {
+        script.answer_appends(reply(0));
+        let followed = script.lead(1);
+        let term = script.elect_after(followed);
+        // This is longer than any election timeout in use.
+        script.sleep(Duration::from_secs(3));
+        script.forget();
+        script.answer_votes(|_, args| RequestVoteReply { term: args.term, vote_granted: false });
+        script.answer_appends(reply(5));
+        script.next_request(DEPOSED_WITHIN, |arrived| arrived.request.is_leaders());
+        script.next_request(AT_ONCE, |arrived| arrived.is_candidacy_after(term)).is_some()
+    });
+    script.expect(
+        rule::WAITS_AFTER_STEPPING_DOWN,
+        "S0 does not always start an election right after it steps down",
+        !stands_at_once,
+        format_args!(
+            "S0 started an election within {} ms of stepping down, {ROUNDS} times in a row. That deposes a healthy \
+             leader. Does S0's election deadline move while it leads?",
+            AT_ONCE.as_millis()
+        ),
+    );
 }
