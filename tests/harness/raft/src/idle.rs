@@ -10,6 +10,9 @@ use labrpc::thread;
 /// Replication has finished once the followers get only heartbeats for this long, which is more than one interval.
 const QUIET: Duration = Duration::from_millis(250);
 
+/// The time between the commands of [`check_commands_arrive`].
+const COMMAND_INTERVAL: Duration = Duration::from_millis(100);
+
 /// The violation for a follower that does not come to store `last`, an entry in its leader's log.
 pub(crate) fn still_behind(leader: ServerId, term: Term, follower: ServerId, last: EntryId) -> Violation {
     Violation::new(
@@ -48,4 +51,41 @@ pub(crate) fn check_traffic(
             ));
         }
     }
+}
+
+/// After a violation above, tells a follower that waits for the next command from one that stays behind for good. The
+/// services must take no snapshots meanwhile, because a newer snapshot can bring a follower up to date by accident.
+///
+/// `submit` gives the leader a command, and returns `None` if it is deposed. `lacking` returns a follower that lacks
+/// an entry.
+pub(crate) fn check_commands_arrive(
+    leader: ServerId,
+    deadline: &Deadline,
+    mut submit: impl FnMut() -> Option<EntryId>,
+    lacking: impl Fn(EntryId) -> Option<ServerId>,
+) -> Result<(), Violation> {
+    let Some(first) = submit() else { return Ok(()) };
+    for commands in 1.. {
+        thread::sleep(COMMAND_INTERVAL);
+        let Some(follower) = lacking(first) else { break };
+        if submit().is_none_or(|entry| entry.term != first.term) {
+            break;
+        }
+        // A leader may backtrack by only one entry for each command.
+        if deadline.has_passed() && commands > first.index {
+            return Err(Violation::new(
+                rule::COMMANDS_REACH_FOLLOWER,
+                format_args!(
+                    "S{leader}, the leader of term {}, replicates entry {first} to S{follower}",
+                    first.term
+                ),
+                format_args!(
+                    "S{follower} still lacks S{leader}'s entry {first} after {commands} more commands, and at least {} s \
+                     without faults",
+                    IDLE_CATCH_UP_WITHIN.as_secs()
+                ),
+            ));
+        }
+    }
+    Ok(())
 }

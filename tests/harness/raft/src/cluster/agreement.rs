@@ -125,6 +125,11 @@ impl Cluster {
         self.services.snapshot_every(commands, None);
     }
 
+    /// From now on, each service takes its snapshots at indexes of its own, and sometimes twice.
+    pub fn stagger_snapshots(&self) {
+        self.services.stagger_snapshots();
+    }
+
     /// Makes one server's service take a snapshot after each command, and disables snapshots on the others.
     pub fn snapshots_on(&self, server: ServerId) {
         self.services.snapshot_every(1, Some(server));

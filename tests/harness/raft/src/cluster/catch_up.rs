@@ -73,15 +73,37 @@ impl Cluster {
         }
         // The limits apply only once the calls from before have returned. That takes seconds, which most runs can skip.
         self.wait_until_fault_free();
-        self.watch_idle_leader().unwrap_or_else(|violation| self.context().report(violation));
+        if let Err(violation) = self.watch_idle_leader() {
+            self.context().report(violation);
+            self.check_commands_arrive();
+        }
+    }
+
+    fn check_commands_arrive(&mut self) {
+        let Some((leader, _)) = self.followed_leader_within(SILENCE_MAX) else { return };
+        let (services, monitor, followers) =
+            (self.services.clone(), self.monitor.clone(), self.followers_of(leader));
+        let deadline = self.deadline(IDLE_CATCH_UP_WITHIN);
+        let lacking = |entry| {
+            followers.iter().copied().find(|&server| monitor.replication(|seen| seen.of(server)).lacks(entry))
+        };
+        let submit = || self.start_many(leader, 1);
+        let verdict =
+            services.without_snapshots(|| idle::check_commands_arrive(leader, &deadline, submit, lacking));
+        verdict.unwrap_or_else(|violation| self.end_run(violation));
+    }
+
+    /// The connected servers to which `leader` must replicate.
+    fn followers_of(&self, leader: ServerId) -> Vec<ServerId> {
+        let used = self.configuration_of(leader).unwrap_or_else(|| self.voters()).without(leader);
+        self.connected().into_iter().filter(|&server| used.contains(server)).collect()
     }
 
     /// Passes if there is no stable leader, which other checks report.
     fn watch_idle_leader(&self) -> Result<(), Violation> {
         let Some((leader, term)) = self.followed_leader_within(SILENCE_MAX) else { return Ok(()) };
         let is_deposed = || self.get_state(leader) != Some((term, true));
-        let used = self.configuration_of(leader).unwrap_or_else(|| self.voters()).without(leader);
-        let followers = Vec::from_iter(self.connected().into_iter().filter(|&server| used.contains(server)));
+        let followers = self.followers_of(leader);
         let progress = |server| self.monitor.replication(|seen| seen.of(server));
         let transfers = |server| self.monitor.replication(|seen| seen.transfers(leader, server));
         let behind = || {

@@ -34,6 +34,8 @@ pub(crate) struct Services {
     snapshot_every: Cell<usize>,
     /// The only server whose service takes snapshots; `None` if all of them do.
     snapshot_on: Cell<Option<ServerId>>,
+    /// See [`Services::stagger_snapshots`].
+    is_staggered: Cell<bool>,
     /// True if a service calls `get_state` on its server after each message.
     calls_back: Cell<bool>,
 }
@@ -51,6 +53,7 @@ impl Services {
             changed_at: Cell::default(),
             snapshot_every: Cell::new(0),
             snapshot_on: Cell::new(None),
+            is_staggered: Cell::new(false),
             calls_back: Cell::new(false),
         }
     }
@@ -58,6 +61,35 @@ impl Services {
     pub(crate) fn snapshot_every(&self, commands: usize, on: Option<ServerId>) {
         self.snapshot_every.set(commands);
         self.snapshot_on.set(on);
+    }
+
+    /// Runs `work` while no service takes a snapshot.
+    pub(crate) fn without_snapshots<T>(&self, work: impl FnOnce() -> T) -> T {
+        let every = self.snapshot_every.replace(0);
+        let result = work();
+        self.snapshot_every.set(every);
+        result
+    }
+
+    /// Makes the services take snapshots like those of lab 3, which go by the size of their own logs.
+    pub(super) fn stagger_snapshots(&self) {
+        self.is_staggered.set(true);
+    }
+
+    /// The number of snapshots that `server`'s service takes once it has received `index`.
+    fn snapshots_due(&self, server: ServerId, index: Index) -> usize {
+        let every = self.snapshot_every.get();
+        if every == 0 || self.snapshot_on.get().is_some_and(|only| only != server) {
+            return 0;
+        }
+        if !self.is_staggered.get() {
+            return usize::from(index.is_multiple_of(every));
+        }
+        // Each server has its own interval. A log that stays too long makes a service repeat its snapshot.
+        match index - self.snapshotted.borrow()[server].min(index) >= every + 3 * server {
+            true => 1 + index % 2,
+            false => 0,
+        }
     }
 
     pub(crate) fn call_back(&self) {
@@ -127,9 +159,7 @@ impl Services {
             if self.calls_back.get() {
                 raft.get_state();
             }
-            let every = self.snapshot_every.get();
-            let is_meant = self.snapshot_on.get().is_none_or(|server| server == incarnation.server);
-            if every > 0 && is_meant && index.is_multiple_of(every) {
+            for _ in 0..self.snapshots_due(incarnation.server, index) {
                 let snapshot = snapshot_of(index);
                 monitor.snapshotted(Some(incarnation), index, &snapshot);
                 let timer = CallTimer::start(monitor.context(), incarnation.server);

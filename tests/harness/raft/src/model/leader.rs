@@ -6,7 +6,7 @@ use harness_core::limits::{
     APPLIED_WITHIN, IDLE_CATCH_UP_WITHIN, IDLE_QUIET_WITHIN, POLL_INTERVAL, SILENCE_MAX,
 };
 use harness_core::{Violation, node_of, rule};
-use labraft::{AppendEntriesArgs, Entry, InstallSnapshotArgs, ServerId, Term};
+use labraft::{AppendEntriesArgs, Command, Entry, EntryId, InstallSnapshotArgs, ServerId, Term};
 use labrpc::{Effect, Kinds, Leg, LinkRule, Links, Request};
 
 use super::peers::PEERS;
@@ -59,17 +59,27 @@ impl Model {
     pub(super) fn submit(&mut self, count: usize) {
         self.lead();
         for _ in 0..count {
-            self.commands += 1;
-            let command = command(&format!("c{}", self.commands));
+            let command = self.fresh_command();
             self.describe(format_args!("S0 is given {command:?}"));
-            let started = self.or_fail(self.server.start_command(self.world(), command.clone()));
             // A leader may step down when it does not hear from a majority.
-            let Some(entry) = started else { return };
-            self.monitor.started(incarnation(self.world()), None, entry, &command);
-            self.watcher.own_log.set(self.watcher.own_log.get().max((entry.term, entry)));
-            self.note_entry(entry);
-            self.estimate.merge(entry.index.saturating_sub(1), &[Entry { term: entry.term, command }]);
+            if self.start(command).is_none() {
+                return;
+            }
         }
+    }
+
+    fn fresh_command(&mut self) -> Command {
+        self.commands += 1;
+        command(&format!("c{}", self.commands))
+    }
+
+    fn start(&mut self, command: Command) -> Option<EntryId> {
+        let entry = self.or_fail(self.server.start_command(self.world(), command.clone()))?;
+        self.monitor.started(incarnation(self.world()), None, entry, &command);
+        self.watcher.own_log.set(self.watcher.own_log.get().max((entry.term, entry)));
+        self.note_entry(entry);
+        self.estimate.merge(entry.index.saturating_sub(1), &[Entry { term: entry.term, command }]);
+        Some(entry)
     }
 
     pub(super) fn set_link(&mut self, peer: ServerId, fault: Option<(Fault, Leg)>) {
@@ -113,7 +123,22 @@ impl Model {
             && self.leads() == Some(term)
         {
             self.context.report(violation);
+            self.check_commands_arrive();
         }
+    }
+
+    fn check_commands_arrive(&mut self) {
+        self.describe("commands arrive again, but no snapshots are taken");
+        let (services, peers) = (self.services.clone(), self.peers.clone());
+        let deadline = self.deadline(IDLE_CATCH_UP_WITHIN);
+        let submit = || {
+            let command = self.fresh_command();
+            self.start(command)
+        };
+        let lacking = |entry| PEERS.into_iter().find(|&peer| !peers.lock().all[peer].log.holds(entry));
+        let verdict =
+            services.without_snapshots(|| idle::check_commands_arrive(S0, &deadline, submit, lacking));
+        self.or_fail(verdict);
     }
 
     /// Every peer comes to store S0's log.
