@@ -40,6 +40,8 @@ pub(crate) struct Outputs {
     pub(crate) execution: Arc<Mutex<ExecutionRecorder>>,
     pub(crate) involved: Arc<Mutex<Option<Involved>>>,
     pub(crate) failed: Arc<Mutex<Option<Involvement>>>,
+    /// See [`Context::note_obstacle`].
+    pub(crate) obstacle: Arc<Mutex<Option<String>>>,
     /// Set in a diagnostic rerun, whose trace also has the watched variables.
     pub(crate) watching: Option<Budget>,
 }
@@ -57,6 +59,7 @@ impl Outputs {
             execution: Arc::default(),
             involved: Arc::default(),
             failed: Arc::default(),
+            obstacle: Arc::default(),
             watching: None,
         }
     }
@@ -207,6 +210,13 @@ impl Context {
             let fact = self.nodes.renamed(&fact());
             self.trace().lock().note_setup(self.world.now(), fact);
         }
+    }
+
+    /// Records that a lower layer is making no progress, or with `None` that it is again. The report of a timeout or of
+    /// an exhausted budget opens with this sentence. The run is not affected.
+    #[doc(hidden)]
+    pub fn note_obstacle(&self, sentence: Option<String>) {
+        *self.outputs.obstacle.lock() = sentence;
     }
 
     /// Begins step `number` of a generated test, counting from 1. Returns false if the test must skip the step: a

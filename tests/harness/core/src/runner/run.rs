@@ -215,6 +215,7 @@ pub(super) fn simulate(
                 Some(missing) => Err(Violation { at: virtual_time, ..missing }),
                 None => outcome,
             };
+            let outcome = after_obstacle(outcome, outputs.obstacle.lock().take());
             if is_runaway(&outcome) {
                 trace.keep_last(RUNAWAY_EVENTS);
             }
@@ -264,6 +265,18 @@ fn recorded_so_far() -> Option<Trace> {
     let writer = mem::take(&mut *trace.try_lock()?);
     let names = writer.trace().names.clone();
     Some(writer.finish(names))
+}
+
+/// Puts `obstacle` first in a violation that it can explain.
+fn after_obstacle<T>(outcome: Result<T, Violation>, obstacle: Option<String>) -> Result<T, Violation> {
+    let is_runaway = is_runaway(&outcome);
+    outcome.map_err(|mut violation| {
+        if let Some(obstacle) = obstacle.filter(|_| is_runaway || violation.rule.is_about_timeout()) {
+            violation.seen = format!("{obstacle}\n{}", violation.seen);
+            violation.details.summary = None;
+        }
+        violation
+    })
 }
 
 /// True if a run has ended at a `todo!`.

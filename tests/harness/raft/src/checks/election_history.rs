@@ -20,6 +20,8 @@ pub(crate) struct ElectionHistory {
     last_sign: Vec<Duration>,
     /// The highest term in which a leader sent a message.
     last_led: Term,
+    /// When any server last sent a request as leader.
+    pub(crate) led_at: Duration,
 }
 
 impl ElectionHistory {
@@ -31,7 +33,7 @@ impl ElectionHistory {
             RaftRequest::Vote(args) => {
                 self.stood.get_or_insert_with((args.term, from.server), || at);
             }
-            _ => self.last_led = self.last_led.max(request.term()),
+            _ => (self.last_led, self.led_at) = (self.last_led.max(request.term()), at),
         }
     }
 

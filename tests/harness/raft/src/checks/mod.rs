@@ -34,7 +34,7 @@ mod tests;
 mod vector_clocks;
 mod votes;
 
-use harness_core::{Scope, Violation};
+use harness_core::{Scope, Violation, rule};
 use labraft::{Configuration, Index, PersistentState, ServerId, Term};
 
 use self::apply_order::ApplyOrder;
@@ -51,7 +51,7 @@ pub(crate) use self::information_flow::InformationFlow;
 use self::leader_completeness::LeaderCompleteness;
 pub(crate) use self::raft_event::RaftEvent;
 use self::rejections::RejectionLoops;
-pub(crate) use self::replication::Replication;
+pub(crate) use self::replication::{FutileReplies, Replication};
 pub(crate) use self::situations::Situations;
 use self::snapshots::SnapshotConsistency;
 use self::stale_appends::NoStaleAppends;
@@ -234,8 +234,10 @@ impl Checks {
         if let Some(durability) = self.of_disks.as_mut().filter(|_| cluster.knows_logs())
             && let Err(violation) = durability.on_event(seen, cluster)
         {
+            let lacks_entries = violation.rule == rule::STORED_IS_KEPT.precaution()
+                || matches!(seen, RaftEvent::ReplyLeft { request, .. } if request.is_leaders());
             defer(violation)?;
-            if matches!(seen, RaftEvent::ReplyLeft { request, .. } if request.is_leaders()) {
+            if lacks_entries {
                 cluster.distrust_disks()?;
             }
         }

@@ -11,6 +11,18 @@ pub(crate) struct Replication {
     servers: Vec<Progress>,
     /// The number of requests with entries or a snapshot, by sender and receiver.
     transfers: Vec<Vec<usize>>,
+    /// For each server, the replies that it has sent since it last stored a new entry, while it lacked one.
+    futile: Vec<Option<FutileReplies>>,
+}
+
+/// A follower's consecutive replies to one leader, after each of which it still lacked that leader's last entry.
+#[derive(Clone, Copy)]
+pub(crate) struct FutileReplies {
+    pub(crate) leader: ServerId,
+    pub(crate) lacked: EntryId,
+    pub(crate) count: usize,
+    /// The leader's term, and the follower's highest entry.
+    state: (Term, (Term, Index)),
 }
 
 /// The observed progress of one server. Its entries are ordered by term and then by index.
@@ -49,6 +61,7 @@ impl Replication {
         Replication {
             servers: vec![Progress::default(); servers],
             transfers: vec![vec![0; servers]; servers],
+            futile: vec![None; servers],
         }
     }
 
@@ -58,6 +71,20 @@ impl Replication {
 
     pub(crate) fn transfers(&self, from: ServerId, to: ServerId) -> usize {
         self.transfers[from][to]
+    }
+
+    pub(crate) fn futile_replies(&self, server: ServerId) -> Option<FutileReplies> {
+        self.futile[server]
+    }
+
+    fn note_reply(&mut self, follower: ServerId, leader: ServerId, term: Term) {
+        let progress = self.servers[follower];
+        let state = (term, progress.highest);
+        let before =
+            self.futile[follower].filter(|futile| futile.state == state).map_or(0, |futile| futile.count);
+        let lacked = self.servers[leader].last_in(term).filter(|&last| progress.lacks(last));
+        self.futile[follower] =
+            lacked.map(|lacked| FutileReplies { leader, lacked, count: before + 1, state });
     }
 
     #[inline]
@@ -78,6 +105,9 @@ impl Replication {
                 {
                     self.servers[from.server].note_entry(last);
                 }
+            }
+            RaftEvent::ReplyDelivered { from, to, request, .. } if request.is_leaders() => {
+                self.note_reply(from.server, to.server, request.term())
             }
             // A server may crash between a save and its reply.
             RaftEvent::Saved { by, state, .. } => self.servers[by.server].note_entry(last_saved_entry(state)),
