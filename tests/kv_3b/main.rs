@@ -1,7 +1,7 @@
 //! Stage 3B: the service with snapshots.
 //!
 //! As in 3A, the harness records and checks every client operation. Servers take a snapshot when their logs reach a
-//! limit, and restart from that snapshot.
+//! limit, and restart from that snapshot. No test passes without a snapshot, however compact the commands are.
 //!
 //! A test named after an MIT 6.824 test runs the same scenario, with random choices derived from the seed.
 
@@ -34,9 +34,7 @@ fn snapshot_rpc(test: Graded) {
         kv.servers.partition(&[&[0, 1], &[2]]);
         kv.connect_client(client, &[0, 1]);
         kv.clear(client, "emptied");
-        for _ in 0..50 {
-            kv.put(client, "a");
-        }
+        kv.put_until_snapshot(client, "a", 50, &[0, 1]);
         kv.servers.sleep(Duration::from_millis(500));
         kv.put(client, "b");
         kv.servers.partition(&[&[0, 2], &[1]]);
@@ -63,6 +61,7 @@ fn snapshot_size(test: Graded) {
             kv.get(client, "x");
             kv.put(client, "y");
         }
+        kv.require_snapshot();
         kv.check_log_sizes();
         kv.check_snapshots_needed();
         for server in 0..3 {
@@ -81,47 +80,47 @@ fn snapshot_size(test: Graded) {
 
 /// Snapshots do not slow down a sequential client.
 fn speed(test: Graded) {
-    test.with_service(3, LIMIT, KvCluster::measure_speed);
+    test.with_service(3, LIMIT, |kv| {
+        kv.measure_speed();
+        kv.require_snapshot();
+    });
 }
 
 /// All servers crash and restart from their snapshots, with one client.
 fn snapshot_recover(test: Graded) {
     test.with_service(5, LIMIT, |kv| {
-        kv.use_service(Use { clients: 1, load: DENSE, crashes: true, ..Use::default() });
+        use_snapshots(kv, Use { clients: 1, load: DENSE, crashes: true, ..Use::default() });
     });
 }
 
 /// All servers crash and restart from their snapshots, with ten clients.
 fn snapshot_recover_many_clients(test: Graded) {
     test.with_service(5, LIMIT, |kv| {
-        kv.use_service(Use { clients: 10, crashes: true, ..Use::default() });
+        use_snapshots(kv, Use { clients: 10, crashes: true, ..Use::default() });
     });
 }
 
 /// Five clients over a network that drops 10% of messages in each direction.
 fn snapshot_unreliable(test: Graded) {
     test.with_service(5, LIMIT, |kv| {
-        kv.use_service(Use { clients: 5, unreliable: true, ..Use::default() });
+        use_snapshots(kv, Use { clients: 5, unreliable: true, ..Use::default() });
     });
 }
 
 /// Five clients over an unreliable network, while all servers crash and restart.
 fn snapshot_unreliable_recover(test: Graded) {
     test.with_service(5, LIMIT, |kv| {
-        kv.use_service(Use { clients: 5, unreliable: true, crashes: true, ..Use::default() });
+        use_snapshots(kv, Use { clients: 5, unreliable: true, crashes: true, ..Use::default() });
     });
 }
 
 /// An unreliable network and crashes, with random partitions in between.
 fn snapshot_unreliable_recover_concurrent_partition(test: Graded) {
     test.with_service(5, LIMIT, |kv| {
-        kv.use_service(Use {
-            clients: 5,
-            unreliable: true,
-            crashes: true,
-            partitions: true,
-            ..Use::default()
-        });
+        use_snapshots(
+            kv,
+            Use { clients: 5, unreliable: true, crashes: true, partitions: true, ..Use::default() },
+        );
     });
 }
 
@@ -129,7 +128,7 @@ fn snapshot_unreliable_recover_concurrent_partition(test: Graded) {
 fn snapshot_unreliable_recover_concurrent_partition_linearizable(test: Graded) {
     test.with_service(7, LIMIT, |kv| {
         let load = Load { keys: 2, rest: Duration::from_millis(80), ..Load::default() };
-        kv.use_service(Use { clients: 15, load, unreliable: true, crashes: true, partitions: true });
+        use_snapshots(kv, Use { clients: 15, load, unreliable: true, crashes: true, partitions: true });
     });
 }
 
@@ -152,9 +151,8 @@ service's state, so a snapshot must contain both.",
             kv.keep_answers_from(reader);
             let write = kv.begin_append(writer, "0");
             let read = kv.begin_get(reader, "0");
-            for _ in 0..25 {
-                kv.put(other, "1");
-            }
+            (0..5).for_each(|_| kv.put(other, "1"));
+            kv.put_until_snapshot(other, "1", 20, &[0, 1, 2]);
             (0..3).for_each(|server| kv.servers.crash1(server));
             (0..3).for_each(|server| kv.servers.start1(server));
             kv.heal();
@@ -167,7 +165,7 @@ service's state, so a snapshot must contain both.",
 
 /// A server receives a snapshot from another server and becomes leader. Then a client retries an append that the
 /// snapshot covers.
-/// Finally, leaders are re-elected while work from their earlier term is pending.
+/// Finally, messages and threads are suspended across re-elections and other changes.
 fn retry_after_install(test: Graded) {
     test.with_service(3, LIMIT, |kv| {
         kv.explain(
@@ -185,9 +183,8 @@ the whole state: the data, and the sessions that record executed operations.",
             kv.servers.disconnect(behind);
             kv.keep_answers_from(deaf);
             let write = kv.begin_append(deaf, "0");
-            for _ in 0..40 {
-                kv.put(other, "1");
-            }
+            (0..5).for_each(|_| kv.put(other, "1"));
+            kv.put_until_snapshot(other, "1", 35, &[leader, third]);
             kv.servers.slow(behind, Duration::ZERO..Duration::from_millis(20));
             kv.servers.connect(behind);
             // These entries come after the snapshot.
@@ -222,7 +219,7 @@ the whole state: the data, and the sessions that record executed operations.",
             }
         }
         kv.check_log_sizes();
-        kv.re_elections();
+        kv.suspensions();
     });
 }
 
@@ -248,13 +245,26 @@ fn stalled_snapshots(test: Graded) {
                 kv.read_from_each(0..3);
             }
         }
+        kv.require_snapshot();
     });
 }
 
 /// The 3A storm, with a snapshot about every ten operations. Some servers restart with a different snapshot limit, or
 /// with no limit.
 fn fault_storm(test: Graded) {
-    test.with_any_service(Some(250), |kv| kv.storm_under_load(Duration::from_secs(15), 20));
+    test.with_any_service(Some(250), |kv| {
+        kv.storm_under_load(Duration::from_secs(15), 20);
+        kv.require_snapshot();
+    });
+}
+
+/// Runs a workload. If it was too small to cause a snapshot, it runs again once there is one.
+fn use_snapshots(kv: &mut KvCluster, workload: Use) {
+    kv.use_service(workload);
+    if !kv.has_snapshot() {
+        kv.require_snapshot();
+        kv.use_service(workload);
+    }
 }
 
 /// A load under which one client issues as many operations as several normally would.

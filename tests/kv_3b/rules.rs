@@ -11,6 +11,9 @@ use labraft::{InstallSnapshotArgs, Term};
 /// The client whose operation is covered by a snapshot.
 const EARLY: u64 = 0xc1;
 
+/// The client whose duplicate arrives before any snapshot.
+const CONTROL: u64 = 0xc9;
+
 /// The clients that write until the first and the second snapshot is taken.
 const BUSY: u64 = 0xc2;
 const BUSY_AGAIN: u64 = 0xc3;
@@ -44,7 +47,7 @@ pub(super) fn starts_from_snapshot(test: Graded) {
 /// After a restart, a client retries the last append covered by the snapshot.
 pub(super) fn sessions_survive_restart(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
-        restart_from_snapshot(script, |_| ());
+        restart_from_snapshot(script, check_deduplicates);
         retry_early(script);
         let story = "S0 took a snapshot and restarted, and append(\"early\", \"b\") was retried";
         check_early(script, rule::SESSIONS_IN_SNAPSHOT, story);
@@ -68,7 +71,7 @@ pub(super) fn snapshot_becomes_state(test: Graded) {
 /// A client retries the last append covered by another server's snapshot.
 pub(super) fn sessions_arrive_with_snapshot(test: Graded) {
     test.with_service_script(3, super::LIMIT, |script| {
-        receive_snapshot(script, |_| ());
+        receive_snapshot(script, check_deduplicates);
         retry_early(script);
         let story = "S0 started empty and received a snapshot, and append(\"early\", \"b\") was retried";
         check_early(script, rule::SESSIONS_IN_SNAPSHOT, story);
@@ -115,6 +118,25 @@ fn lead_with_snapshot(script: &mut ServiceScript, write: fn(&ServiceScript)) -> 
     }
     script.make_snapshot(BUSY);
     term
+}
+
+/// The control for the tests of sessions. A service that repeats this duplicate has a bug of 3A, whatever its snapshots
+/// contain.
+fn check_deduplicates(script: &ServiceScript) {
+    let append = append_of(CONTROL, 1, "control", "a");
+    script.ask(&append);
+    if reads_last(script) {
+        script.ask(&append_of(CONTROL, 2, "later", "b"));
+    }
+    let late = script.send(&append);
+    script.raft.wait_until(Duration::from_secs(2), Duration::from_millis(10), || late.is_over());
+    let value = script.ask(&get_of(CONTROL, 3, "control"));
+    script.raft.expect(
+        rule::EXECUTED_ONCE,
+        "get(\"control\") returns \"a\"",
+        value == "a",
+        format_args!("append(\"control\", \"a\") arrived twice; now get(\"control\") returns {value:?}"),
+    );
 }
 
 /// True if the client's last operation before the snapshot is a get, which follows its appends.

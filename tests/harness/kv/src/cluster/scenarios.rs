@@ -76,7 +76,7 @@ impl KvCluster {
     }
 
     /// The last index that any server has applied.
-    fn last_applied(&self) -> Index {
+    pub(super) fn last_applied(&self) -> Index {
         (0..self.servers.len()).map(|server| self.checks.last_applied(server)).max().unwrap_or(0)
     }
 

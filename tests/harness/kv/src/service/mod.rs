@@ -26,8 +26,7 @@ use labrpc::{Handlers, NodeId};
 use self::handler_latency::HandlerLatency;
 use self::refusals::Refusals;
 pub use self::snapshot_history::SnapshotHistory;
-use self::snapshots::Snapshots;
-pub(crate) use self::snapshots::{LOG_FACTOR_MAX, SNAPSHOT_WITHIN};
+pub(crate) use self::snapshots::{LOG_FACTOR_MAX, SNAPSHOT_WITHIN, Snapshots};
 use self::write_latency::WriteLatency;
 
 /// A request that arrives within this time of a leader taking over may have been sent under the previous leader, or
@@ -164,6 +163,10 @@ impl ServiceChecks {
     /// The last index that a server has delivered to its service.
     pub(crate) fn last_applied(&self, server: ServerId) -> Index {
         self.snapshots.last_applied(server)
+    }
+
+    pub(crate) fn snapshots(&self) -> &Snapshots {
+        &self.snapshots
     }
 
     /// True if any log is currently too long. Its server may be about to take a snapshot.

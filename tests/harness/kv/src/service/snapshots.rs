@@ -1,6 +1,6 @@
 //! Checks that a service takes snapshots when its log reaches the limit, and only then.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -26,11 +26,13 @@ const NEEDLESS_MAX: usize = 20;
 const FREED_DIVISOR: usize = 8;
 
 /// Observes the snapshots that the servers of a cluster take.
-pub(super) struct Snapshots {
+pub(crate) struct Snapshots {
     context: Context,
     /// The log size in bytes at which servers should take a snapshot; `None` if snapshots are disabled.
     pub(super) limit: Option<usize>,
     servers: RefCell<Vec<Counted>>,
+    /// The last index that any service has received, and the size of the commands up to it.
+    delivered: Cell<(Index, usize)>,
     /// The saved snapshots, by time and node. Empty unless the run is recorded.
     pub(super) blobs: RefCell<BTreeMap<(Duration, usize), Vec<u8>>>,
 }
@@ -78,7 +80,13 @@ struct Work {
 impl Snapshots {
     pub(super) fn new(context: &Context, limit: Option<usize>) -> Snapshots {
         let servers = RefCell::new(vec![Counted::default(); context.nodes().servers]);
-        Snapshots { context: context.clone(), limit, servers, blobs: RefCell::default() }
+        Snapshots {
+            context: context.clone(),
+            limit,
+            servers,
+            delivered: Cell::default(),
+            blobs: RefCell::default(),
+        }
     }
 
     /// Records that a server's service is starting with this limit.
@@ -98,6 +106,10 @@ impl Snapshots {
             }
             ApplyMsg::Command { index, command } => {
                 counted.last_applied = *index;
+                let (last, bytes) = self.delivered.get();
+                if *index > last {
+                    self.delivered.set((*index, bytes + command.0.len().max(1)));
+                }
                 let Some(limit) = counted.limit else { return };
                 let backlog = &mut counted.backlog;
                 backlog.commands += 1;
@@ -111,6 +123,52 @@ impl Snapshots {
 
     pub(super) fn last_applied(&self, server: ServerId) -> Index {
         self.servers.borrow()[server].last_applied
+    }
+
+    /// The size of all commands that services have received, counting each index once.
+    pub(crate) fn delivered_bytes(&self) -> usize {
+        self.delivered.get().1
+    }
+
+    /// True if the server has a limit, but no snapshot that covers more than `index`.
+    pub(crate) fn lacks(&self, server: ServerId, index: Index) -> bool {
+        let Counted { limit, covered, .. } = self.servers.borrow()[server];
+        limit.is_some() && covered <= index
+    }
+
+    /// The rule that a server has broken if it takes no snapshot, although the commands up to `last` would make any log
+    /// too long.
+    pub(crate) fn missing(&self, server: ServerId, last: Index) -> Violation {
+        let Counted { limit, last_applied, log_bytes, .. } = self.servers.borrow()[server];
+        let limit = limit.unwrap_or(0);
+        let violation = if log_bytes > LOG_FACTOR_MAX * limit && last_applied >= last {
+            Violation::new(
+                rule::SNAPSHOT_AT_LIMIT,
+                format!("at most {LOG_FACTOR_MAX} times the limit of {limit} bytes"),
+                format!(
+                    "log size too large: S{server} has {log_bytes} bytes of log on disk, and takes no snapshot"
+                ),
+            )
+        } else if last_applied < last {
+            Violation::new(
+                rule::COMMAND_APPLIED_EVERYWHERE,
+                format!("S{server} applies entry {last}"),
+                format!(
+                    "S{server} has applied entries only up to {last_applied}, but entry {last} is committed"
+                ),
+            )
+        } else {
+            Violation::new(
+                rule::STORED_IS_KEPT,
+                format!("S{server}'s disk has the entries up to {last}, or a snapshot that covers them"),
+                format!(
+                    "S{server} has applied entries up to {last}, but has only {log_bytes} bytes of log on disk, and no \
+                     new snapshot.\nThis test needs a Raft that saves its log, because `log_bytes()` reads the disk."
+                ),
+            )
+        };
+        self.context.involve_server(violation.rule, server);
+        violation
     }
 
     fn running_time(&self, server: ServerId) -> Duration {
