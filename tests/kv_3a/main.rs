@@ -334,7 +334,7 @@ at that point may miss writes that have already completed.",
 /// An isolated leader accepts a write, and its handler stalls. Meanwhile a new leader commits different entries at
 /// the same indexes and is then disconnected. The old leader steps down to follow the new one, but is re-elected
 /// before its handler resumes.
-/// Finally, leaders are re-elected while work from their earlier term is pending.
+/// Finally, messages and threads are suspended across re-elections and other changes.
 fn leads_again(test: Graded) {
     test.with_service(3, None, |kv| {
         let [of_old, reader, of_new] = [(); 3].map(|()| kv.new_client());
@@ -366,7 +366,7 @@ was applied. Compare the term, or the entry applied at that index.",
             kv.wait(&write);
             kv.wait(&read);
         }
-        kv.re_elections();
+        kv.suspensions();
     });
 }
 

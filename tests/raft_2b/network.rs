@@ -27,7 +27,7 @@ pub(super) fn reordered_appends(test: Graded) {
 }
 
 /// Acknowledgements are held while leadership changes, and arrive several terms later.
-/// Finally, leaders are re-elected while work from their earlier term is pending.
+/// Finally, messages and threads are suspended across re-elections and other changes.
 pub(super) fn held_acks(test: Graded) {
     test.with_cluster(5, |cluster| {
         cluster.one(5);
@@ -54,7 +54,7 @@ pub(super) fn held_acks(test: Graded) {
             cluster.release(|_| true);
             cluster.one(5);
         }
-        cluster.re_elections(false);
+        cluster.suspensions(false);
     });
 }
 

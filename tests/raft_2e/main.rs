@@ -126,7 +126,7 @@ fn held_answers(test: Graded) {
 
 /// A read begins on a deposed leader. That server follows the new leader and is later re-elected, so a majority
 /// replies to it, but in a different term.
-/// Finally, leaders are re-elected while work from their earlier term is pending.
+/// Finally, messages and threads are suspended across re-elections and other changes.
 fn leads_again(test: Graded) {
     test.with_cluster(3, |cluster| {
         for _ in 0..3 {
@@ -146,7 +146,7 @@ fn leads_again(test: Graded) {
             cluster.heal();
         }
         cluster.check_reads();
-        cluster.re_elections(true);
+        cluster.suspensions(true);
     });
 }
 

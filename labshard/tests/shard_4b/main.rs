@@ -113,7 +113,7 @@ fn waits_for_group(test: Graded) {
 }
 
 /// The leaders of the old and the new group crash while persisting a migration step or replying to it.
-/// Finally, shards move between a request and its retry.
+/// Finally, shards move between a request and its retry, and messages and threads are suspended across changes.
 fn leaders_crash(test: Graded) {
     test.with_groups(TWO, |store| {
         let controller = store.open(&[X]);
@@ -136,6 +136,7 @@ fn leaders_crash(test: Graded) {
         }
         store.stop_work(busy);
         store.retry_across_migrations(Retried::Operations);
+        store.suspensions();
     });
 }
 

@@ -141,7 +141,7 @@ fn content_deleted(test: Graded) {
 
 /// All servers crash in the middle of each change and restart from their snapshots. On odd seeds, they crash again
 /// before they have recovered. Then old migration steps are resent.
-/// Finally, leaders are re-elected while work from their earlier term is pending.
+/// Finally, messages and threads are suspended across re-elections and other changes.
 fn all_restart(test: Graded) {
     test.with_groups(TWO, |store| {
         let controller = store.open(&[X, Y]);
@@ -160,7 +160,7 @@ fn all_restart(test: Graded) {
             store.repeat_steps(10);
         }
         store.stop_work(busy);
-        store.re_elections();
+        store.suspensions();
     });
 }
 

@@ -17,10 +17,10 @@ mod timeline;
 // Fake servers, scripted peers and generated inputs.
 mod fake_servers;
 mod keys;
-mod re_elections;
 mod retries;
 mod script;
 mod step_stalls;
+mod suspensions;
 
 // The API for tests.
 mod calls;

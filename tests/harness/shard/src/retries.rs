@@ -126,7 +126,7 @@ impl ShardCluster {
     }
 
     /// Appends and completes the next configuration. `owners` has a letter for each shard.
-    fn move_to(&self, owners: &str) {
+    pub(crate) fn move_to(&self, owners: &str) {
         self.configure(&format!("{} {owners}", self.listed().map_or(1, |config| config.number + 1)));
     }
 }

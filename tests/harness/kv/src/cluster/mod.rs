@@ -6,13 +6,15 @@
 
 mod causal_path;
 mod client;
+mod compaction;
 mod coverage;
 mod diagnosis;
-mod re_elections;
+mod raft_progress;
 mod request_log;
 mod scenarios;
 mod stalls;
 mod storm;
+mod suspensions;
 mod swaps;
 mod waiting;
 mod workload;
@@ -42,6 +44,7 @@ pub use self::client::{Client, Pending};
 pub(crate) use self::client::{Slot, start_client};
 use self::coverage::RequestProbes;
 use self::diagnosis::Evidence;
+use self::raft_progress::RaftProgress;
 use self::request_log::tally;
 pub(crate) use self::request_log::{Outcome, RequestLog, SentRequest};
 pub(crate) use self::workload::REQUESTS;
@@ -80,6 +83,7 @@ impl KvCluster {
         let calls = RequestLog::new(context.nodes().servers);
         monitor.observe_before(calls.clone());
         let (servers, checks) = KV_SERVICE.start(monitor.clone(), limit);
+        monitor.observe_after(Rc::new(RaftProgress::new(&monitor)));
         if context.is_probing() {
             monitor.observe_after(Rc::new(RequestProbes::new(context, calls.clone(), &checks)));
         }
@@ -342,6 +346,9 @@ impl KvCluster {
         let late = self.history.borrow().open().find(is_late);
         if let Some((id, operation, begun)) = late {
             let asked = self.calls.of_operation(&self.history.borrow(), id);
+            let obstacle =
+                self.monitor.describe_missing_leader().or_else(|| self.monitor.describe_stuck_follower());
+            self.context().note_obstacle(obstacle);
             self.context().end_run(self.timed_out(id, &operation, begun, &asked));
         }
     }

@@ -134,7 +134,12 @@ impl Cluster {
     /// Pauses all servers for `span`, as if the computer were suspended. The leader resumes first, so it briefly
     /// remains leader.
     pub fn suspend_all(&mut self, span: Duration) {
-        let (leader, all) = (self.check_one_leader(), 0..self.len());
+        let leader = self.check_one_leader();
+        self.pause_all(leader, span);
+    }
+
+    pub(super) fn pause_all(&mut self, leader: ServerId, span: Duration) {
+        let all = 0..self.len();
         all.clone().for_each(|server| self.pause(server));
         self.sleep(span);
         self.resume(leader);

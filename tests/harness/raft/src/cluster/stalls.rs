@@ -10,7 +10,7 @@ use std::time::Duration;
 use harness_core::limits::{AGREED_AT_LAST, AGREED_POLL, APPLIED_WITHIN};
 use harness_core::nemesis::scaled_stalls;
 use harness_core::{Violation, rule};
-use labraft::{Command, ServerId};
+use labraft::{Command, EntryId, ServerId};
 use labrpc::Stalls;
 
 use super::Cluster;
@@ -50,10 +50,20 @@ impl Cluster {
 
     /// Calls `start` on a server with `command`, without waiting for it to return.
     pub fn begin_start(&mut self, server: ServerId, command: &Command) {
-        let (of, monitor, told) = (self.incarnation(server), self.monitor.clone(), command.clone());
-        let asked = self.monitor.offered(server, command);
-        let tell = move |started| monitor.started(of, asked, started, &told);
-        self.members[server].server.begin_start(self.world(), command.clone(), || (), tell);
+        self.spawn_start(server, command);
+    }
+
+    /// Like [`Cluster::begin_start`]. The returned cell gets the entry if the server accepts the command.
+    pub(super) fn spawn_start(&mut self, server: ServerId, command: &Command) -> Rc<Cell<Option<EntryId>>> {
+        let (of, monitor, given) = (self.incarnation(server), self.monitor.clone(), command.clone());
+        let (asked, entry) = (self.monitor.offered(server, command), Rc::new(Cell::new(None)));
+        let result = entry.clone();
+        let on_start = move |started| {
+            monitor.started(of, asked, started, &given);
+            entry.set(Some(started));
+        };
+        self.members[server].server.begin_start(self.world(), command.clone(), || (), on_start);
+        result
     }
 
     /// Waits until every connected server has applied everything committed so far. No command is submitted in the

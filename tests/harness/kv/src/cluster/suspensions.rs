@@ -1,10 +1,11 @@
-//! The clients of lab 3 for [`harness_raft::re_elections`].
+//! The clients of lab 3 for [`harness_raft::suspensions`].
 
 use std::ops::DerefMut;
 
-use harness_raft::{Access, Clients, Cluster, re_elections};
+use harness_raft::{Access, Clients, Cluster, re_elections, suspensions};
+use labkv::{GetArgs, PutAppendArgs};
 use labraft::ServerId;
-use labrpc::NodeId;
+use labrpc::{NodeId, Request};
 
 use super::{Client, KvCluster, Pending};
 
@@ -45,19 +46,33 @@ impl Clients for Pool<'_> {
                 .for_each(|(_, operation)| _ = self.kv.wait(operation));
         }
     }
+
+    fn kinds(&self) -> &'static [&'static str] {
+        &[GetArgs::KIND, PutAppendArgs::KIND]
+    }
 }
 
 impl KvCluster {
     /// Re-elects leaders while handlers and messages from their earlier term are pending.
     pub fn re_elections(&mut self) {
+        re_elections(&mut self.pool());
+    }
+
+    /// Like [`KvCluster::re_elections`], and then suspends requests, replies and threads across depositions, snapshots
+    /// and outages.
+    pub fn suspensions(&mut self) {
+        suspensions(&mut self.pool());
+    }
+
+    fn pool(&mut self) -> Pool<'_> {
         self.heal();
         self.check_results();
         self.explain(
             "
-This test re-elects a deposed leader while handlers from its earlier term still
-wait. Another leader may have replaced their entries. That an index is applied
-on a leader does not prove that it holds the handler's own operation.",
+This test deposes and re-elects leaders while their handlers still wait. Another
+leader may have replaced their entries. That an index is applied on a leader
+does not prove that it holds the handler's own operation.",
         );
-        re_elections(&mut Pool { kv: self, clients: Vec::new() });
+        Pool { kv: self, clients: Vec::new() }
     }
 }
