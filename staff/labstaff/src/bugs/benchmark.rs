@@ -71,6 +71,7 @@ impl Measurement {
             report,
             is_located,
             usage: grade.usage(),
+            warnings: grade.warnings().into(),
         }))
     }
 }

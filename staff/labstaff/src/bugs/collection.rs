@@ -6,6 +6,7 @@
 //! - `class`: the class of failure that must reveal it: `safety`, `liveness` or `performance`.
 //! - `seeds`: the number of seeds within which it must be caught.
 //! - `violates` (optional): the names of rules that the reports of its stage must cite.
+//! - `warns` (optional): the names of rules that it may be warned of, although their owners pass.
 //! - `report` (optional): the test whose report goes into `REPORTS.md`.
 //! - `shows` (optional): phrases that this report must contain, in order and separated by ` | `.
 //! - `on` (optional): the design to patch instead of the reference: a folder among the variants or next to the patch.
@@ -15,10 +16,12 @@ use std::path::{Path, PathBuf};
 
 use lab::Error;
 use lab::kit::Kit;
-use labgrading::{Catalog, Class};
+use labgrading::{Catalog, Class, Warning};
 
+use super::builder::Builder;
 use super::design::Design;
 use super::patch::{Patch, Sources, patches_in};
+use super::warnings;
 use crate::folder::{VARIANTS, entries, name_of};
 use crate::work_tree::Overlay;
 
@@ -78,6 +81,12 @@ impl Bug {
 
     pub(super) fn has_id(&self, id: &str) -> bool {
         self.ids().any(|own| own.eq_ignore_ascii_case(id))
+    }
+
+    /// See [`warnings::uncharged`].
+    pub(super) fn uncharged(&self, builder: &Builder<'_>, warnings: &[Warning]) -> Result<String, Error> {
+        let declared = self.patch.field("warns").unwrap_or_default();
+        warnings::uncharged(builder, warnings, &Vec::from_iter(declared.split_whitespace()))
     }
 
     /// The files with the bug applied.

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use lab::Error;
 use lab::kit::Kit;
-use lab::run::grade::Grades;
+use lab::run::grade::{Grade, Grades};
 use lab::run::runner;
 use lab::run::traces::file_name;
 use labgrading::{Catalog, SeedRange, Test};
@@ -172,7 +172,10 @@ impl Grader<'_> {
                 }
                 if !self.options.quick {
                     match Measurement::of(self.kit, bug, builder, &binaries, &detection.first)? {
-                        Ok(measurement) => outcome.measurement = Some(measurement),
+                        Ok(measurement) => {
+                            outcome = outcome.with_warnings(&bug.uncharged(builder, &measurement.warnings)?);
+                            outcome.measurement = Some(measurement);
+                        }
                         Err(reports) => {
                             let summary = "FLAWED REPORT".to_owned();
                             outcome = Outcome { reports, ..Outcome::new(false, summary) };
@@ -192,7 +195,8 @@ impl Grader<'_> {
                 outcome.reports = detection.reports();
             }
         }
-        Ok(outcome)
+        let warnings = Vec::from_iter(grades.0.iter().flat_map(Grade::warnings).cloned());
+        Ok(outcome.with_warnings(&bug.uncharged(builder, &warnings)?))
     }
 
     /// If traces were requested, writes them for the first run that caught a bug and for the run whose report is kept.

@@ -27,6 +27,7 @@ mod single;
 mod steps;
 mod table;
 mod variants;
+mod warnings;
 
 pub(crate) use self::batch::run;
 pub(crate) use self::edit::{check, export, import};

@@ -1,6 +1,6 @@
 //! The result of grading one bug, variant or step.
 
-use labgrading::Usage;
+use labgrading::{Usage, Warning};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Deserialize, Serialize)]
@@ -35,11 +35,22 @@ pub(super) struct Measurement {
     pub(super) is_located: Option<bool>,
     /// The cost of the test, from its first seed to its report.
     pub(super) usage: Option<Usage>,
+    pub(super) warnings: Vec<Warning>,
 }
 
 impl Outcome {
     pub(super) fn new(is_expected: bool, summary: String) -> Outcome {
         Outcome { is_expected, summary, reports: String::new(), entry: None, measurement: None }
+    }
+
+    /// Adds the lines of `warnings.rs`, each of which makes the outcome unexpected.
+    pub(super) fn with_warnings(mut self, faults: &str) -> Outcome {
+        if !faults.is_empty() {
+            self.is_expected = false;
+            self.summary += "; WRONG WARNINGS";
+            self.reports += faults;
+        }
+        self
     }
 }
 

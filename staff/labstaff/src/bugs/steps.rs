@@ -2,6 +2,9 @@
 //!
 //! The header has either `stage` and `task`, or `complete` with a list of stages. `base` names the later step that
 //! this one is derived from by removing more code.
+//!
+//! A step that completes stages can name a stage whose code it `lacks`. That stage's tests must fail, except those in
+//! `passes`, for which the description gives the reason.
 
 use lab::Error;
 use lab::run::runner;
@@ -36,13 +39,16 @@ pub(super) fn expectations<'a>(step: &Patch, tests: &'a [Test]) -> Result<Vec<(&
 pub(super) fn outcome(step: &Patch, builder: &Builder<'_>, seeds: Option<u64>) -> Result<Outcome, Error> {
     let (tests, must_pass): (Vec<&Test>, Vec<bool>) =
         expectations(step, &builder.catalog.tests)?.into_iter().unzip();
-    let seeds = SeedRange { first: 1, last: seeds.unwrap_or(STEP_SEEDS) };
-    let grades = runner::all(&tests, &verdicts_only(&builder.build(&tests)?), |_| seeds, |_| {})?;
+    let goal = Goal::parse(step).map_err(|why| step.error(why))?;
+    // That a test passes without its stage's code is a claim about its default seeds.
+    let last = |test: &Test| if goal.lacks(test) { test.seeds } else { seeds.unwrap_or(STEP_SEEDS) };
+    let range = |test: &Test| SeedRange { first: 1, last: last(test) };
+    let grades = runner::all(&tests, &verdicts_only(&builder.build(&tests)?), range, |_| {})?;
     let unexpected =
         grades.0.iter().zip(must_pass).filter(|(grade, must_pass)| grade.class().is_none() != *must_pass);
     let unexpected: Vec<&str> = unexpected.map(|(grade, _)| grade.test.function()).collect();
     let summary = match unexpected.is_empty() {
-        true => Goal::parse(step).map_err(|why| step.error(why))?.summary(tests.len()),
+        true => goal.summary(),
         false => format!("unexpected results for: {}", unexpected.join(", ")),
     };
     Ok(Outcome::new(unexpected.is_empty(), summary))
@@ -53,14 +59,21 @@ pub(super) fn outcome(step: &Patch, builder: &Builder<'_>, seeds: Option<u64>) -
 enum Goal {
     /// Once this task is done, exactly the checkpoints for this and earlier tasks pass.
     Task { stage: String, task: u32 },
-    /// All tests of these stages pass, even when later stages are incomplete.
-    Complete { stages: Vec<String> },
+    /// All tests of these stages pass, even when later stages are incomplete. Of the stage that it `lacks`, exactly the
+    /// tests named in `passes` do.
+    Complete { stages: Vec<String>, lacks: Option<String>, passes: Vec<String> },
 }
 
 impl Goal {
     fn parse(patch: &Patch) -> Result<Goal, String> {
         if let Ok(stages) = patch.field("complete") {
-            return Ok(Goal::Complete { stages: stages.split(' ').map(str::to_owned).collect() });
+            let words = |text: &str| text.split_whitespace().map(str::to_owned).collect();
+            let (lacks, passes) = (patch.field("lacks").ok(), patch.field("passes").unwrap_or_default());
+            return Ok(Goal::Complete {
+                stages: words(stages),
+                lacks: lacks.map(Into::into),
+                passes: words(passes),
+            });
         }
         let task = patch.field("task")?;
         let task = task.parse::<u32>().map_err(|_| format!("'{task}' is not the number of a task"))?;
@@ -70,24 +83,37 @@ impl Goal {
     fn judges(&self, test: &Test) -> bool {
         match self {
             Goal::Task { stage, .. } => test.is_checkpoint && test.stage() == stage,
-            Goal::Complete { stages } => stages.iter().any(|stage| stage == test.stage()),
+            Goal::Complete { stages, lacks, .. } => {
+                stages.iter().chain(lacks).any(|stage| stage == test.stage())
+            }
         }
     }
 
     fn expects(&self, test: &Test) -> bool {
         match self {
             Goal::Task { task, .. } => test.task.is_some_and(|after| after <= *task),
-            Goal::Complete { .. } => true,
+            Goal::Complete { passes, .. } => {
+                !self.lacks(test) || passes.iter().any(|name| name == test.function())
+            }
         }
     }
 
-    fn summary(&self, tests: usize) -> String {
+    fn lacks(&self, test: &Test) -> bool {
+        matches!(self, Goal::Complete { lacks: Some(stage), .. } if stage == test.stage())
+    }
+
+    fn summary(&self) -> String {
         match self {
             Goal::Task { stage, task } => {
                 format!("after task {task} of {stage}, its checkpoints pass, and no later ones")
             }
-            Goal::Complete { stages } => {
-                format!("all {tests} tests of {} pass, without the later stages", stages.join(", "))
+            Goal::Complete { stages, lacks, passes } => {
+                let next = lacks.as_ref().map(|stage| format!("; {} of {stage} do", passes.len()));
+                format!(
+                    "all tests of {} pass without the later stages{}",
+                    stages.join(", "),
+                    next.unwrap_or_default()
+                )
             }
         }
     }

@@ -9,6 +9,8 @@
 //! A variant that is correct but wasteful lists the tests that charge for it: `loses: 2b::commit_time 3a::speed`, in a
 //! patch's header or as a `//!` line in a folder's code. Those tests must fail, as "performance" or "contract".
 //!
+//! Its warnings must be charged in the same way, or be listed like `warns: IDLE_TRAFFIC`: see `warnings.rs`.
+//!
 //! If a variant has its own message types, tests with scripted peers do not apply to it.
 
 use std::collections::BTreeSet;
@@ -25,6 +27,7 @@ use super::builder::Builder;
 use super::design::Design;
 use super::outcome::Outcome;
 use super::patch::{Patch, Sources, patches_in, read_sources};
+use super::warnings;
 use crate::folder::{VARIANTS, entries, name_of};
 use crate::work_tree::Overlay;
 
@@ -113,17 +116,22 @@ impl Variant {
         Ok(extensions.filter(|_| is_from_scratch).map(|stage| stage.id.as_str()).collect())
     }
 
+    /// The value of a patch's header, or of the `//!` lines in a folder's code that begin with `key`.
+    fn declared(&self, kit: &Kit, key: &str) -> Result<String, Error> {
+        Ok(match &self.source {
+            Source::Reference => String::new(),
+            Source::Patch(patch) => patch.field(key).unwrap_or_default().into(),
+            Source::Folder(folder) => {
+                let (sources, prefix) = (read_sources(kit.root(), folder)?, format!("//! {key}:"));
+                let lines = sources.values().flat_map(|code| code.lines());
+                Vec::from_iter(lines.filter_map(|line| line.strip_prefix(&prefix))).join(" ")
+            }
+        })
+    }
+
     /// The tests that the variant declares it loses. Each must be among the `tests` that apply to it.
     fn losses<'a>(&self, kit: &Kit, tests: &[&'a Test]) -> Result<Vec<&'a str>, Error> {
-        let declared = match &self.source {
-            Source::Reference => String::new(),
-            Source::Patch(patch) => patch.field("loses").unwrap_or_default().into(),
-            Source::Folder(folder) => {
-                let sources = read_sources(kit.root(), folder)?;
-                let lines = sources.values().flat_map(|code| code.lines());
-                Vec::from_iter(lines.filter_map(|line| line.strip_prefix("//! loses:"))).join(" ")
-            }
-        };
+        let declared = self.declared(kit, "loses")?;
         let find = |id: &str| match tests.iter().find(|test| test.id == id) {
             Some(&test) => Ok(test.id.as_str()),
             None => Err(Error::Kit(format!(
@@ -143,7 +151,7 @@ impl Variant {
         seeds: u64,
     ) -> Result<Outcome, Error> {
         let mut tests = self.tests(builder.catalog, builder.overlay)?;
-        let losses = self.losses(kit, &tests)?;
+        let (losses, applicable) = (self.losses(kit, &tests)?, tests.len());
         tests.retain(|test| requested.iter().any(|requested| requested.id == test.id));
         if tests.is_empty() {
             return Ok(Outcome::new(true, "need not pass these stages".into()));
@@ -161,7 +169,15 @@ impl Variant {
         )?;
         let results: Vec<_> = grades.0.iter().map(|grade: &Grade| (&grade.test, grade.failure())).collect();
         let outcome = must_pass(&results, &self.optional_stages(builder.catalog, kit)?, &losses, seeds);
-        Ok(Outcome { reports: builder.with_original_paths(&outcome.reports), ..outcome })
+        let warnings = Vec::from_iter(grades.0.iter().flat_map(Grade::warnings).cloned());
+        let declared = self.declared(kit, "warns")?;
+        let declared = Vec::from_iter(declared.split_whitespace());
+        let mut faults = warnings::uncharged(builder, &warnings, &declared)?;
+        if tests.len() == applicable && seeds >= VARIANT_SEEDS {
+            faults += &warnings::unseen(&warnings, &declared);
+        }
+        Ok(Outcome { reports: builder.with_original_paths(&outcome.reports), ..outcome }
+            .with_warnings(&faults))
     }
 }
 

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use labgrading::{Class, Evidence, FIRST_WAIT, FailureReport, OWN_MESSAGES, Outcome, SeedRange, Test, Usage};
+use labgrading::{
+    Class, Evidence, FIRST_WAIT, FailureReport, OWN_MESSAGES, Outcome, SeedRange, Test, Usage, Warning,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
@@ -75,6 +77,11 @@ impl Grade {
     /// The trace of the failing run, if any.
     pub fn trace(&self) -> Option<&PackedTrace> {
         self.run.trace().filter(|_| self.class().is_some())
+    }
+
+    /// The violations for which this test deducts no points, at most one per rule.
+    pub fn warnings(&self) -> &[Warning] {
+        &self.run.warnings
     }
 
     /// The resources that the test's process used, if [`Usage::VARIABLE`] was set.

@@ -94,7 +94,8 @@ mod tests {
     fn a_port_that_is_in_use_is_passed_over_or_named() {
         let (_crate, module) = module_path!().split_once("::").unwrap();
         let name = format!("{module}::reserve_and_release");
-        let output = Command::new(std::env::current_exe().unwrap()).args(["--ignored", "--exact", &name]).output();
+        let output =
+            Command::new(std::env::current_exe().unwrap()).args(["--ignored", "--exact", &name]).output();
         let stdout = String::from_utf8(output.unwrap().stdout).unwrap();
         assert!(stdout.contains("1 passed"), "{stdout}");
     }
