@@ -3,6 +3,10 @@
 //!
 //! `cargo lab bugs` substitutes this for the student's file and expects it to pass every test. Unlike `event_loop`, it
 //! persists every change immediately, and sends each follower all its missing entries in one message.
+//!
+//! Its election deadline does not move while it leads, which Raft allows.
+//!
+//! warns: WAITS_AFTER_STEPPING_DOWN
 
 use std::time::Duration;
 

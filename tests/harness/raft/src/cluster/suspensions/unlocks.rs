@@ -11,7 +11,7 @@ use std::time::Duration;
 use harness_core::Context;
 use harness_core::source_files::is_students;
 use labraft::ServerId;
-use labrpc::{ThreadInfo, ThreadRole};
+use labrpc::{ThreadInfo, ThreadRole, World};
 
 use crate::server::is_query;
 
@@ -21,8 +21,9 @@ pub(super) struct Unlocks(Rc<RefCell<State>>);
 
 #[derive(Default)]
 struct State {
+    world: Option<World>,
     places: Vec<&'static Location<'static>>,
-    /// The harness's own lines, and those that only its queries have used.
+    /// The lines outside the code under test.
     ignored: Vec<&'static Location<'static>>,
     target: Option<Target>,
     resumes_at: Option<Duration>,
@@ -42,9 +43,11 @@ impl Unlocks {
     /// Numbers the places from now on.
     pub(super) fn follow(context: &Context) -> Unlocks {
         let unlocks = Unlocks::default();
-        let (state, nodes, world) = (Rc::downgrade(&unlocks.0), context.nodes(), context.world().clone());
+        unlocks.0.borrow_mut().world = Some(context.world().clone());
+        // The simulator owns the hook, so the hook must not own the simulator.
+        let (state, nodes) = (Rc::downgrade(&unlocks.0), context.nodes());
         context.world().stall_after_unlocks(move |node, at| {
-            state.upgrade()?.borrow_mut().unlocked(nodes.server_on(node)?, at, world.now())
+            state.upgrade()?.borrow_mut().unlocked(nodes.server_on(node)?, at)
         });
         unlocks
     }
@@ -68,16 +71,14 @@ impl Unlocks {
 
 impl State {
     /// Returns for how long the running thread is suspended, if at all.
-    fn unlocked(
-        &mut self,
-        server: ServerId,
-        at: &'static Location<'static>,
-        now: Duration,
-    ) -> Option<Duration> {
+    fn unlocked(&mut self, server: ServerId, at: &'static Location<'static>) -> Option<Duration> {
         let known = self.places.iter().position(|&place| place == at);
         if known.is_none() && !self.ignored.contains(&at) {
-            let is_place = is_students(at.file()) && !is_awaited();
-            if is_place { &mut self.places } else { &mut self.ignored }.push(at);
+            if !is_students(at.file()) {
+                self.ignored.push(at);
+            } else if !is_awaited() {
+                self.places.push(at);
+            }
         }
         let target = self.target.as_mut()?;
         if known != Some(target.place) || !target.servers.contains(&server) || is_awaited() {
@@ -88,7 +89,7 @@ impl State {
             return None;
         }
         let span = self.target.take()?.span;
-        self.resumes_at = Some(now + span);
+        self.resumes_at = Some(self.world.as_ref()?.now() + span);
         Some(span)
     }
 }
