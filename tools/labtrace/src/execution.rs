@@ -4,7 +4,7 @@
 //! activations, which therefore have IDs.
 
 use std::collections::BTreeSet;
-use std::ops::{Range, RangeInclusive};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -116,16 +116,10 @@ pub struct Activation {
     pub is_truncated: bool,
 }
 
-/// As in `labrpc::watching`, but with indices into [`Execution::statements`].
+/// A traced statement.
 #[derive(Clone, Debug)]
 pub struct Statement {
     pub line: Location,
-    pub function: usize,
-    pub parent: Option<usize>,
-    pub block: usize,
-    pub body: usize,
-    pub is_condition: bool,
-    pub writes: &'static [&'static str],
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -133,8 +127,6 @@ pub struct Function {
     pub name: String,
     pub file: String,
     pub lines: RangeInclusive<usize>,
-    #[serde(skip)]
-    pub statements: Range<usize>,
 }
 
 /// The state of the thread on which an event occurred.

@@ -13,7 +13,7 @@
 //!
 //! ```text
 //! file/                            the trace file
-//! explanation/                     the changes, threads and statements that a report shows
+//! explanation/                     the changes and threads that a report shows
 //! divergence                       where two runs diverge
 //! anomalies                        unusual behaviour that the events prove
 //! commands                         which operation a log command contains

@@ -20,7 +20,7 @@ use labgrading::{Catalog, Class, Warning};
 
 use super::builder::Builder;
 use super::design::Design;
-use super::patch::{Patch, Sources, patches_in};
+use super::patch::{Patch, patches_in};
 use super::warnings;
 use crate::folder::{VARIANTS, entries, name_of};
 use crate::work_tree::Overlay;
@@ -91,15 +91,7 @@ impl Bug {
 
     /// The files with the bug applied.
     pub(super) fn overlay(&self, kit: &Kit) -> Result<Overlay, Error> {
-        self.on_design(kit, self.patch.apply(kit)?)
-    }
-
-    /// The design that the bug patches; empty for the reference.
-    pub(super) fn unpatched(&self, kit: &Kit) -> Result<Overlay, Error> {
-        self.on_design(kit, Sources::new())
-    }
-
-    fn on_design(&self, kit: &Kit, patched: Sources) -> Result<Overlay, Error> {
+        let patched = self.patch.apply(kit)?;
         match design_folder(kit, &self.patch)? {
             Some(folder) => Design::at(kit, &folder)?.overlay(kit, patched),
             None => Ok(patched.into_iter().collect()),

@@ -171,7 +171,7 @@ impl Grader<'_> {
                     outcome.summary += &format!("; `cargo lab bugs {}` updates TABLE.md", bug.id);
                 }
                 if !self.options.quick {
-                    match Measurement::of(self.kit, bug, builder, &binaries, &detection.first)? {
+                    match Measurement::of(bug, builder, &binaries, &detection.first)? {
                         Ok(measurement) => {
                             outcome = outcome.with_warnings(&bug.uncharged(builder, &measurement.warnings)?);
                             outcome.measurement = Some(measurement);

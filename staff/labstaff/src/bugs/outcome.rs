@@ -31,8 +31,6 @@ pub(super) struct Measurement {
     pub(super) id: String,
     pub(super) lab: String,
     pub(super) report: String,
-    /// Whether the report names a line in a patched function. `None` if the patch changes no function.
-    pub(super) is_located: Option<bool>,
     /// The cost of the test, from its first seed to its report.
     pub(super) usage: Option<Usage>,
     pub(super) warnings: Vec<Warning>,

@@ -24,7 +24,7 @@ and the reference itself, must pass the stages that use its files. A step (staff
 to what a student has written so far: it must pass the checkpoints up to its task, and no others.
 
 Each bug is run against the test that staff/bugs/TABLE.md records for it, and against its whole stage only if that test misses \
-it. The command then measures the reports: how many name a patched function, their length, and their cost. \
+it. The command then checks the reports for flaws, and measures their length and cost. \
 --table also updates that table, and writes example reports to target/lab/REPORTS.md.
   cargo lab bugs bugs steps
   cargo lab bugs bugs --table --resume

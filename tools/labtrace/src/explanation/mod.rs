@@ -1,8 +1,7 @@
-//! Selects what a report shows: events, changes to variables, waiting threads, and the statements that ran.
+//! Selects what a report shows: events, changes to variables, and waiting threads.
 //!
 //! Every row is a recorded fact; only their selection is heuristic.
 
-mod code;
 mod events;
 mod latency;
 mod question;
@@ -21,8 +20,8 @@ use crate::event::Payload;
 use crate::meaning::Subject;
 use crate::trace::Trace;
 
-/// The source lines that are left for conditions and other statements, if the code is traced.
-const STATEMENT_LINES: usize = 2;
+/// In traced code, a change names its exact statement, so a report needs this many source lines fewer.
+const TRACED_SAVING: usize = 2;
 
 /// The answer to a [`Question`].
 #[derive(Clone, Debug, Default)]
@@ -35,8 +34,6 @@ pub struct Explanation {
     pub nodes: Vec<usize>,
     /// The titles and rows of the sections about threads.
     pub threads: Vec<(String, Vec<String>)>,
-    /// The statements that ran, or that a condition kept from running.
-    pub code: Vec<String>,
     /// The servers' own view of the shards involved.
     pub shards: Vec<String>,
 }
@@ -62,8 +59,8 @@ impl Trace {
             Symptom::Misorder => self.delivering_threads(question, nodes[0], rows),
         };
         let proof = ("wake-up   is missing or was lost".into(), self.lost_wake_up.clone());
-        let reserved = if self.execution.statements.is_empty() { 0 } else { STATEMENT_LINES };
-        let count = question.source_lines.saturating_sub(rows.named.len() + reserved).max(1);
+        let saved = if self.execution.statements.is_empty() { 0 } else { TRACED_SAVING };
+        let count = question.source_lines.saturating_sub(rows.named.len() + saved).max(1);
         let history = match timeline {
             Some(timeline) => self.annotate(timeline, rows),
             None => {
@@ -72,7 +69,6 @@ impl Trace {
             }
         };
         Explanation {
-            code: self.code(question, &nodes, rows),
             shards: if question.is_above_raft() { self.shard_table(question.moment.at) } else { Vec::new() },
             threads: threads.into_iter().chain([proof]).collect(),
             shows_service: question.is_above_raft() && question.symptom != Symptom::Timeout,

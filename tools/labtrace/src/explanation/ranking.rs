@@ -99,7 +99,7 @@ impl<'a> Ranking<'a> {
         while best.len() < count {
             // The first of equals is the most recent.
             let top = (0..rest.len()).rev().max_by_key(|&place| rest[place].score);
-            // In traced code, the statements that ran compete for the remaining lines.
+            // In traced code, further lines must do more than change a relevant variable.
             let threshold = if best.len() < 2 || self.trace.execution.paths.is_empty() {
                 THRESHOLD
             } else {

@@ -1,6 +1,6 @@
 //! Lays out the rows of a report that end with a source line, and remembers which lines it has named.
 
-use crate::execution::{Execution, function_at, split};
+use crate::execution::{Execution, split};
 use crate::variables::Update;
 
 /// The width of a row. A report indents it by 4, for a total of 80 columns.
@@ -21,12 +21,6 @@ pub(super) struct Rows<'a> {
 impl<'a> Rows<'a> {
     pub(super) fn new(execution: &'a Execution) -> Rows<'a> {
         Rows { execution, named: Vec::new() }
-    }
-
-    /// True if a line in the same function has been named.
-    pub(super) fn has_function_of(&self, line: &str) -> bool {
-        let function = |line| function_at(&self.execution.functions, line);
-        self.named.iter().any(|named| function(named) == function(line))
     }
 
     /// `text`, with `line` and its function right-aligned: in the same row, if they fit.

@@ -21,11 +21,6 @@ impl<'a> Outline<'a> {
         Outline { lines, items }
     }
 
-    /// The line range of each function.
-    pub(super) fn functions(&self) -> impl Iterator<Item = Range<usize>> {
-        self.items.iter().filter(|(anchor, _)| anchor.starts_with("fn ")).map(|(_, lines)| lines.clone())
-    }
-
     /// The anchor of the innermost item that contains `lines`; empty if there is none.
     pub(super) fn anchor_of(&self, lines: &Range<usize>) -> &str {
         let around = self.items.iter().rfind(|(_, item)| item.start <= lines.start && lines.end <= item.end);

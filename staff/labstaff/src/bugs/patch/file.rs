@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
 use std::fs;
-use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use lab::Error;
@@ -11,7 +10,7 @@ use lab::kit::Kit;
 use labgrading::files_under;
 use lablauncher::code::REFERENCE;
 
-use super::anchor::{Outline, is_comment};
+use super::anchor::Outline;
 use super::{diff, hunk};
 use crate::folder::{entries, name_of};
 
@@ -192,19 +191,6 @@ fn drop_assertion(sources: &Sources, message: &str) -> Result<(PathBuf, String),
         [] => Err(format!("no one-line `assert!` has the message \"{message}\"")),
         _ => Err(format!("{} assertions have the message \"{message}\"; reword one", found.len())),
     }
-}
-
-/// The lines, counted from 1, of each function in `patched` that is new or has other code than in `original`. Dropped
-/// assertions do not count: they only keep the reference from catching its own bug.
-pub(crate) fn changed_functions(original: &str, patched: &str) -> Vec<Range<usize>> {
-    let code = |outline: &Outline<'_>, lines: Range<usize>| {
-        let lines = outline.lines[lines].iter().copied();
-        String::from_iter(lines.filter(|line| !is_comment(line) && assertion_message(line).is_none()))
-    };
-    let (original, patched) = (Outline::of(original), Outline::of(patched));
-    let known = Vec::from_iter(original.functions().map(|lines| code(&original, lines)));
-    let changed = patched.functions().filter(|lines| !known.contains(&code(&patched, lines.clone())));
-    changed.map(|lines| lines.start + 1..lines.end + 1).collect()
 }
 
 /// The Rust files under `root/folder`, keyed by path relative to `root`.

@@ -26,4 +26,4 @@ mod diff;
 mod file;
 mod hunk;
 
-pub(super) use self::file::{Patch, Sources, changed_functions, patches_in, read_sources};
+pub(super) use self::file::{Patch, Sources, patches_in, read_sources};

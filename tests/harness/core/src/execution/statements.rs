@@ -96,18 +96,12 @@ impl ExecutionRecorder {
         if known == offset {
             self.note_file(function.file);
             let file = source_file(function.file);
-            self.execution.statements.extend(function.statements.iter().map(|own| Statement {
-                line: format!("{file}:{}", own.line).into(),
-                function: self.execution.functions.len(),
-                parent: own.parent.map(|parent| offset + parent),
-                block: offset + own.block,
-                body: offset + own.body,
-                is_condition: own.is_condition,
-                writes: own.writes,
-            }));
-            let (lines, statements) =
-                (function.statements[0].line..=function.last_line, offset..self.execution.statements.len());
-            self.execution.functions.push(Function { name: function.name.into(), file, lines, statements });
+            let statements = function.statements.iter();
+            self.execution
+                .statements
+                .extend(statements.map(|own| Statement { line: format!("{file}:{}", own.line).into() }));
+            let lines = function.statements[0].line..=function.last_line;
+            self.execution.functions.push(Function { name: function.name.into(), file, lines });
         }
         known
     }

@@ -263,7 +263,7 @@ fn group_concerned(violation: &Violation, trace: &Trace) -> Option<Group> {
 fn sections(
     violation: &Violation,
     trace: &Trace,
-    Explanation { history, shows_service, threads, code, shards, .. }: &Explanation,
+    Explanation { history, shows_service, threads, shards, .. }: &Explanation,
     details: RunDetails<'_>,
 ) -> Vec<Section> {
     let told: Vec<usize> =
@@ -294,7 +294,6 @@ fn sections(
             trace.stalls_in(group, violation.at, HARNESS, &told),
         ),
         (format!("events    {title}"), history.lines.clone()),
-        ("code      that ran before the failure".into(), code.clone()),
         passing_run.unwrap_or_default(),
         faults(many_faults, details.is_scripted),
         ("shards    at the failure, from the servers' variables".into(), shards.clone()),
