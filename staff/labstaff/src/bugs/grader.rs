@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use lab::Error;
 use lab::kit::Kit;
-use lab::run::grade::{Grade, Grades};
+use lab::run::grade::Grades;
 use lab::run::runner;
 use lab::run::traces::file_name;
 use labgrading::{Catalog, SeedRange, Test};
@@ -195,8 +195,7 @@ impl Grader<'_> {
                 outcome.reports = detection.reports();
             }
         }
-        let warnings = Vec::from_iter(grades.0.iter().flat_map(Grade::warnings).cloned());
-        Ok(outcome.with_warnings(&bug.uncharged(builder, &warnings)?))
+        Ok(outcome)
     }
 
     /// If traces were requested, writes them for the first run that caught a bug and for the run whose report is kept.

@@ -53,7 +53,7 @@ pub(crate) fn check_traffic(
     }
 }
 
-/// After a violation above, tells a follower that waits for the next command from one that stays behind for good. The
+/// Before a violation above is reported, tells a follower that waits for the next command from one that stays behind for good. The
 /// services must take no snapshots meanwhile, because a newer snapshot can bring a follower up to date by accident.
 ///
 /// `submit` gives the leader a command, and returns `None` if it is deposed. `lacking` returns a follower that lacks

@@ -221,6 +221,11 @@ impl Monitor {
         self.check(&RaftEvent::Claimed { of, term });
     }
 
+    /// The last committed index, unless commits cannot be observed.
+    pub(crate) fn last_committed(&self) -> Option<Index> {
+        self.inner.borrow().checkers.checks.last_committed()
+    }
+
     /// The last committed entry, if the leader of `term` committed it.
     pub(crate) fn last_committed_in(&self, term: Term) -> Option<Index> {
         self.inner.borrow().checkers.checks.last_committed_in(term)

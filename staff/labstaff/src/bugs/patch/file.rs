@@ -10,7 +10,6 @@ use lab::kit::Kit;
 use labgrading::files_under;
 use lablauncher::code::REFERENCE;
 
-use super::anchor::Outline;
 use super::{diff, hunk};
 use crate::folder::{entries, name_of};
 

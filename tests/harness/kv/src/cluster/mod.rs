@@ -9,7 +9,6 @@ mod client;
 mod compaction;
 mod coverage;
 mod diagnosis;
-mod raft_progress;
 mod request_log;
 mod scenarios;
 mod stalls;
@@ -28,7 +27,7 @@ use harness_core::limits::{OPERATION_WITHIN, POLL_INTERVAL};
 use harness_core::{
     Context, Details, OperationKind, Step, SystemUnderTest, Task, Violation, blocking_line, node_of, rule,
 };
-use harness_raft::{Cluster, Monitor};
+use harness_raft::{Cluster, Monitor, RaftProgress};
 use labcheck::{KvInput, OpId};
 use labkv::PutAppendArgs;
 use labraft::ServerId;
@@ -44,7 +43,6 @@ pub use self::client::{Client, Pending};
 pub(crate) use self::client::{Slot, start_client};
 use self::coverage::RequestProbes;
 use self::diagnosis::Evidence;
-use self::raft_progress::RaftProgress;
 use self::request_log::tally;
 pub(crate) use self::request_log::{Outcome, RequestLog, SentRequest};
 pub(crate) use self::workload::REQUESTS;
@@ -62,6 +60,7 @@ pub struct KvCluster {
     /// The clients' requests and their replies.
     pub(crate) calls: Rc<RequestLog>,
     checks: Rc<ServiceChecks>,
+    progress: Rc<RaftProgress>,
     /// Extra text for the report if the history is not linearizable: see [`KvCluster::explain`].
     explanation: Cow<'static, str>,
     /// Counts the calls to [`KvCluster::work`], each of which has its own random streams.
@@ -83,12 +82,22 @@ impl KvCluster {
         let calls = RequestLog::new(context.nodes().servers);
         monitor.observe_before(calls.clone());
         let (servers, checks) = KV_SERVICE.start(monitor.clone(), limit);
-        monitor.observe_after(Rc::new(RaftProgress::new(&monitor)));
+        let progress = RaftProgress::follow(&monitor);
         if context.is_probing() {
             monitor.observe_after(Rc::new(RequestProbes::new(context, calls.clone(), &checks)));
         }
         let (clients, history) = (Vec::new(), History::new(context));
-        KvCluster { servers, monitor, clients, history, calls, checks, explanation: "".into(), workloads: 0 }
+        KvCluster {
+            servers,
+            monitor,
+            clients,
+            history,
+            calls,
+            checks,
+            progress,
+            explanation: "".into(),
+            workloads: 0,
+        }
     }
 
     fn context(&self) -> &Context {
@@ -346,9 +355,7 @@ impl KvCluster {
         let late = self.history.borrow().open().find(is_late);
         if let Some((id, operation, begun)) = late {
             let asked = self.calls.of_operation(&self.history.borrow(), id);
-            let obstacle =
-                self.monitor.describe_missing_leader().or_else(|| self.monitor.describe_stuck_follower());
-            self.context().note_obstacle(obstacle);
+            self.progress.note_timeout();
             self.context().end_run(self.timed_out(id, &operation, begun, &asked));
         }
     }

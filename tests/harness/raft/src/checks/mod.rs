@@ -135,6 +135,11 @@ impl Checks {
         Checks { is_tolerant, ..self }
     }
 
+    /// The last committed index, unless commits cannot be observed.
+    pub(crate) fn last_committed(&self) -> Option<Index> {
+        self.cluster.knows_commits().then(|| self.cluster.commits.last())
+    }
+
     /// The last committed entry, if the leader of `term` committed it. An entry that counts as committed only because
     /// all servers have it is not attributed to any leader.
     pub(crate) fn last_committed_in(&self, term: Term) -> Option<Index> {

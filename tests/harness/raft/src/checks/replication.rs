@@ -73,6 +73,12 @@ impl Replication {
         self.transfers[from][to]
     }
 
+    /// The highest entry that any server has had.
+    pub(crate) fn highest(&self) -> EntryId {
+        let (term, index) = self.servers.iter().map(|progress| progress.highest).max().unwrap_or_default();
+        entry_id(index, term)
+    }
+
     pub(crate) fn futile_replies(&self, server: ServerId) -> Option<FutileReplies> {
         self.futile[server]
     }

@@ -74,8 +74,9 @@ impl Cluster {
         // The limits apply only once the calls from before have returned. That takes seconds, which most runs can skip.
         self.wait_until_fault_free();
         if let Err(violation) = self.watch_idle_leader() {
-            self.context().report(violation);
+            let at = self.now();
             self.check_commands_arrive();
+            self.context().report(Violation { at, ..violation });
         }
     }
 

@@ -122,8 +122,9 @@ impl Model {
         if let Err(violation) = verdict
             && self.leads() == Some(term)
         {
-            self.context.report(violation);
+            let at = self.world().now();
             self.check_commands_arrive();
+            self.context.report(Violation { at, ..violation });
         }
     }
 
