@@ -3,7 +3,7 @@
 //! The header has either `stage` and `task`, or `complete` with a list of stages. `base` names the later step that
 //! this one is derived from by removing more code.
 //!
-//! A step that completes stages can name a stage whose code it `lacks`. That stage's tests must fail, except those in
+//! A step that completes stages can name those whose code it `lacks`. Their tests must fail, except those in
 //! `passes`, for which the description gives the reason.
 
 use lab::Error;
@@ -59,21 +59,18 @@ pub(super) fn outcome(step: &Patch, builder: &Builder<'_>, seeds: Option<u64>) -
 enum Goal {
     /// Once this task is done, exactly the checkpoints for this and earlier tasks pass.
     Task { stage: String, task: u32 },
-    /// All tests of these stages pass, even when later stages are incomplete. Of the stage that it `lacks`, exactly the
+    /// All tests of these stages pass, even when later stages are incomplete. Of the stages that it `lacks`, exactly the
     /// tests named in `passes` do.
-    Complete { stages: Vec<String>, lacks: Option<String>, passes: Vec<String> },
+    Complete { stages: Vec<String>, lacks: Vec<String>, passes: Vec<String> },
 }
 
 impl Goal {
     fn parse(patch: &Patch) -> Result<Goal, String> {
         if let Ok(stages) = patch.field("complete") {
             let words = |text: &str| text.split_whitespace().map(str::to_owned).collect();
-            let (lacks, passes) = (patch.field("lacks").ok(), patch.field("passes").unwrap_or_default());
-            return Ok(Goal::Complete {
-                stages: words(stages),
-                lacks: lacks.map(Into::into),
-                passes: words(passes),
-            });
+            let (lacks, passes) =
+                (patch.field("lacks").unwrap_or_default(), patch.field("passes").unwrap_or_default());
+            return Ok(Goal::Complete { stages: words(stages), lacks: words(lacks), passes: words(passes) });
         }
         let task = patch.field("task")?;
         let task = task.parse::<u32>().map_err(|_| format!("'{task}' is not the number of a task"))?;
@@ -92,14 +89,12 @@ impl Goal {
     fn expects(&self, test: &Test) -> bool {
         match self {
             Goal::Task { task, .. } => test.task.is_some_and(|after| after <= *task),
-            Goal::Complete { passes, .. } => {
-                !self.lacks(test) || passes.iter().any(|name| name == test.function())
-            }
+            Goal::Complete { passes, .. } => !self.lacks(test) || passes.contains(&test.id),
         }
     }
 
     fn lacks(&self, test: &Test) -> bool {
-        matches!(self, Goal::Complete { lacks: Some(stage), .. } if stage == test.stage())
+        matches!(self, Goal::Complete { lacks, .. } if lacks.iter().any(|stage| stage == test.stage()))
     }
 
     fn summary(&self) -> String {
@@ -108,7 +103,8 @@ impl Goal {
                 format!("after task {task} of {stage}, its checkpoints pass, and no later ones")
             }
             Goal::Complete { stages, lacks, passes } => {
-                let next = lacks.as_ref().map(|stage| format!("; {} of {stage} do", passes.len()));
+                let next =
+                    (!lacks.is_empty()).then(|| format!("; {} of {} do", passes.len(), lacks.join(", ")));
                 format!(
                     "all tests of {} pass without the later stages{}",
                     stages.join(", "),
