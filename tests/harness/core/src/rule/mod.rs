@@ -40,11 +40,21 @@ pub struct Rule {
     source: &'static str,
     owners: &'static [&'static str],
     by_action: bool,
-    /// For a precaution, the stage that teaches it.
-    precaution_of: Option<&'static str>,
-    is_advisory: bool,
+    kind: Kind,
     subjects: &'static [Subject],
     symptom: Option<Symptom>,
+}
+
+/// Where a violation is only a warning, apart from the tests that do not own its rule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    Ordinary,
+    /// See [`Rule::precaution`].
+    Precaution,
+    /// A precaution that only the stage about snapshots teaches.
+    SnapshotPrecaution,
+    /// Raft does not require the rule, so a violation is a warning in every test.
+    Advisory,
 }
 
 impl Rule {
@@ -55,8 +65,7 @@ impl Rule {
             source,
             owners: &[],
             by_action: false,
-            precaution_of: None,
-            is_advisory: false,
+            kind: Kind::Ordinary,
             subjects: &[],
             symptom: None,
         }
@@ -100,32 +109,35 @@ impl Rule {
     /// Marks a rule about what is on disk, whose violation does harm only if the server then crashes. The tests with
     /// `precautions = "warn"` report it as a warning, and continue.
     pub const fn precaution(self) -> Rule {
-        self.precaution_of("2c")
+        self.of_kind(Kind::Precaution)
     }
 
-    const fn precaution_of(self, stage: &'static str) -> Rule {
-        Rule { precaution_of: Some(stage), ..self }
-    }
-
-    /// Marks a rule that Raft does not require. A violation is a warning in every test.
-    const fn advisory(self) -> Rule {
-        Rule { is_advisory: true, ..self }
+    const fn of_kind(self, kind: Kind) -> Rule {
+        Rule { kind, ..self }
     }
 
     /// The test that deducts points for the rule in `lab`, or the stage that teaches a precaution.
     pub(crate) fn charged_by(self, lab: &str) -> Option<&'static str> {
         let owner = self.owners.iter().find(|owner| owner.starts_with(lab)).or(self.owners.first());
-        owner.copied().or(self.precaution_of)
+        owner.copied().or(match self.kind {
+            Kind::Precaution => Some("2c"),
+            Kind::SnapshotPrecaution => Some("2d"),
+            Kind::Ordinary | Kind::Advisory => None,
+        })
     }
 
     /// True for a [precaution](Rule::precaution).
     pub const fn is_precaution(self) -> bool {
-        self.precaution_of.is_some()
+        matches!(self.kind, Kind::Precaution | Kind::SnapshotPrecaution)
     }
 
     /// True if a run continues after violating it, in a test in which precautions do or do not only warn.
     pub const fn is_tolerated(self, precautions_warn: bool) -> bool {
-        if self.is_precaution() { precautions_warn } else { self.is_advisory || !self.owners.is_empty() }
+        match self.kind {
+            Kind::Ordinary => !self.owners.is_empty(),
+            Kind::Precaution | Kind::SnapshotPrecaution => precautions_warn,
+            Kind::Advisory => true,
+        }
     }
 
     /// The IDs of the tests that own the rule; empty if it applies to every test alike.

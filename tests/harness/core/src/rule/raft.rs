@@ -3,7 +3,7 @@
 use labtrace::Symptom;
 
 use super::{
-    COMMITS, DELIVERY, ELECTIONS, FOLLOWING, LOGS, PROGRESS, REPLICATION, RESTRICTION, Rule, SAVES,
+    COMMITS, DELIVERY, ELECTIONS, FOLLOWING, Kind, LOGS, PROGRESS, REPLICATION, RESTRICTION, Rule, SAVES,
     SNAPSHOTS, TERMS, TIMERS, VOTING, contract, liveness, performance, safety,
 };
 
@@ -135,7 +135,7 @@ pub const STABLE_WITH_DEAD_PEERS: Rule =
         .about(TIMERS);
 pub const WAITS_AFTER_STEPPING_DOWN: Rule =
     performance("a leader that steps down gives its successor time before it starts an election", "")
-        .advisory()
+        .of_kind(Kind::Advisory)
         .about(TIMERS);
 pub const HEARTBEAT_HOLDS_OFF: Rule =
     liveness("a server that hears from its leader does not start an election", "Raft 5.2").about(TIMERS);
@@ -438,11 +438,11 @@ pub const OWN_INDEXES: Rule =
     safety("every entry is stored at its own index", "Raft 5.3, 7").about(SNAPSHOTS);
 pub const NO_HOLE: Rule =
     safety("the snapshot and the log together cover every entry, with no gap", "Raft 7")
-        .precaution_of("2d")
+        .of_kind(Kind::SnapshotPrecaution)
         .about(SNAPSHOTS);
 pub const SNAPSHOT_SAVED_WITH_INDEX: Rule =
     safety("a server saves a snapshot together with its index", "contract of `save_with_snapshot`")
-        .precaution_of("2d")
+        .of_kind(Kind::SnapshotPrecaution)
         .about(SNAPSHOTS);
 pub const SNAPSHOT_TERM: Rule =
     safety("a snapshot carries the term of the last entry it covers", "Raft 7, Figure 13").about(SNAPSHOTS);

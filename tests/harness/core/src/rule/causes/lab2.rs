@@ -4,7 +4,7 @@ use super::cause::Cause;
 
 pub(super) const CAUSES: &[Cause] = causes! {
     "2a" {
-        ONE_VOTE: "`voted_for` is not set, is not checked, or is cleared without a term change";
+        ONE_VOTE, VOTE_STAYS_SAVED: "`voted_for` is not set, is not checked, or is cleared without a term change";
         ONE_LEADER, MAJORITY_OF_VOTES, VOTE_COUNTS_IN_ITS_TERM:
             "votes from a previous term are counted, the quorum size is wrong, or a thread read the term too late";
         ONE_LEADER: "votes are miscounted, or `get_state` releases the lock between reading the term and the role";
@@ -64,7 +64,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         EACH_COMMITTED_SOON: "after a reply, the leader does not check for commands that arrived in the meantime";
         LEADER_COMMIT_NEVER_FALLS: "a request that ends early lowers `commit_index`, or a new leader resets it";
         IDLE_CATCH_UP: "the leader does not backtrack when a heartbeat is rejected";
-        IDLE_TRAFFIC: "a late reply has lowered `next_index`, and a success does not raise it again";
+        IDLE_TRAFFIC, COMMANDS_REACH_FOLLOWER: "a late reply has lowered `next_index`, and a success does not raise it again";
         NO_POLLING: "a loop busy-waits; use a condition variable";
         NO_PANIC: "the leader backtracked below index 1, or indexed past the end of a log";
     }
@@ -95,7 +95,7 @@ pub(super) const CAUSES: &[Cause] = causes! {
         LOG_IS_CUT:
             "the server ignores its service's snapshots, for example after a restart or after installing one";
         HEARTBEATS_DURING_SNAPSHOT: "the leader sends no heartbeats while a snapshot is in flight";
-        NO_HOLE: "the state and the snapshot are saved separately, or were captured at different times";
+        NO_HOLE, SNAPSHOT_SAVED_WITH_INDEX: "the state and the snapshot are saved separately, or were captured at different times";
         NO_HOLE: "a save overwrote the snapshot with empty bytes, or `snapshot` calls `save`";
         SNAPSHOT_TERM:
             "the current term was used instead of the term of entry 10; look the term up before you compact";
