@@ -124,8 +124,10 @@ fn every_rule_has_a_row_and_every_marker_names_a_rule() {
 /// `cargo lab bugs` verifies the headers.
 #[test]
 fn every_rule_is_violated_by_a_bug() {
-    let patches = sources("staff/bugs", "patch").concat();
-    let headers = patches.lines().filter_map(|line| line.strip_prefix("violates: "));
+    let [bugs, variants] = ["staff/bugs", "staff/variants"].map(|folder| sources(folder, "patch").concat());
+    // No bug can violate a rule that only ever warns.
+    let warnings = variants.lines().filter_map(|line| line.strip_prefix("warns: "));
+    let headers = bugs.lines().filter_map(|line| line.strip_prefix("violates: ")).chain(warnings);
     let violated = BTreeSet::from_iter(headers.flat_map(str::split_whitespace));
     let rules = definitions::all().iter().filter(|(_, rule)| !rule.text.is_empty());
     let defined = BTreeSet::from_iter(rules.map(|(name, _)| name.as_str()));

@@ -146,7 +146,7 @@ pub(super) fn command(text: &str) -> Command {
     Command(bytes(text))
 }
 
-fn entries(log: Log<'_>) -> Vec<Entry> {
+pub(super) fn entries(log: Log<'_>) -> Vec<Entry> {
     log.iter().map(|&(term, text)| Entry { term, command: command(text) }).collect()
 }
 

@@ -3,7 +3,7 @@
 use harness_core::{Scope, rule};
 use labraft::{ApplyMsg, Index, InstallSnapshotArgs, PersistentState, Term};
 
-use super::run::{Run, bytes, server};
+use super::run::{Run, bytes, entries, server};
 use crate::checks::RaftEvent;
 use crate::entry_id::entry_id;
 use crate::message::RaftRequest;
@@ -39,8 +39,8 @@ fn a_compacted_log_without_its_snapshot() {
 #[test]
 fn a_snapshot_that_is_saved_before_its_index() {
     let save = |run: Run, index, snapshot: Option<&str>| {
-        let last_included = entry_id(index, index as Term);
-        let state = &PersistentState { current_term: 1, last_included, ..Default::default() };
+        let (last_included, log) = (entry_id(index, index as Term), entries(&[(1, "a")][index..]));
+        let state = &PersistentState { current_term: 1, last_included, log, ..Default::default() };
         run.event(RaftEvent::Saved { by: server(0), state, kept: 0, snapshot: snapshot.map(bytes).as_ref() })
     };
     let seen = "saved the snapshot up to entry 1 with `last_included` 0";

@@ -9,8 +9,9 @@ use labraft::{EntryId, ServerId};
 use labrpc::NodeId;
 
 use super::change::MANY;
+use super::clients::{Access, Clients};
+use super::rotation::{re_elections, suspensions};
 use super::round::{DELIVERY, PATIENCE};
-use super::{Access, Clients, re_elections, suspensions};
 use crate::cluster::Cluster;
 use crate::server::Read;
 

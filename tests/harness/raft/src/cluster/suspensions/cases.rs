@@ -5,14 +5,15 @@ use std::fmt::{self, Display, Formatter};
 use labraft::{AppendEntriesArgs, InstallSnapshotArgs, RequestVoteArgs};
 use labrpc::{Leg, Request};
 
-use super::ATTEMPTS;
-
 pub(super) const VOTE: &str = RequestVoteArgs::KIND;
 pub(super) const APPEND: &str = AppendEntriesArgs::KIND;
 pub(super) const SNAPSHOT: &str = InstallSnapshotArgs::KIND;
 
 /// The number of threads that are suspended across each change. Few designs unlock at more places.
 const PLACES: usize = 16;
+
+/// How often a case is set up, if the elections do not go as planned.
+const ATTEMPTS: usize = 3;
 
 /// What a cluster supports.
 pub(super) struct Features {

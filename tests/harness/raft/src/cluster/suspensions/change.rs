@@ -8,8 +8,8 @@ use std::time::Duration;
 use labraft::ServerId;
 use labrpc::{Effect, Kinds, Leg, LinkRule, LinkRuleId, Links};
 
-use super::Clients;
 use super::cases::{APPEND, Change, Interim, SNAPSHOT, Suspended};
+use super::clients::Clients;
 use super::round::{LOSE, PATIENCE, Round};
 
 /// Longer than the time after which a caller might be tempted to give up, or a server to forget.

@@ -8,8 +8,8 @@ use labraft::{EntryId, ServerId};
 use labrpc::{Effect, Kinds, Leg, LinkRule, LinkRuleId, Links};
 
 use super::cases::{APPEND, Case, Change, Suspended};
+use super::clients::{Access, Clients};
 use super::unlocks::Unlocks;
-use super::{Access, Clients};
 use crate::cluster::Cluster;
 
 pub(super) const LOSE: Effect = Effect::Lose(1.0);

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use labrpc::{Effect, Kinds, Leg, LinkRule, LinkRuleId, Links};
 
-use super::Clients;
 use super::cases::{APPEND, Change, SNAPSHOT, Suspended, VOTE};
 use super::change::OUTAGE;
+use super::clients::Clients;
 use super::round::{LOSE, PATIENCE, Round};
 use super::unlocks::Target;
 
