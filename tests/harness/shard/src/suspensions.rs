@@ -1,9 +1,9 @@
-//! The clients of lab 4 for [`harness_raft::suspensions`].
+//! The clients of lab 4 for [`harness_raft::suspend_across_changes`].
 
 use std::ops::DerefMut;
 use std::time::Duration;
 
-use harness_raft::{Access, Clients, Cluster, re_elections, suspensions};
+use harness_raft::{Access, Clients, Cluster, re_elections, suspend_across_changes};
 use labcheck::KvInput;
 use labraft::ServerId;
 use labrpc::{Effect, Leg, NodeId, Request};
@@ -110,6 +110,6 @@ impl ShardCluster {
     pub fn suspensions(&mut self) {
         self.heal();
         self.move_to(ORIGINAL);
-        suspensions(&mut Pool { store: self, group: X, clients: Vec::new(), change: None });
+        suspend_across_changes(&mut Pool { store: self, group: X, clients: Vec::new(), change: None });
     }
 }

@@ -1,8 +1,8 @@
-//! The clients of lab 3 for [`harness_raft::suspensions`].
+//! The clients of lab 3 for [`harness_raft::suspend_across_changes`].
 
 use std::ops::DerefMut;
 
-use harness_raft::{Access, Clients, Cluster, re_elections, suspensions};
+use harness_raft::{Access, Clients, Cluster, re_elections, suspend_across_changes};
 use labkv::{GetArgs, PutAppendArgs};
 use labraft::ServerId;
 use labrpc::{NodeId, Request};
@@ -61,7 +61,7 @@ impl KvCluster {
     /// Like [`KvCluster::re_elections`], and then suspends requests, replies and threads across depositions, snapshots
     /// and outages.
     pub fn suspensions(&mut self) {
-        suspensions(&mut self.pool());
+        suspend_across_changes(&mut self.pool());
     }
 
     fn pool(&mut self) -> Pool<'_> {

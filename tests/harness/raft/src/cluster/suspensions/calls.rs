@@ -10,7 +10,7 @@ use labrpc::NodeId;
 
 use super::change::MANY;
 use super::clients::{Access, Clients};
-use super::rotation::{re_elections, suspensions};
+use super::rotation::{re_elections, suspend_across_changes};
 use super::round::{DELIVERY, PATIENCE};
 use crate::cluster::Cluster;
 use crate::server::Read;
@@ -92,7 +92,7 @@ impl Cluster {
             self.recover();
             self.add_all_servers();
         }
-        suspensions(&mut Calls::new(self, with_reads));
+        suspend_across_changes(&mut Calls::new(self, with_reads));
     }
 
     fn add_all_servers(&mut self) {

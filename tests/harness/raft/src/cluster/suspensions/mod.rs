@@ -15,4 +15,4 @@ mod suspend;
 mod unlocks;
 
 pub use self::clients::{Access, Clients};
-pub use self::rotation::{re_elections, suspensions};
+pub use self::rotation::{re_elections, suspend_across_changes};

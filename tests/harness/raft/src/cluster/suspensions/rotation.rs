@@ -16,7 +16,7 @@ pub fn re_elections(clients: &mut impl Clients) {
 }
 
 /// Like [`re_elections`], and then pairs each kind of message, and each place where a thread unlocks, with each change.
-pub fn suspensions(clients: &mut impl Clients) {
+pub fn suspend_across_changes(clients: &mut impl Clients) {
     if let Some(features) = prepare(clients) {
         // The re-elections also reveal most of the places.
         let unlocks = Unlocks::follow(clients.cluster().context());
