@@ -53,8 +53,8 @@ pub(crate) fn check_traffic(
     }
 }
 
-/// Before a violation above is reported, tells a follower that waits for the next command from one that stays behind for good. The
-/// services must take no snapshots meanwhile, because a newer snapshot can bring a follower up to date by accident.
+/// Distinguishes a follower that only waits for the next command, which earns a warning above, from one that stays
+/// behind for good. The services must take no snapshots meanwhile, because a newer one can rescue it by accident.
 ///
 /// `submit` gives the leader a command, and returns `None` if it is deposed. `lacking` returns a follower that lacks
 /// an entry.

@@ -75,7 +75,9 @@ impl Cluster {
         self.wait_until_fault_free();
         if let Err(violation) = self.watch_idle_leader() {
             let at = self.now();
-            self.check_commands_arrive();
+            if self.context().tolerates(violation.rule) {
+                self.check_commands_arrive();
+            }
             self.context().report(Violation { at, ..violation });
         }
     }

@@ -123,7 +123,9 @@ impl Model {
             && self.leads() == Some(term)
         {
             let at = self.world().now();
-            self.check_commands_arrive();
+            if self.context.tolerates(violation.rule) {
+                self.check_commands_arrive();
+            }
             self.context.report(Violation { at, ..violation });
         }
     }
