@@ -88,7 +88,7 @@ impl<C: Clients> Round<'_, C> {
         rules
     }
 
-    /// Lets the follower stand for election until it wins or `is_enough`. The round continues with whoever then leads.
+    /// Lets the follower campaign until it wins or `is_enough`. The round continues with the resulting leader.
     fn elect_follower(&mut self, is_enough: impl Fn(&mut Self) -> bool) {
         let candidate = self.follower;
         let rules = self.clients.cluster().favour(&[candidate]);
