@@ -2,16 +2,18 @@
 
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use crate::event::{EventKind, Payload, WITHOUT_SNAPSHOT};
 use crate::groups::PLAIN;
 use crate::outline::{Entries, Outline};
 use crate::trace::Trace;
 
 /// The length at which a line is truncated. The trace has the full text.
-const LINE_MAX: usize = 110;
+pub(crate) const LINE_MAX: usize = 110;
 
 /// A line of a report: when, who, and what.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Line {
     /// Virtual time.
     pub at: Duration,
@@ -32,29 +34,17 @@ impl Line {
     }
 }
 
-/// Aligns lines in columns. Marked lines are prefixed with `>`.
-pub fn in_columns(lines: &[Line]) -> Vec<String> {
-    let width = lines.iter().map(|line| line.who.len()).max().unwrap_or(0);
-    let digits = lines.iter().map(|line| seconds(line.at).len()).max().unwrap_or(0);
-    let has_marks = lines.iter().any(|line| line.is_marked);
-    let one = |Line { at, who, what, end, is_marked }: &Line| {
-        let mark = match (has_marks, is_marked) {
-            (true, true) => "> ",
-            (true, false) => "  ",
-            (false, _) => "",
-        };
-        cut(format!("{mark}{:>digits$}  {who:<width$}  {what}", seconds(*at)), end)
-    };
-    lines.iter().map(one).collect()
-}
-
 /// Appends `end` to a line, truncating the line if the result would be too long.
 pub fn cut(line: String, end: &str) -> String {
-    let room = LINE_MAX - end.len();
+    cut_to(line, end, LINE_MAX)
+}
+
+pub(crate) fn cut_to(line: String, end: &str, limit: usize) -> String {
+    let room = limit.saturating_sub(end.len());
     if line.chars().count() <= room {
         return line + end;
     }
-    let kept: String = line.chars().take(room - 2).collect();
+    let kept: String = line.chars().take(room.saturating_sub(2)).collect();
     format!("{kept}..{end}")
 }
 

@@ -82,7 +82,7 @@ impl Execution {
     pub(super) fn of(trace: &Trace, mut paths: Paths) -> Option<Execution> {
         let recorded = Some(&trace.execution).filter(|execution| !execution.files.is_empty())?;
         let handled =
-            recorded.activations.iter().filter_map(|one| Some((trace.place_of(one.cause)?, one.id)));
+            recorded.activations.iter().filter_map(|one| Some((trace.index_of(one.cause)?, one.id)));
         let produced =
             (0..trace.events.len()).filter_map(|place| Some((place, trace.origin(place).activation?)));
         let (mut event, mut path, mut last) = (Vec::new(), Vec::new(), 0);

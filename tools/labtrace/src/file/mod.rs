@@ -38,7 +38,8 @@
 //! Only a run with groups has `groups`, `stays` and `shard_story`. In such a run, votes and partition bits (`what` 7)
 //! identify servers by their index within the group.
 //!
-//! `variables.rs` describes the optional `sources` and `variables`, and `execution.rs` the optional `execution`.
+//! `variables.rs` describes the optional `sources` and `variables`, and `execution.rs` the optional `execution`. The optional
+//! `report` has the sections from which `verdict.report` was rendered; see `report/mod.rs`.
 //!
 //! A reader must reject an unknown `version`.
 
@@ -66,6 +67,7 @@ use self::string_table::StringTable;
 use self::variables::{Sources, Variables};
 use crate::execution::function_at;
 use crate::groups::Group;
+use crate::report::Report;
 use crate::row::Row;
 use crate::shards::ShardOwnership;
 use crate::trace::{Linearization, Trace};
@@ -115,6 +117,10 @@ pub struct TraceFile {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Diagnosis>,
+    /// The verdict's report as data. Older traces have only its text.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub report: Option<Report>,
 }
 
 /// What the violated rule and its check say about a failure.
@@ -241,6 +247,7 @@ impl TraceFile {
             variables,
             execution: Execution::of(trace, paths),
             diagnosis: None,
+            report: None,
         }
     }
 

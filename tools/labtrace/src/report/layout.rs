@@ -1,0 +1,267 @@
+//! Lays a report out as text, for any width.
+
+use std::fmt::{self, Display, Formatter};
+
+use super::wrap::{LongWords, wrap_line};
+use super::{Detail, Heading, Level, Report, Row, Section, SectionKind, Source};
+use crate::describe::{LINE_MAX, Line, cut_to, seconds};
+use crate::execution::split;
+
+/// The width of a stored report, and the column at which source locations end.
+const USUAL_WIDTH: usize = 80;
+
+/// The indentation of a section's label, and of its rows.
+const LABEL_INDENT: usize = 2;
+const ROW_INDENT: usize = 4;
+
+/// Where the text goes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Layout {
+    /// A file or a pipe. Prose wraps at 80 columns. Rows, commands and paths stay whole, for `grep` and for copying.
+    File,
+    /// A terminal with this many columns, which no line exceeds.
+    Terminal(usize),
+}
+
+impl Report {
+    /// The report as text.
+    pub fn render(&self, layout: Layout) -> String {
+        let mut page = Page { layout, margin: 0, lines: Vec::new() };
+        if let Some(Heading { test, seed, at, class }) = &self.heading {
+            page.row("", &format!("FAIL {test}  seed {seed}  t={}s  ({class})", seconds(*at)), LABEL_INDENT);
+        }
+        for section in &self.sections {
+            page.margin = if self.heading.is_none() && section.kind == SectionKind::Observed {
+                0
+            } else {
+                LABEL_INDENT
+            };
+            page.section(section);
+        }
+        page.lines.iter().flat_map(|line| [line, "\n"]).collect()
+    }
+}
+
+impl Display for Report {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.render(Layout::File))
+    }
+}
+
+/// The lines of a section's rows in a file, without their indentation. Released methods return these.
+pub(crate) fn lines_of(rows: &[Row]) -> Vec<String> {
+    let mut page = Page { layout: Layout::File, margin: ROW_INDENT, lines: Vec::new() };
+    page.rows(rows, 0);
+    page.lines.iter().map(|line| line.get(ROW_INDENT..).unwrap_or_default().into()).collect()
+}
+
+/// Aligns lines in columns. Marked lines are prefixed with `>`.
+pub fn in_columns(lines: &[Line]) -> Vec<String> {
+    lines_of(&Vec::from_iter(lines.iter().map(|line| Row::Event { index: None, line: line.clone() })))
+}
+
+/// Fits text that is already aligned, such as a help screen, to `width` columns.
+pub fn fit_text(text: &str, width: usize) -> String {
+    Report::from_text(text).render(Layout::Terminal(width))
+}
+
+fn label(kind: SectionKind) -> &'static str {
+    match kind {
+        SectionKind::Observed => "",
+        SectionKind::Checked => "checked",
+        SectionKind::Expected => "expected",
+        SectionKind::Setup => "setup",
+        SectionKind::Warning => "warning",
+        SectionKind::Threads => "threads",
+        SectionKind::Time => "time",
+        SectionKind::WakeUp => "wake-up",
+        SectionKind::Faults => "faults",
+        SectionKind::Steps => "steps",
+        SectionKind::Stalled => "stalled",
+        SectionKind::Events => "events",
+        SectionKind::Compare => "compare",
+        SectionKind::Shards => "shards",
+        SectionKind::Groups => "groups",
+        SectionKind::Servers => "servers",
+        SectionKind::Note => "note",
+        SectionKind::Replay => "replay",
+        SectionKind::Debug => "debug",
+    }
+}
+
+fn length(text: &str) -> usize {
+    text.chars().count()
+}
+
+/// The lines so far.
+struct Page {
+    layout: Layout,
+    /// The indentation of the next lines.
+    margin: usize,
+    lines: Vec<String>,
+}
+
+impl Page {
+    /// The columns that are left beside the margin.
+    fn room(&self) -> usize {
+        match self.layout {
+            Layout::File => USUAL_WIDTH - self.margin,
+            Layout::Terminal(width) => width.saturating_sub(self.margin),
+        }
+    }
+
+    fn push(&mut self, line: &str) {
+        self.lines.push(format!("{:1$}{line}", "", self.margin).trim_end().into());
+    }
+
+    /// Wraps `text` after `start`. Further lines are indented by `hang`, unless that leaves too little room.
+    fn prose(&mut self, start: &str, text: &str, hang: usize) {
+        let room = self.room();
+        if length(start) > room / 2 && length(start) + length(text) > room && self.layout != Layout::File {
+            return self.prose("", &format!("{start}{text}"), hang.min(room / 4));
+        }
+        let long_words = if self.layout == Layout::File { LongWords::Overflow } else { LongWords::Break };
+        let widths = [room.saturating_sub(length(start)), room.saturating_sub(hang)];
+        for (number, piece) in wrap_line(text, widths, long_words).into_iter().enumerate() {
+            self.push(&if number == 0 { format!("{start}{piece}") } else { format!("{:hang$}{piece}", "") });
+        }
+    }
+
+    /// Like [`Page::prose`], but a file gets one line.
+    fn row(&mut self, start: &str, text: &str, hang: usize) {
+        match self.layout {
+            Layout::File => self.push(&format!("{start}{text}")),
+            Layout::Terminal(_) => self.prose(start, text, hang),
+        }
+    }
+
+    /// A row whose text is truncated, apart from its `end`, if it is very long.
+    fn limited_row(&mut self, start: &str, text: &str, end: &str) {
+        let limit = LINE_MAX.max(self.room()).saturating_sub(length(start));
+        self.row(start, &cut_to(text.into(), end, limit), length(start));
+    }
+
+    fn section(&mut self, Section { kind, title, rows }: &Section) {
+        if *kind != SectionKind::Observed {
+            let start = format!("{:<10}", label(*kind));
+            match rows.is_empty() && !kind.is_command() {
+                true => self.prose(&start, title, start.len()),
+                false => self.row(&start, title, start.len()),
+            }
+            self.margin = ROW_INDENT;
+        }
+        self.rows(rows, if *kind == SectionKind::Steps { 4 } else { 2 });
+    }
+
+    /// `digits` is the width of a step's number.
+    fn rows(&mut self, rows: &[Row], digits: usize) {
+        let events = EventColumns::of(rows);
+        for row in rows {
+            match row {
+                Row::Sentence { indent, text } => self.prose(&" ".repeat(*indent), text, indent + 2),
+                Row::Preformatted(line) => {
+                    let (start, text) = line.split_at(last_column(line));
+                    self.row(start, text, length(start).max(2));
+                }
+                Row::Step { number, text } => self.prose(&format!("{number:>digits$}  "), text, digits + 2),
+                Row::Event { line, .. } => self.limited_row(&events.start(line), &line.what, &line.end),
+                Row::Change { text, source } => {
+                    self.located(indentation(Level::Nested), text, source.as_ref())
+                }
+                Row::Detail(Detail { level, columns, text, source, .. }) => {
+                    let cells = columns.iter().flat_map(|cell| [cell, "  "]);
+                    let start = String::from_iter([indentation(*level)].into_iter().chain(cells));
+                    match columns.is_empty() {
+                        true => self.located(&start, text, source.as_ref()),
+                        false => self.limited_row(&start, text, ""),
+                    }
+                }
+                Row::Table(rows) => self.table(rows),
+                Row::Servers(table) => table.lines(self.room()).iter().for_each(|line| self.row("", line, 4)),
+            }
+        }
+    }
+
+    /// A row with its source right-aligned: on the same line, if both fit.
+    fn located(&mut self, start: &str, text: &str, source: Option<&Source>) {
+        let Some(source) = source.map(Source::to_string) else {
+            return self.row(start, text, length(start) + 2);
+        };
+        let (right, used) = (self.room().min(USUAL_WIDTH - self.margin), length(start) + length(text) + 2);
+        if used + length(&source) <= self.room() {
+            return self.push(&format!("{start}{text}  {source:>0$}", right.saturating_sub(used)));
+        }
+        self.row(start, text, length(start) + 2);
+        self.row("", &format!("{source:>right$}"), 2);
+    }
+
+    fn table(&mut self, rows: &[Vec<String>]) {
+        let width =
+            |column| rows.iter().filter_map(|row| row.get(column)).map(|cell: &String| length(cell)).max();
+        for (last, cells) in rows.iter().filter_map(|row| row.split_last()) {
+            let padded = |(column, cell)| format!("{cell:0$}  ", width(column).unwrap_or(0));
+            self.limited_row(&String::from_iter(cells.iter().enumerate().map(padded)), last, "");
+        }
+    }
+}
+
+fn indentation(level: Level) -> &'static str {
+    match level {
+        Level::Top => "",
+        Level::Continuation => "  ",
+        Level::Nested => "      ",
+    }
+}
+
+/// The offset of the last column that begins near the start of an aligned line, or 0.
+///
+/// Only spaces reveal it, because the reports of old traces, and the released `Timeline::lines`, are plain text.
+fn last_column(line: &str) -> usize {
+    const OFFSET_MAX: usize = 24;
+    let bytes = line.as_bytes();
+    let is_column = |&at: &usize| bytes[at] != b' ' && bytes[at - 2..at] == *b"  ";
+    (2..bytes.len().min(OFFSET_MAX)).rev().find(is_column).unwrap_or(0)
+}
+
+/// The widths of the columns that a section's events share.
+struct EventColumns {
+    has_marks: bool,
+    time: usize,
+    who: usize,
+}
+
+impl EventColumns {
+    fn of(rows: &[Row]) -> EventColumns {
+        let mut columns = EventColumns { has_marks: false, time: 0, who: 0 };
+        for row in rows {
+            let Row::Event { line, .. } = row else { continue };
+            columns.has_marks |= line.is_marked;
+            columns.time = columns.time.max(seconds(line.at).len());
+            columns.who = columns.who.max(line.who.len());
+        }
+        columns
+    }
+
+    /// Everything before an event's description.
+    fn start(&self, line: &Line) -> String {
+        let mark = match (self.has_marks, line.is_marked) {
+            (true, true) => "> ",
+            (true, false) => "  ",
+            (false, _) => "",
+        };
+        format!("{mark}{:>2$}  {:<3$}  ", seconds(line.at), line.who, self.time, self.who)
+    }
+}
+
+/// Such as `store, labraft/src/raft.rs:280 or 279`.
+impl Display for Source {
+    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+        f.write_str(if self.is_borrow { "via " } else { "" })?;
+        self.function.iter().try_for_each(|function| write!(f, "{function}, "))?;
+        f.write_str(&self.location)?;
+        self.alternatives.iter().try_for_each(|other| match (split(other), split(&self.location)) {
+            (Some((file, number)), Some((own, _))) if file == own => write!(f, " or {number}"),
+            _ => write!(f, " or {}", other.rsplit('/').next().unwrap_or_default()),
+        })
+    }
+}

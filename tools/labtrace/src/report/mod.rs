@@ -1,0 +1,230 @@
+//! A failure report as data. The analyses and the harness build it, and only `layout` turns it into text.
+
+mod layout;
+mod server_table;
+mod wrap;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+pub(crate) use self::layout::lines_of;
+pub use self::layout::{Layout, fit_text, in_columns};
+pub use self::wrap::wrap;
+use crate::describe::Line;
+use crate::event::Index;
+
+/// A failure report.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Report {
+    /// `None` for a report that exists only as text.
+    pub heading: Option<Heading>,
+    /// The ID of the violated rule; `None` for a course's own rule.
+    pub rule: Option<String>,
+    pub sections: Vec<Section>,
+}
+
+/// Identifies the failed run.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Heading {
+    pub test: String,
+    pub seed: u64,
+    pub at: Duration,
+    /// The kind of failure, such as `safety`.
+    pub class: String,
+}
+
+/// A part of a report.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Section {
+    pub kind: SectionKind,
+    /// The text beside the label. In a section without rows, it is the whole content.
+    pub title: String,
+    pub rows: Vec<Row>,
+}
+
+/// What a section is about. The variants are in the usual order of a report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SectionKind {
+    /// What happened. It has no label or title.
+    Observed,
+    Checked,
+    Expected,
+    Setup,
+    Warning,
+    Threads,
+    Time,
+    WakeUp,
+    Faults,
+    Steps,
+    Stalled,
+    Events,
+    Compare,
+    Shards,
+    Groups,
+    Servers,
+    Note,
+    Replay,
+    Debug,
+}
+
+/// The content of a section.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Row {
+    /// Prose, which is wrapped.
+    Sentence {
+        indent: usize,
+        text: String,
+    },
+    /// A line that a released type carries as text, already aligned with its neighbours.
+    Preformatted(String),
+    /// A fault of a storm, or a step of a model-based test.
+    Step {
+        number: usize,
+        text: String,
+    },
+    /// An event, with its index in the trace, or a thread that changed a variable.
+    Event {
+        index: Option<usize>,
+        line: Line,
+    },
+    /// A change to a variable, below the event or the thread that made it.
+    Change {
+        text: String,
+        source: Option<Source>,
+    },
+    /// Any other fact.
+    Detail(Detail),
+    /// Rows of cells, aligned in columns.
+    Table(Vec<Vec<String>>),
+    Servers(ServerTable),
+}
+
+/// A fact about a thread or an event.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Detail {
+    pub level: Level,
+    /// The node that it is about, if it is about one.
+    pub node: Option<usize>,
+    /// Short cells before the text, such as a time.
+    pub columns: Vec<String>,
+    pub text: String,
+    pub source: Option<Source>,
+}
+
+/// How a [`Detail`] relates to the row above it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Level {
+    #[default]
+    Top,
+    /// It continues another detail.
+    Continuation,
+    /// It belongs to an event or a stall.
+    Nested,
+}
+
+/// A line of the student's code.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Source {
+    /// `path:line`.
+    pub location: String,
+    pub function: Option<String>,
+    /// The locations of other statements that may have made the same change.
+    pub alternatives: Vec<String>,
+    /// True if the line only borrowed the state, and the statement that changed it is unknown.
+    pub is_borrow: bool,
+}
+
+/// The state of the servers. A cell is `?` if the run has not revealed its value.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct ServerTable {
+    /// The heading of the logs. Without it, the table has only the columns that elections need.
+    pub log_title: Option<String>,
+    /// The highest term in any log.
+    pub highest_term: u64,
+    pub rows: Vec<ServerRow>,
+}
+
+/// A server, or the disk of the server above.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct ServerRow {
+    /// Empty for a disk.
+    pub name: String,
+    pub term: String,
+    pub role: String,
+    pub vote: String,
+    pub commit: String,
+    pub applied: String,
+    pub last_index: Index,
+    /// The cells of the log, by index, as far as the widest layout shows them.
+    pub log: BTreeMap<Index, String>,
+}
+
+impl Report {
+    /// A report that has no structure: an old trace's, or that of a process that died.
+    pub fn from_text(text: &str) -> Report {
+        let rows = text.lines().map(|line| Row::Preformatted(line.into())).collect();
+        Report { sections: vec![Section::new(SectionKind::Observed, "", rows)], ..Report::default() }
+    }
+
+    /// Appends a section that consists of one sentence or command.
+    pub fn add(&mut self, kind: SectionKind, text: impl Into<String>) {
+        self.sections.push(Section::new(kind, text, Vec::new()));
+    }
+
+    /// The first section of this kind.
+    pub fn section(&self, kind: SectionKind) -> Option<&Section> {
+        self.sections.iter().find(|section| section.kind == kind)
+    }
+}
+
+impl Section {
+    pub fn new(kind: SectionKind, title: impl Into<String>, rows: Vec<Row>) -> Section {
+        Section { kind, title: title.into(), rows }
+    }
+}
+
+impl SectionKind {
+    /// True if the section's title is a command line.
+    pub fn is_command(self) -> bool {
+        matches!(self, SectionKind::Replay | SectionKind::Debug)
+    }
+}
+
+impl Row {
+    /// The line of the student's code that the row names.
+    pub fn source(&self) -> Option<&Source> {
+        match self {
+            Row::Change { source, .. } | Row::Detail(Detail { source, .. }) => source.as_ref(),
+            _ => None,
+        }
+    }
+}
+
+impl Detail {
+    pub fn new(level: Level, text: impl Into<String>) -> Detail {
+        Detail { level, text: text.into(), ..Detail::default() }
+    }
+
+    pub(crate) fn about(self, node: usize) -> Detail {
+        Detail { node: Some(node), ..self }
+    }
+
+    pub fn after<const N: usize>(self, columns: [&str; N]) -> Detail {
+        Detail { columns: columns.map(String::from).into(), ..self }
+    }
+
+    pub(crate) fn at(self, source: Source) -> Detail {
+        Detail { source: Some(source), ..self }
+    }
+}
+
+impl From<Detail> for Row {
+    fn from(detail: Detail) -> Row {
+        Row::Detail(detail)
+    }
+}
