@@ -10,6 +10,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::describe::Line;
+
 /// `path:line` in the student's code.
 pub type Location = Arc<str>;
 
@@ -151,6 +153,15 @@ pub struct Involvement {
     pub thread: usize,
 }
 
+/// A spurious wake-up with which a rerun got past a timeout.
+#[derive(Clone, Debug)]
+pub(crate) struct SpuriousWakeUp {
+    pub(crate) thread: usize,
+    pub(crate) at: Duration,
+    /// The first event that it led to.
+    pub(crate) effect: Line,
+}
+
 /// The path and the line number of a location.
 pub fn split(location: &str) -> Option<(&str, usize)> {
     let (path, line) = location.rsplit_once(':')?;
@@ -201,11 +212,5 @@ impl Execution {
 
     pub(crate) fn is_rafts(&self, location: &str) -> bool {
         self.files.iter().any(|file| file.is_rafts && location.starts_with(&file.path))
-    }
-
-    /// A location, after the name of its function if that is known.
-    pub(crate) fn named(&self, location: &str) -> String {
-        function_at(&self.functions, location)
-            .map_or(location.into(), |function| format!("{}, {location}", function.name))
     }
 }

@@ -4,11 +4,14 @@ mod anomalies;
 mod commands;
 mod focus;
 mod groups;
+mod layout;
+mod threads;
 mod variables;
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::analysis::{Question, Symptom};
 use crate::trace::EVENTS_MAX;
 use crate::{
     Direction, Entries, EntryId, EventKind, FailurePoint, Kind, Message, Outline, Payload, Run, Saved, Stall,
@@ -28,7 +31,7 @@ impl Script {
         Script { writer: Writer::new(Trace::new(3, false, true)), calls: 0 }
     }
 
-    fn told(self) -> Trace {
+    fn finish(self) -> Trace {
         self.writer.finish(["tester", "S0", "S1", "S2"].map(String::from).into())
     }
 
@@ -75,6 +78,19 @@ impl Script {
     }
 }
 
+fn question(ms: u64) -> Question<'static> {
+    Question {
+        group: None,
+        moment: moment(ms),
+        subjects: &[],
+        symptom: Symptom::Other,
+        is_action: true,
+        is_scripted: false,
+        source_lines: 5,
+        timeline: None,
+    }
+}
+
 fn moment(ms: u64) -> FailurePoint {
     FailurePoint {
         at: Duration::from_millis(ms),
@@ -90,7 +106,7 @@ fn only_what_can_have_led_to_a_failure_is_told_and_late_messages_where_they_arri
     let mut script = Script::new();
     script.vote(1, 1, 2, 2);
     script.vote(3, 0, 2, 100);
-    let trace = script.told();
+    let trace = script.finish();
     let told = trace.events_before(moment(100)).lines;
     let expected = [
         "  0.001000  S1 -> S2  RequestVote term 1, no entries",
@@ -116,7 +132,7 @@ fn the_chain_of_reasons_goes_back_to_what_has_none() {
     // The vote arrives, and the candidate becomes leader.
     script.writer.fate(Duration::from_millis(3), 2, (asked, asked), "", |sent| EventKind::Received { sent });
     script.store(4, 1, 1, 0, &[]);
-    let trace = script.told();
+    let trace = script.finish();
     let chain = trace.events_before(moment(5)).chain;
     let told: Vec<(u64, usize, Kind)> = chain
         .iter()
@@ -143,7 +159,7 @@ fn logs_stand_below_each_other_and_what_is_unknown_is_not_guessed() {
     // Entry 2 conflicts, so entry 3 is truncated as well.
     script.store(5, 2, 2, 1, &[1, 2]);
     script.writer.add(Duration::from_millis(9), 3, "", EventKind::Took(EntryId { index: 4, term: 2 }));
-    let servers = script.told().state_table(Duration::from_millis(9), 3);
+    let servers = script.finish().state_table(Duration::from_millis(9), 3);
     let expected = [
         "    term  role       vote  commit  applied  log 1 2 3 4",
         "S0     1  leader     S0         1        0      1 1 1",
@@ -162,7 +178,7 @@ fn a_trace_that_forgets_its_older_half_still_knows_how_the_servers_stand() {
     let call = script.send(3, 0, 2, &heartbeat);
     script.writer.request_arrived(Duration::from_millis(4), 3, call, call);
     script.store(5, 2, 2, 1, &[1, 2]);
-    let mut trace = script.told();
+    let mut trace = script.finish();
     let at = Duration::from_millis(9);
     let before = trace.state_table(at, 3);
     assert_eq!(trace.events.len(), 8);
@@ -184,7 +200,7 @@ fn a_message_is_found_when_its_arrival_finds_the_trace_full() {
     let call = script.send(0, 1, 2, &Outline::Vote { term: 1, last: NO_ENTRY });
     fill(&mut script, 1);
     script.writer.request_arrived(Duration::ZERO, 3, call, call);
-    let trace = script.told();
+    let trace = script.finish();
     let sent = trace.events.iter().find_map(|event| match event.deed {
         EventKind::Received { sent } => Some(&trace.events[sent].deed),
         _ => None,
@@ -201,7 +217,7 @@ fn two_runs_part_where_one_has_what_the_other_lacks() {
     // Timestamps are ignored.
     there.vote(1, 1, 2, 31);
     there.store(40, 1, 1, 2, &[1, 1]);
-    let (here, there) = (here.told(), there.told());
+    let (here, there) = (here.finish(), there.finish());
     let past = here.events_before(moment(5));
     let divergence = here.divergence(&there, Duration::ZERO, &past).expect("they differ");
     assert!(divergence.lines[0].ends_with("S1 -> S2  AppendEntries term 1, prev 0@0, [1@1], commit 1"));
@@ -221,7 +237,7 @@ fn a_rejection_is_recognized_by_its_wording_only_in_an_older_file() {
         let file = TraceFile::read(text).unwrap();
         file.rows().iter().filter(|row| row.is_rejection()).map(|row| row.text.into()).collect()
     };
-    let text = TraceFile::new(Run::default(), &script.told(), None).write();
+    let text = TraceFile::new(Run::default(), &script.finish(), None).write();
     assert_eq!(rejections(&text), ["no"]);
     assert_eq!(rejections(&text.replace("\"rejections\"", "\"ignored\"")), ["rejected", "refused"]);
 }
@@ -231,7 +247,7 @@ fn a_trace_file_is_read_as_it_was_written_and_nothing_else_is_read() {
     let mut script = Script::new();
     script.vote(1, 1, 2, 2);
     script.store(4, 1, 1, 0, &[1, 1]);
-    let trace = script.told();
+    let trace = script.finish();
     let run = Run { test: "2a::vote_table".into(), seed: 7, ..Run::default() };
     let verdict = Verdict { told: vec![(2, "it".into())], ..Verdict::default() };
     let file = TraceFile::new(run, &trace, Some(verdict));
@@ -272,7 +288,7 @@ fn the_stall_after_which_a_thread_acted_is_shown_rather_than_later_ones() {
             script.writer.acted(number, ms(from + 10));
         }
     }
-    let lines = script.told().stalls_before(ms(90), "tests/src");
+    let lines = script.finish().stalls_before(ms(90), "tests/src");
     let is_told = |line: &&String| !line.contains("meanwhile");
     let expected = [
         "S2  0.010000  '0' stalled for 10.0ms",
@@ -291,7 +307,7 @@ fn the_reply_to_a_heartbeat_mentions_no_entries() {
     let mut script = Script::new();
     script.store(10, 1, 0, 1, &[]);
     script.store(20, 1, 0, 1, &[1]);
-    let lines = script.told().lines().join("\n");
+    let lines = script.finish().lines().join("\n");
     assert!(lines.contains("#1 heartbeat accepted") && lines.contains("#2 entries stored"), "{lines}");
 }
 
@@ -311,7 +327,7 @@ fn the_table_shows_neither_an_unsaved_snapshot_nor_a_term_that_went_back() {
         "S1     2  ?          S0         ?        0              s s",
         "S2     ?  ?          ?          ?        0              s s",
     ];
-    assert_eq!(script.told().state_table(Duration::ZERO, 3), expected);
+    assert_eq!(script.finish().state_table(Duration::ZERO, 3), expected);
 }
 
 #[test]
@@ -328,5 +344,5 @@ fn elections_that_scripted_peers_deny_share_their_lines() {
         "0.004000  S0 -> S1  RequestVote term 4, no entries",
         "0.004000  S1 -> S0  reply 4",
     ];
-    assert_eq!(script.told().events_before(FailurePoint { is_silence: true, ..moment(4) }).lines, expected);
+    assert_eq!(script.finish().events_before(FailurePoint { is_silence: true, ..moment(4) }).lines, expected);
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::event::{Direction, Event, EventKind, Index, Message, Payload, Saved, Stall, WITHOUT_SNAPSHOT};
-use crate::execution::{Execution, Involvement};
+use crate::execution::{Execution, Involvement, SpuriousWakeUp};
 use crate::groups::{Group, PLAIN, renamed};
 use crate::outline::Outline;
 use crate::server_state::ServerStates;
@@ -54,8 +54,7 @@ pub struct Trace {
     pub(crate) watching: Watching,
     pub(crate) execution: Execution,
     pub(crate) involved: Involvement,
-    /// The lines of a report that prove a lost wake-up.
-    pub(crate) lost_wake_up: Vec<String>,
+    pub(crate) spurious_wake_up: Option<SpuriousWakeUp>,
     /// What the recording lacks, and why.
     pub(crate) omissions: Vec<String>,
 }
@@ -145,6 +144,10 @@ impl Trace {
         (1..=self.servers).contains(&node)
     }
 
+    pub(crate) fn is_client(&self, node: usize) -> bool {
+        node > self.servers
+    }
+
     /// The index of the send event of the message that this event concerns; for any other event, its own index.
     pub(crate) fn send_event(&self, place: usize) -> usize {
         self.events[place].sending().unwrap_or(place)
@@ -154,6 +157,11 @@ impl Trace {
     pub fn groups(&self) -> impl Iterator<Item = Group> {
         let names = self.names.get(1..).unwrap_or_default();
         Group::all(&names[..self.servers.min(names.len())])
+    }
+
+    #[doc(hidden)]
+    pub fn has_groups(&self) -> bool {
+        self.groups().next().is_some()
     }
 
     /// The group of the server on a node.

@@ -89,7 +89,7 @@ impl Trace {
     }
 
     /// The index of the event with this serial number, unless it was dropped.
-    pub(crate) fn place_of(&self, serial: Option<usize>) -> Option<usize> {
+    pub(crate) fn index_of(&self, serial: Option<usize>) -> Option<usize> {
         self.sources.binary_search_by_key(&serial?, |source| source.serial).ok()
     }
 

@@ -18,7 +18,7 @@ impl Script {
 
     /// The anomalies reported for S0.
     fn anomalies(self) -> Vec<String> {
-        self.told().anomalies(1..2, Duration::MAX, true)
+        self.finish().anomalies(1..2, Duration::MAX, true)
     }
 }
 

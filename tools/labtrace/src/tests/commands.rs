@@ -17,7 +17,7 @@ fn entries(operations: &[&[&str]], commands: &[&str]) -> Vec<Option<usize>> {
         let command = command.as_bytes().into();
         script.writer.add(Duration::ZERO, 1, "", EventKind::Applied { index, command });
     }
-    let file = TraceFile::new(Run::default(), &script.told(), None);
+    let file = TraceFile::new(Run::default(), &script.finish(), None);
     file.operations.iter().map(|operation| operation.entry).collect()
 }
 

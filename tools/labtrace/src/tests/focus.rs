@@ -52,7 +52,7 @@ fn the_last_crash_and_restart_are_shown_however_much_follows() {
         (1..=3).for_each(|node| _ = script.writer.add(ms(at), node, "", EventKind::Started(life)));
     }
     script.replicate(30);
-    let trace = script.told();
+    let trace = script.finish();
     let silence = texts(&trace, FailurePoint { is_silence: true, ..moment(99) });
     assert_eq!(silence[..2], ["S2  CRASHES (also S0, S1)", "S2  restarts from disk (also S0, S1)"]);
     assert_eq!(silence.len(), 12);

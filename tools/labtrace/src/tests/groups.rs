@@ -106,7 +106,7 @@ fn a_file_has_the_groups_the_shards_and_the_last_attempts_of_a_hang() {
 
 #[test]
 fn a_file_of_one_cluster_says_nothing_of_groups() {
-    let text = TraceFile::new(Run::default(), &Script::new().told(), Some(Verdict::default())).write();
+    let text = TraceFile::new(Run::default(), &Script::new().finish(), Some(Verdict::default())).write();
     assert!(["groups", "stays", "shard"].iter().all(|field| !text.contains(field)), "{text}");
 }
 

@@ -1,8 +1,10 @@
 //! Watched variables in tables, reports and trace files.
 
 use super::*;
+use crate::analysis::analyze;
+use crate::report::{SectionKind, lines_of};
 use crate::variables::{Field, RAFT, Update, Watching, Write};
-use crate::{Group, Question, Subject, Symptom};
+use crate::{Group, Subject};
 
 impl Script {
     /// Records an update of S1, caused by the last receipt. A write is `field=value` or `field=key=value`.
@@ -43,7 +45,7 @@ fn follower(initial: &[&str], writes: &[&str]) -> Trace {
     }
     script.store(10, 2, 0, 1, &[1, 2]);
     (1..).zip(writes).for_each(|(line, write)| script.write(11, line * 100, &[write]));
-    script.told()
+    script.finish()
 }
 
 /// The table's title, and S1's row.
@@ -69,9 +71,9 @@ fn a_table_has_the_real_log_or_says_that_it_is_inferred() {
 fn a_report_shows_the_changes_that_concern_the_rule_in_the_order_of_time() {
     let trace = follower(&["commit_index=0", "election_due=1"], &["commit_index=2", "election_due=5"]);
     let lines = |subjects| {
-        let question =
-            Question { group: None, moment: moment(11), subjects, symptom: Symptom::Other, source_lines: 1 };
-        let text = trace.explain(question, None).history.lines.join(" ");
+        let sections = analyze(&trace, Question { subjects, source_lines: 1, ..question(11) }).sections;
+        let events = sections.iter().find(|section| section.kind == SectionKind::Events).unwrap();
+        let text = lines_of(&events.rows).join(" ");
         Vec::from_iter(text.split_whitespace()).join(" ")
     };
     // These changes follow the reply, so they are not shown directly below the request.
@@ -94,7 +96,7 @@ fn a_sequence_is_described_by_what_was_dropped_cut_or_added() {
     script.write(3, 1, &["queue=1=e", "queue=2=f"]);
     assert_eq!(
         Vec::from_iter(
-            script.told().updates[1..].iter().map(|update| crate::variables::summarize(&update.writes, 9))
+            script.finish().updates[1..].iter().map(|update| crate::variables::summarize(&update.writes, 9))
         ),
         ["queue: dropped the first 2, kept 2", "queue: cut from 1", "queue: added 2, ending with f"]
     );

@@ -25,42 +25,40 @@ const REJECTIONS_MIN: usize = 10;
 /// Longer than any heartbeat interval in use.
 const LONG_SILENCE: Duration = Duration::from_millis(600);
 
-impl Trace {
-    /// Describes, in full sentences, how the servers on `nodes` deviated from Raft up to time `at`. If `is_silence`
-    /// is set, this includes behaviour that merely delays the cluster.
-    pub fn anomalies(&self, nodes: Range<usize>, at: Duration, is_silence: bool) -> Vec<String> {
-        let events = &self.events[..self.events.partition_point(|event| event.at <= at)];
-        // A test may change the network immediately after it takes a measurement.
-        let just_before = at.saturating_sub(Duration::from_nanos(1));
-        let earlier = events.iter().filter(|event| event.at <= just_before);
-        let since = earlier.filter_map(|event| self.end_of_fault(event)).max().unwrap_or_default();
-        let search = Search { trace: self, events, since, just_before };
-        let strongest = |find: &dyn Fn(usize) -> Option<Anomaly>| {
-            nodes.clone().filter_map(find).max_by_key(|anomaly| anomaly.rank).map(|anomaly| anomaly.text)
-        };
-        let mut found = vec![
-            strongest(&|node| search.unelected_leader(node)),
-            strongest(&|node| search.needless_truncation(node)),
-        ];
-        if is_silence {
-            // A follower that receives only stale requests is also neglected, but reporting that would be redundant.
-            let stale = strongest(&|node| search.stale_requests(node));
-            found.push(stale.or_else(|| strongest(&|node| search.neglected_follower(node))));
-            found.push(strongest(&|node| search.unannounced_terms(node)));
-            found.push(strongest(&|node| search.repeated_rejection(node)));
-        }
-        found.into_iter().flatten().collect()
+/// Describes, in full sentences, how the servers on `nodes` deviated from Raft up to time `at`. If `is_silence`
+/// is set, this includes behaviour that merely delays the cluster.
+pub(super) fn anomalies(trace: &Trace, nodes: Range<usize>, at: Duration, is_silence: bool) -> Vec<String> {
+    let events = &trace.events[..trace.events.partition_point(|event| event.at <= at)];
+    // A test may change the network immediately after it takes a measurement.
+    let just_before = at.saturating_sub(Duration::from_nanos(1));
+    let earlier = events.iter().filter(|event| event.at <= just_before);
+    let since = earlier.filter_map(|event| end_of_fault(trace, event)).max().unwrap_or_default();
+    let search = Search { trace, events, since, just_before };
+    let strongest = |find: &dyn Fn(usize) -> Option<Anomaly>| {
+        nodes.clone().filter_map(find).max_by_key(|anomaly| anomaly.rank).map(|anomaly| anomaly.text)
+    };
+    let mut found = vec![
+        strongest(&|node| search.unelected_leader(node)),
+        strongest(&|node| search.needless_truncation(node)),
+    ];
+    if is_silence {
+        // A follower that receives only stale requests is also neglected, but reporting that would be redundant.
+        let stale = strongest(&|node| search.stale_requests(node));
+        found.push(stale.or_else(|| strongest(&|node| search.neglected_follower(node))));
+        found.push(strongest(&|node| search.unannounced_terms(node)));
+        found.push(strongest(&|node| search.repeated_rejection(node)));
     }
+    found.into_iter().flatten().collect()
+}
 
-    /// If the event changes the network or disrupts a server, returns the time at which the change is complete.
-    fn end_of_fault(&self, event: &Event) -> Option<Duration> {
-        match &event.deed {
-            EventKind::Network => Some(event.at),
-            _ if !self.is_server(event.node) => None,
-            EventKind::Stalled(stall) => Some(stall.until),
-            EventKind::Fault | EventKind::Crashed | EventKind::Started(_) => Some(event.at),
-            _ => None,
-        }
+/// If the event changes the network or disrupts a server, returns the time at which the change is complete.
+fn end_of_fault(trace: &Trace, event: &Event) -> Option<Duration> {
+    match &event.deed {
+        EventKind::Network => Some(event.at),
+        _ if !trace.is_server(event.node) => None,
+        EventKind::Stalled(stall) => Some(stall.until),
+        EventKind::Fault | EventKind::Crashed | EventKind::Started(_) => Some(event.at),
+        _ => None,
     }
 }
 

@@ -1,77 +1,22 @@
-//! The causal history of a failure: the events that happened before it, in Lamport's sense.
-//!
-//! An event can depend only on earlier events on the same server, and on what other servers did before sending the
-//! messages that this server has received. Reports show the latest of these events, omit routine ones, and mark the
-//! causal chain that ends with the failure.
+//! Weighs the events before a failure, and merges equivalent ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::describe::{Line, in_columns, seconds};
+use super::focus::{Followed, coinciding, exchange, failed_exchange, last_outage, operation_at};
+use super::question::FailurePoint;
+use crate::describe::{Line, seconds};
 use crate::event::{Direction, Event, EventKind, Index, Payload, Term};
-use crate::focus::Followed;
 use crate::groups::Group;
 use crate::outline::Outline;
 use crate::trace::Trace;
 
-/// The maximum number of lines in a report.
-const LINES: usize = 12;
-
-/// Routine events are shown only to pad a report to this many lines.
-const LINES_MIN: usize = 6;
-
-/// The maximum number of events shown from a causal chain. Each message counts twice: once when sent and once when
-/// received.
-const CHAIN_MAX: usize = 12;
-
 /// A message delayed by more than this is shown when it is received rather than when it is sent.
-pub(crate) const LATE: Duration = Duration::from_millis(40);
-
-/// When and where a failure occurred.
-#[derive(Clone, Copy, Debug)]
-pub struct FailurePoint {
-    /// Virtual time.
-    pub at: Duration,
-    /// The node whose last event violated the rule; `None` for the last event overall. For a silence, the node
-    /// whose last crash is shown.
-    pub node: Option<usize>,
-    /// True if the failure is a missing event or an excessive cost rather than a single event.
-    pub is_silence: bool,
-    /// True if the failure concerns client operations, in which case messages between servers count as routine.
-    pub is_about_clients: bool,
-    /// Another node that became leader in the same term, and that term.
-    pub rival: Option<(usize, Term)>,
-}
-
-/// The events that led to a failure, by index in the trace.
-#[derive(Clone, Debug, Default)]
-pub struct CausalHistory {
-    /// The lines of a report.
-    pub lines: Vec<String>,
-    /// The events shown in `lines`, each with its text minus the timestamp.
-    pub told: Vec<(usize, String)>,
-    /// The causal chain that ends with the failure, oldest first; empty if the failure is not a single event.
-    pub chain: Vec<usize>,
-}
-
-impl CausalHistory {
-    /// True if some of the lines are marked as part of the causal chain.
-    pub fn has_marks(&self) -> bool {
-        self.lines.iter().any(|line| line.starts_with('>'))
-    }
-}
-
-/// An event that a report can show.
-pub(crate) struct RankedEvent {
-    pub(crate) place: usize,
-    pub(crate) line: Line,
-    /// True if a report shows it however little room there is.
-    pub(crate) is_essential: bool,
-}
+pub(super) const LATE: Duration = Duration::from_millis(40);
 
 /// How relevant an event is to a report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Weight {
+pub(super) enum Weight {
     /// Irrelevant.
     None,
     /// The event shows only that nothing has changed.
@@ -87,103 +32,24 @@ enum Weight {
 }
 
 /// A report line that represents one or more equivalent events.
-struct ReportedEvent {
+pub(super) struct ReportedEvent {
     /// The first of the equivalent events.
-    first: usize,
+    pub(super) first: usize,
     /// The event that is shown.
-    place: usize,
-    weight: Weight,
+    pub(super) index: usize,
+    pub(super) weight: Weight,
     times: usize,
     /// The last of the equivalent events.
     last: usize,
 }
 
-impl Trace {
-    /// The events that led to the failure at `moment`, oldest first.
-    pub fn events_before(&self, moment: FailurePoint) -> CausalHistory {
-        self.events_in(None, moment)
-    }
-
-    /// Like [`Trace::events_before`], but restricted to the events that concern `group`, if given. Each group's terms
-    /// and logs are independent of the other groups'.
-    pub fn events_in(&self, group: Option<Group>, moment: FailurePoint) -> CausalHistory {
-        let (mut events, chain) = self.ranked_events(group, moment);
-        events.sort_by_key(|event| event.place);
-        let told = events.iter().map(|event| (event.place, event.line.without_time())).collect();
-        let lines: Vec<Line> = events.into_iter().map(|event| event.line).collect();
-        CausalHistory { lines: in_columns(&lines), told, chain }
-    }
-
-    /// The events of [`Trace::events_in`], least relevant first, and the causal chain.
-    pub(crate) fn ranked_events(
-        &self,
-        group: Option<Group>,
-        moment: FailurePoint,
-    ) -> (Vec<RankedEvent>, Vec<usize>) {
-        let is_foreign = |place: usize| group.is_some_and(|group| !self.concerns(group, place));
-        let end = self.events.partition_point(|event| event.at <= moment.at);
-        let is_meant = |event: &Event| match moment.node.filter(|_| !moment.is_silence) {
-            Some(node) => {
-                event.node == node && !matches!(event.deed, EventKind::Fault | EventKind::CutOffFrom(_))
-            }
-            None => group.map_or(event.node > 0, |group| group.has(event.node)),
-        };
-        let is_meant = |event: &Event| match event.deed {
-            EventKind::Stalled(_) => false,
-            // A script may crash its server at the instant of the violation.
-            EventKind::Crashed if self.is_scripted => false,
-            _ => is_meant(event),
-        };
-        let Some(last) = self.events[..end].iter().rposition(is_meant) else {
-            return Default::default();
-        };
-        let culprit = (!moment.is_silence).then_some(last);
-        let causes = self.causes();
-        let chain_to = |place: Option<usize>| {
-            let mut chain = place.map(|place| self.chain(&causes, place)).unwrap_or_default();
-            let own = chain.iter().rev().take_while(|&&place| !is_foreign(place)).count();
-            chain.drain(..chain.len() - own.min(CHAIN_MAX));
-            chain
-        };
-        let chain = chain_to(culprit);
-        let rivals = chain_to(moment.rival.and_then(|(node, term)| self.first_act_as_leader(node, term)));
-        let mut builder =
-            HistoryBuilder::new(self, end, culprit, chain, rivals, &causes, moment.is_about_clients);
-        builder.focus(group, moment);
-        let mut told = builder.told();
-        told.retain(|told| !is_foreign(told.place));
-        told.sort_by_key(|told| (told.weight, told.place));
-        let notable_events = told.iter().filter(|told| told.weight >= Weight::News).count();
-        let shown = notable_events.clamp(LINES_MIN, LINES).min(told.len());
-        told.drain(..told.len() - shown);
-        let ranked = |told: &ReportedEvent| RankedEvent {
-            place: told.place,
-            line: builder.line(told),
-            is_essential: told.weight >= Weight::Pinned,
-        };
-        (told.iter().map(ranked).collect(), builder.chain)
-    }
-
-    /// The events up to `end` that may change a server's behaviour, excluding the test's own actions. Only the
-    /// first of several equivalent events is included.
-    pub(crate) fn notable_events(&self, end: Duration) -> Vec<usize> {
-        let end = self.events.partition_point(|event| event.at <= end);
-        let told = HistoryBuilder::new(self, end, None, Vec::new(), Vec::new(), &[], false).told();
-        let is_tests = |deed: &EventKind| {
-            matches!(deed, EventKind::Network | EventKind::Crashed | EventKind::Started(_))
-        };
-        let notable_events = told.iter().filter(|told| told.weight >= Weight::News).map(|told| told.first);
-        notable_events.filter(|&place| !is_tests(&self.events[place].deed)).collect()
-    }
-}
-
-struct HistoryBuilder<'a> {
+pub(super) struct HistoryBuilder<'a> {
     trace: &'a Trace,
     /// Events from this index on occurred after the failure.
     end: usize,
     /// The index of the event that violated the rule.
     culprit: Option<usize>,
-    chain: Vec<usize>,
+    pub(super) chain: Vec<usize>,
     /// The events of the chain that are shown. A message is identified by its send event.
     marked: BTreeSet<usize>,
     /// Relevant events outside the culprit's chain: how a rival became leader, and the messages that caused a log to
@@ -200,7 +66,7 @@ struct HistoryBuilder<'a> {
 }
 
 impl HistoryBuilder<'_> {
-    fn new<'a>(
+    pub(super) fn new<'a>(
         trace: &'a Trace,
         end: usize,
         culprit: Option<usize>,
@@ -210,12 +76,12 @@ impl HistoryBuilder<'_> {
         is_about_clients: bool,
     ) -> HistoryBuilder<'a> {
         // Stalls have their own section in the report.
-        let is_told = |place: &&usize| !matches!(trace.events[**place].deed, EventKind::Stalled(_));
-        let marked = chain.iter().filter(is_told).map(|&place| trace.send_event(place)).collect();
-        let shorter = trace.shorter_logs(end);
+        let is_listed = |index: &&usize| !matches!(trace.events[**index].deed, EventKind::Stalled(_));
+        let marked = chain.iter().filter(is_listed).map(|&index| trace.send_event(index)).collect();
+        let shorter = shorter_logs(trace, end);
         let shortened_by = shorter.keys().filter_map(|&save| causes.get(save).copied().flatten());
         let relevant =
-            rivals.iter().copied().chain(shortened_by).map(|place| trace.send_event(place)).collect();
+            rivals.iter().copied().chain(shortened_by).map(|index| trace.send_event(index)).collect();
         let crashes = trace.events[..end].iter().filter(|event| matches!(event.deed, EventKind::Crashed));
         let crashed = crashes.map(|event| event.node).collect();
         let (pinned, followed) = (BTreeMap::new(), None);
@@ -235,26 +101,26 @@ impl HistoryBuilder<'_> {
     }
 
     /// Pins the failed node's last crash and restart, and the request that the failure concerns.
-    fn focus(&mut self, group: Option<Group>, moment: FailurePoint) {
+    pub(super) fn focus(&mut self, group: Option<Group>, moment: FailurePoint) {
         let (trace, end) = (self.trace, self.culprit.map_or(self.end, |culprit| culprit + 1));
         let failed = self.culprit.map(|culprit| trace.events[culprit].node).or(moment.node);
-        let mut outage = trace.last_outage(end, |node| Some(node) == failed);
+        let mut outage = last_outage(trace, end, |node| Some(node) == failed);
         if outage.is_empty() && (moment.is_silence || trace.is_scripted) {
-            outage = trace.last_outage(end, |node| group.map_or(trace.is_server(node), |it| it.has(node)));
+            outage = last_outage(trace, end, |node| group.map_or(trace.is_server(node), |it| it.has(node)));
         }
-        self.pinned.extend(outage.into_iter().map(|place| (place, trace.coinciding(place, end))));
+        self.pinned.extend(outage.into_iter().map(|index| (index, coinciding(trace, index, end))));
 
         let blamed = self.culprit.filter(|_| moment.node.is_some());
-        let mut exchange = blamed.and_then(|place| trace.failed_exchange(place, moment.at));
+        let mut checked = blamed.and_then(|index| failed_exchange(trace, index, moment.at));
         if trace.is_scripted {
             // Unless a script blames a particular reply, it has just checked the last one.
-            exchange = (0..end).rev().find_map(|place| trace.exchange(place));
+            checked = (0..end).rev().find_map(|index| exchange(trace, index));
         } else {
-            let place = exchange.map(|it| it.request).or(blamed);
-            self.followed = place.and_then(|place| trace.operation_at(place));
+            let index = checked.map(|it| it.request).or(blamed);
+            self.followed = index.and_then(|index| operation_at(trace, index));
         }
-        if let Some(exchange) = exchange {
-            self.pinned.extend([exchange.request, exchange.reply].map(|place| (place, Vec::new())));
+        if let Some(exchange) = checked {
+            self.pinned.extend([exchange.request, exchange.reply].map(|index| (index, Vec::new())));
         }
     }
 
@@ -262,24 +128,25 @@ impl HistoryBuilder<'_> {
         &self.trace.events[..self.end]
     }
 
-    fn line(&self, told: &ReportedEvent) -> Line {
-        let mut line = self.trace.line(told.place);
-        if let Some(before) = self.shorter.get(&told.place) {
+    pub(super) fn line(&self, reported: &ReportedEvent) -> Line {
+        let mut line = self.trace.line(reported.index);
+        if let Some(before) = self.shorter.get(&reported.index) {
             // Repeated saves may have started from different lengths.
-            line.end = if told.times == 1 { format!(", down from {before}") } else { ", truncated".into() };
+            line.end =
+                if reported.times == 1 { format!(", down from {before}") } else { ", truncated".into() };
         }
-        if let Some(others) = self.pinned.get(&told.place).filter(|others| !others.is_empty()) {
-            let name = |&place: &usize| self.trace.names[self.trace.events[place].node].as_str();
+        if let Some(others) = self.pinned.get(&reported.index).filter(|others| !others.is_empty()) {
+            let name = |&index: &usize| self.trace.names[self.trace.events[index].node].as_str();
             line.end = format!(" (also {})", Vec::from_iter(others.iter().map(name)).join(", "));
         }
-        let is_marked = self.marked.len() > 1 && self.marked.contains(&self.trace.send_event(told.place));
-        match told.times {
+        let is_marked = self.marked.len() > 1 && self.marked.contains(&self.trace.send_event(reported.index));
+        match reported.times {
             1 => Line { is_marked, ..line },
             times => {
-                let term = |place| election_of(&self.trace.events[place]);
-                let last = match term(told.last).filter(|&last| Some(last) != term(told.first)) {
+                let term = |index| election_of(&self.trace.events[index]);
+                let last = match term(reported.last).filter(|&last| Some(last) != term(reported.first)) {
                     Some(term) => format!("up to term {term}"),
-                    None => format!("last at {}", seconds(self.trace.events[told.last].at)),
+                    None => format!("last at {}", seconds(self.trace.events[reported.last].at)),
                 };
                 let end = format!("{} ({times} times, {last})", line.end);
                 Line { end, is_marked, ..line }
@@ -288,53 +155,53 @@ impl HistoryBuilder<'_> {
     }
 
     /// One line for each distinct event that may have led to the failure.
-    fn told(&self) -> Vec<ReportedEvent> {
+    pub(super) fn reported(&self) -> Vec<ReportedEvent> {
         let past = self.past();
         let arrivals = self.shown_arrivals(&past);
         let last_received = self.last_received();
-        let mut told: Vec<ReportedEvent> = Vec::new();
+        let mut reported: Vec<ReportedEvent> = Vec::new();
         let mut alike: BTreeMap<String, usize> = BTreeMap::new();
         let mut disks = BTreeMap::new();
         let mut denied = self.denied_elections();
-        for (place, event) in self.events().iter().enumerate().filter(|(place, _)| past[*place]) {
+        for (index, event) in self.events().iter().enumerate().filter(|(index, _)| past[*index]) {
             let is_shown = match &event.deed {
-                EventKind::Sent(_) => !arrivals.contains_key(&place),
-                EventKind::Received { sent } => arrivals.get(sent) == Some(&place),
+                EventKind::Sent(_) => !arrivals.contains_key(&index),
+                EventKind::Received { sent } => arrivals.get(sent) == Some(&index),
                 _ => event.sending().is_none(),
             };
-            let message = self.trace.send_event(place);
+            let message = self.trace.send_event(index);
             let is_key = self.marked.contains(&message) || last_received == Some(message);
-            let usual = self.weight_for_client(place, self.weight(event, &mut disks));
-            let is_relevant = self.relevant.contains(&message) || self.shorter.contains_key(&place);
+            let usual = self.weight_for_client(index, self.weight(event, &mut disks));
+            let is_relevant = self.relevant.contains(&message) || self.shorter.contains_key(&index);
             let weight = match (is_key, is_relevant) {
                 (true, _) => Weight::Key,
                 _ if self.pinned.contains_key(&message) => Weight::Pinned,
-                _ if self.pinned.values().any(|others| others.contains(&place)) => Weight::None,
+                _ if self.pinned.values().any(|others| others.contains(&index)) => Weight::None,
                 (_, true) if self.followed.is_none() => Weight::Telling,
                 _ => usual,
             };
             if !is_shown || weight == Weight::None {
                 continue;
             }
-            let says = denied.remove(&place).unwrap_or_else(|| self.signature(place));
-            if let Some(&first) = alike.get(&says)
+            let signature = denied.remove(&index).unwrap_or_else(|| self.signature(index));
+            if let Some(&first) = alike.get(&signature)
                 && weight < Weight::Pinned
             {
-                let first: &mut ReportedEvent = &mut told[first];
+                let first: &mut ReportedEvent = &mut reported[first];
                 if acknowledges(event) {
                     // A later acknowledgement is more informative, unless the earlier one caused the failure.
                     if first.weight < Weight::Key {
-                        first.place = place;
+                        first.index = index;
                     }
                 } else {
-                    (first.times, first.last) = (first.times + 1, place);
+                    (first.times, first.last) = (first.times + 1, index);
                 }
                 continue;
             }
-            alike.insert(says, told.len());
-            told.push(ReportedEvent { first: place, place, weight, times: 1, last: place });
+            alike.insert(signature, reported.len());
+            reported.push(ReportedEvent { first: index, index, weight, times: 1, last: index });
         }
-        told
+        reported
     }
 
     /// Signatures for the messages of elections that scripted peers denied. A server keeps starting elections while a
@@ -347,13 +214,13 @@ impl HistoryBuilder<'_> {
         };
         let eventful: BTreeSet<Term> = events.iter().filter(is_news).filter_map(election_of).collect();
         let (mut signatures, mut since) = (BTreeMap::new(), 0);
-        for (place, event) in events.iter().enumerate() {
+        for (index, event) in events.iter().enumerate() {
             let Some(message) = event.message() else { continue };
             if election_of(event).is_some_and(|term| !eventful.contains(&term)) {
                 signatures
-                    .insert(place, format!("{} {} {:?} since {since}", event.node, message.to, message.lost));
+                    .insert(index, format!("{} {} {:?} since {since}", event.node, message.to, message.lost));
             } else {
-                since = place;
+                since = index;
             }
         }
         signatures
@@ -377,11 +244,11 @@ impl HistoryBuilder<'_> {
         let mut known: BTreeMap<usize, usize> =
             BTreeMap::from([(self.trace.events[culprit].node, culprit + 1)]);
         let mut past = vec![false; self.end];
-        for (place, event) in self.events().iter().enumerate().rev() {
-            let is_known = known.get(&event.node).is_some_and(|&before| place < before);
-            let is_rivals = self.relevant.contains(&self.trace.send_event(place));
-            let is_pinned = self.pinned.contains_key(&place);
-            past[place] = is_known || is_rivals || is_pinned || matches!(event.deed, EventKind::Network);
+        for (index, event) in self.events().iter().enumerate().rev() {
+            let is_known = known.get(&event.node).is_some_and(|&before| index < before);
+            let is_rivals = self.relevant.contains(&self.trace.send_event(index));
+            let is_pinned = self.pinned.contains_key(&index);
+            past[index] = is_known || is_rivals || is_pinned || matches!(event.deed, EventKind::Network);
             if let (true, EventKind::Received { sent }) = (is_known, &event.deed) {
                 let before = known.entry(self.trace.events[*sent].node).or_default();
                 *before = (*before).max(sent + 1);
@@ -393,10 +260,10 @@ impl HistoryBuilder<'_> {
     /// The receive events that are shown instead of their send events, keyed by the index of the send event.
     fn shown_arrivals(&self, past: &[bool]) -> BTreeMap<usize, usize> {
         let events = self.events();
-        let arrivals = events.iter().enumerate().filter_map(|(place, event)| match event.deed {
-            EventKind::Received { sent } if past[place] => {
+        let arrivals = events.iter().enumerate().filter_map(|(index, event)| match event.deed {
+            EventKind::Received { sent } if past[index] => {
                 let is_late = event.at - events[sent].at > LATE;
-                (is_late || Some(place) == self.culprit).then_some((sent, place))
+                (is_late || Some(index) == self.culprit).then_some((sent, index))
             }
             _ => None,
         });
@@ -434,13 +301,13 @@ impl HistoryBuilder<'_> {
     }
 
     /// Adjusts the `usual` weight of an event if the report follows one operation, which other traffic would bury.
-    fn weight_for_client(&self, place: usize, usual: Weight) -> Weight {
+    fn weight_for_client(&self, index: usize, usual: Weight) -> Weight {
         let Some(Followed { client, since }) = self.followed else { return usual };
-        let event = &self.trace.events[self.trace.send_event(place)];
+        let event = &self.trace.events[self.trace.send_event(index)];
         let ends = [event.node, event.message().map_or(event.node, |message| message.to)];
         match event.deed {
             EventKind::Network | EventKind::Crashed | EventKind::Started(_) => usual,
-            _ if place < since => Weight::None,
+            _ if index < since => Weight::None,
             EventKind::Sent(_) | EventKind::Called(_) if ends.contains(&client) => Weight::News,
             _ if ends.iter().any(|&node| self.trace.is_client(node)) => Weight::None,
             _ => usual.min(Weight::Routine),
@@ -448,8 +315,8 @@ impl HistoryBuilder<'_> {
     }
 
     /// A key that is equal for equivalent events.
-    fn signature(&self, place: usize) -> String {
-        let event = &self.trace.events[self.trace.send_event(place)];
+    fn signature(&self, index: usize) -> String {
+        let event = &self.trace.events[self.trace.send_event(index)];
         if let Some(message) = event.message() {
             let (from, to) = (event.node, message.to);
             match &message.said {
@@ -466,26 +333,24 @@ impl HistoryBuilder<'_> {
                 _ => {}
             }
         }
-        let Line { who, what, .. } = self.trace.line(place);
+        let Line { who, what, .. } = self.trace.line(index);
         format!("{who} {what}")
     }
 }
 
-impl Trace {
-    /// The saves up to `end` that truncated a log, each with the log's previous last index.
-    fn shorter_logs(&self, end: usize) -> BTreeMap<usize, Index> {
-        let mut lasts: BTreeMap<usize, Index> = BTreeMap::new();
-        let mut shorter = BTreeMap::new();
-        for (place, event) in self.events[..end].iter().enumerate() {
-            let EventKind::Saved(saved) = &event.deed else { continue };
-            let last = saved.covered.index + saved.kept + saved.log.len();
-            let before = lasts.insert(event.node, last).unwrap_or(0);
-            if last < before {
-                shorter.insert(place, before);
-            }
+/// The saves up to `end` that truncated a log, each with the log's previous last index.
+fn shorter_logs(trace: &Trace, end: usize) -> BTreeMap<usize, Index> {
+    let mut lasts: BTreeMap<usize, Index> = BTreeMap::new();
+    let mut shorter = BTreeMap::new();
+    for (index, event) in trace.events[..end].iter().enumerate() {
+        let EventKind::Saved(saved) = &event.deed else { continue };
+        let last = saved.covered.index + saved.kept + saved.log.len();
+        let before = lasts.insert(event.node, last).unwrap_or(0);
+        if last < before {
+            shorter.insert(index, before);
         }
-        shorter
     }
+    shorter
 }
 
 /// The term of the election, if the event sends a vote request or the reply to one.

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::focus::last_outage;
 use super::question::Question;
 use crate::event::{EventKind, Payload, Term};
 use crate::execution::{function_at, split};
@@ -84,7 +85,7 @@ impl<'a> Ranking<'a> {
             subjects: question.subjects,
             is_above_raft: question.is_above_raft(),
             node,
-            chain: chain.iter().map(|&place| trace.send_event(place)).collect(),
+            chain: chain.iter().map(|&index| trace.send_event(index)).collect(),
             events: trace.events.partition_point(|event| event.at <= question.moment.at),
             updates: trace.updates.partition_point(|update| update.at <= question.moment.at),
             is_silence: question.moment.is_silence,
@@ -98,7 +99,7 @@ impl<'a> Ranking<'a> {
         let mut best = Vec::new();
         while best.len() < count {
             // The first of equals is the most recent.
-            let top = (0..rest.len()).rev().max_by_key(|&place| rest[place].score);
+            let top = (0..rest.len()).rev().max_by_key(|&index| rest[index].score);
             // In traced code, further lines must do more than change a relevant variable.
             let threshold = if best.len() < 2 || self.trace.execution.paths.is_empty() {
                 THRESHOLD
@@ -122,8 +123,8 @@ impl<'a> Ranking<'a> {
     }
 
     /// True for the elections that a server starts while a script waits for something else.
-    pub(super) fn is_incidental(&self, place: usize) -> bool {
-        let message = self.trace.events[self.trace.send_event(place)].message();
+    pub(super) fn is_incidental(&self, index: usize) -> bool {
+        let message = self.trace.events[self.trace.send_event(index)].message();
         self.trace.is_scripted
             && self.is_silence
             && self.subjects.first().is_some_and(|&first| first > Subject::Timer)
@@ -142,12 +143,12 @@ impl<'a> Ranking<'a> {
         };
         let mut histories: BTreeMap<usize, History> = BTreeMap::new();
         let mut scored = Vec::new();
-        for (place, update) in trace.updates[..self.updates].iter().enumerate().skip(first) {
+        for (index, update) in trace.updates[..self.updates].iter().enumerate().skip(first) {
             let history = histories.entry(update.node).or_default();
             let fields = Vec::from_iter(update.by_field().map(|writes| (subject(&writes[0]), writes)));
             // One borrow can yield an update for each of its statements.
             let is_simultaneous = |other: &&Update| (other.at, other.node) == (update.at, update.node);
-            let (earlier, later) = trace.updates.split_at(place);
+            let (earlier, later) = trace.updates.split_at(index);
             let together = earlier
                 .iter()
                 .rev()
@@ -164,16 +165,16 @@ impl<'a> Ranking<'a> {
                 )
             };
             if trace.group_of(update.node) == trace.group_of(self.node) {
-                scored.push((place, update, Vec::from_iter(fields.into_iter().map(score))));
+                scored.push((index, update, Vec::from_iter(fields.into_iter().map(score))));
             }
         }
         let mut later: BTreeMap<(usize, Subject, &str), BTreeSet<&str>> = BTreeMap::new();
         let mut best: BTreeMap<&str, i32> = BTreeMap::new();
         let mut candidates = Vec::new();
-        for (place, update, mut fields) in scored.into_iter().rev() {
+        for (index, update, mut fields) in scored.into_iter().rev() {
             let Some(line) = update.line.as_deref() else { continue };
             let is_first_start =
-                update.is_initial && trace.last_outage(update.after, |node| node == update.node).is_empty();
+                update.is_initial && last_outage(trace, update.after, |node| node == update.node).is_empty();
             for (score, subject, writes) in &mut fields {
                 let name = if *subject >= Subject::Service { writes[0].field.name.as_str() } else { "" };
                 let lines = later.entry((update.node, *subject, name)).or_default();
@@ -192,7 +193,7 @@ impl<'a> Ranking<'a> {
                     .iter()
                     .take(FIELDS_MAX)
                     .filter(|(other, ..)| *other >= THRESHOLD.max(score - SUPERSEDED));
-                let fact = Fact::Update(place, shown.map(|(.., writes)| *writes).collect());
+                let fact = Fact::Update(index, shown.map(|(.., writes)| *writes).collect());
                 candidates.push(Candidate { line, fact, score });
             }
         }
@@ -229,35 +230,35 @@ impl<'a> Ranking<'a> {
         let (trace, mut kinds) = (self.trace, BTreeSet::new());
         let is_service = self.is_above_raft;
         let mut candidates = Vec::new();
-        for place in (self.events.saturating_sub(UPDATES_MAX)..self.events).rev() {
-            let (Some(line), event) = (trace.line_of(place), &trace.events[place]) else { continue };
-            let sent = trace.send_event(place);
+        for index in (self.events.saturating_sub(UPDATES_MAX)..self.events).rev() {
+            let (Some(line), event) = (trace.line_of(index), &trace.events[index]) else { continue };
+            let sent = trace.send_event(index);
             let message = trace.events[sent].message();
             let is_relevant = match (message, &event.deed) {
                 // The statements say more than the line at which a handler stopped.
-                _ if trace.origin(place).activation.is_some()
-                    || (sent != place && !trace.execution.paths.is_empty()) =>
+                _ if trace.origin(index).activation.is_some()
+                    || (sent != index && !trace.execution.paths.is_empty()) =>
                 {
                     false
                 }
                 _ if is_service && trace.execution.is_rafts(line) => false,
                 // Where a handler stopped matters only if something failed to happen.
-                _ if sent != place && !self.is_silence => false,
+                _ if sent != index && !self.is_silence => false,
                 (Some(message), _) => {
                     is_service == (trace.is_client(message.to) || trace.is_client(trace.events[sent].node))
                 }
-                (_, EventKind::Saved(_)) => !is_service && self.chain.contains(&place),
+                (_, EventKind::Saved(_)) => !is_service && self.chain.contains(&index),
                 _ => self.subjects.contains(&Subject::Applied),
             };
             let is_last =
-                is_relevant && !self.is_incidental(place) && event.node == self.node && kinds.insert(line);
+                is_relevant && !self.is_incidental(index) && event.node == self.node && kinds.insert(line);
             let score = match (is_last, is_relevant && self.chain.contains(&sent)) {
                 (true, true) => (RELEVANT + 1 - kinds.len() as i32).max(THRESHOLD),
                 (true, false) if self.is_silence => RELEVANT - 1 - kinds.len() as i32,
                 (false, true) => THRESHOLD,
                 _ => continue,
             };
-            candidates.push(Candidate { line, fact: Fact::Event(place), score });
+            candidates.push(Candidate { line, fact: Fact::Event(index), score });
         }
         candidates
     }

@@ -1,0 +1,123 @@
+//! The causal history of a failure: the events that happened before it, in Lamport's sense.
+//!
+//! An event can depend only on earlier events on the same server, and on what other servers did before sending the
+//! messages that this server has received. Reports show the latest of these events, omit routine ones, and mark the
+//! causal chain that ends with the failure.
+
+use std::time::Duration;
+
+use super::focus::{concerns, first_act_as_leader};
+use super::question::FailurePoint;
+use super::relevance::{HistoryBuilder, ReportedEvent, Weight};
+use crate::describe::Line;
+use crate::event::{Event, EventKind};
+use crate::groups::Group;
+use crate::report::in_columns;
+use crate::trace::Trace;
+
+/// The maximum number of lines in a report.
+const LINES: usize = 12;
+
+/// Routine events are shown only to pad a report to this many lines.
+const LINES_MIN: usize = 6;
+
+/// The maximum number of events shown from a causal chain. Each message counts twice: once when sent and once when
+/// received.
+const CHAIN_MAX: usize = 12;
+
+/// The events that led to a failure, by index in the trace.
+#[derive(Clone, Debug, Default)]
+pub struct CausalHistory {
+    /// The lines of a report.
+    pub lines: Vec<String>,
+    /// The events shown in `lines`, each with its text minus the timestamp.
+    pub told: Vec<(usize, String)>,
+    /// The causal chain that ends with the failure, oldest first; empty if the failure is not a single event.
+    pub chain: Vec<usize>,
+}
+
+impl CausalHistory {
+    /// True if some of the lines are marked as part of the causal chain.
+    pub fn has_marks(&self) -> bool {
+        self.lines.iter().any(|line| line.starts_with('>'))
+    }
+}
+
+/// An event that a report can show.
+pub(super) struct RankedEvent {
+    pub(super) index: usize,
+    pub(super) line: Line,
+    /// True if a report shows it however little room there is.
+    pub(super) is_essential: bool,
+}
+
+/// The events that led to the failure at `moment`, oldest first; only those that concern `group`, if given.
+pub(super) fn history(trace: &Trace, group: Option<Group>, moment: FailurePoint) -> CausalHistory {
+    let (mut events, chain) = ranked_events(trace, group, moment);
+    events.sort_by_key(|event| event.index);
+    let described = events.iter().map(|event| (event.index, event.line.without_time())).collect();
+    let lines: Vec<Line> = events.into_iter().map(|event| event.line).collect();
+    CausalHistory { lines: in_columns(&lines), told: described, chain }
+}
+
+/// The events of [`history`], least relevant first, and the causal chain.
+pub(super) fn ranked_events(
+    trace: &Trace,
+    group: Option<Group>,
+    moment: FailurePoint,
+) -> (Vec<RankedEvent>, Vec<usize>) {
+    let is_foreign = |index: usize| group.is_some_and(|group| !concerns(trace, group, index));
+    let end = trace.events.partition_point(|event| event.at <= moment.at);
+    let is_meant = |event: &Event| match moment.node.filter(|_| !moment.is_silence) {
+        Some(node) => {
+            event.node == node && !matches!(event.deed, EventKind::Fault | EventKind::CutOffFrom(_))
+        }
+        None => group.map_or(event.node > 0, |group| group.has(event.node)),
+    };
+    let is_meant = |event: &Event| match event.deed {
+        EventKind::Stalled(_) => false,
+        // A script may crash its server at the instant of the violation.
+        EventKind::Crashed if trace.is_scripted => false,
+        _ => is_meant(event),
+    };
+    let Some(last) = trace.events[..end].iter().rposition(is_meant) else {
+        return Default::default();
+    };
+    let culprit = (!moment.is_silence).then_some(last);
+    let causes = trace.causes();
+    let chain_to = |index: Option<usize>| {
+        let mut chain = index.map(|index| trace.chain(&causes, index)).unwrap_or_default();
+        let own = chain.iter().rev().take_while(|&&index| !is_foreign(index)).count();
+        chain.drain(..chain.len() - own.min(CHAIN_MAX));
+        chain
+    };
+    let chain = chain_to(culprit);
+    let rivals = chain_to(moment.rival.and_then(|(node, term)| first_act_as_leader(trace, node, term)));
+    let mut builder =
+        HistoryBuilder::new(trace, end, culprit, chain, rivals, &causes, moment.is_about_clients);
+    builder.focus(group, moment);
+    let mut reported = builder.reported();
+    reported.retain(|event| !is_foreign(event.index));
+    reported.sort_by_key(|event| (event.weight, event.index));
+    let notable_events = reported.iter().filter(|event| event.weight >= Weight::News).count();
+    let shown = notable_events.clamp(LINES_MIN, LINES).min(reported.len());
+    reported.drain(..reported.len() - shown);
+    let ranked = |event: &ReportedEvent| RankedEvent {
+        index: event.index,
+        line: builder.line(event),
+        is_essential: event.weight >= Weight::Pinned,
+    };
+    (reported.iter().map(ranked).collect(), builder.chain)
+}
+
+/// The events up to `end` that may change a server's behaviour, excluding the test's own actions. Only the
+/// first of several equivalent events is included.
+pub(super) fn notable_events(trace: &Trace, end: Duration) -> Vec<usize> {
+    let end = trace.events.partition_point(|event| event.at <= end);
+    let reported = HistoryBuilder::new(trace, end, None, Vec::new(), Vec::new(), &[], false).reported();
+    let is_tests =
+        |deed: &EventKind| matches!(deed, EventKind::Network | EventKind::Crashed | EventKind::Started(_));
+    let notable_events =
+        reported.iter().filter(|event| event.weight >= Weight::News).map(|event| event.first);
+    notable_events.filter(|&index| !is_tests(&trace.events[index].deed)).collect()
+}

@@ -1,0 +1,153 @@
+//! The analyses of a failed run. Each is a function from a trace and a [`Question`] to rows or sections of a report.
+//!
+//! Every row is a recorded fact; only their selection is heuristic.
+
+mod anomalies;
+mod causal_history;
+mod divergence;
+mod events;
+mod focus;
+mod group_table;
+mod latency;
+mod methods;
+mod question;
+mod ranking;
+mod relevance;
+mod rows;
+mod server_table;
+mod setup;
+mod shard_table;
+mod stalls;
+mod threads;
+mod timeline;
+mod wake_ups;
+
+use std::collections::BTreeSet;
+
+pub use self::causal_history::CausalHistory;
+use self::causal_history::ranked_events;
+pub use self::divergence::{Divergence, divergence};
+pub use self::question::{FailurePoint, Question, Symptom, Timeline};
+use self::ranking::Ranking;
+use crate::event::Payload;
+use crate::groups::{Group, PLAIN};
+use crate::meaning::Subject;
+use crate::report::{Row, Section, SectionKind};
+use crate::trace::Trace;
+
+/// In traced code, a change names its exact statement, so a report needs this many source lines fewer.
+const TRACED_SAVING: usize = 2;
+
+/// The folder of the harness's own code, whose stalls are not the student's.
+const HARNESS: &str = "tests/harness";
+
+/// The answer to a [`Question`].
+#[derive(Clone, Debug, Default)]
+pub struct Analysis {
+    /// Unusual behaviour of the servers involved, in full sentences.
+    pub anomalies: Vec<String>,
+    pub sections: Vec<Section>,
+    /// The events that the sections show, by index, each with its description.
+    pub events: Vec<(usize, String)>,
+    /// The causal chain that ends with the failure, oldest first.
+    pub chain: Vec<usize>,
+    /// The nodes involved, most relevant first.
+    pub nodes: Vec<usize>,
+}
+
+/// Runs every analysis that applies to a failure.
+pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
+    let Question { group, moment, timeline, .. } = question;
+    let (ranked, chain) = ranked_events(trace, group, moment);
+    let mut events = match timeline {
+        Some(Timeline { events: [], .. }) => causal_history::history(trace, group, moment).told,
+        Some(timeline) => timeline.events.to_vec(),
+        None => Vec::new(),
+    };
+    let indices = |events: &[(usize, String)]| Vec::from_iter(events.iter().map(|(index, _)| *index));
+    let nodes = suspects(trace, question, &if events.is_empty() { chain.clone() } else { indices(&events) });
+    let threads = match question.symptom {
+        Symptom::Other => None,
+        Symptom::Timeout => Some(threads::waiting_threads(trace, question, &nodes)),
+        Symptom::Latency => latency::slow_operation(trace, question)
+            .or_else(|| Some(threads::waiting_threads(trace, question, &nodes))),
+        Symptom::Misorder => threads::delivering_threads(trace, question, nodes[0]),
+    };
+    let event_section = match timeline {
+        Some(Timeline { title, lines, .. }) => {
+            Section::new(SectionKind::Events, title, timeline::annotate(trace, &indices(&events), lines))
+        }
+        None => {
+            let ranking = Ranking::new(trace, question, nodes[0], &chain);
+            let count = source_lines_left(trace, question, threads.as_ref());
+            let rows = events::with_facts(trace, ranked, &ranking, count);
+            events = events::described(&rows);
+            Section::new(SectionKind::Events, events::title(question, &rows), rows)
+        }
+    };
+    let stalls =
+        stalls::stalls(trace, group, moment.at, HARNESS, &[indices(&events), chain.clone()].concat());
+    let cluster =
+        Group { letter: PLAIN, first: 1, servers: if question.is_scripted { 1 } else { trace.servers } };
+    // Raft's state has no bearing on a service's wrong result.
+    let is_raft_relevant = !question.is_above_raft() || question.symptom == Symptom::Timeout;
+    let tabulated = group.or((!trace.has_groups()).then_some(cluster)).filter(|_| is_raft_relevant);
+    let tables = [
+        threads,
+        wake_ups::lost_wake_up(trace, moment.at),
+        Some(Section::new(SectionKind::Stalled, "by the operating system before the failure", stalls)),
+        Some(event_section),
+        question.is_above_raft().then(|| shard_table::shard_table(trace, moment.at)),
+        group_table::group_table(trace, moment.at),
+        tabulated.and_then(|group| server_table::servers(trace, group, moment.at)),
+    ];
+    let tables = tables.into_iter().flatten().filter(|section| !section.rows.is_empty());
+    let notes =
+        trace.omissions().iter().map(|omission| Section::new(SectionKind::Note, omission, Vec::new()));
+    Analysis {
+        anomalies: anomalies::anomalies(
+            trace,
+            group.unwrap_or(cluster).nodes(),
+            moment.at,
+            !question.is_action,
+        ),
+        sections: setup::setup(trace, moment.at).into_iter().chain(tables).chain(notes).collect(),
+        events,
+        chain,
+        nodes,
+    }
+}
+
+/// The number of source lines that the events may name, besides those of the `threads`.
+fn source_lines_left(trace: &Trace, question: Question<'_>, threads: Option<&Section>) -> usize {
+    let sources = threads.iter().flat_map(|section| &section.rows).filter_map(Row::source);
+    let named = BTreeSet::from_iter(sources.map(|source| &source.location)).len();
+    let saved = if trace.execution.statements.is_empty() { 0 } else { TRACED_SAVING };
+    question.source_lines.saturating_sub(named + saved).max(1)
+}
+
+/// The nodes that the check has named, or else one that took part in `events`. Never empty.
+fn suspects(trace: &Trace, question: Question<'_>, events: &[usize]) -> Vec<usize> {
+    let FailurePoint { at, node, .. } = question.moment;
+    let before = &trace.events[..trace.events.partition_point(|event| event.at <= at)];
+    let is_real = |&node: &usize| {
+        node > 0 && (node == 1 || !trace.is_scripted || trace.execution.nodes.contains(&node))
+    };
+    let is_meant =
+        |&node: &usize| is_real(&node) && trace.is_client(node) == (question.subjects == [Subject::Client]);
+    let mut named =
+        Vec::from_iter(node.into_iter().chain(trace.involved.nodes.iter().copied()).filter(is_real));
+    named.dedup();
+    if !named.is_empty() {
+        return named;
+    }
+    let leaders = before.iter().rev().filter(|event| {
+        question.group.is_none_or(|group| group.has(event.node))
+            && event.message().is_some_and(
+                |message| matches!(&message.said, Payload::Request(request) if request.is_leaders()),
+            )
+    });
+    let all =
+        events.iter().rev().map(|&index| &trace.events[index]).chain(leaders).chain(before.iter().rev());
+    vec![all.map(|event| event.node).find(is_meant).unwrap_or(1.min(trace.names.len().saturating_sub(1)))]
+}

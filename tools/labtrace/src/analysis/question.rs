@@ -1,0 +1,74 @@
+//! What the harness knows about a failure, from its rule and its check.
+
+use std::time::Duration;
+
+use crate::event::Term;
+use crate::groups::Group;
+use crate::meaning::Subject;
+
+/// How a violation shows, which decides what a report says about threads.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Symptom {
+    /// Threads probably have no part in it.
+    #[default]
+    Other,
+    /// Something has not happened in time.
+    Timeout,
+    /// An operation has finished, but took too long.
+    Latency,
+    /// A service received messages in the wrong order.
+    Misorder,
+}
+
+/// When and where a failure occurred.
+#[derive(Clone, Copy, Debug)]
+pub struct FailurePoint {
+    /// Virtual time.
+    pub at: Duration,
+    /// The node whose last event violated the rule; `None` for the last event overall. For a silence, the node
+    /// whose last crash is shown.
+    pub node: Option<usize>,
+    /// True if the failure is a missing event or an excessive cost rather than a single event.
+    pub is_silence: bool,
+    /// True if the failure concerns client operations, in which case messages between servers count as routine.
+    pub is_about_clients: bool,
+    /// Another node that became leader in the same term, and that term.
+    pub rival: Option<(usize, Term)>,
+}
+
+/// A failure to explain.
+#[derive(Clone, Copy, Debug)]
+pub struct Question<'a> {
+    /// The group in which it occurred, if there are several.
+    pub group: Option<Group>,
+    /// When and where it occurred.
+    pub moment: FailurePoint,
+    /// What the rule is about, most relevant first; empty if that is not known.
+    pub subjects: &'a [Subject],
+    /// How it shows.
+    pub symptom: Symptom,
+    /// True if the violation is a single wrong action, rather than a timeout or an accumulated cost.
+    pub is_action: bool,
+    /// True if all servers but the first are scripted.
+    pub is_scripted: bool,
+    /// The number of source lines to aim for.
+    pub source_lines: usize,
+    /// The events to show, if the test has selected them itself.
+    pub timeline: Option<Timeline<'a>>,
+}
+
+/// Events that a test has selected and formatted, in a type of the harness that is released.
+#[derive(Clone, Copy, Debug)]
+pub struct Timeline<'a> {
+    pub title: &'a str,
+    pub lines: &'a [String],
+    /// The index and the description of each event; empty if the lines are not events of the trace.
+    pub events: &'a [(usize, String)],
+}
+
+impl Question<'_> {
+    /// True if the rule is about a service or its clients, so that Raft would only distract.
+    pub fn is_above_raft(&self) -> bool {
+        self.subjects.first().is_some_and(|subject| !subject.is_rafts())
+    }
+}
