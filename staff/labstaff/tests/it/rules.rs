@@ -3,17 +3,14 @@
 //! The table row that states a rule names its constant in a comment: `<!-- rules: ONE_VOTE ONE_LEADER -->`. A row
 //! quotes a limit with `<!-- kit: limit NAME -->`, which `cargo lab refresh` fills in.
 
-#[path = "../../src/bugs/rules.rs"]
-mod definitions;
-
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use labgrading::{Catalog, Stage};
-use syn::Type;
-
-use self::definitions::{Definition, RULES, constants, in_kit, sources};
+use harness_core::rule::{self, Rule};
+use labgrading::{Catalog, Class, Stage};
+use syn::{Item, Type};
+use walkdir::WalkDir;
 
 const LIMITS: &str = "tests/harness/core/src/limits.rs";
 const ENGLISH: &str = "handouts/src";
@@ -75,6 +72,21 @@ impl Row {
     }
 }
 
+fn in_kit(path: impl AsRef<Path>) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(path)
+}
+
+/// The text of every file with this extension at or below `path`.
+fn sources(path: impl AsRef<Path>, extension: &str) -> Vec<String> {
+    let files = WalkDir::new(in_kit(path)).into_iter().map(|entry| entry.expect("it exists").into_path());
+    let files = files.filter(|file| file.extension().is_some_and(|end| end == extension));
+    files.map(|file| fs::read_to_string(file).expect("it is text")).collect()
+}
+
+fn rules() -> BTreeMap<&'static str, Rule> {
+    rule::all().map(|rule| (rule.id().expect("the kit's rules have IDs"), rule)).collect()
+}
+
 fn catalog() -> Catalog {
     Catalog::load().expect("the catalogue is valid")
 }
@@ -112,10 +124,9 @@ fn cited_in(folder: &Path) -> BTreeSet<String> {
 
 #[test]
 fn every_rule_has_a_row_and_every_marker_names_a_rule() {
-    let (rules, rows) = (definitions::all(), rows(ENGLISH));
-    let defined: BTreeSet<&str> = rules.keys().map(String::as_str).collect();
+    let (rules, rows) = (rules(), rows(ENGLISH));
+    let defined: BTreeSet<&str> = rules.into_keys().collect();
     let stated: BTreeSet<&str> = rows.iter().flat_map(Row::rules).collect();
-    assert!(defined.contains("ONE_LEADER"), "the rules are no longer constants in {RULES}");
     let (missing, unknown) = (&defined - &stated, &stated - &defined);
     assert!(missing.is_empty(), "state these in a table, and add `<!-- rules: NAME -->`: {missing:?}");
     assert!(unknown.is_empty(), "the book marks rules that do not exist: {unknown:?}");
@@ -129,8 +140,7 @@ fn every_rule_is_violated_by_a_bug() {
     let warnings = variants.lines().filter_map(|line| line.strip_prefix("warns: "));
     let headers = bugs.lines().filter_map(|line| line.strip_prefix("violates: ")).chain(warnings);
     let violated = BTreeSet::from_iter(headers.flat_map(str::split_whitespace));
-    let rules = definitions::all().iter().filter(|(_, rule)| !rule.text.is_empty());
-    let defined = BTreeSet::from_iter(rules.map(|(name, _)| name.as_str()));
+    let defined = BTreeSet::from_iter(rules().into_keys());
     assert!(violated.is_subset(&defined), "bugs name rules that do not exist: {:?}", &violated - &defined);
     let (left, known) = (&defined - &violated, BTreeSet::from_iter(WITHOUT_A_BUG.split_whitespace()));
     assert!(left.is_subset(&known), "add a bug with the header `violates: NAME` for: {:?}", &left - &known);
@@ -139,10 +149,10 @@ fn every_rule_is_violated_by_a_bug() {
 
 #[test]
 fn a_rule_is_stated_before_a_stage_cites_it() {
-    let (catalog, rules, rows) = (catalog(), definitions::all(), rows(ENGLISH));
+    let (catalog, rules, rows) = (catalog(), rules(), rows(ENGLISH));
     let mut cited = Vec::new();
     for (chapter, stage) in (1..).zip(&catalog.stages) {
-        let names = cited_by(stage).into_iter().filter(|name| rules.contains_key(name));
+        let names = cited_by(stage).into_iter().filter(|name| rules.contains_key(name.as_str()));
         cited.extend(names.map(|name| (chapter, &stage.id, name)));
     }
     assert!(!cited.is_empty(), "the tests no longer cite rules as `rule::NAME`");
@@ -155,9 +165,15 @@ fn a_rule_is_stated_before_a_stage_cites_it() {
 
 #[test]
 fn every_limit_is_quoted_in_a_row() {
-    // The string constants are the names of metrics.
-    let numbers =
-        constants(LIMITS).into_iter().filter(|constant| !matches!(*constant.ty, Type::Reference(_)));
+    let items = syn::parse_file(&sources(LIMITS, "rs").concat()).expect("it is Rust").items;
+    let constants = items
+        .into_iter()
+        .filter_map(|item| if let Item::Const(constant) = item { Some(constant) } else { None });
+    // The string constants are the names of metrics, and no test enforces a deprecated limit.
+    let numbers = constants.filter(|constant| {
+        !matches!(*constant.ty, Type::Reference(_))
+            && !constant.attrs.iter().any(|attr| attr.path().is_ident("deprecated"))
+    });
     let names: Vec<String> = numbers.map(|constant| constant.ident.to_string()).collect();
     let defined: BTreeSet<&str> = names.iter().map(String::as_str).collect();
     let exempt = BTreeSet::from(NOT_LIMITS);
@@ -188,18 +204,16 @@ fn the_chinese_tables_have_the_same_rows() {
 fn a_unit_test_triggers_each_of_rafts_safety_checks() {
     let checks = Path::new("tests/harness/raft/src/checks");
     let mut untested = &cited_in(checks) - &cited_in(&checks.join("tests"));
-    let text = sources(RULES, "rs").concat().split_whitespace().collect::<String>();
-    let is_safety = |rule: &str| text.contains(&format!("const{rule}:Rule=safety("));
-    assert!(is_safety("LOG_MATCHING"), "rules are no longer defined with `safety`");
-    untested.retain(|rule| is_safety(rule));
+    let rules = rules();
+    untested.retain(|id| rules.get(id.as_str()).is_some_and(|rule| rule.class == Class::Safety));
     assert_eq!(untested, BTreeSet::new());
 }
 
 #[test]
 fn a_rule_has_at_most_one_small_owner_in_each_lab() {
-    let (catalog, rules) = (catalog(), definitions::all());
-    assert!(rules.values().any(|rule| !rule.owners.is_empty()), "rules no longer use `owned_by`");
-    for (rule, Definition { owners, .. }) in rules {
+    let (catalog, rules) = (catalog(), rules());
+    assert!(rules.values().any(|rule| !rule.owners().is_empty()), "rules no longer use `owned_by`");
+    for (rule, owners) in rules.iter().map(|(id, rule)| (id, rule.owners())) {
         let mut labs = BTreeSet::new();
         for owner in owners {
             let test = catalog.test(owner).unwrap_or_else(|| panic!("{rule}: there is no test {owner}"));
@@ -212,11 +226,12 @@ fn a_rule_has_at_most_one_small_owner_in_each_lab() {
 
 #[test]
 fn a_row_shows_the_owners_of_its_rules_in_bold() {
-    let rules = definitions::all();
+    let rules = rules();
     let mut wrong = Vec::new();
     for row in [ENGLISH, CHINESE].into_iter().flat_map(rows) {
-        let owners = row.rules().into_iter().filter_map(|rule| rules.get(rule)).flat_map(|rule| &rule.owners);
-        let owners: BTreeSet<&str> = owners.map(String::as_str).collect();
+        let owners =
+            row.rules().into_iter().filter_map(|rule| rules.get(rule)).flat_map(|rule| rule.owners());
+        let owners: BTreeSet<&str> = owners.copied().collect();
         if row.bold_tests() != owners {
             wrong.push(format!("{owners:?} in {}", row.text));
         }

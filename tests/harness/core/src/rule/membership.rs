@@ -1,81 +1,74 @@
 //! The rules of membership changes (2F). "Thesis" is Ongaro's dissertation.
 
-use labtrace::Symptom;
+use labtrace::analysis::Symptom;
 
 use super::{
     COMMITS, ELECTIONS, LOGS, Rule, SNAPSHOTS, TIMERS, VOTING, contract, liveness, performance, safety,
 };
 
-// Configurations.
-pub const LATEST_CONFIGURATION: Rule =
-    safety("a server uses the last configuration in its log, whether or not it is committed", "thesis 4.1")
-        .about(LOGS);
-pub const MAJORITY_OF_VOTERS: Rule =
-    safety("elections, commits and reads need a majority of the current voters", "thesis 4.1").about(COMMITS);
-pub const VOTERS_SUFFICE: Rule =
-    liveness("a majority of the voters is enough to elect a leader, to commit, and to read", "thesis 4.1")
-        .about(COMMITS);
-pub const ONLY_VOTERS_START_ELECTIONS: Rule =
-    liveness("a server that is not a voter starts no election", "thesis 4.2.2").by_action().about(ELECTIONS);
-// This stall has an owner because it needs a rare schedule, and ends when the missing server returns. One that
-// persists in a healed cluster violates `LEADER_ELECTED`.
-pub const NON_VOTER_BLOCKS_NO_ELECTION: Rule = liveness(
-    "a non-voter's log never keeps a majority from electing a leader",
-    "contract of `change_configuration`",
-)
-.owned_by(&["2f::change_is_interrupted"])
-.about(ELECTIONS);
-pub const VOTES_IGNORE_CONFIGURATION: Rule =
-    liveness("a server grants its vote without consulting its configuration", "thesis 4.1")
-        .by_action()
-        .about(VOTING);
-pub const SNAPSHOT_HAS_CONFIGURATION: Rule =
-    safety("a snapshot holds the configuration as of its last entry", "Raft 7").about(SNAPSHOTS);
-pub const SNAPSHOT_OMITS_LATER_CHANGES: Rule =
-    contract("a snapshot holds no configuration from after its last entry, even a committed one", "Raft 7")
-        .owned_by(&["2f::own_snapshot"])
-        .about(SNAPSHOTS);
+rules! {
+    // Configurations.
+    LATEST_CONFIGURATION = safety(
+        "a server uses the last configuration in its log, whether or not it is committed",
+        "thesis 4.1",
+    ).about(LOGS);
+    MAJORITY_OF_VOTERS =
+        safety("elections, commits and reads need a majority of the current voters", "thesis 4.1")
+            .about(COMMITS);
+    VOTERS_SUFFICE = liveness(
+        "a majority of the voters is enough to elect a leader, to commit, and to read",
+        "thesis 4.1",
+    ).about(COMMITS);
+    ONLY_VOTERS_START_ELECTIONS = liveness("a server that is not a voter starts no election", "thesis 4.2.2")
+        .by_action().about(ELECTIONS);
+    // This stall has an owner because it needs a rare schedule, and ends when the missing server returns. One that
+    // persists in a healed cluster violates `LEADER_ELECTED`.
+    NON_VOTER_BLOCKS_NO_ELECTION = liveness(
+        "a non-voter's log never keeps a majority from electing a leader",
+        "contract of `change_configuration`",
+    ).owned_by(&["2f::change_is_interrupted"]).about(ELECTIONS);
+    VOTES_IGNORE_CONFIGURATION =
+        liveness("a server grants its vote without consulting its configuration", "thesis 4.1")
+            .by_action().about(VOTING);
+    SNAPSHOT_HAS_CONFIGURATION =
+        safety("a snapshot holds the configuration as of its last entry", "Raft 7").about(SNAPSHOTS);
+    SNAPSHOT_OMITS_LATER_CHANGES = contract(
+        "a snapshot holds no configuration from after its last entry, even a committed one",
+        "Raft 7",
+    ).owned_by(&["2f::own_snapshot"]).about(SNAPSHOTS);
 
-// Changes.
-pub const SINGLE_SERVER_CHANGE: Rule =
-    safety("a change adds or removes exactly one server", "thesis 4.1").about(LOGS);
-pub const PREVIOUS_CHANGE_COMMITTED: Rule =
-    safety("a leader appends a configuration only after the previous one is committed", "thesis 4.1")
-        .about(LOGS);
-pub const CHANGE_NEEDS_OWN_TERM: Rule = safety(
-    "a leader appends a configuration only after it has committed an entry in its term",
-    "raft-dev, 2015",
-)
-.about(LOGS);
-pub const LEARNER_CATCHES_UP: Rule =
-    liveness("a new server becomes a voter only after it has caught up", "thesis 4.2.1")
-        .by_action()
-        .about(LOGS);
-pub const CHANGE_IS_ACCEPTED: Rule =
-    liveness("a leader accepts a change once it is safe", "contract of `change_configuration`").about(LOGS);
-pub const REFUSED_CHANGE_IS_DROPPED: Rule =
-    safety("a leader never appends a change that it has refused", "contract of `change_configuration`")
-        .about(LOGS);
-pub const CHANGE_ERRORS: Rule =
-    contract("`change_configuration` returns the error that applies", "contract of `change_configuration`")
-        .owned_by(&["2f::invalid_changes"])
-        .about(LOGS);
-pub const MEMBERSHIP_CALLS_RETURN: Rule =
-    liveness("`configuration` and `change_configuration` return", "").about(LOGS);
-pub const MEMBERSHIP_CALLS_DO_NOT_WAIT: Rule = performance(
-    "`configuration` and `change_configuration` wait for neither a peer nor a timer",
-    "contract of `change_configuration`",
-)
-.owned_by(&["2f::catches_up_first"])
-.about(LOGS)
-.shows_as(Symptom::Latency);
+    // Changes.
+    SINGLE_SERVER_CHANGE = safety("a change adds or removes exactly one server", "thesis 4.1").about(LOGS);
+    PREVIOUS_CHANGE_COMMITTED =
+        safety("a leader appends a configuration only after the previous one is committed", "thesis 4.1")
+            .about(LOGS);
+    CHANGE_NEEDS_OWN_TERM = safety(
+        "a leader appends a configuration only after it has committed an entry in its term",
+        "raft-dev, 2015",
+    ).about(LOGS);
+    LEARNER_CATCHES_UP = liveness("a new server becomes a voter only after it has caught up", "thesis 4.2.1")
+        .by_action().about(LOGS);
+    CHANGE_IS_ACCEPTED =
+        liveness("a leader accepts a change once it is safe", "contract of `change_configuration`")
+            .about(LOGS);
+    REFUSED_CHANGE_IS_DROPPED =
+        safety("a leader never appends a change that it has refused", "contract of `change_configuration`")
+            .about(LOGS);
+    CHANGE_ERRORS = contract(
+        "`change_configuration` returns the error that applies",
+        "contract of `change_configuration`",
+    ).owned_by(&["2f::invalid_changes"]).about(LOGS);
+    MEMBERSHIP_CALLS_RETURN = liveness("`configuration` and `change_configuration` return", "").about(LOGS);
+    MEMBERSHIP_CALLS_DO_NOT_WAIT = performance(
+        "`configuration` and `change_configuration` wait for neither a peer nor a timer",
+        "contract of `change_configuration`",
+    ).owned_by(&["2f::catches_up_first"]).about(LOGS).shows_as(Symptom::Latency);
 
-// Disruptive servers.
-pub const LEADER_STICKINESS: Rule =
-    liveness("a server ignores vote requests while it knows that a leader is alive", "thesis 4.2.3")
-        .by_action()
-        .about(TIMERS);
-pub const STICKINESS_EXPIRES: Rule =
-    liveness("a server handles vote requests again once no leader is known to be alive", "thesis 4.2.3")
-        .by_action()
-        .about(TIMERS);
+    // Disruptive servers.
+    LEADER_STICKINESS =
+        liveness("a server ignores vote requests while it knows that a leader is alive", "thesis 4.2.3")
+            .by_action().about(TIMERS);
+    STICKINESS_EXPIRES =
+        liveness("a server handles vote requests again once no leader is known to be alive", "thesis 4.2.3")
+            .by_action().about(TIMERS);
+}

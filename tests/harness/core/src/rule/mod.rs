@@ -11,6 +11,14 @@
 // The text of each rule is its documentation.
 #![allow(missing_docs)]
 
+/// Defines a constant for each rule, whose name is also its ID, and lists them in `RULES`.
+macro_rules! rules {
+    ($($id:ident = $rule:expr;)*) => {
+        $(pub const $id: Rule = Rule { id: Some(&stringify!($id)), ..$rule };)*
+        pub(super) const RULES: &[Rule] = &[$($id),*];
+    };
+}
+
 mod causes;
 mod kv;
 mod membership;
@@ -22,7 +30,7 @@ use std::fmt::{self, Display, Formatter};
 
 use labgrading::{Class, Test};
 pub use labtrace::Subject;
-use labtrace::Symptom;
+use labtrace::analysis::Symptom;
 
 pub use self::kv::*;
 pub use self::membership::*;
@@ -35,7 +43,9 @@ pub use self::transactions::*;
 pub struct Rule {
     /// The failure class reported when the rule is violated.
     pub class: Class,
-    words: &'static str,
+    /// A thin reference, because every check returns a `Result` with a rule in it.
+    id: Option<&'static &'static str>,
+    text: &'static str,
     /// Its section in the Raft paper, or another source; empty for the kit's own rules.
     source: &'static str,
     owners: &'static [&'static str],
@@ -58,10 +68,11 @@ enum Kind {
 }
 
 impl Rule {
-    const fn new(class: Class, words: &'static str, source: &'static str) -> Rule {
+    const fn new(class: Class, text: &'static str, source: &'static str) -> Rule {
         Rule {
             class,
-            words,
+            id: None,
+            text,
             source,
             owners: &[],
             by_action: false,
@@ -69,6 +80,11 @@ impl Rule {
             subjects: &[],
             symptom: None,
         }
+    }
+
+    /// The name of its constant, such as `ONE_VOTE`; `None` for a rule that a course has defined.
+    pub fn id(self) -> Option<&'static str> {
+        self.id.copied()
     }
 
     /// Returns the rule with a different failure class, for a violation that does more or less harm than usual.
@@ -162,7 +178,7 @@ impl Rule {
 
 impl Display for Rule {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        f.write_str(self.words)?;
+        f.write_str(self.text)?;
         if self.source.is_empty() { Ok(()) } else { write!(f, " ({})", self.source) }
     }
 }
@@ -186,48 +202,56 @@ const SERVICE: &[Subject] = &[Subject::Service];
 const CLIENT: &[Subject] = &[Subject::Client];
 const END_TO_END: &[Subject] = &[Subject::Service, Subject::Client];
 
-// Every lab.
-pub const MAKE_RETURNS: Rule = liveness("`make` returns immediately", "");
-pub const START_RETURNS: Rule = liveness("`start` returns immediately", "");
-pub const GET_STATE_RETURNS: Rule = liveness("`get_state` returns immediately", "");
-pub const READ_INDEX_RETURNS: Rule = liveness("`read_index` returns", "contract of `read_index`");
-pub const REQUEST_ANSWERED: Rule = liveness("a server replies to every request", "");
-pub const NO_PANIC: Rule = safety("no thread panics", "");
-pub const NO_OVERFLOW: Rule = safety("no thread panics or overflows its stack", "");
-pub const CLUSTER_GOES_ON: Rule = liveness("the cluster makes progress", "");
-pub const THREADS_GO_ON: Rule =
-    Rule::new(Class::Stuck, "every thread makes progress, blocks in labrpc, or exits", "");
-pub const THREADS_END: Rule =
-    performance("threads eventually exit", "").owned_by(&["2b::count", "3a::concurrent", "4b::under_load"]);
-// These two have no owner, because a run cannot continue once it has exhausted the simulator's threads or steps.
-pub const THREADS_ARE_BOUNDED: Rule = performance("the number of threads stays bounded", "");
-pub const WORK_IS_BOUNDED: Rule = performance("calls and saves stay in proportion to the workload", "");
-pub const MEMORY_IS_BOUNDED: Rule = performance("memory stays in proportion to the workload", "");
-pub const NO_POLLING: Rule = performance("threads wait without polling", "");
-pub const CRASH_AT_ANY_MOMENT: Rule = safety("a server can crash at any moment", "");
-pub const REPEATABLE: Rule = safety("a run is a function of its seed", "");
-pub const STAGE_WRITTEN: Rule =
-    Rule::new(Class::NotStarted, "every function of the stage is implemented", "");
-pub const PAPERS_MESSAGES: Rule =
-    Rule::new(Class::NotJudged, "scripted peers support only the paper's messages", "");
-pub const KIT: Rule = Rule::new(Class::KitFault, "the kit itself", "");
+rules! {
+    // Every lab.
+    MAKE_RETURNS = liveness("`make` returns immediately", "");
+    START_RETURNS = liveness("`start` returns immediately", "");
+    GET_STATE_RETURNS = liveness("`get_state` returns immediately", "");
+    READ_INDEX_RETURNS = liveness("`read_index` returns", "contract of `read_index`");
+    REQUEST_ANSWERED = liveness("a server replies to every request", "");
+    NO_PANIC = safety("no thread panics", "");
+    NO_OVERFLOW = safety("no thread panics or overflows its stack", "");
+    CLUSTER_GOES_ON = liveness("the cluster makes progress", "");
+    THREADS_GO_ON = Rule::new(Class::Stuck, "every thread makes progress, blocks in labrpc, or exits", "");
+    THREADS_END = performance("threads eventually exit", "")
+        .owned_by(&["2b::count", "3a::concurrent", "4b::under_load"]);
+    // These two have no owner, because a run cannot continue once it has exhausted the simulator's threads or steps.
+    THREADS_ARE_BOUNDED = performance("the number of threads stays bounded", "");
+    WORK_IS_BOUNDED = performance("calls and saves stay in proportion to the workload", "");
+    MEMORY_IS_BOUNDED = performance("memory stays in proportion to the workload", "");
+    NO_POLLING = performance("threads wait without polling", "");
+    CRASH_AT_ANY_MOMENT = safety("a server can crash at any moment", "");
+    REPEATABLE = safety("a run is a function of its seed", "");
+    STAGE_WRITTEN = Rule::new(Class::NotStarted, "every function of the stage is implemented", "");
+    PAPERS_MESSAGES = Rule::new(Class::NotJudged, "scripted peers support only the paper's messages", "");
+    KIT = Rule::new(Class::KitFault, "the kit itself", "");
+}
+
+/// Every rule of the kit.
+#[doc(hidden)]
+pub fn all() -> impl Iterator<Item = Rule> {
+    [RULES, raft::RULES, membership::RULES, kv::RULES, shard::RULES, transactions::RULES]
+        .into_iter()
+        .flatten()
+        .copied()
+}
 
 /// A safety rule: something bad never happens.
-pub const fn safety(words: &'static str, source: &'static str) -> Rule {
-    Rule::new(Class::Safety, words, source)
+pub const fn safety(text: &'static str, source: &'static str) -> Rule {
+    Rule::new(Class::Safety, text, source)
 }
 
 /// A liveness rule: something good eventually happens.
-pub const fn liveness(words: &'static str, source: &'static str) -> Rule {
-    Rule::new(Class::Liveness, words, source)
+pub const fn liveness(text: &'static str, source: &'static str) -> Rule {
+    Rule::new(Class::Liveness, text, source)
 }
 
 /// A performance rule: a cluster that violates it works, but at too high a cost.
-pub const fn performance(words: &'static str, source: &'static str) -> Rule {
-    Rule::new(Class::Performance, words, source)
+pub const fn performance(text: &'static str, source: &'static str) -> Rule {
+    Rule::new(Class::Performance, text, source)
 }
 
 /// A rule of the contract whose violation does no harm by itself.
-pub const fn contract(words: &'static str, source: &'static str) -> Rule {
-    Rule::new(Class::Contract, words, source)
+pub const fn contract(text: &'static str, source: &'static str) -> Rule {
+    Rule::new(Class::Contract, text, source)
 }

@@ -192,7 +192,7 @@ impl InformationFlow {
         let told = origins().map(|origin| told(origin).collect::<Vec<ServerId>>());
         let told = told.max_by_key(Vec::len).unwrap_or_default();
         Err(Violation::new(
-            rule::COMMITTED_ONCE_MAJORITY_HAS_IT,
+            rule::COMMITTED_BY_MAJORITY,
             format!(
                 "S{server} applies entry {index} only after it could have learned that {} have it",
                 self.quorum()

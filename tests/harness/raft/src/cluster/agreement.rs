@@ -209,7 +209,7 @@ impl Cluster {
         let EntryId { index, term } = started;
         let (servers, all) = (self.n_committed(index), self.len());
         self.expect(
-            rule::COMMITTED_ONLY_BY_MAJORITY,
+            rule::COMMITTED_BY_MAJORITY,
             format_args!("entry {index} is not committed, because {why}"),
             servers == 0,
             format_args!(

@@ -22,11 +22,7 @@ fn all() -> impl Iterator<Item = &'static Cause> {
 impl Rule {
     /// The usual causes in `stage` or, if it has none, in the stage that introduces the rule.
     pub(crate) fn usual_causes(self, stage: &str) -> Vec<&'static str> {
-        let own = || {
-            all().filter(|cause| {
-                cause.rules.iter().any(|rule| (rule.words, rule.source) == (self.words, self.source))
-            })
-        };
+        let own = || all().filter(|cause| cause.rules.iter().any(|rule| rule.id == self.id));
         let first = own().find(|cause| cause.stage == stage).or(own().find(|cause| cause.stage < stage));
         own()
             .filter(|cause| first.is_some_and(|first| first.stage == cause.stage))

@@ -32,7 +32,7 @@ fn a_leader_that_has_heard_from_nobody() {
 fn a_command_that_is_applied_without_being_replicated() {
     let (mut flow, message) = (flow(), ApplyMsg::Command { index: 1, command: command("a") });
     flow.offered(0, &command("a"));
-    assert_eq!(apply(&mut flow, 0, &message), Err(rule::COMMITTED_ONCE_MAJORITY_HAS_IT));
+    assert_eq!(apply(&mut flow, 0, &message), Err(rule::COMMITTED_BY_MAJORITY));
     assert_eq!(apply(&mut flow, 1, &message), Err(rule::COMMAND_COMES_BY_MESSAGE));
 }
 
