@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 /// An inclusive range of seeds.
@@ -138,7 +139,7 @@ pub struct FailureReport {
     pub evidence: Evidence,
     /// A short, one-line summary of the failure.
     pub summary: String,
-    /// The full report that the student reads.
+    /// The full report that the student reads, laid out for 80 columns.
     pub report: String,
 }
 
@@ -222,8 +223,33 @@ pub enum Record {
 
 /// Formats a record as a line of output, with a leading newline in case the program has printed a partial line.
 pub fn format_record(nonce: &str, record: &Record) -> String {
-    let json = serde_json::to_string(record).expect("records consist of plain data");
+    format_record_with(nonce, record, None::<()>)
+}
+
+/// Like [`format_record`], with data for which the released [`Record`] has no field. [`parse_record`] ignores it.
+///
+/// A warning's attachment is the ID of its rule. That of the last record is its failure's report, as sections.
+#[doc(hidden)]
+pub fn format_record_with(nonce: &str, record: &Record, attachment: Option<impl Serialize>) -> String {
+    #[derive(Serialize)]
+    struct Line<'a, T> {
+        #[serde(flatten)]
+        record: &'a Record,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        attachment: Option<T>,
+    }
+    let json = serde_json::to_string(&Line { record, attachment }).expect("records consist of plain data");
     format!("\n{nonce} {json}\n")
+}
+
+/// The attachment of the record in a line of output.
+#[doc(hidden)]
+pub fn parse_attachment<T: DeserializeOwned>(nonce: &str, line: &str) -> Option<T> {
+    #[derive(Deserialize)]
+    struct Line<T> {
+        attachment: T,
+    }
+    serde_json::from_str(line.strip_prefix(nonce)?).ok().map(|line: Line<T>| line.attachment)
 }
 
 /// Parses a line of output. Returns `None` if it does not carry a record.

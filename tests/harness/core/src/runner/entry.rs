@@ -9,6 +9,7 @@ use std::panic;
 
 use labgrading::{
     Catalog, Outcome, Precautions, Record, RunRequest, SeedRange, Test, Usage, Warning, format_record,
+    format_record_with,
 };
 use labrpc::{Fatal, on_fatal};
 use labtrace::TraceFile;
@@ -73,7 +74,7 @@ impl Entry {
         // Other tests share this process, so no `Debug` code may run in it.
         let grader =
             Grader { run, replay_suffix: self.replay_suffix, traces: Traces::None, before_watching: None };
-        let mut warn = |warning: Warning| eprintln!("warning: seed {}: {}", warning.seed, warning.seen);
+        let mut warn = |warning: Warning, _| eprintln!("warning: seed {}: {}", warning.seed, warning.seen);
         if let Outcome::Failed(failure) = grader.grade(seeds, &mut |_, _| {}, &mut warn).outcome {
             fail_quietly(&failure.report);
         }
@@ -118,7 +119,9 @@ fn end_with_report(fatal: &Fatal) {
         // `cargo test` runs several tests concurrently.
         let catalog = Catalog::load().expect("the build script has read it");
         let text = match catalog.test(&fatal.label) {
-            Some(test) => report(test, seed, &violation, RunDetails::default(), entry.replay_suffix),
+            Some(test) => {
+                report(test, seed, &violation, RunDetails::default(), entry.replay_suffix).to_string()
+            }
             None => violation.seen,
         };
         // libtest would capture `eprint!` until the test returns, which it never does.
@@ -132,21 +135,30 @@ fn end_with_report(fatal: &Fatal) {
         traces: Traces::Failures,
         before_watching: None,
     };
-    let (Judged { outcome, trace }, ended) = match interrupted_rerun().zip(DECIDED.lock().clone()) {
+    let (mut judged, ended) = match interrupted_rerun().zip(DECIDED.lock().clone()) {
         Some((recorded, decided)) => (grader.without_variables(&recorded, &decided), recorded),
         None => (grader.fatal(&ended, &violation), ended),
     };
-    send_trace(&request, trace);
-    send_verdict(&request, &ended, outcome, &entry.source);
+    send_trace(&request, judged.trace.take());
+    send_verdict(&request, &ended, &judged, &entry.source);
 }
 
 /// Sends the outcome of a test that ends with this run.
-fn send_verdict(request: &RunRequest, last: &SeedRun, outcome: Outcome, source: &str) {
+fn send_verdict(request: &RunRequest, last: &SeedRun, judged: &Judged, source: &str) {
     // A median fails the test, but none of its seeds.
-    if last.outcome.is_err() || outcome == Outcome::Passed {
-        send(request, &seed_record(last, outcome.clone()));
+    if last.outcome.is_err() || judged.outcome == Outcome::Passed {
+        send(request, &seed_record(last, judged.outcome.clone()));
     }
-    send(request, &Record::Finished { outcome, source: source.into() });
+    send_finished(request, judged, source);
+}
+
+fn send_finished(request: &RunRequest, Judged { outcome, report, .. }: &Judged, source: &str) {
+    let finished = Record::Finished { outcome: outcome.clone(), source: source.into() };
+    let mut text = format_record_with(&request.nonce, &finished, report.as_ref());
+    if std::env::var_os(Usage::VARIABLE).is_some() {
+        text.extend(Usage::of_this_process().map(|usage| usage.to_line(&request.nonce)));
+    }
+    write(&text);
 }
 
 fn send_trace(request: &RunRequest, trace: Option<TraceFile>) {
@@ -164,10 +176,10 @@ fn seed_record(seed_run: &SeedRun, outcome: Outcome) -> Record {
 }
 
 fn send(request: &RunRequest, record: &Record) {
-    let mut text = format_record(&request.nonce, record);
-    if matches!(record, Record::Finished { .. }) && std::env::var_os(Usage::VARIABLE).is_some() {
-        text.extend(Usage::of_this_process().map(|usage| usage.to_line(&request.nonce)));
-    }
+    write(&format_record(&request.nonce, record));
+}
+
+fn write(text: &str) {
     let mut out = io::stdout().lock();
     // An error means that the reader has closed the pipe.
     let _ = out.write_all(text.as_bytes()).and_then(|()| out.flush());
@@ -184,7 +196,7 @@ fn answer(run: RunSpec<'_>, request: &RunRequest, source: &str) {
     let replay_suffix = format!("{}{}", keep_option(request.keep.as_deref()), request.replay_suffix);
     let before_watching = |recorded: &SeedRun, decided: Decided| {
         // `cargo lab` uses the last verdict. This one remains if the rerun aborts, which no hook can intercept.
-        send_verdict(request, recorded, decided.outcome.clone(), source);
+        send_verdict(request, recorded, &decided.judged, source);
         *DECIDED.lock() = Some(decided);
     };
     let grader =
@@ -194,16 +206,17 @@ fn answer(run: RunSpec<'_>, request: &RunRequest, source: &str) {
             send_trace(request, judged.trace);
             send(request, &seed_record(seed_run, judged.outcome));
         };
-        grader.grade(request.seeds, &mut after_seed, &mut |warning| send(request, &Record::Warning(warning)))
+        grader.grade(request.seeds, &mut after_seed, &mut |warning, rule| {
+            write(&format_record_with(&request.nonce, &Record::Warning(warning), rule.id()))
+        })
     });
-    let outcome = match graded {
-        Ok(Judged { outcome, trace }) => {
-            send_trace(request, trace);
-            outcome
-        }
-        Err(fault) => kit_panics::outcome(run.test, &fault),
-    };
-    send(request, &Record::Finished { outcome, source: source.into() });
+    let mut judged = graded.unwrap_or_else(|fault| Judged {
+        outcome: kit_panics::outcome(run.test, &fault),
+        report: None,
+        trace: None,
+    });
+    send_trace(request, judged.trace.take());
+    send_finished(request, &judged, source);
 }
 
 /// Fails the running test with only this text, without a panic message or backtrace.

@@ -5,16 +5,19 @@ use std::iter;
 
 use labgrading::{FailureReport, Outcome, SeedRange, Warning};
 use labrpc::{Config, is_std_seeded};
-use labtrace::{Diagnosis, Explanation, TraceFile, Verdict};
+use labtrace::TraceFile;
+use labtrace::analysis::Analysis;
+use labtrace::report::{Report, SectionKind};
 
 use super::kit_panics;
 use super::medians::exceeded;
 use super::passing_run::{PassingRun, passing_run};
-use super::report::{RunDetails, causal_history, report, verdict};
+use super::question::analysis;
+use super::report::{RunDetails, StoredFailure, report};
 use super::reruns::{diagnosed, wake_ups};
 use super::run::{RunSpec, SeedRun, record_seed, run_seed, try_variation};
 use super::shrink::{Attempt, Budget, shrink};
-use crate::rule;
+use crate::rule::{self, Rule};
 use crate::violation::Violation;
 
 /// To detect nondeterministic code, the first seed and every `REPEAT_EVERY`th seed after it are run twice if they
@@ -52,20 +55,34 @@ type BeforeWatching<'a> = &'a dyn Fn(&SeedRun, Decided);
 #[derive(Clone)]
 pub(super) struct Decided {
     /// A failure's report has no events yet.
-    pub(super) outcome: Outcome,
+    pub(super) judged: Judged,
     violation: Option<Violation>,
     replay_suffix: String,
 }
 
 /// An outcome, with the corresponding run's trace if traces were requested.
+#[derive(Clone)]
 pub(super) struct Judged {
     pub(super) outcome: Outcome,
+    /// The report from which a failure's text was rendered.
+    pub(super) report: Option<Report>,
     pub(super) trace: Option<TraceFile>,
 }
 
 impl Judged {
     fn passed() -> Judged {
-        Judged { outcome: Outcome::Passed, trace: None }
+        Judged { outcome: Outcome::Passed, report: None, trace: None }
+    }
+
+    fn failed(violation: &Violation, report: Report) -> Judged {
+        let failure = FailureReport {
+            class: violation.rule.class,
+            cause: violation.cause(),
+            evidence: violation.shows(),
+            summary: violation.summary(),
+            report: report.to_string(),
+        };
+        Judged { outcome: Outcome::Failed(failure), report: Some(report), trace: None }
     }
 }
 
@@ -77,14 +94,14 @@ impl Grader<'_> {
         self,
         seeds: SeedRange,
         after_seed: &mut dyn FnMut(&SeedRun, Judged),
-        warn: &mut dyn FnMut(Warning),
+        warn: &mut dyn FnMut(Warning, Rule),
     ) -> Judged {
         let test = self.run.test;
         let mut warned = Vec::new();
         let mut warn = |violation: &Violation, seed| {
             if !violation.rule.is_owned_by(test) && !warned.contains(&violation.rule) {
                 warned.push(violation.rule);
-                warn(violation.to_warning(test, seed));
+                warn(violation.to_warning(test, seed), violation.rule);
             }
         };
         let mut metrics: BTreeMap<String, Vec<(f64, u64)>> = BTreeMap::new();
@@ -92,7 +109,7 @@ impl Grader<'_> {
             let is_recorded = self.traces == Traces::All;
             let seed_run = if is_recorded { record_seed(self.run, seed) } else { run_seed(self.run, seed) };
             seed_run.warnings.iter().for_each(|violation| warn(violation, seed));
-            let Judged { outcome, trace } = match &seed_run.outcome {
+            let Judged { outcome, report, trace } = match &seed_run.outcome {
                 Ok(measured) => {
                     for (name, value) in measured {
                         metrics.entry(name.clone()).or_default().push((*value, seed));
@@ -119,9 +136,9 @@ impl Grader<'_> {
                 let watched = has_passed.then(|| self.watched(&seed_run, None, suffix)).flatten();
                 self.trace_of(watched.as_ref().unwrap_or(&seed_run), suffix, None)
             });
-            after_seed(&seed_run, Judged { outcome: outcome.clone(), trace });
+            after_seed(&seed_run, Judged { outcome: outcome.clone(), report: None, trace });
             if outcome != Outcome::Passed {
-                return Judged { outcome, trace: None };
+                return Judged { outcome, report, trace: None };
             }
         }
         let exceeded = exceeded(test, &mut metrics);
@@ -171,21 +188,17 @@ impl Grader<'_> {
     /// Reports a failure that did not replay identically; `again` is the rerun. The events come from a recorded run
     /// that also fails. If there is no such run, the report contains only the original violation.
     fn unreplayable(self, first: &SeedRun, violation: &Violation, again: SeedRun) -> Judged {
-        const NOTE: &str = "  note      this seed produces a different run each time, so a replay may pass.
-            Replace `HashMap` and `HashSet` with `BTreeMap` and `BTreeSet`, and
-            take time and random numbers only from `labrpc`.
-";
+        const NOTE: &str = "this seed produces a different run each time, so a replay may pass. Replace `HashMap` and \
+            `HashSet` with `BTreeMap` and `BTreeSet`, and take time and random numbers only from `labrpc`.";
         let mut runs =
             iter::once(again).chain(iter::repeat_with(|| record_seed(self.run, first.seed))).take(TRIES);
         let failing = runs.find_map(|run| Some((run.outcome.clone().err()?, run)));
         let (violation, run) =
             failing.as_ref().map_or((violation, first), |(violation, run)| (violation, run));
-        let mut judged =
-            self.describe(run, violation, self.history(run, violation), None, self.replay_suffix);
-        if let Outcome::Failed(failure) = &mut judged.outcome {
-            failure.report.push_str(NOTE);
-        }
-        judged
+        let judged = self.describe(run, violation, self.analysis(run, violation), None, self.replay_suffix);
+        let mut report = judged.report.unwrap_or_default();
+        report.add(SectionKind::Note, NOTE);
+        Judged { trace: judged.trace, ..Judged::failed(violation, report) }
     }
 
     /// The storm faults needed to violate the same rule again, minimized as far as the budget allows.
@@ -247,17 +260,16 @@ impl Grader<'_> {
         let in_full = || {
             let watched = self.watched(recorded, Some(violation), suffix);
             let recorded = watched.as_ref().unwrap_or(recorded);
-            let history = self.history(recorded, violation);
+            let analysis = self.analysis(recorded, violation);
             // Variables say more than a comparison, and no run may follow one that has called `Debug`.
-            let unwatched = history.as_ref().filter(|_| watched.is_none());
-            let passing_run =
-                unwatched.and_then(|it| passing_run(self.run, recorded, violation, &it.history));
-            self.describe(recorded, violation, history, passing_run, suffix)
+            let unwatched = analysis.as_ref().filter(|_| watched.is_none());
+            let passing_run = unwatched.and_then(|it| passing_run(self.run, recorded, violation, it));
+            self.describe(recorded, violation, analysis, passing_run, suffix)
         };
         kit_panics::caught(in_full).unwrap_or_else(|fault| {
-            let text = report(self.run.test, recorded.seed, violation, RunDetails::default(), suffix);
-            let note = format!("  note      the kit failed while collecting the events, at {fault}\n");
-            Judged { outcome: failure(violation, text + &note), trace: None }
+            let mut report = report(self.run.test, recorded.seed, violation, RunDetails::default(), suffix);
+            report.add(SectionKind::Note, format!("the kit failed while collecting the events, at {fault}"));
+            Judged::failed(violation, report)
         })
     }
 
@@ -267,12 +279,15 @@ impl Grader<'_> {
         let before_watching = self
             .before_watching
             .filter(|_| is_repeatable && (recorded.is_watchable() || !wake_ups(recorded).is_empty()))?;
-        let outcome = violation.map_or(Outcome::Passed, |violation| {
-            failure(violation, report(self.run.test, recorded.seed, violation, RunDetails::default(), suffix))
+        let judged = violation.map_or(Judged::passed(), |violation| {
+            Judged::failed(
+                violation,
+                report(self.run.test, recorded.seed, violation, RunDetails::default(), suffix),
+            )
         });
         before_watching(
             recorded,
-            Decided { outcome, violation: violation.cloned(), replay_suffix: suffix.into() },
+            Decided { judged, violation: violation.cloned(), replay_suffix: suffix.into() },
         );
         let focus = violation.map_or(recorded.virtual_time, |violation| violation.at);
         Some(diagnosed(self.run, Config::new(recorded.seed), recorded.clone(), focus))
@@ -283,53 +298,44 @@ impl Grader<'_> {
         let replay_suffix = &decided.replay_suffix;
         match &decided.violation {
             Some(violation) => Grader { replay_suffix, ..self }.fatal(recorded, violation),
-            None => Judged { outcome: Outcome::Passed, trace: self.trace_of(recorded, replay_suffix, None) },
+            None => Judged { trace: self.trace_of(recorded, replay_suffix, None), ..Judged::passed() },
         }
     }
 
     /// The report of a recorded run that terminates this process, and so cannot be compared with another run.
     pub(super) fn fatal(self, recorded: &SeedRun, violation: &Violation) -> Judged {
-        self.describe(recorded, violation, self.history(recorded, violation), None, self.replay_suffix)
+        self.describe(recorded, violation, self.analysis(recorded, violation), None, self.replay_suffix)
     }
 
-    fn history(self, recorded: &SeedRun, violation: &Violation) -> Option<Explanation> {
+    fn analysis(self, recorded: &SeedRun, violation: &Violation) -> Option<Analysis> {
         let trace = recorded.trace.as_ref()?;
-        Some(causal_history(violation, trace, self.run.scenario.style.is_script()))
+        Some(analysis(violation, trace, self.run.scenario.style.is_script()))
     }
 
     fn describe(
         self,
         recorded: &SeedRun,
         violation: &Violation,
-        history: Option<Explanation>,
+        analysis: Option<Analysis>,
         passing_run: Option<PassingRun>,
         suffix: &str,
     ) -> Judged {
         let details = RunDetails {
-            trace: recorded.trace.as_ref(),
             is_scripted: self.run.scenario.style.is_script(),
             faults: &recorded.faults,
             warnings: &recorded.warnings,
-            history: history.as_ref(),
+            analysis: analysis.as_ref(),
             passing_run: passing_run.as_ref(),
         };
-        let text = report(self.run.test, recorded.seed, violation, details, suffix);
-        let (mut verdict, diagnosis) =
-            verdict(self.run.test, violation, text.clone(), history.unwrap_or_default());
-        verdict.elsewhere = passing_run.map(|passing_run| (passing_run.event, passing_run.lines.join("\n")));
-        let trace = self.trace_of(recorded, suffix, Some((verdict, diagnosis)));
-        Judged { outcome: failure(violation, text), trace }
+        let report = report(self.run.test, recorded.seed, violation, details, suffix);
+        let stored = StoredFailure::new(self.run.test, violation, report.clone(), details);
+        Judged { trace: self.trace_of(recorded, suffix, Some(stored)), ..Judged::failed(violation, report) }
     }
 
     /// The trace of a recorded run, if traces were requested.
-    fn trace_of(
-        self,
-        recorded: &SeedRun,
-        suffix: &str,
-        verdict: Option<(Verdict, Diagnosis)>,
-    ) -> Option<TraceFile> {
+    fn trace_of(self, recorded: &SeedRun, suffix: &str, failure: Option<StoredFailure>) -> Option<TraceFile> {
         match self.traces {
-            Traces::Failures | Traces::All => recorded.trace_file(self.run.test, suffix, verdict),
+            Traces::Failures | Traces::All => recorded.trace_file(self.run.test, suffix, failure),
             Traces::VerdictOnly | Traces::None => None,
         }
     }
@@ -344,17 +350,6 @@ pub(super) fn keep_option(keep: Option<&[usize]>) -> String {
         Some([]) => " --keep 0".into(),
         Some(keep) => format!(" --keep {}", numbers(keep)),
     }
-}
-
-/// The outcome of a test that fails with this violation.
-pub(super) fn failure(violation: &Violation, report: String) -> Outcome {
-    Outcome::Failed(FailureReport {
-        class: violation.rule.class,
-        cause: violation.cause(),
-        evidence: violation.shows(),
-        summary: violation.summary(),
-        report,
-    })
 }
 
 #[cfg(test)]
@@ -399,7 +394,7 @@ mod tests {
     fn an_unreplayable_failure_is_reported_from_a_failing_rerun_or_else_from_the_first_run() {
         for (failing, reported) in [(&[0, 3][..], "run-3"), (&[0], "run-0")] {
             let report = report_if_failing(failing);
-            assert!(report.contains(reported) && report.contains("a replay may pass"), "{report}");
+            assert!(report.contains(reported) && report.contains("a different run each time"), "{report}");
         }
     }
 }

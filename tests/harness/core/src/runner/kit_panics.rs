@@ -46,7 +46,7 @@ pub(super) fn violation() -> Violation {
 /// The outcome of a test that the kit could not finish.
 pub(super) fn outcome(test: &Test, fault: &str) -> Outcome {
     let summary = format!("the kit itself failed, at {fault}");
-    let report = format!("FAIL {}  ({})\n  {summary}\n{}", test.id, Class::KitFault, NOT_YOUR_BUG);
+    let report = format!("FAIL {}  ({})\n  {summary}\n  {NOT_YOUR_BUG}\n", test.id, Class::KitFault);
     Outcome::Failed(FailureReport {
         class: Class::KitFault,
         cause: summary.clone(),
@@ -57,7 +57,8 @@ pub(super) fn outcome(test: &Test, fault: &str) -> Outcome {
 }
 
 /// The closing text of a report on a kit bug.
-pub(super) const NOT_YOUR_BUG: &str = "  This is a bug in the kit, not in your code. Please report it, and include this\n    text and your files.\n";
+pub(super) const NOT_YOUR_BUG: &str =
+    "This is a bug in the kit, not in your code. Please report it, and include this text and your files.";
 
 #[cfg(test)]
 mod tests {

@@ -6,6 +6,7 @@ mod grader;
 mod kit_panics;
 mod medians;
 mod passing_run;
+mod question;
 mod report;
 mod reruns;
 mod run;

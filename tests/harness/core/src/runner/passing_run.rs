@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use labgrading::Class;
 use labrpc::Turn;
-use labtrace::CausalHistory;
+use labtrace::analysis::{Analysis, divergence};
+use labtrace::report::{Row, Section, SectionKind};
+use labtrace::{Line, in_columns, seconds};
 
 use super::run::{RunSpec, SeedRun, record_diverging, try_variation};
 use super::scenario::Style;
@@ -40,13 +42,27 @@ pub(super) struct PassingRun {
     /// The index of the diverging event in the failing run.
     pub(super) event: usize,
     /// The event in the failing run, and its counterpart in the passing run.
-    pub(super) lines: [String; 2],
+    events: [Line; 2],
 }
 
 impl PassingRun {
-    pub(super) fn title(&self) -> String {
-        let from = labtrace::seconds(self.from);
-        format!("compare   with a passing run that is identical up to {from}")
+    const LABELS: [&str; 2] = ["failing", "passing"];
+
+    pub(super) fn lines(&self) -> Vec<String> {
+        PassingRun::LABELS
+            .iter()
+            .zip(in_columns(&self.events))
+            .map(|(label, line)| format!("{label}  {line}"))
+            .collect()
+    }
+
+    pub(super) fn section(&self) -> Section {
+        let row = |(label, line): (&str, &Line)| {
+            vec![label.into(), seconds(line.at), line.who.clone(), line.what.clone()]
+        };
+        let table = Row::Table(PassingRun::LABELS.into_iter().zip(&self.events).map(row).collect());
+        let title = format!("with a passing run that is identical up to {}", seconds(self.from));
+        Section::new(SectionKind::Compare, title, vec![table])
     }
 }
 
@@ -56,7 +72,7 @@ pub(super) fn passing_run(
     run: RunSpec<'_>,
     failed: &SeedRun,
     violation: &Violation,
-    history: &CausalHistory,
+    analysis: &Analysis,
 ) -> Option<PassingRun> {
     let trace = failed.trace.as_ref()?;
     if violation.rule.class != Class::Safety || run.scenario.style != Style::Cluster {
@@ -73,10 +89,10 @@ pub(super) fn passing_run(
             steps += other.cost;
             let passed =
                 other.outcome.ok().and_then(|_| record_diverging(run, failed.seed, Turn { at, way }).trace);
-            if let Some(divergence) = passed.and_then(|passed| trace.divergence(&passed, at, history)) {
-                let [here, there] = divergence.lines;
-                let lines = [format!("failing  {here}"), format!("passing  {there}")];
-                return Some(PassingRun { from: at, event: divergence.event, lines });
+            if let Some((event, events)) =
+                passed.and_then(|passed| divergence(trace, &passed, at, &analysis.events))
+            {
+                return Some(PassingRun { from: at, event, events });
             }
         }
     }

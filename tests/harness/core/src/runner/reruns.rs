@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use labgrading::Test;
 use labrpc::{Config, Recording};
-use labtrace::Symptom;
+use labtrace::analysis::Symptom;
 use parking_lot::Mutex;
 
 use super::run::{RunSpec, SeedRun, simulate};
@@ -41,14 +41,19 @@ fn with_lost_wake_up(run: RunSpec<'_>, config: Config, recorded: SeedRun) -> See
         ..run.test.clone()
     };
     let (rerun, mut recorded) = repeat(RunSpec { scenario, test, ..run }, config, recorded, None);
-    let got_further = rerun
-        .outcome
-        .err()
-        .is_none_or(|other| other.at > violation.at && other.expected != violation.expected);
+    let got_further = rerun.outcome.as_ref().err().is_none_or(|other| {
+        other.at > violation.at
+            && (other.rule != violation.rule || test_steps(&rerun) > test_steps(&recorded))
+    });
     if let (Some(trace), Some(rerun), true) = (&mut recorded.trace, &rerun.trace, got_further) {
         trace.note_lost_wake_up(rerun, violation.at);
     }
     recorded
+}
+
+/// How far the test got: the number of its own events, such as checks and faults.
+fn test_steps(run: &SeedRun) -> usize {
+    run.trace.iter().flat_map(|trace| &trace.events).filter(|event| event.node == 0).count()
 }
 
 /// Returns the rerun, and then `recorded`.

@@ -10,10 +10,11 @@ use labrpc::constants::{UNREACHABLE_LAB2, UNREACHABLE_LAB3};
 use labrpc::limits::Overrun;
 use labrpc::{Config, Fatal, Recording, Report, ThreadInfo, Turn};
 use labtrace::variables::Watching;
-use labtrace::{Diagnosis, Run, Trace, TraceFile, Verdict};
+use labtrace::{Run, Trace, TraceFile};
 use parking_lot::Mutex;
 
 use super::kit_panics;
+use super::report::StoredFailure;
 use super::scenario::{Scenario, Style};
 use super::simulator_failure::{not_started, violation_of, violation_of_limit, violation_of_run};
 use crate::context::{Context, Outputs};
@@ -110,7 +111,7 @@ impl SeedRun {
         &self,
         test: &Test,
         options: &str,
-        verdict: Option<(Verdict, Diagnosis)>,
+        failure: Option<StoredFailure>,
     ) -> Option<TraceFile> {
         let trace = self.trace.as_ref()?;
         let run = Run {
@@ -121,9 +122,11 @@ impl SeedRun {
             length_us: self.virtual_time.as_micros() as u64,
             counts_lines: false,
         };
-        let (verdict, diagnosis) = verdict.unzip();
-        let mut file = TraceFile::new(run, trace, verdict);
-        file.diagnosis = diagnosis;
+        let Some(StoredFailure { verdict, diagnosis, report }) = failure else {
+            return Some(TraceFile::new(run, trace, None));
+        };
+        let mut file = TraceFile::new(run, trace, Some(verdict));
+        (file.diagnosis, file.report) = (Some(diagnosis), Some(report));
         Some(file)
     }
 }

@@ -7,7 +7,8 @@ use labrpc::{Config, Fatal};
 use labtrace::{TraceFile, Verdict};
 
 use super::kit_panics;
-use super::report::{RunDetails, causal_history, findings, verdict};
+use super::question::analysis;
+use super::report::{RunDetails, StoredFailure, findings};
 use super::reruns::{diagnosed, interrupted_rerun};
 use super::run::{RunSpec, SeedRun, run_with};
 use super::scenario::{Scenario, Servers, Style};
@@ -87,21 +88,20 @@ impl Standalone {
 
     fn finish(&self, run: &SeedRun) -> Finished {
         let failure = run.outcome.as_ref().err().map(|violation| {
-            let trace = run.trace.as_ref();
-            let history = trace.map(|trace| causal_history(violation, trace, false));
-            let details = RunDetails {
-                trace,
-                history: history.as_ref(),
-                warnings: &run.warnings,
-                ..RunDetails::default()
-            };
-            let report = findings(&self.test, run.seed, violation, details);
-            verdict(&self.test, violation, report, history.unwrap_or_default())
+            let analysis = run.trace.as_ref().map(|trace| analysis(violation, trace, false));
+            let details =
+                RunDetails { analysis: analysis.as_ref(), warnings: &run.warnings, ..RunDetails::default() };
+            StoredFailure::new(
+                &self.test,
+                violation,
+                findings(&self.test, run.seed, violation, details),
+                details,
+            )
         });
         Finished {
             hash: run.trace_hash,
             trace: run.trace_file(&self.test, "", failure.clone()),
-            failure: failure.unzip().0,
+            failure: failure.map(|failure| failure.verdict),
         }
     }
 }
