@@ -340,6 +340,7 @@ test("strings from a student's code are rendered as plain text", async () => {
   file.names[1] = evil;
   file.run.test = evil;
   Object.assign(file.verdict, { summary: evil, report: evil, rule: evil });
+  file.report = JSON.parse(JSON.stringify(file.report), (key, value) => (["text", "title", "what", "test"].includes(key) ? evil : value));
   const changed = gzipSync(JSON.stringify(file)).toString("base64");
   const evilFile = `${folder}evil.htm`;
   writeFileSync(evilFile, page.replace(packed, () => changed));
@@ -349,7 +350,7 @@ test("strings from a student's code are rendered as plain text", async () => {
   assert.deepEqual(noise, []);
   assert.equal(await tab.locator("img").count(), 0);
   assert.ok((await tab.title()).startsWith("</script>"), "it is the title's text");
-  assert.ok((await tab.textContent("#report")).startsWith("</script><script>"));
+  assert.ok((await tab.textContent("#report")).startsWith(`FAIL ${evil}`));
   await tab.context().close();
 });
 

@@ -50,6 +50,7 @@ const FILES: &[(&str, &str)] = files![
     "panels/source.js",
     "panels/details.js",
     "panels/events.js",
+    "panels/report.js",
     "panels/sidebar.js",
     "player.js",
     "keys.js",

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use labgrading::{
     Class, Evidence, FIRST_WAIT, FailureReport, OWN_MESSAGES, Outcome, SeedRange, Test, Usage, Warning,
 };
+use labtrace::report::Report;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
@@ -28,6 +29,12 @@ impl Grade {
     /// The failure; `None` if the test passed.
     pub fn failure(&self) -> Option<&FailureReport> {
         self.run.failure()
+    }
+
+    /// The failure's report, as data.
+    #[doc(hidden)]
+    pub fn report(&self) -> Option<Report> {
+        self.run.report()
     }
 
     /// The class of the failure; `None` if the test passed.
@@ -84,6 +91,15 @@ impl Grade {
         &self.run.warnings
     }
 
+    /// The [warnings](Grade::warnings), each after the ID of its rule, or the text of a rule that has none.
+    #[doc(hidden)]
+    pub fn identified_warnings(&self) -> Vec<(String, Warning)> {
+        let identify = |(rule, warning): (&Option<String>, &Warning)| {
+            (rule.as_ref().unwrap_or(&warning.rule).clone(), warning.clone())
+        };
+        self.run.warning_rules.iter().zip(&self.run.warnings).map(identify).collect()
+    }
+
     /// The resources that the test's process used, if [`Usage::VARIABLE`] was set.
     #[doc(hidden)]
     pub fn usage(&self) -> Option<Usage> {
@@ -131,7 +147,7 @@ impl Grades {
                 let earlier = std::mem::replace(&mut grade.run, other.run);
                 grade.run.seeds.splice(0..0, earlier.seeds);
                 // Later seeds may be hidden, so they add no warnings.
-                grade.run.warnings = earlier.warnings;
+                (grade.run.warnings, grade.run.warning_rules) = (earlier.warnings, earlier.warning_rules);
             }
         }
     }

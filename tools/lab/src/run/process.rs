@@ -14,9 +14,10 @@ use std::time::{Duration, Instant};
 
 use labgrading::{
     Class, Evidence, FailureReport, Outcome, Record, RunRequest, SeedRange, Test, Usage, Warning, early_exit,
-    parse_record,
+    parse_attachment, parse_record,
 };
 use labtrace::TraceFile;
+use labtrace::report::{Report, SectionKind};
 
 use super::binaries::Binaries;
 use crate::error::Error;
@@ -71,8 +72,12 @@ pub(crate) struct TestRun {
     pub(crate) printed: Vec<String>,
     /// The violations of rules that other tests own.
     pub(crate) warnings: Vec<Warning>,
+    /// The ID of each warning's rule, unless that is a course's own.
+    pub(crate) warning_rules: Vec<Option<String>>,
     /// The verdict.
     pub(crate) outcome: Outcome,
+    /// The report from which a failure's text was rendered.
+    pub(crate) report: Option<Report>,
     /// True if the process exited without a verdict.
     pub(crate) has_died: bool,
     /// True if the test was not run.
@@ -103,6 +108,8 @@ impl TestRun {
             seeds,
             printed,
             warnings: Vec::new(),
+            warning_rules: Vec::new(),
+            report: None,
             outcome,
             has_died: false,
             is_skipped: false,
@@ -120,6 +127,12 @@ impl TestRun {
             Outcome::Passed => None,
             Outcome::Failed(failure) => Some(failure),
         }
+    }
+
+    /// The failure's report. Only its text exists if the test did not run, or if the kit has failed.
+    pub(crate) fn report(&self) -> Option<Report> {
+        let failure = self.failure()?;
+        Some(self.report.clone().unwrap_or_else(|| Report::from_text(&failure.report)))
     }
 
     /// Attaches the trace of the earlier seed whose metric determined the overall verdict.
@@ -178,8 +191,8 @@ pub(crate) fn run(
         // This process may have started while the others were being killed.
         kill_all();
     }
-    let heard = listen(order.nonce.clone(), output, errors);
-    let (mut run, verdict, errors) = read_records(test, process_id, &heard, after_seed);
+    let received = listen(order.nonce.clone(), output, errors);
+    let (mut run, verdict, errors) = read_records(test, process_id, &received, after_seed);
     let mut child = running().remove(&process_id).expect("only this thread removes it");
     // The process has exited or closed its output. Its children must not keep running alongside other tests.
     process_group::kill(process_id);
@@ -194,12 +207,12 @@ pub(crate) fn run(
             let seed = run.seeds.last().map_or(order.seeds.first, |last| last.seed.saturating_add(1));
             let seed = (seed <= order.seeds.last).then_some(seed);
             let mut failure = early_exit::report(&test.id, seed, status, &errors);
+            let mut report = Report::from_text(&failure.report);
             if let Some(seed) = seed {
                 let (id, suffix) = (&test.id, &order.replay_suffix);
-                failure
-                    .report
-                    .push_str(&format!("  replay    cargo lab replay {id} --seed {seed}{suffix}\n"));
+                report.add(SectionKind::Replay, format!("cargo lab replay {id} --seed {seed}{suffix}"));
             }
+            (failure.report, run.report) = (report.to_string(), Some(report));
             Outcome::Failed(failure)
         }
         Some((outcome, source)) if source == binaries.source(test) => outcome,
@@ -218,6 +231,10 @@ pub(crate) fn run(
 /// A piece of output from a test process.
 enum ProcessOutput {
     Record(Record),
+    /// The attachment of the preceding warning.
+    WarningRule(Option<String>),
+    /// The attachment of the preceding verdict.
+    Report(Option<Box<Report>>),
     Usage(Usage),
     /// A line that is not a record.
     Printed(String),
@@ -240,8 +257,15 @@ fn listen(nonce: String, output: ChildStdout, errors: ChildStderr) -> Receiver<P
             }
             let line = String::from_utf8_lossy(&bytes).trim_end_matches(['\n', '\r']).to_owned();
             bytes.clear();
-            let record = parse_record(&nonce, &line).map(ProcessOutput::Record);
-            let heard = match record.or_else(|| Usage::from_line(&nonce, &line).map(ProcessOutput::Usage)) {
+            let record = parse_record(&nonce, &line);
+            let attachment = match record {
+                Some(Record::Warning(_)) => Some(ProcessOutput::WarningRule(parse_attachment(&nonce, &line))),
+                Some(Record::Finished { .. }) => Some(ProcessOutput::Report(parse_attachment(&nonce, &line))),
+                _ => None,
+            };
+            let record = record.map(ProcessOutput::Record);
+            let received = match record.or_else(|| Usage::from_line(&nonce, &line).map(ProcessOutput::Usage))
+            {
                 Some(output) => output,
                 None if printed > PRINTED_MAX => continue,
                 None => {
@@ -249,7 +273,7 @@ fn listen(nonce: String, output: ChildStdout, errors: ChildStderr) -> Receiver<P
                     ProcessOutput::Printed(line)
                 }
             };
-            if sender.send(heard).is_err() {
+            if [received].into_iter().chain(attachment).any(|output| sender.send(output).is_err()) {
                 return;
             }
         }
@@ -270,7 +294,7 @@ pub(super) fn read_errors(mut errors: ChildStderr) -> String {
 fn read_records(
     test: &Test,
     process_id: u32,
-    heard: &Receiver<ProcessOutput>,
+    received: &Receiver<ProcessOutput>,
     after_seed: &mut dyn FnMut(),
 ) -> (TestRun, Option<(Outcome, String)>, String) {
     let mut run = TestRun::new(test, Outcome::Passed);
@@ -284,12 +308,14 @@ fn read_records(
             terminal::say(format_args!("{} has been running for {} s", test.id, start.elapsed().as_secs()));
             notice_due *= 2;
         }
-        match heard.recv_timeout(SILENCE) {
+        match received.recv_timeout(SILENCE) {
             // libtest prints before and after the test, and each record begins with a newline.
             Ok(ProcessOutput::Printed(line)) if is_running && !line.is_empty() => run.printed.push(line),
             Ok(ProcessOutput::Printed(_)) => {}
             Ok(ProcessOutput::Errors(text)) => errors = text,
             Ok(ProcessOutput::Usage(usage)) => run.usage = Some(usage),
+            Ok(ProcessOutput::WarningRule(rule)) => run.warning_rules.push(rule),
+            Ok(ProcessOutput::Report(report)) => run.report = report.map(|report| *report),
             Ok(ProcessOutput::Record(record)) => {
                 is_running = !matches!(record, Record::Finished { .. });
                 match record {
@@ -330,11 +356,11 @@ pub(crate) fn source_of(test: &Test, binaries: &Binaries) -> Result<String, Erro
     let mut child = start(test, binaries, &order)?;
     let output = child.stdout.take().expect("its output is piped");
     let errors = child.stderr.take().expect("its errors are piped");
-    let heard = listen(order.nonce, output, errors);
+    let received = listen(order.nonce, output, errors);
     let deadline = Instant::now() + START;
     let mut how = "exited too early";
     let source = loop {
-        match heard.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
+        match received.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
             Ok(ProcessOutput::Record(Record::Finished { source, .. })) => break Some(source),
             Ok(_) if Instant::now() < deadline => {}
             Err(RecvTimeoutError::Disconnected) => break None,
@@ -402,7 +428,7 @@ mod tests {
 
     #[test]
     fn only_what_is_printed_during_the_test_is_kept() {
-        let (sender, heard) = mpsc::channel();
+        let (sender, received) = mpsc::channel();
         let print = |line: &str| sender.send(ProcessOutput::Printed(line.into())).unwrap();
         let record = |record| sender.send(ProcessOutput::Record(record)).unwrap();
         print("test stage_2a::vote_table ... ");
@@ -415,7 +441,7 @@ mod tests {
         print("ok");
         drop(sender);
         let catalog = sample_catalog();
-        let (run, verdict, _) = read_records(&catalog.tests[0], 0, &heard, &mut || {});
+        let (run, verdict, _) = read_records(&catalog.tests[0], 0, &received, &mut || {});
         assert_eq!(run.printed, ["ok so far", "test result: ok."]);
         assert_eq!(verdict, Some((Outcome::Passed, "hash".into())));
     }

@@ -13,7 +13,7 @@ use crate::run::grade::{Grade, Grades, is_reportable, rank};
 use crate::run::saved_grades::Changes;
 use crate::run::scenario::SEARCH_STAGES;
 use crate::students::up_to_lab;
-use crate::terminal::{BAD, DULL, GOOD, STRONG, clipped, fitted, labelled, painted};
+use crate::terminal::{BAD, DULL, GOOD, STRONG, clipped, fitted, labelled, painted, rendered};
 
 /// The number of causes that are reported in full, besides the one that costs the most.
 const REPORTS_SHOWN: usize = 2;
@@ -89,7 +89,8 @@ pub(crate) fn results(
         let is_one_stage = grades.0.iter().all(|grade| grade.test.stage() == grades.0[0].test.stage());
         text.extend((!is_one_stage).then(|| points(catalog, grades)));
         return text
-            + &fitted(&format!("{notes}{others}{search}\n{}\n", simplest.report), width)
+            + &fitted(&format!("{notes}{others}{search}"), width)
+            + &format!("\n{}\n", report_of(simplest, width))
             + &painted(STRONG, score)
             + "\n";
     }
@@ -98,7 +99,7 @@ pub(crate) fn results(
     let costliest = (0..reported.len()).min_by_key(|&place| Reverse(reported[place].cost()));
     shown.extend(costliest.filter(|&place| place >= count).map(|place| reported[place]));
     for cause in &shown {
-        text.push_str(&format!("\n{}", fitted(&cause.failure().report, width)));
+        text.push_str(&format!("\n{}", report_of(cause.first().0, width)));
     }
     if reported.len() > shown.len() {
         let more = reported.len() - shown.len();
@@ -111,19 +112,24 @@ pub(crate) fn results(
     text + &search + &points(catalog, grades) + &fitted(&notes, width)
 }
 
+pub(super) fn report_of(grade: &Grade, width: usize) -> String {
+    rendered(&grade.report().unwrap_or_default(), width)
+}
+
 /// The one failure to read: in the first stage that fails, a checkpoint's if one states a mistake.
-fn simplest(grades: &Grades) -> Option<&FailureReport> {
+fn simplest(grades: &Grades) -> Option<&Grade> {
     let failed = grades
         .0
         .iter()
         .filter(|grade| is_reportable(grade))
-        .filter_map(|grade| Some((&grade.test, grade.failure()?)));
-    let stage = failed.clone().next()?.0.stage();
-    let failed = failed.filter(|(test, _)| test.stage() == stage);
-    let has_checkpoint =
-        failed.clone().any(|(test, failure)| test.is_checkpoint && failure.evidence != Evidence::Silence);
-    let candidates = failed.filter(|(test, _)| test.is_checkpoint || !has_checkpoint);
-    Some(candidates.min_by_key(|(test, failure)| rank(test, failure))?.1)
+        .filter_map(|grade| Some((grade, grade.failure()?)));
+    let stage = failed.clone().next()?.0.test.stage();
+    let failed = failed.filter(|(grade, _)| grade.test.stage() == stage);
+    let has_checkpoint = failed
+        .clone()
+        .any(|(grade, failure)| grade.test.is_checkpoint && failure.evidence != Evidence::Silence);
+    let candidates = failed.filter(|(grade, _)| grade.test.is_checkpoint || !has_checkpoint);
+    Some(candidates.min_by_key(|(grade, failure)| rank(&grade.test, failure))?.0)
 }
 
 /// The first stage whose checkpoints pass, while a randomized test has a kind of failure that the search detects.

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use super::{trace, warnings};
 use crate::error::Error;
 use crate::run::process::{SeedRun, TestRun};
-use crate::terminal::{GOOD, fitted, painted};
+use crate::terminal::{GOOD, painted, rendered};
 
 /// The number of trailing trace events that a replay shows.
 const EVENTS_SHOWN: usize = 30;
@@ -36,9 +36,9 @@ pub(crate) fn replay(run: &TestRun, width: usize) -> Result<String, Error> {
         }
     }
     text.push_str(&warnings::of_replay(run, width));
-    match run.failure() {
+    match run.report() {
         None => text.push_str(&format!("{}\n", painted(GOOD, "passed"))),
-        Some(failure) => text.push_str(&fitted(&failure.report, width)),
+        Some(report) => text.push_str(&rendered(&report, width)),
     }
     Ok(text)
 }

@@ -74,6 +74,8 @@ fn run(id: &str, outcome: Outcome) -> TestRun {
         seeds: vec![seed],
         printed: Vec::new(),
         warnings: Vec::new(),
+        warning_rules: Vec::new(),
+        report: None,
         outcome,
         has_died: false,
         usage: None,

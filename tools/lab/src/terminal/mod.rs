@@ -11,6 +11,8 @@ use std::io::{ErrorKind, IsTerminal, Write};
 use std::sync::atomic::{AtomicU8, Ordering};
 
 use anstyle::{AnsiColor, Style};
+pub(crate) use labtrace::report::fit_text as fitted;
+use labtrace::report::{Layout, Report};
 
 use crate::error::Error;
 
@@ -105,39 +107,12 @@ pub(crate) fn can_rewrite() -> bool {
 
 /// Wraps text to at most `width` characters per line, breaking at spaces where possible.
 pub fn wrapped(text: &str, width: usize) -> Vec<&str> {
-    let mut lines = Vec::new();
-    for mut rest in text.lines() {
-        while let Some((limit, _)) = rest.char_indices().nth(width.max(1)) {
-            let space = if rest[limit..].starts_with(' ') { Some(limit) } else { rest[..limit].rfind(' ') };
-            let space = space.filter(|&at| !rest[..at].trim().is_empty());
-            let (line, more) = rest.split_at(space.unwrap_or(limit));
-            lines.push(line.trim_end());
-            rest = more.trim_start();
-        }
-        lines.push(rest);
-    }
-    lines
+    labtrace::report::wrap(text, width)
 }
 
-/// Fits a report to a terminal. Continuation lines are aligned with the line's last column.
-pub(crate) fn fitted(report: &str, width: usize) -> String {
-    const LAST_COLUMN_MAX: usize = 24;
-    let mut text = String::new();
-    for line in report.lines() {
-        let bytes = line.as_bytes();
-        let is_column = |at: &usize| bytes[*at] != b' ' && bytes[at - 2..*at] == *b"  ";
-        let columns = 2..bytes.len().min(LAST_COLUMN_MAX);
-        let indent = columns.rev().find(is_column).unwrap_or(2);
-        if line.chars().count() <= width || !line.is_char_boundary(indent) {
-            text.push_str(&format!("{line}\n"));
-            continue;
-        }
-        for (number, part) in wrapped(&line[indent..], width.saturating_sub(indent)).into_iter().enumerate() {
-            let start = if number == 0 { &line[..indent] } else { "" };
-            text.push_str(&format!("{start:indent$}{part}\n"));
-        }
-    }
-    text
+/// Lays a report out for the [`width`] of standard output.
+pub(crate) fn rendered(report: &Report, width: usize) -> String {
+    report.render(if width == usize::MAX { Layout::File } else { Layout::Terminal(width) })
 }
 
 /// Truncates a line to `width` characters.
@@ -164,18 +139,4 @@ pub(crate) fn labelled(style: Style, label: &str, text: &str, width: usize) -> S
     // The colour is added last, because escape codes must not count towards the width.
     let whole = fitted(&format!("{label}{text}"), width);
     whole.strip_prefix(label).map(|rest| painted(style, label) + rest).unwrap_or(whole)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::wrapped;
-
-    #[test]
-    fn lines_break_at_spaces_and_no_text_is_lost() {
-        assert_eq!(wrapped("a leader steps down", 10), ["a leader", "steps down"]);
-        assert_eq!(wrapped("a leader steps down", 8), ["a leader", "steps", "down"]);
-        assert_eq!(wrapped("labraft/src/raft.rs", 8), ["labraft/", "src/raft", ".rs"]);
-        assert_eq!(wrapped("one\n  two", usize::MAX), ["one", "  two"]);
-        assert_eq!(wrapped("ééé é", 3), ["ééé", "é"]);
-    }
 }

@@ -5,6 +5,7 @@ use std::mem;
 
 use crossterm::event::KeyCode;
 use labgrading::{Catalog, Stage, Test};
+use labtrace::report::Report;
 
 use super::job::Job;
 use super::round::Update;
@@ -53,7 +54,7 @@ pub(super) struct Session<'a> {
     results: WatchScreen,
     saved: SavedGrades,
     /// The latest report of each failing test.
-    reports: BTreeMap<String, String>,
+    reports: BTreeMap<String, Report>,
     pane: Pane<'a>,
     /// The first line of the pane that is shown, and the number that fit.
     scroll: usize,
@@ -110,8 +111,8 @@ impl<'a> Session<'a> {
             Update::Built => self.results.error.clear(),
             Update::Results(results) => {
                 for grade in results.grades.iter().flat_map(|grades| &grades.0) {
-                    match grade.failure().filter(|_| is_reportable(grade)) {
-                        Some(failure) => self.reports.insert(grade.test.id.clone(), failure.report.clone()),
+                    match grade.report().filter(|_| is_reportable(grade)) {
+                        Some(report) => self.reports.insert(grade.test.id.clone(), report),
                         None => self.reports.remove(&grade.test.id),
                     };
                 }
@@ -258,10 +259,14 @@ impl<'a> Session<'a> {
     fn main_text(&self, width: usize) -> String {
         let WatchScreen { error, warnings, .. } = &self.results;
         let report = self.current.and_then(|test| self.reports.get(&test.id));
-        let body = if error.is_empty() { report.unwrap_or(&self.guidance) } else { error };
+        let body = match report {
+            _ if !error.is_empty() => terminal::fitted(error, width),
+            Some(report) => terminal::rendered(report, width),
+            None => terminal::fitted(&self.guidance, width),
+        };
         let warnings = String::from_iter(warnings.iter().map(|warning| format!("warning: {warning}\n\n")));
         let news = self.new_task().filter(|_| error.is_empty() && report.is_some()).unwrap_or_default();
-        terminal::fitted(&(warnings + &news + body), width)
+        terminal::fitted(&(warnings + &news), width) + &body
     }
 
     /// Announces the task that the last edit has reached, whose first failure would otherwise look like a regression.

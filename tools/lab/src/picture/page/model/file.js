@@ -26,6 +26,7 @@
  *   lines: string[], paths: [string, number[]][], event: number[], path: number[],
  *   waits: {from_us: number, sites: WaitSite[]} & Record<"node" | "site" | "since" | "length", number[]>}} [execution]
  * @property {{nodes: number[], is_timeout: boolean, causes: string[]}} [diagnosis]
+ * @property {FailureReport} [report]
  *
  * @typedef {{kind: string, thread: string, line: string, spawned_at: string | null}
  *   & Record<"holder" | "waker", [string, string | null] | null>} WaitSite

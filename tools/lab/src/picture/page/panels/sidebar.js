@@ -35,7 +35,7 @@ class Sidebar {
     byId("banner").hidden = !verdict;
     byId("passed").hidden = Boolean(verdict ?? scenario);
     byId("verdict").replaceChildren(...(verdict ? [html("b", {}, say(words.failed, { ...verdict, time: view.timeInWords(verdict.at_us) })), verdict.summary] : []));
-    byId("report").textContent = verdict?.report ?? "";
+    byId("report").replaceChildren(...reportElements(this.page.run.file));
     const causes = this.page.run.file.diagnosis?.causes ?? [];
     byId("causes").replaceChildren(causes.length > 0 ? html("h2", {}, words.usualCauses) : "", ...causes.map((cause) => html("p", {}, ...withCode(cause))));
     byId("command").textContent = `cargo lab play ${about.test} --seed ${about.seed}${about.options}`;
