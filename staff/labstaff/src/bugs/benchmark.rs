@@ -10,6 +10,7 @@ use lab::run::runner;
 use lab::terminal::put;
 use labgrading::{SeedRange, Usage};
 use labtrace::TraceFile;
+use labtrace::report::{Row, SectionKind};
 
 use super::builder::Builder;
 use super::collection::Bug;
@@ -39,7 +40,7 @@ impl Measurement {
         let report = builder.with_original_paths(grade.failure().map_or("", |failure| &failure.report));
         let flaw = match grade.trace().map(|trace| trace.open()) {
             _ if grade.class() != Some(caught.class) => Some("its class has changed".into()),
-            Some(Ok(trace)) => flaw(&report, &trace, bug.shows.as_deref()),
+            Some(Ok(trace)) => flaw(&trace).or_else(|| missing_phrase(&report, bug.shows.as_deref()?)),
             // Running out of memory ends the process before anything is recorded.
             None if bug.violates.iter().any(|rule| rule == "MEMORY_IS_BOUNDED") => None,
             // The verdict survives a fault in the code that explains it, but the trace does not.
@@ -53,43 +54,51 @@ impl Measurement {
             lab: test.lab().into(),
             report,
             usage: grade.usage(),
-            warnings: grade.warnings().into(),
+            warnings: grade.identified_warnings(),
         }))
     }
 }
 
-/// What is wrong with a report, judging by the text that a student reads.
-fn flaw(report: &str, trace: &TraceFile, shows: Option<&str>) -> Option<String> {
-    let (Some(verdict), Some(diagnosis)) = (&trace.verdict, &trace.diagnosis) else {
+/// What is wrong with the report in a trace.
+fn flaw(trace: &TraceFile) -> Option<String> {
+    let (Some(verdict), Some(diagnosis), Some(report)) = (&trace.verdict, &trace.diagnosis, &trace.report)
+    else {
         return Some("it has no diagnosis".into());
     };
-    let node = &trace.names[diagnosis.nodes[0]];
-    let first_thread = report.lines().skip_while(|line| !line.starts_with("  threads ")).nth(1);
-    if diagnosis.is_timeout && first_thread.and_then(|line| line.split_whitespace().next()) != Some(node) {
-        return Some(format!("it says nothing about the threads of {node}"));
+    let rows = |kind| report.section(kind).map_or(&[][..], |section| &section.rows);
+    let node = diagnosis.nodes[0];
+    let lists_threads =
+        matches!(rows(SectionKind::Threads), [Row::Detail(first), ..] if first.node == Some(node));
+    if diagnosis.is_timeout && !lists_threads {
+        return Some(format!("it says nothing about the threads of {}", trace.names[node]));
     }
-    for row in report
-        .lines()
-        .skip_while(|line| !line.starts_with("  events "))
-        .map(|row| row.trim_start_matches([' ', '>']))
-    {
-        let time = row
-            .split(' ')
-            .next()
-            .filter(|time| time.contains('.'))
-            .and_then(|time| time.replace('.', "").parse().ok());
-        if time > Some(verdict.at_us) {
-            return Some(format!("this is later than the violation: {row}"));
-        }
-        let change = row.split("  ").next().and_then(|text| text.split_once(": ")?.1.split_once(" -> "));
-        if change.is_some_and(|(old, new)| {
-            new.strip_prefix(old).is_some_and(|rest| rest.is_empty() || rest.starts_with(", "))
-        }) {
-            return Some(format!("this change has equal sides: {row}"));
-        }
+    let (events, is_late) = (trace.rows(), |at| labtrace::micros(at) > verdict.at_us);
+    if let Some((_, text)) = verdict.told.iter().find(|(index, _)| is_late(events[*index].at)) {
+        return Some(format!("this is later than the violation: {text}"));
     }
+    rows(SectionKind::Events).iter().find_map(|row| match row {
+        Row::Event { line, .. } if is_late(line.at) => {
+            Some(format!("this is later than the violation: {}", line.what))
+        }
+        Row::Change { text, .. } if has_equal_sides(text) => {
+            Some(format!("this change has equal sides: {text}"))
+        }
+        _ => None,
+    })
+}
+
+/// True if abridging has hidden the difference between two values. This is a fault of the wording itself.
+fn has_equal_sides(change: &str) -> bool {
+    let sides = change.split_once(": ").and_then(|(_, values)| values.split_once(" -> "));
+    sides
+        .and_then(|(old, new)| new.strip_prefix(old))
+        .is_some_and(|rest| rest.is_empty() || rest.starts_with(", "))
+}
+
+/// The first phrase of a `shows` header that the text of a report lacks.
+fn missing_phrase(report: &str, shows: &str) -> Option<String> {
     let text = Vec::from_iter(report.split_whitespace()).join(" ");
-    let rest = shows?
+    let rest = shows
         .split(" | ")
         .try_fold(text.as_str(), |rest, phrase| Ok(rest.split_once(phrase).ok_or(phrase)?.1));
     rest.err().map(|phrase: &str| format!("it lacks: {phrase}"))

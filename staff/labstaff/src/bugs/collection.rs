@@ -5,8 +5,8 @@
 //! - `stage`: the stage whose tests must catch it.
 //! - `class`: the class of failure that must reveal it: `safety`, `liveness` or `performance`.
 //! - `seeds`: the number of seeds within which it must be caught.
-//! - `violates` (optional): the names of rules that the reports of its stage must cite.
-//! - `warns` (optional): the names of rules that it may be warned of, although their owners pass.
+//! - `violates` (optional): the IDs of rules that the reports of its stage must cite.
+//! - `warns` (optional): the IDs of rules that it may be warned of, although their owners pass.
 //! - `report` (optional): the test whose report goes into `REPORTS.md`.
 //! - `shows` (optional): phrases that this report must contain, in order and separated by ` | `.
 //! - `on` (optional): the design to patch instead of the reference: a folder among the variants or next to the patch.
@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 
 use lab::Error;
 use lab::kit::Kit;
-use labgrading::{Catalog, Class, Warning};
+use labgrading::{Catalog, Class};
 
 use super::builder::Builder;
 use super::design::Design;
@@ -58,7 +58,7 @@ impl Bug {
         };
         let seeds = field("seeds")?.parse().map_err(|_| "'seeds' is not a number".to_owned())?;
         let (id, name, stage, report) = (field("id")?, field("name")?, field("stage")?, field("report").ok());
-        let [aliases, violates] = ["aliases", "violates"]
+        let [aliases, violates]: [Vec<String>; 2] = ["aliases", "violates"]
             .map(|key| field(key).unwrap_or_default().split_whitespace().map(String::from).collect());
         Ok(Bug {
             id,
@@ -67,7 +67,7 @@ impl Bug {
             stage,
             class,
             seeds,
-            violates,
+            violates: violates.into_iter().map(rule_id).collect(),
             report,
             shows: field("shows").ok(),
             patch,
@@ -84,7 +84,11 @@ impl Bug {
     }
 
     /// See [`warnings::uncharged`].
-    pub(super) fn uncharged(&self, builder: &Builder<'_>, warnings: &[Warning]) -> Result<String, Error> {
+    pub(super) fn uncharged(
+        &self,
+        builder: &Builder<'_>,
+        warnings: &[warnings::Identified],
+    ) -> Result<String, Error> {
         let declared = self.patch.field("warns").unwrap_or_default();
         warnings::uncharged(builder, warnings, &Vec::from_iter(declared.split_whitespace()))
     }
@@ -169,6 +173,14 @@ impl Collection {
     }
 }
 
+/// The ID of the rule with this name. Released patches may use either of two aliases.
+fn rule_id(name: String) -> String {
+    match name.as_str() {
+        "COMMITTED_ONLY_BY_MAJORITY" | "COMMITTED_ONCE_MAJORITY_HAS_IT" => "COMMITTED_BY_MAJORITY".into(),
+        _ => name,
+    }
+}
+
 #[cfg(test)]
 const EXAMPLE: &str =
     "id: E99\nname: a-bug\nstage: 2a\nclass: safety\nseeds: 20\n\nWhat is wrong.\n\n--- one\n@@\n-x\n+y\n";
@@ -200,6 +212,16 @@ mod tests {
         let (head, _) = EXAMPLE.split_once("--- ").unwrap();
         assert_eq!(parse(head).unwrap_err(), "it has no patch");
         assert!(parse(&format!("on: wrong_from_the_start\n{head}")).is_ok());
+    }
+
+    #[test]
+    fn an_alias_names_the_same_rule_as_in_the_harness() {
+        use harness_core::rule::{COMMITTED_ONCE_MAJORITY_HAS_IT, COMMITTED_ONLY_BY_MAJORITY, NO_PANIC};
+        let header = "violates: COMMITTED_ONCE_MAJORITY_HAS_IT COMMITTED_ONLY_BY_MAJORITY NO_PANIC";
+        let bug = Bug::parse(Patch::parse(Path::new("E99.patch"), &format!("{header}\n{EXAMPLE}"))).unwrap();
+        let ids = [COMMITTED_ONCE_MAJORITY_HAS_IT, COMMITTED_ONLY_BY_MAJORITY, NO_PANIC]
+            .map(|rule| rule.id().unwrap());
+        assert_eq!(bug.violates, ids);
     }
 
     #[test]

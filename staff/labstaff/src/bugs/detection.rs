@@ -8,7 +8,6 @@ use labgrading::{Class, SeedRange, Test};
 
 use super::collection::Bug;
 use super::outcome::{Outcome, counted};
-use super::rules;
 use crate::profile::verdicts_only;
 
 /// A test failure.
@@ -19,6 +18,8 @@ pub(super) struct Failure {
     pub(super) test: String,
     pub(super) class: Class,
     pub(super) report: String,
+    /// The ID of the violated rule.
+    rule: Option<String>,
 }
 
 impl Failure {
@@ -27,14 +28,8 @@ impl Failure {
         let seeds = grade.failed_seed().unwrap_or(grade.last_seed());
         let (test, report) = (grade.test.id.clone(), failure.report.clone());
         // A test that does not apply to a design has not caught anything.
-        let failure = Failure { seeds, test, class: failure.class, report };
+        let failure = Failure { seeds, test, class: failure.class, report, rule: grade.report()?.rule };
         (failure.class != Class::NotJudged).then_some(failure)
-    }
-
-    /// True if the report cites the rule with this name. Reports wrap their lines.
-    fn cites(&self, name: &str) -> bool {
-        let report = Vec::from_iter(self.report.split_whitespace()).join(" ");
-        rules::all().get(name).is_some_and(|rule| report.contains(&rule.text))
     }
 
     pub(super) fn summary(&self) -> String {
@@ -70,7 +65,7 @@ impl Detection {
         let named = failures.iter().find(|failure| bug.report.as_ref() == Some(&failure.test));
         let example = named.map(|failure| failure.report.clone());
         let mut uncited = bug.violates.clone();
-        uncited.retain(|rule| !failures.iter().any(|failure| failure.cites(rule)));
+        uncited.retain(|rule| !failures.iter().any(|failure| failure.rule.as_ref() == Some(rule)));
         let (expected, others): (Vec<_>, Vec<_>) =
             failures.into_iter().partition(|failure| failure.class == bug.class);
         let catching = expected.iter().map(|failure| failure.test.clone()).collect();
@@ -167,7 +162,7 @@ pub(super) fn quickly(
 /// A failure for tests.
 #[cfg(test)]
 pub(super) fn failure(seeds: u64, test: &str, class: Class) -> Failure {
-    Failure { seeds, test: test.into(), class, report: format!("of {test}\n") }
+    Failure { seeds, test: test.into(), class, report: format!("of {test}\n"), rule: None }
 }
 
 #[cfg(test)]
@@ -197,10 +192,10 @@ mod tests {
     #[test]
     fn some_report_must_cite_each_rule_in_the_header() {
         let bug = Bug { violates: vec!["ONE_VOTE".into(), "ONE_LEADER".into()], ..example_bug() };
-        let report =
-            format!("FAIL\n  checked   {}\n", rules::all()["ONE_VOTE"].text.replacen(' ', "\n    ", 1));
-        let detection =
-            Detection::from_failures(&bug, vec![Failure { report, ..failure(1, "2a::a", Class::Safety) }]);
+        let detection = Detection::from_failures(
+            &bug,
+            vec![Failure { rule: Some("ONE_VOTE".into()), ..failure(1, "2a::a", Class::Safety) }],
+        );
         assert_eq!(summary(detection.as_ref()), (false, "caught, but no report cites ONE_LEADER".into()));
     }
 

@@ -21,7 +21,6 @@ mod grader;
 mod outcome;
 mod patch;
 mod ranges;
-mod rules;
 mod selection;
 mod single;
 mod steps;

@@ -1,7 +1,9 @@
 //! The result of grading one bug, variant or step.
 
-use labgrading::{Usage, Warning};
+use labgrading::Usage;
 use serde::{Deserialize, Serialize};
+
+use super::warnings::Identified;
 
 #[derive(Debug, Deserialize, Serialize)]
 pub(super) struct Outcome {
@@ -33,7 +35,7 @@ pub(super) struct Measurement {
     pub(super) report: String,
     /// The cost of the test, from its first seed to its report.
     pub(super) usage: Option<Usage>,
-    pub(super) warnings: Vec<Warning>,
+    pub(super) warnings: Vec<Identified>,
 }
 
 impl Outcome {

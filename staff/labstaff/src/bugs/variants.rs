@@ -169,7 +169,7 @@ impl Variant {
         )?;
         let results: Vec<_> = grades.0.iter().map(|grade: &Grade| (&grade.test, grade.failure())).collect();
         let outcome = must_pass(&results, &self.optional_stages(builder.catalog, kit)?, &losses, seeds);
-        let warnings = Vec::from_iter(grades.0.iter().flat_map(Grade::warnings).cloned());
+        let warnings = Vec::from_iter(grades.0.iter().flat_map(Grade::identified_warnings));
         let declared = self.declared(kit, "warns")?;
         let declared = Vec::from_iter(declared.split_whitespace());
         let mut faults = warnings::uncharged(builder, &warnings, &declared)?;

@@ -10,54 +10,49 @@ use lab::run::runner;
 use labgrading::{Catalog, SeedRange, Test, Warning};
 
 use super::builder::Builder;
-use super::rules;
 use crate::profile::verdicts_only;
 
-/// The name of the rule that a warning cites.
-fn rule_of(warning: &Warning) -> &str {
-    let cited =
-        rules::all().iter().filter(|(_, rule)| !rule.text.is_empty() && warning.rule.starts_with(&rule.text));
-    cited.max_by_key(|(_, rule)| rule.text.len()).map_or(&warning.rule, |(name, _)| name)
-}
+/// A warning, after the ID of its rule.
+pub(super) type Identified = (String, Warning);
 
 /// The first warning of each rule that is not `declared`, with its owner. A precaution has a stage instead of an owner,
 /// and is left out.
 fn undeclared<'a>(
     catalog: &'a Catalog,
-    warnings: &'a [Warning],
+    warnings: &'a [Identified],
     declared: &[&str],
-) -> Vec<(&'a Warning, Option<&'a Test>)> {
+) -> Vec<(&'a Identified, Option<&'a Test>)> {
     let mut seen = BTreeSet::new();
-    let is_new = |warning: &&'a Warning| {
+    let is_new = |(rule, warning): &&'a Identified| {
         catalog.stage(&warning.owner).is_none()
-            && !declared.contains(&rule_of(warning))
-            && seen.insert((&warning.rule, &warning.owner))
+            && !declared.contains(&rule.as_str())
+            && seen.insert((rule, &warning.owner))
     };
-    warnings.iter().filter(is_new).map(|warning| (warning, catalog.test(&warning.owner))).collect()
+    warnings.iter().filter(is_new).map(|warning| (warning, catalog.test(&warning.1.owner))).collect()
 }
 
 /// A line for each of `warnings` that is not `declared`, and whose owner passes on its default seeds.
 pub(super) fn uncharged(
     builder: &Builder<'_>,
-    warnings: &[Warning],
+    warnings: &[Identified],
     declared: &[&str],
 ) -> Result<String, Error> {
     let mut lines = String::new();
-    for (warning, owner) in undeclared(builder.catalog, warnings, declared) {
+    for ((rule, warning), owner) in undeclared(builder.catalog, warnings, declared) {
         let why = match owner {
             Some(owner) if fails(builder, owner)? => continue,
             Some(owner) => format!("{} passes", owner.id),
             None => "it has no owner".into(),
         };
         let seen = warning.seen.lines().next().unwrap_or_default();
-        lines += &format!("  warns of {}, but {why}\n    seed {}: {seen}\n", rule_of(warning), warning.seed);
+        lines += &format!("  warns of {rule}, but {why}\n    seed {}: {seen}\n", warning.seed);
     }
     Ok(lines)
 }
 
 /// A line for each `declared` rule that none of `warnings` cites.
-pub(super) fn unseen(warnings: &[Warning], declared: &[&str]) -> String {
-    let unseen = declared.iter().filter(|&&rule| warnings.iter().all(|warning| rule_of(warning) != rule));
+pub(super) fn unseen(warnings: &[Identified], declared: &[&str]) -> String {
+    let unseen = declared.iter().filter(|&&rule| warnings.iter().all(|(cited, _)| cited != rule));
     unseen.map(|rule| format!("  no test warns of {rule}, which is listed in `warns`\n")).collect()
 }
 
@@ -70,9 +65,11 @@ fn fails(builder: &Builder<'_>, test: &Test) -> Result<bool, Error> {
 mod tests {
     use super::*;
 
-    fn warning(name: &str, owner: &str) -> Warning {
-        let rule = format!("{} (a source)", rules::all()[name].text);
-        Warning { rule, owner: owner.into(), seed: 1, seen: String::new() }
+    fn warning(id: &str, owner: &str) -> Identified {
+        (
+            id.into(),
+            Warning { rule: "the same text".into(), owner: owner.into(), seed: 1, seen: String::new() },
+        )
     }
 
     #[test]

@@ -94,8 +94,8 @@ pub(super) fn to_json(
         SubmissionOutcome::Graded { grades, not_built, .. } => {
             let mut tests = show::tests_json(grades);
             for (test, grade) in tests.iter_mut().zip(&grades.0) {
-                if let Some(failure) = grade.failure().filter(|_| hidden.contains(&grade.test.id)) {
-                    test["report"] = hidden_tests::report(&grade.test.id, &failure.report).into();
+                if let Some(report) = grade.report().filter(|_| hidden.contains(&grade.test.id)) {
+                    test["report"] = hidden_tests::report(report).into();
                 }
             }
             object["tests"] = tests.into();

@@ -6,9 +6,7 @@ use std::fs;
 use lab::kit::Kit;
 use labgrading::{Catalog, Test};
 use labrelease::student_kit::{CATALOG, for_students};
-
-/// Takes the place of a report's commands.
-const NOTE: &str = "  note      this test is hidden; only the course staff can replay it\n";
+use labtrace::report::{Report, SectionKind};
 
 /// The IDs of the hidden tests among `tests`; none if no student kit can be made from this catalogue.
 pub(crate) fn among(kit: &Kit, tests: &[&Test]) -> BTreeSet<String> {
@@ -21,10 +19,11 @@ fn released_catalog(kit: &Kit) -> Option<Catalog> {
     Catalog::read(&labgrading::text::decode(&content)?.0).ok()
 }
 
-/// The failure report of the hidden test `id`, without the commands that its process has suggested.
-pub(super) fn report(id: &str, report: &str) -> String {
-    let is_command = |line: &str| line.split_once("cargo lab ").is_some_and(|(_, rest)| rest.contains(id));
-    report.split_inclusive('\n').filter(|line| !is_command(line)).chain([NOTE]).collect()
+/// The failure report of a hidden test, without the commands that replay it.
+pub(super) fn report(mut report: Report) -> String {
+    report.sections.retain(|section| !section.kind.is_command());
+    report.add(SectionKind::Note, "this test is hidden; only the course staff can replay it");
+    report.to_string()
 }
 
 #[cfg(test)]
@@ -46,9 +45,11 @@ mod tests {
 
     #[test]
     fn its_report_offers_no_command() {
-        let full = include_str!("../../tests/kits/snapshots/kits__bugs__A02.snap");
-        let shown = report("2b::ack_for_what_was_sent", full);
-        assert!(full.contains("cargo lab") && !shown.contains("cargo lab"), "{shown}");
-        assert!(shown.contains("FAIL 2b::ack_for_what_was_sent  seed 1") && shown.ends_with(NOTE));
+        let mut full = Report::from_text("FAIL 2b::hidden  seed 1\n  S0 printed cargo lab replay 2b::hidden");
+        full.add(SectionKind::Replay, "cargo lab replay 2b::hidden --seed 1");
+        full.add(SectionKind::Debug, "cargo lab play 2b::hidden --seed 1");
+        let expected = "FAIL 2b::hidden  seed 1\n  S0 printed cargo lab replay 2b::hidden\n  \
+            note      this test is hidden; only the course staff can replay it\n";
+        assert_eq!(report(full), expected);
     }
 }
