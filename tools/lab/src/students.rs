@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use labgrading::{Catalog, CatalogError, Lab};
+use labgrading::{Catalog, CatalogError, Lab, Owner};
 
 /// The kit's catalogue, which is parsed once.
 ///
@@ -82,7 +82,7 @@ pub fn is_students_crate(package: &str) -> bool {
 
 /// True if students write the file at `path`, which is relative to the kit.
 pub fn is_students(path: &str) -> bool {
-    modules().any(|module| is_of_module(path, module))
+    Owner::of(path, labs()) == Owner::Student
 }
 
 /// True if the file at `path`, which is relative to the kit, is a student's work: Rust source in one of the
@@ -99,7 +99,7 @@ pub fn is_of_lab(path: &str, lab: &Lab) -> bool {
 
 /// True if the file at `path` belongs to `module`. Both paths are relative to the kit.
 pub fn is_of_module(path: &str, module: &str) -> bool {
-    path.strip_prefix(module).is_some_and(|rest| rest == ".rs" || rest.starts_with('/'))
+    labgrading::is_of_module(path, module)
 }
 
 /// A student's source file.

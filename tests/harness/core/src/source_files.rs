@@ -1,13 +1,15 @@
-//! Decides whose code a source file is, and holds the hashes of the files under test.
+//! Classifies source locations for reports, and holds the hashes of the files under test.
 
-use std::sync::OnceLock;
+use std::sync::{LazyLock, OnceLock};
 
-/// The part of the program that a file belongs to.
+use labgrading::{Catalog, Lab, Owner};
+
+/// The part of the program that a file belongs to: its [`Owner`] or, for code under test, its layer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Part {
-    /// The kit's machinery, in which a panic is a bug of the kit, whatever a server does.
+    /// See [`Owner::Kit`].
     Kit,
-    /// A test, or a library that panics on invalid arguments: std, labrpc's facade, or a lab's contract.
+    /// See [`Owner::Provided`].
     Provided,
     /// The student's Raft.
     Raft,
@@ -17,27 +19,43 @@ pub(crate) enum Part {
     Other,
 }
 
-/// The folders of labrpc behind its facade.
-const SIMULATOR: [&str; 7] = ["disk", "host", "kernel", "net", "nodes", "record", "sim"];
+/// Empty if the catalogue is invalid, in which case no graded test compiles.
+static LABS: LazyLock<Vec<Lab>> =
+    LazyLock::new(|| Catalog::load().map(|catalog| catalog.labs).unwrap_or_default());
 
-/// Classifies a path, which may end with a line and a column.
-pub(crate) fn part_of(path: &str) -> Part {
-    let path = labrpc::watching::source_file(path);
-    let parts = Vec::from_iter(path.split('/').map(|part| part.split(".rs").next().unwrap_or(part)));
-    match parts[..] {
-        ["labrpc", "src", folder, _, ..] if SIMULATOR.contains(&folder) => Part::Kit,
-        ["tests", "harness", ..] | ["tools", ..] => Part::Kit,
-        ["" | "labrpc" | "tests", ..] | [_, "tests", ..] | ["labraft", "src", "persister"] => Part::Provided,
-        [drive, ..] if drive.ends_with(':') => Part::Provided,
-        _ if parts.contains(&"raft") => Part::Raft,
-        _ if parts.iter().any(|part| ["server", "replica", "shards"].contains(part)) => Part::Service,
+/// Parses the catalogue now, so that no run pays for it with its memory budget or a simulated thread's stack.
+pub(crate) fn load_catalog() {
+    LazyLock::force(&LABS);
+}
+
+/// The normalized path of a location, which may end with a line and a column.
+fn file_of(location: &str) -> String {
+    let mut path = labrpc::watching::source_file(location);
+    path.truncate(path.rfind(".rs:").map_or(path.len(), |start| start + ".rs".len()));
+    path
+}
+
+/// Whose code a location is. It is a path, which may end with a line and a column.
+pub(crate) fn owner_of(location: &str) -> Owner {
+    Owner::of(&file_of(location), &LABS)
+}
+
+/// Like [`owner_of`], but distinguishes the layers of the code under test.
+pub(crate) fn part_of(location: &str) -> Part {
+    let path = file_of(location);
+    let is_in = |module| path.trim_end_matches(".rs").split('/').any(|component| component == module);
+    match owner_of(location) {
+        Owner::Kit => Part::Kit,
+        owner if !owner.is_under_test() => Part::Provided,
+        _ if is_in("raft") => Part::Raft,
+        _ if ["server", "replica", "shards"].into_iter().any(is_in) => Part::Service,
         _ => Part::Other,
     }
 }
 
-/// True for a path in the code under test.
-pub fn is_students(path: &str) -> bool {
-    !matches!(part_of(path), Part::Kit | Part::Provided)
+/// True for a location in the code under test.
+pub fn is_students(location: &str) -> bool {
+    owner_of(location).is_under_test()
 }
 
 static HASHES: OnceLock<String> = OnceLock::new();
@@ -64,9 +82,11 @@ mod tests {
             ("/rustc/1/library/core/src/num.rs:1:1", Part::Provided),
             (r"C:\cargo\raft\lib.rs:1", Part::Provided),
             ("labshard/tests/shard_4a/main.rs", Part::Provided),
+            ("labraft/src/lib.rs:124:9", Part::Provided),
+            ("labraft/src/../../staff/solutions/raft/mod.rs:9:1", Part::Raft),
             ("labraft/src/raft.rs:80:9", Part::Raft),
             ("labraft/src/raft/server.rs", Part::Raft),
-            ("labshard/src/replica.rs:7", Part::Service),
+            ("staff/bundle001/shard/replica.rs:7", Part::Service),
             ("labkv/src/client.rs", Part::Other),
         ] {
             assert_eq!(part_of(path), part, "{path}");

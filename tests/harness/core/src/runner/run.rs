@@ -22,6 +22,7 @@ use crate::fault_selection::FaultSelection;
 use crate::recorder::OpenTrace;
 use crate::rule::{self, Rule};
 use crate::run_limits;
+use crate::source_files;
 use crate::variables::Budget;
 use crate::violation::Violation;
 use crate::warnings::Warnings;
@@ -174,6 +175,7 @@ pub(super) fn simulate(
     enforced: Option<Rule>,
     watching: Option<Budget>,
 ) -> SeedRun {
+    source_files::load_catalog();
     let seed = config.seed;
     let Scenario { servers, style, scope, decoder, missing, body } = run.scenario.clone();
     let config = Config {

@@ -1,12 +1,12 @@
 //! Turns a failure that the simulator reports, such as a panic or a deadlock, into a violation.
 
-use labgrading::{Catalog, Unwritten};
+use labgrading::{Owner, Unwritten};
 use labrpc::limits::Overrun;
 use labrpc::{Cause, Diagnostics, Failure, NodeId, ThreadPanic, ThreadRole};
 
 use crate::nodes::server_of;
 use crate::rule;
-use crate::source_files::{Part, part_of};
+use crate::source_files::{is_students, owner_of};
 use crate::violation::{Details, Violation, blocking_line};
 
 /// The violation for a server that fails to do something because it reached a `todo!`. If it reached several, a
@@ -42,7 +42,7 @@ pub(super) fn violation_of(failure: &Failure, node: Option<NodeId>) -> Violation
                 let violation = Violation::new(rule::STAGE_WRITTEN, "no `todo!` is reached", seen);
                 return Violation { at: failure.at, ..violation.at_line(Some(line)) };
             }
-            None if node == Some(NodeId::TESTER) || part_of(&place.line) == Part::Kit => {
+            None if node == Some(NodeId::TESTER) || owner_of(&place.line) == Owner::Kit => {
                 (rule::KIT, "a verdict")
             }
             None => (rule::NO_PANIC, "the servers keep running"),
@@ -99,7 +99,7 @@ pub(super) fn violation_of_run(failure: &Failure, diagnostics: &Diagnostics, nam
     let node = panics.iter().find(|panic| panic.failure == *failure).map(|panic| panic.thread.node);
     let mut violation = violation_of(failure, node);
     if matches!(failure.cause, Cause::TimeLimit { .. }) {
-        let line = test_frames.iter().find(|line| part_of(line) != Part::Kit);
+        let line = test_frames.iter().find(|line| owner_of(line) != Owner::Kit);
         violation.seen.extend(line.map(|line| format!("\n  the test was waiting at {line}")));
         let paused = paused.iter().map(|node| &names[node.0 as usize]);
         violation
@@ -112,9 +112,7 @@ pub(super) fn violation_of_run(failure: &Failure, diagnostics: &Diagnostics, nam
 /// Returns what the student must implement for a `todo!` at `line`, and where. An optional function's default body is
 /// in the contract, and its `todo!` message names the student's file.
 fn next_to_write<'a>(what: &'a str, line: &'a str) -> (&'a str, &'a str) {
-    what.rsplit_once(", in ")
-        .filter(|_| line.contains("/src/lib.rs:") || part_of(line) == Part::Kit)
-        .unwrap_or((what, line))
+    what.rsplit_once(", in ").filter(|_| !is_students(line)).unwrap_or((what, line))
 }
 
 /// Returns the failure with only the stack frames in students' files, if there are any. Kit-provided code in
@@ -122,9 +120,7 @@ fn next_to_write<'a>(what: &'a str, line: &'a str) -> (&'a str, &'a str) {
 fn with_own_frames(failure: &Failure) -> Failure {
     let mut failure = failure.clone();
     if let Cause::Stuck { frames, .. } | Cause::StackOverflow { frames, .. } = &mut failure.cause {
-        let catalog = Catalog::load().expect("the build script has read it");
-        let modules: Vec<&String> = catalog.labs.iter().flat_map(|lab| &lab.modules).collect();
-        let is_own = |frame: &String| modules.iter().any(|module| frame.starts_with(*module));
+        let is_own = |frame: &String| owner_of(frame) == Owner::Student;
         if frames.iter().any(is_own) {
             frames.retain(is_own);
         }
