@@ -33,6 +33,10 @@ const STEPS_PER_UNIT: u64 = 3;
 /// The events that are kept of a run that has exhausted its budget. Earlier ones would only repeat them.
 const RUNAWAY_EVENTS: usize = 20_000;
 
+/// The cost of a run that has exhausted its budget. It exceeds every budget for reruns, so such a run is not repeated,
+/// and is small enough that sums of costs cannot overflow.
+const RUNAWAY_COST: u64 = 1 << 32;
+
 /// A test to run.
 #[derive(Clone, Copy)]
 pub(super) struct RunSpec<'a> {
@@ -227,7 +231,7 @@ pub(super) fn simulate(
             let mut trace = (config.record != Recording::Off).then(|| trace.finish(nodes));
             let mut cost = steps.max(STEPS_PER_UNIT * diagnostics.work);
             if is_runaway(&outcome) {
-                cost = u32::MAX.into();
+                cost = RUNAWAY_COST;
                 trace
                     .iter_mut()
                     .for_each(|trace| trace.note_omission("this run is too large to shrink or to watch"));
