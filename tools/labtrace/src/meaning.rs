@@ -3,6 +3,9 @@
 use crate::variables::{Field, RAFT};
 
 /// What a variable or a rule is about.
+///
+/// Reports compare subjects, so their order matters: those up to `Timer` concern elections, and those from `Service` on
+/// are not variables of the Raft paper.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Subject {
@@ -38,6 +41,9 @@ pub enum Subject {
 
 use Subject::{Applied, Commit, Log, Match, Next, Role, Snapshot, Term, Timer, Vote};
 
+/// Parts of the names of timers.
+const TIMERS: &[&str] = &["election", "deadline", "time", "heartbeat", "heard", "contact"];
+
 /// Parts of field names. The first match applies. A wrong match only changes which true facts a report shows.
 const PARTS: [(&[&str], Subject); 11] = [
     (&["snapshot", "included"], Snapshot),
@@ -50,16 +56,19 @@ const PARTS: [(&[&str], Subject); 11] = [
     (&["term"], Term),
     (&["progress", "follower"], Next),
     (&["role", "state", "is_leader"], Role),
-    (&["election", "deadline", "time", "heartbeat", "heard", "contact"], Timer),
+    (TIMERS, Timer),
 ];
 
 impl Subject {
     /// The subject that the name of a Raft server's field suggests.
     pub(crate) fn suggested_by(name: &str) -> Option<Subject> {
-        PARTS
-            .iter()
-            .find(|(parts, _)| parts.iter().any(|part| name.contains(part)))
-            .map(|(_, subject)| *subject)
+        let has = |parts: &[&str]| parts.iter().any(|part| name.contains(part));
+        Some(match PARTS.iter().find(|(parts, _)| has(parts))?.1 {
+            // In `next_heartbeat` or `next_to_apply`, the other word decides.
+            Next if has(&["next"]) && (has(TIMERS) || has(&["tick"])) => Timer,
+            Next if has(&["appl"]) => Applied,
+            subject => subject,
+        })
     }
 
     /// Recognizes Raft's applier and its election timer by their threads' names.
@@ -118,6 +127,25 @@ impl Field {
             Some(Snapshot) => self.name.ends_with("snapshot") || length > 16,
             Some(Term | Log) => false,
             _ => length > 64,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn not_every_next_is_a_replication_index() {
+        for (name, subject) in [
+            ("next_index", Next),
+            ("next_log_index", Next),
+            ("next_heartbeat", Timer),
+            ("next_election_at", Timer),
+            ("next_tick", Timer),
+            ("next_to_apply", Applied),
+        ] {
+            assert_eq!(Subject::suggested_by(name), Some(subject), "{name}");
         }
     }
 }
