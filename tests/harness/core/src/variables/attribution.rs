@@ -5,12 +5,14 @@ use std::time::Duration;
 
 use labtrace::variables::Update;
 
+use super::diff::ElementFields;
 use crate::execution::Assignment;
 
 /// Splits `whole` into an update for each statement. A change that no statement names keeps the borrow's line and time.
 /// No change is earlier than `since`, which is a number of events and a time.
 pub(super) fn by_statement(
     whole: Update,
+    element_fields: &ElementFields,
     assignments: &[Assignment],
     since: (usize, Duration),
 ) -> Vec<Update> {
@@ -26,14 +28,8 @@ pub(super) fn by_statement(
             )
         };
         // An element that is recorded whole may have changed in one of its own fields.
-        let has_field = |name: &&str| {
-            writes
-                .iter()
-                .filter(|write| write.key.is_some())
-                .take(1)
-                .flat_map(|write| &write.new)
-                .any(|text| text.contains(&format!(" {name}: ")))
-        };
+        let inner_fields = element_fields.get(&writes[0].field);
+        let has_field = |name: &&str| inner_fields.into_iter().flatten().any(|field| field == name);
         let within = || {
             Vec::from_iter(
                 assignments.iter().filter(|assignment| assignment.statement.writes.iter().any(has_field)),

@@ -22,7 +22,12 @@ pub(super) struct Baseline {
     text: String,
     fields: BTreeMap<String, (Arc<Field>, String)>,
     pub(super) log: Log,
+    /// From the last comparison.
+    pub(super) element_fields: ElementFields,
 }
+
+/// For each collection that has changed, the names of the fields inside its first changed element.
+pub(super) type ElementFields = BTreeMap<Arc<Field>, Vec<String>>;
 
 /// A copy of a log. Entries share their commands with the original, so comparing one takes a few instructions.
 #[derive(Default)]
@@ -73,7 +78,7 @@ impl Baseline {
         if text == self.text && self.log.changed.is_empty() {
             return Vec::new();
         }
-        let mut writes = Writes { list: Vec::new(), clock_offset };
+        let mut writes = Writes { list: Vec::new(), element_fields: ElementFields::new(), clock_offset };
         let leaves = parse::fields(text);
         leaves.iter().for_each(|leaf| self.update_field(leaf, &mut writes));
         if self.fields.len() > leaves.len() {
@@ -88,6 +93,7 @@ impl Baseline {
         }
         self.log.changed.clear();
         text.clone_into(&mut self.text);
+        self.element_fields = writes.element_fields;
         writes.list
     }
 
@@ -121,11 +127,16 @@ impl Baseline {
 /// The changes that one comparison has found.
 struct Writes {
     list: Vec<Write>,
+    element_fields: ElementFields,
     clock_offset: i128,
 }
 
 impl Writes {
     fn push(&mut self, field: &Arc<Field>, key: Option<&str>, value: Option<&str>) {
+        if key.is_some() {
+            let names = || value.into_iter().flat_map(parse::field_names).map(String::from).collect();
+            self.element_fields.entry(field.clone()).or_insert_with(names);
+        }
         let shown = |text| abridged(&with_run_times(text, self.clock_offset), TEXT_MAX).into();
         self.list.push(Write {
             field: field.clone(),
@@ -263,5 +274,14 @@ mod tests {
         assert_eq!(set(2, &[2, 2]), ["log 1 -", "log 3 @2"]);
         assert_eq!(set(1, &[1, 2]), ["log 1 @1", "log 2 @2", "log 3 -"]);
         assert_eq!(set(9, &[]), ["log 1 -", "log 2 -"]);
+    }
+
+    #[test]
+    fn the_fields_of_a_changed_element_are_known_even_if_its_text_is_abridged() {
+        let padding = "x".repeat(TEXT_MAX);
+        let mut baseline = Baseline::default();
+        baseline
+            .update(&format!("S {{ peers: [Peer {{ a: {padding}, next: 1, b: {padding} }}], term: 1 }}"), 0);
+        assert_eq!(Vec::from_iter(baseline.element_fields.into_values()), [["a", "next", "b"]]);
     }
 }

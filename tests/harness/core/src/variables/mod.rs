@@ -242,6 +242,7 @@ impl VariableRecorder {
             });
             let updates = attribution::by_statement(
                 Update { writes, ..update },
+                &value.baseline.element_fields,
                 &steps.unwrap_or_default(),
                 since.unwrap_or_default().1,
             );

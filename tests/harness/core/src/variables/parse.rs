@@ -82,6 +82,28 @@ fn as_struct(text: &str) -> Option<(&str, Vec<(&str, &str)>)> {
     Some((name, fields))
 }
 
+/// The names of the struct fields in `text`, at any depth, including those inside collections and tuples.
+pub(super) fn field_names(text: &str) -> Vec<&str> {
+    fn collect<'a>(text: &'a str, depth: usize, names: &mut Vec<&'a str>) {
+        if depth == DEPTH_MAX {
+            return;
+        }
+        let values = match as_struct(text) {
+            Some((_, fields)) => {
+                names.extend(fields.iter().map(|(name, _)| name));
+                Some(Vec::from_iter(fields.into_iter().map(|(_, value)| value)))
+            }
+            None => list(text)
+                .or_else(|| split(between(identifier(text).map_or(text, |(_, rest)| rest), "(", ")")?))
+                .or_else(|| Some(map(text)?.into_iter().flat_map(<[_; 2]>::from).collect())),
+        };
+        values.into_iter().flatten().for_each(|value| collect(value, depth + 1, names));
+    }
+    let mut names = Vec::new();
+    collect(text, 0, &mut names);
+    names
+}
+
 /// The elements of a list, if `text` is one.
 pub(super) fn list(text: &str) -> Option<Vec<&str>> {
     split(between(text, "[", "]")?)
@@ -161,5 +183,12 @@ mod tests {
             assert_eq!(flat(text), [format!("value={text}")]);
         }
         assert_eq!((list("[1] [2]"), list("[]")), (None, Some(Vec::new())));
+    }
+
+    #[test]
+    fn field_names_are_found_at_any_depth_but_not_in_strings() {
+        let text = r#"Some((1, Peer { next: 2, note: "a term: 3", last: {7: [Reply { at: 4 }]} }))"#;
+        assert_eq!(field_names(text), ["next", "note", "last", "at"]);
+        assert!(field_names(r#"7@2 "a term: 3""#).is_empty());
     }
 }
