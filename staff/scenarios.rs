@@ -381,6 +381,14 @@ fn a_released_scenario_makes_the_same_run() {
 }
 
 #[test]
+fn a_verdict_is_followed_by_its_marker_only_on_request() {
+    let file = "../../staff/released/actions.scenario";
+    let output = |arguments: &[&str]| String::from_utf8(program(arguments, b"").stdout).unwrap();
+    let expected = format!("{}{}\n", output(&["check", file]), labgrading::early_exit::VERDICT_MARKER);
+    assert_eq!(output(&["check", "--mark-verdict", file]), expected);
+}
+
+#[test]
 fn skipped_actions_are_counted_and_fail_only_a_strict_check() {
     let file = concat!(env!("CARGO_TARGET_TMPDIR"), "/skips.scenario");
     fs::write(file, parse("at 1s drop S0->S1 AppendEntrys 3\nat 1s heal\nat 20s heal").to_string()).unwrap();

@@ -7,6 +7,9 @@ use std::process::ExitStatus;
 
 use crate::{Class, Evidence, FailureReport};
 
+/// The line that `labscenario --mark-verdict` prints after a verdict. Without it, the process has exited early.
+pub const VERDICT_MARKER: &str = "\u{1e}verdict";
+
 /// The number of lines of standard error that the report shows.
 const LINES_SHOWN: usize = 5;
 

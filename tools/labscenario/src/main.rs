@@ -44,6 +44,9 @@ struct Arguments {
     /// Appended to the replay command in a report
     #[arg(long, global = true, default_value = "", allow_hyphen_values = true)]
     options: String,
+    /// Print a marker line after a verdict, for `cargo lab`
+    #[arg(long, global = true, hide = true)]
+    mark_verdict: bool,
 }
 
 #[derive(Subcommand)]
@@ -81,7 +84,7 @@ enum Mode {
 }
 
 fn main() -> ExitCode {
-    let Arguments { mode, options } = Arguments::parse();
+    let Arguments { mode, options, mark_verdict } = Arguments::parse();
     labrpc::exit_with_parent();
     harness_core::source_files::register(&[
         labraft::SOURCE_FILES,
@@ -89,8 +92,8 @@ fn main() -> ExitCode {
         labkv::SOURCE_FILES,
     ]);
     let result = match mode {
-        Mode::Run { name } => run(&name),
-        Mode::Check { file, strict, retest } => check(file, strict, retest, options),
+        Mode::Run { name } => run(&name, mark_verdict),
+        Mode::Check { file, strict, retest } => check(file, strict, retest, options, mark_verdict),
         Mode::Search { search: parameters, out } => search(&parameters, out, &options),
         Mode::Worker => {
             serve_search();
@@ -111,7 +114,7 @@ fn main() -> ExitCode {
     })
 }
 
-fn run(name: &str) -> Result<ExitCode, String> {
+fn run(name: &str, mark_verdict: bool) -> Result<ExitCode, String> {
     let text = read(io::stdin()).map_err(|error| format!("cannot read the scenario: {error}"))?;
     match text.parse::<Scenario>() {
         Err(error) => print_json(json!({ "error": error })),
@@ -119,7 +122,7 @@ fn run(name: &str) -> Result<ExitCode, String> {
             print_json(json!({ "error": { "line": 1, "message": NO_CLIENTS } }));
         }
         Ok(scenario) => {
-            let support = probe(name)?;
+            let support = probe(name, mark_verdict)?;
             let runner = Runner::new(name, &scenario, support, Recording::Details);
             execute(runner, move |execution| print_json(Output::new(&scenario, support, execution)));
         }
@@ -127,13 +130,19 @@ fn run(name: &str) -> Result<ExitCode, String> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn check(file: String, strict: bool, retest: bool, options: String) -> Result<ExitCode, String> {
+fn check(
+    file: String,
+    strict: bool,
+    retest: bool,
+    options: String,
+    mark_verdict: bool,
+) -> Result<ExitCode, String> {
     let text = File::open(&file).and_then(read).map_err(|error| format!("cannot read {file}: {error}"))?;
     let scenario: Scenario = text.parse().map_err(|error| format!("{file}, {error}"))?;
     if scenario.clients > 0 && !cfg!(feature = "kv") {
         return Err(NO_CLIENTS.into());
     }
-    let runner = Runner::new(&file, &scenario, probe(&file)?, Recording::Details);
+    let runner = Runner::new(&file, &scenario, probe(&file, mark_verdict)?, Recording::Details);
     let is_fault = |step: &Step| {
         matches!(
             step.action,
@@ -169,7 +178,7 @@ fn check(file: String, strict: bool, retest: bool, options: String) -> Result<Ex
             finish.filter_map(|(_, outcome)| outcome.fired.clone().ok()).min().unwrap_or(scenario.duration);
         let run = format!("{file}  seed {}  t={}s  hash {hash:016x}", scenario.seed, seconds(end));
         let count = format!("{} of {} actions skipped", skipped(outcomes), outcomes.len());
-        print(&match failure {
+        let verdict = match failure {
             Some(failure) => format!("{}  hash      {hash:016x}\n{replay}", failure.report),
             None if skipped(outcomes) == 0 => format!("PASS {run}"),
             None if is_inconclusive(outcomes) => format!(
@@ -180,7 +189,8 @@ fn check(file: String, strict: bool, retest: bool, options: String) -> Result<Ex
                 "FAIL {run}  ({count})\n  No rule was violated, but --strict requires every action to run.\n{replay}"
             ),
             None => format!("PASS {run}  ({count})"),
-        });
+        };
+        print_verdict(&verdict, mark_verdict);
     });
     let has_failed = execution.failure.is_some() || (strict && skipped(&execution.outcomes) > 0);
     Ok(match has_failed {
@@ -196,7 +206,7 @@ fn skipped(outcomes: &[Outcome]) -> usize {
 
 fn search(search: &Search, out: Option<String>, options: &str) -> Result<ExitCode, String> {
     let Conclusion { report, ending, .. } =
-        match search.run(probe("search")?, &|text| print(&format!("progress: {text}"))) {
+        match search.run(probe("search", false)?, &|text| print(&format!("progress: {text}"))) {
             Ok(conclusion) => conclusion,
             Err(error) => {
                 eprintln!("error: {error}");
@@ -250,7 +260,7 @@ fn execute(runner: Runner, report: impl Fn(&Execution) + Clone + Send + Sync + '
 
 /// Probes the code in a child process, so that the scenario still runs if the probe hits an endless loop.
 /// If the child dies, reports that as the failure of the run `name`, and exits.
-fn probe(name: &str) -> Result<Support, String> {
+fn probe(name: &str, mark_verdict: bool) -> Result<Support, String> {
     let output = std::env::current_exe().and_then(|program| {
         Command::new(program)
             .env(labrpc::PARENT_VARIABLE, std::process::id().to_string())
@@ -261,7 +271,7 @@ fn probe(name: &str) -> Result<Support, String> {
     let printed = String::from_utf8_lossy(&output.stdout);
     serde_json::from_str(printed.lines().last().unwrap_or_default()).map_err(|_| {
         let failure = early_exit::report(name, None, output.status, &String::from_utf8_lossy(&output.stderr));
-        print(failure.report.trim_end());
+        print_verdict(failure.report.trim_end(), mark_verdict);
         process::exit(1)
     })
 }
@@ -276,6 +286,13 @@ fn read(input: impl Read) -> io::Result<String> {
 fn print(text: &str) {
     // An error means that the reader has closed the pipe.
     let _ = writeln!(io::stdout(), "{text}");
+}
+
+fn print_verdict(text: &str, is_marked: bool) {
+    print(text);
+    if is_marked {
+        print(early_exit::VERDICT_MARKER);
+    }
 }
 
 /// Starts a new line first, because the student's code may have printed an incomplete one.

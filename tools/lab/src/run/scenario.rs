@@ -32,6 +32,9 @@ const OUTPUT_MAX: u64 = 128 << 20;
 /// No more of a scenario file is read. The parser enforces the actual, lower limit.
 const FILE_MAX: u64 = 1 << 20;
 
+/// Makes `labscenario` print [`early_exit::VERDICT_MARKER`].
+const MARK_VERDICT: &str = "--mark-verdict";
+
 /// How often a run checks for Ctrl-C.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -48,12 +51,20 @@ struct Exited {
     status: ExitStatus,
     output: String,
     errors: String,
+    /// True if `output` contains a verdict. As in a graded test, an exit code alone is not one.
+    has_verdict: bool,
 }
 
 impl Exited {
+    fn new(status: ExitStatus, output: &str, errors: String) -> Exited {
+        let around_marker = output.rsplit_once(&format!("{}\n", early_exit::VERDICT_MARKER));
+        let output = around_marker.map_or_else(|| output.into(), |(before, after)| [before, after].concat());
+        Exited { status, output, errors, has_verdict: around_marker.is_some() }
+    }
+
     /// The report for a process that gave no result.
     fn explain(&self, name: &str) -> String {
-        match self.output.starts_with(&format!("FAIL {name} ")) {
+        match self.has_verdict {
             // The code ended the trial run, which `labscenario` reports in the same words.
             true => self.output.clone(),
             false => early_exit::report(name, None, self.status, &self.errors).report,
@@ -123,7 +134,8 @@ impl Runner {
     ///
     /// If the process ends without a result. A malformed scenario or a failed check is a result.
     pub fn run(&self, name: &str, scenario: &str) -> Result<String, Error> {
-        let exited = self.execute(self.command("run").arg(format!("--name={name}")), scenario)?;
+        let exited =
+            self.execute(self.command("run").args([MARK_VERDICT, &format!("--name={name}")]), scenario)?;
         // Any earlier lines are the output of the student's code.
         match exited.output.lines().next_back() {
             Some(line) if line.starts_with("{\"") && line.ends_with('}') => Ok(line.into()),
@@ -152,10 +164,10 @@ impl Runner {
 
     /// Runs a scenario file as a test, prints the verdict, and returns the exit code.
     pub(crate) fn check(&self, file: &Path, option: Option<&str>) -> Result<u8, Error> {
-        let exited = self.execute(self.command("check").args(option).arg("--").arg(file), "")?;
+        let exited =
+            self.execute(self.command("check").arg(MARK_VERDICT).args(option).arg("--").arg(file), "")?;
         let name = file.display().to_string();
-        // As in a graded test, an exit code alone is not a verdict.
-        let has_verdict = exited.output.contains(&format!(" {name}  "));
+        let has_verdict = exited.has_verdict;
         let (code, text) = match exited.status.code() {
             Some(0) if has_verdict => (PASSED, exited.output),
             Some(code) if has_verdict && code == i32::from(UNDECIDED) => (UNDECIDED, exited.output),
@@ -203,10 +215,10 @@ impl Runner {
             let _ = child.kill();
         }
         let status = child.wait().map_err(cannot_run)?;
-        let output = String::from_utf8_lossy(&output?).into_owned();
+        let output = output?;
         let errors = errors.join().unwrap_or_default();
         errors.lines().for_each(terminal::say);
-        Ok(Exited { status, output, errors })
+        Ok(Exited::new(status, &String::from_utf8_lossy(&output), errors))
     }
 }
 
@@ -219,5 +231,14 @@ mod tests {
         assert_eq!(runner.check("a.scenario".as_ref(), None).unwrap(), super::FAILED);
         let report = runner.run("a.scenario", "").unwrap_err().to_string();
         assert!(report.starts_with("FAIL a.scenario") && report.contains("without a verdict"), "{report}");
+    }
+
+    #[test]
+    fn only_the_marker_shows_that_there_is_a_verdict() {
+        let exited = |output: &str| super::Exited::new(super::ExitStatus::default(), output, String::new());
+        let verdict = "PASS a.scenario  seed 1\n";
+        assert!(!exited(verdict).has_verdict);
+        let marked = exited(&format!("{verdict}{}\n", labgrading::early_exit::VERDICT_MARKER));
+        assert_eq!((marked.has_verdict, marked.output.as_str()), (true, verdict));
     }
 }
