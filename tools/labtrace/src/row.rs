@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::describe::seconds;
-use crate::event::{Direction, EntryId, Event, EventKind, Payload};
+use crate::event::{Direction, EntryId, Event, EventKind, Payload, Term};
 use crate::outline::Outline;
 use crate::trace::Trace;
 
@@ -141,6 +141,10 @@ pub struct Row<'a> {
     /// True if the message is a reply.
     pub(crate) is_reply: bool,
     pub(crate) is_rejection: bool,
+    /// The term of a `RequestVote` request.
+    pub(crate) election_term: Option<Term>,
+    /// The nodes on each side of a partition; empty for any other event.
+    pub(crate) sides: &'a [Vec<usize>],
     /// The text of the message, or a description of the event.
     pub text: &'a str,
     /// Why the message was lost.
@@ -164,14 +168,12 @@ impl Row<'_> {
         match (self.is_reply, self.name, self.entries) {
             (true, ..) if self.text.len() <= LONG => self.text.to_owned(),
             (true, ..) => self.text.split(',').next().unwrap_or_default().to_owned(),
-            (_, "RequestVote", _) => {
-                let term = self.text.split(['(', ',']).find(|part| part.starts_with("term "));
-                format!("RequestVote, {}", term.unwrap_or_default())
-            }
             (_, "AppendEntries", (0, _)) => "heartbeat".into(),
             (_, "AppendEntries", (first, last)) if first == last => format!("AppendEntries {first}"),
             (_, "AppendEntries", (first, last)) => format!("AppendEntries {first}\u{2013}{last}"),
-            (_, name, _) => name.to_owned(),
+            (_, name, _) => {
+                self.election_term.map_or_else(|| name.to_owned(), |term| format!("{name}, term {term}"))
+            }
         }
     }
 
@@ -241,6 +243,8 @@ impl Trace {
             call: 0,
             is_reply: false,
             is_rejection: false,
+            election_term: None,
+            sides: &[],
             text: &sending.text,
             why: &event.text,
         };
@@ -252,6 +256,15 @@ impl Trace {
             if let Payload::Reply { to, is_positive: false, .. } = &message.said {
                 row.is_rejection = matches!(**to, Outline::Append { .. });
             }
+            if let Payload::Request(request) = &message.said
+                && let Outline::Vote { term, .. } = **request
+            {
+                row.election_term = Some(term);
+            }
+        } else if let Some(sides) =
+            self.sources.get(place).and_then(|source| self.partitions.get(&source.serial))
+        {
+            row.sides = sides;
         }
         row
     }

@@ -43,6 +43,8 @@ pub struct Trace {
     pub(crate) setup: Setup,
     /// The arguments of each call to [`Writer::pause`].
     pub(crate) pauses: Vec<(Duration, usize, bool)>,
+    /// The nodes on each side of a partition, by the serial number of its event.
+    pub(crate) partitions: BTreeMap<usize, Vec<Vec<usize>>>,
     /// True if some servers may not be voters, so a leader need not contact them all.
     pub(crate) is_reconfigurable: bool,
     /// True if all servers but the first are scripted.
@@ -405,6 +407,14 @@ impl Writer {
     /// Records that a node's pause begins or ends.
     pub fn pause(&mut self, at: Duration, node: usize, begins: bool) {
         self.trace.pauses.push((at, node, begins));
+    }
+
+    /// Records that the latest network change was a partition, with these nodes on each side.
+    pub fn partitioned(&mut self, sides: Vec<Vec<usize>>) {
+        let Trace { events, sources, partitions, .. } = &mut self.trace;
+        if let Some(index) = events.iter().rposition(|event| matches!(event.deed, EventKind::Network)) {
+            partitions.insert(sources[index].serial, sides);
+        }
     }
 
     /// Records a migration step.

@@ -184,6 +184,13 @@ impl FaultControl {
             }
         }
         self.world().note_network(&format!("partitioned into {groups:?}{}", self.context.nodes().suffix()));
+        if self.world().is_recording() {
+            let nodes_of = |group: &&[ServerId]| {
+                let servers = group.iter().filter(|&&server| server < self.len());
+                servers.map(|&server| self.node(server).0 as usize).collect()
+            };
+            self.context.trace().lock().partitioned(groups.iter().map(nodes_of).collect());
+        }
         self.note_change();
     }
 

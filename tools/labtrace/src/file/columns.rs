@@ -8,8 +8,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::facts::Facts;
+use super::legacy;
 use super::string_table::{Reader, StringTable};
-use crate::event::{Direction, EventKind, micros};
+use crate::event::{Direction, EventKind, Term, micros};
 use crate::row::{Kind, Row};
 use crate::trace::Trace;
 
@@ -31,6 +32,9 @@ pub(super) struct Columns {
     /// The replies that reject an `AppendEntries` request, in ascending order. Older files lack this list.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     rejections: Vec<usize>,
+    /// The nodes on each side of a partition, by event. Older files lack this list.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    partitions: Vec<(usize, Vec<Vec<usize>>)>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     facts: Option<Facts>,
 }
@@ -44,6 +48,7 @@ struct Sent<'a> {
     call: u64,
     is_reply: bool,
     is_rejection: bool,
+    election_term: Option<Term>,
     text: &'a str,
     entries: (usize, usize),
 }
@@ -85,6 +90,9 @@ impl Columns {
             if row.kind == Kind::Reply && row.is_rejection {
                 columns.rejections.push(place);
             }
+            if !row.sides.is_empty() {
+                columns.partitions.push((place, row.sides.to_vec()));
+            }
         }
         columns
     }
@@ -92,9 +100,31 @@ impl Columns {
     /// True if the reply at `event` rejects an `AppendEntries` request. Older files record this only in its text.
     fn is_rejection(&self, event: usize, request: &str, text: &str) -> bool {
         if self.rejections.is_empty() {
-            return request == "AppendEntries" && (text.contains("rejected") || text.contains("refused"));
+            return legacy::is_rejection(request, text);
         }
         self.rejections.binary_search(&event).is_ok()
+    }
+
+    /// The term of the request at `event`, if it is a `RequestVote`.
+    fn election_term(&self, event: usize, request: &str, text: &str) -> Option<Term> {
+        match &self.facts {
+            Some(facts) => facts.election_term(event),
+            None => legacy::election_term(request, text),
+        }
+    }
+
+    fn sides(&self, event: usize) -> &[Vec<usize>] {
+        let found = self.partitions.binary_search_by_key(&event, |(event, _)| *event);
+        found.map_or(&[], |index| &self.partitions[index].1)
+    }
+
+    /// See [`TraceFile::partition`](super::TraceFile::partition).
+    pub(super) fn partition(&self, row: &Row<'_>, names: &[String]) -> Option<Vec<Vec<String>>> {
+        if self.partitions.is_empty() && row.kind == Kind::Network {
+            return legacy::partition(row.text);
+        }
+        let names_of = |side: &Vec<usize>| side.iter().map(|&node| names[node].clone()).collect();
+        (!row.sides.is_empty()).then(|| row.sides.iter().map(names_of).collect())
     }
 
     /// The 1-based index of a request kind.
@@ -137,7 +167,17 @@ impl Columns {
                 (Kind::Request, _) => {
                     calls += 1;
                     let other = self.other[event] as usize;
-                    Sent { node, other, name, call: calls, text, entries: own, ..Sent::default() }
+                    let election_term = self.election_term(event, name, text);
+                    Sent {
+                        node,
+                        other,
+                        name,
+                        call: calls,
+                        election_term,
+                        text,
+                        entries: own,
+                        ..Sent::default()
+                    }
                 }
                 (Kind::Reply, Some(arrival)) => {
                     let request = sent[arrival];
@@ -161,6 +201,8 @@ impl Columns {
                 call: message.call,
                 is_reply: message.is_reply,
                 is_rejection: message.is_rejection,
+                election_term: message.election_term.filter(|_| !message.is_reply),
+                sides: self.sides(event),
                 text: message.text,
                 why: text,
             }
@@ -191,6 +233,7 @@ impl Columns {
         lengths.iter().all(|&length| length == self.len())
             && are_below(&self.node, nodes)
             && are_below(&self.other, nodes)
+            && self.partitions.iter().flat_map(|(_, sides)| sides).flatten().all(|&node| node < nodes)
             && are_before(&self.link)
             && are_before(&self.cause)
             && self.kind.iter().all(|&kind| (kind as usize) < Kind::ALL.len())

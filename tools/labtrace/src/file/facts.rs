@@ -30,6 +30,12 @@ pub(super) struct Facts {
 }
 
 impl Facts {
+    /// The term of the election that this event belongs to, if it requests or grants a vote.
+    pub(super) fn election_term(&self, event: usize) -> Option<Term> {
+        let index = self.votes.binary_search_by_key(&event, |&(event, _)| event).ok()?;
+        Some(self.votes[index].1)
+    }
+
     pub(super) fn of(trace: &Trace) -> Facts {
         let pauses = trace.pauses.iter().map(|&(at, node, begins)| (micros(at), node, begins)).collect();
         let mut facts = Facts { pauses, ..Facts::default() };

@@ -19,7 +19,9 @@
 //! | `first`, `count` | the first log entry that the event concerns, as a delta from the `first` of the last event with a `count`, and the number of entries. A reply stores 1 and 0 if it concerns its request's entries. A stall stores 0, and its duration in virtual microseconds plus 1 |
 //!
 //! Each request starts a call; calls are numbered from 1 in file order. The optional list `events.rejections` has the
-//! indices of the replies that reject an `AppendEntries` request, in ascending order. For `events.facts`, see `facts.rs`.
+//! indices of the replies that reject an `AppendEntries` request, in ascending order. The optional list
+//! `events.partitions` has the index of each event that partitions the network, in ascending order, with the nodes on each
+//! side. For `events.facts`, see `facts.rs`.
 //!
 //! `changes` contains the servers' state, real where watched and otherwise inferred. Initially, each server is a running
 //! follower with an empty log. Element `n` of every list belongs to change `n`:
@@ -48,6 +50,7 @@ mod columns;
 mod execution;
 mod facts;
 mod interner;
+mod legacy;
 mod operations;
 mod shard_timeline;
 mod string_table;
@@ -304,6 +307,11 @@ impl TraceFile {
     /// All events in order.
     pub fn rows(&self) -> Vec<Row<'_>> {
         self.events.rows(&self.texts)
+    }
+
+    /// The names of the servers on each side, if `row`, which is one of [`TraceFile::rows`], partitions the network.
+    pub fn partition(&self, row: &Row<'_>) -> Option<Vec<Vec<String>>> {
+        self.events.partition(row, &self.names)
     }
 
     /// The changes to watched variables, in order.

@@ -182,7 +182,7 @@ impl Picture<'_> {
         let (ink, bottom) = (&self.theme.ink.light, self.layout.bottom);
         let height = self.layout.header;
         for row in network_changes(self.rows, self.from, self.to) {
-            let (x, text) = (self.x(row.at), wording::network(row.text));
+            let (x, text) = (self.x(row.at), wording::network(self.trace, row));
             let width = width_of(&text) + 8.0;
             let left = x.min(WIDTH - width).max(0.0);
             let rows = (0..(height / LINE) as u32).map(|row| 9.0 + f64::from(row) * LINE);

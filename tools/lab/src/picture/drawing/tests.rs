@@ -59,10 +59,6 @@ fn states_and_partitions_are_in_words_and_the_legend_lists_only_the_marks_used()
         assert!(svg.contains(&format!(">{text}</text>")), "{text} is missing");
     }
     assert!(!svg.contains(">snapshot<"));
-    assert_eq!(
-        wording::network("partitioned into [[2], [1, 0]] (group Y)"),
-        "partition between Y2 and Y0, Y1"
-    );
 }
 
 #[test]

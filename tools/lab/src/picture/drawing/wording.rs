@@ -79,17 +79,15 @@ fn unwrapped(text: &str) -> &str {
     inner.map_or(text, unwrapped)
 }
 
-/// A network change. A trace lists the sides of a partition as `[[4, 0], [1, 2, 3]]`, and may then name their group.
-pub(super) fn network(text: &str) -> String {
-    let partition = text.strip_prefix("partitioned into [[").and_then(|rest| rest.split_once("]]"));
-    let Some((sides, group)) = partition else { return text.into() };
-    let letter = group.strip_prefix(" (group ").map_or("S", |letter| letter.trim_end_matches(')'));
-    let named = |side: &str| {
-        let mut names = Vec::from_iter(side.split(", ").map(|id| format!("{letter}{id}")));
+/// A network change.
+pub(super) fn network(trace: &TraceFile, change: &Row<'_>) -> String {
+    let sides = trace.partition(change).into_iter().flatten().filter(|side| !side.is_empty());
+    let listed = |mut names: Vec<String>| {
         names.sort();
         names.join(", ")
     };
-    match &Vec::from_iter(sides.split("], [").filter(|side| !side.is_empty()).map(named))[..] {
+    match &Vec::from_iter(sides.map(listed))[..] {
+        [] => change.text.into(),
         [side] => format!("partition around {side}"),
         sides => format!("partition between {}", sides.join(" and ")),
     }
