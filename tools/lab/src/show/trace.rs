@@ -75,11 +75,12 @@ impl Filter {
             && (self.only.is_empty() || node == 0 || self.only.iter().any(|only| stands_for(trace, only, node)))
     }
 
-    fn matches(&self, trace: &TraceFile, row: &Row<'_>) -> bool {
+    /// `rows` are all the events of `trace`.
+    fn matches(&self, trace: &TraceFile, rows: &[Row<'_>], row: &Row<'_>) -> bool {
         let kind = row.word().to_lowercase();
         self.covers(trace, row.at, row.node)
             && (self.kinds.is_empty() || self.kinds.iter().any(|part| kind.contains(&part.to_lowercase())))
-            && self.index.is_none_or(|index| mentions(row.text, index))
+            && self.index.is_none_or(|index| involves(row.sent.map_or(row, |sent| &rows[sent]), index))
     }
 }
 
@@ -90,23 +91,10 @@ fn stands_for(trace: &TraceFile, name: &str, node: usize) -> bool {
         || (node > trace.servers && name.eq_ignore_ascii_case(CLIENTS))
 }
 
-/// True if `text` mentions the entry at `index`, as in `7@2` or `entry 7`, or elides it from a list, as in
-/// `3@1 "a" .. 9@2 "b"`.
-fn mentions(text: &str, index: usize) -> bool {
-    let is_entry = |rest: &str| {
-        let digits = rest.split(|letter: char| !letter.is_ascii_digit()).next();
-        digits.and_then(|digits| digits.parse().ok()) == Some(index)
-    };
-    if text.split("entry ").skip(1).any(is_entry) {
-        return true;
-    }
-    let named = text.match_indices('@').filter_map(|(at, _)| {
-        let digits = text[..at].chars().rev().take_while(char::is_ascii_digit).count();
-        text[at - digits..at].parse::<usize>().ok()
-    });
-    let named: Vec<usize> = named.collect();
-    let is_left_out = |pair: &[usize]| pair[0] < index && index < pair[1];
-    named.contains(&index) || (text.contains(" .. ") && named.windows(2).any(is_left_out))
+/// True if an event appends, sends, acknowledges, saves or applies the entry at `index`, or a snapshot that covers it.
+fn involves(row: &Row<'_>, index: usize) -> bool {
+    let (first, last) = row.entries;
+    first > 0 && (first..=last).contains(&index)
 }
 
 /// Formats the events of a run that match `filter`, for a terminal of this width.
@@ -116,7 +104,9 @@ fn mentions(text: &str, index: usize) -> bool {
 /// If `filter` names a server that is not part of the run.
 pub(crate) fn trace(trace: &TraceFile, filter: &Filter, width: usize) -> Result<String, Error> {
     filter.check_names(trace)?;
-    let rows: Vec<Row<'_>> = events(trace).filter(|row| filter.matches(trace, row)).collect();
+    let all = trace.rows();
+    let rows =
+        Vec::from_iter(all.iter().copied().filter(|row| is_shown(row) && filter.matches(trace, &all, row)));
     if rows.is_empty() {
         return Ok(format!("none of the {} events matches your filters\n", events(trace).count()));
     }
@@ -130,9 +120,14 @@ pub(super) fn verdict(trace: &TraceFile, width: usize) -> String {
     })
 }
 
-/// The events to show. Metrics are the test's bookkeeping, and say nothing about the servers.
+/// The events to show.
 pub(super) fn events(trace: &TraceFile) -> impl Iterator<Item = Row<'_>> {
-    trace.rows().into_iter().filter(|row| row.kind != Kind::Measured)
+    trace.rows().into_iter().filter(is_shown)
+}
+
+/// Metrics are the test's bookkeeping, and say nothing about the servers.
+fn is_shown(row: &Row<'_>) -> bool {
+    row.kind != Kind::Measured
 }
 
 /// Formats `rows` as a table.
@@ -230,8 +225,8 @@ fn without_sender(event: &str, own: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{Filter, mentions, trace, without_sender};
-    use crate::run::traces::with_groups;
+    use super::{Filter, trace, without_sender};
+    use crate::run::traces::{PackedTrace, with_groups};
 
     #[test]
     fn a_group_has_one_column_unless_it_is_shown_alone() {
@@ -260,10 +255,16 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_is_found_by_its_index_even_where_a_list_leaves_it_out() {
-        let list = "saved term 3, log [1@1 \"a\" 2@1 \"b\" 3@1 \"c\" .. 17@2 \"q\" 18@2 \"r\"]";
-        assert!([1, 3, 9, 17].iter().all(|index| mentions(list, *index)));
-        assert!(!mentions(list, 19) && !mentions(list, 0) && !mentions("prev 17@2, []", 7));
-        assert!(mentions("applies entry 7, \"x\"", 7) && !mentions("applies entry 17", 7));
+    fn an_index_selects_the_events_that_carry_its_entry() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../handouts/runs/command.trace");
+        let (_, run) = PackedTrace::read(path.as_ref()).unwrap();
+        let shown =
+            |index| trace(&run, &Filter { index: Some(index), ..Filter::default() }, usize::MAX).unwrap();
+        let second = shown(2);
+        for text in ["as entry 2@", "-> S", "<- S", "entries stored", "applies entry 2,"] {
+            assert!(second.contains(text), "{text} is missing from {second}");
+        }
+        assert!(!second.contains("applies entry 1,") && !second.contains(", [], "), "{second}");
+        assert!([0, 999].into_iter().all(|index| shown(index).starts_with("none of the")));
     }
 }
