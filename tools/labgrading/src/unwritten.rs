@@ -1,6 +1,7 @@
 //! The summary of a [`Class::NotStarted`](crate::Class::NotStarted) failure.
 //!
-//! Verdicts and saved grades store it as one string, so the wording is a stored format. Only this file knows it.
+//! Verdicts and saved grades store it as one string, and the released [`FailureReport`](crate::FailureReport) cannot gain
+//! a field. The wording is therefore a stored format, which only this file knows.
 
 use std::fmt::{self, Display};
 

@@ -137,9 +137,7 @@ fn replied(to: &Outline, term: u64, is_positive: bool, text: &str) -> String {
         Outline::Append { entries, .. } if is_positive => {
             format!("stored up to {}, term {term}", entries.last())
         }
-        Outline::Append { .. } => {
-            text.trim_start_matches("entries ").trim_start_matches("heartbeat ").to_owned()
-        }
+        Outline::Append { .. } => crate::append_reply::outcome(text).to_owned(),
         _ => text.to_owned(),
     }
 }

@@ -46,6 +46,9 @@ impl Group {
 }
 
 /// Rewrites the server names in `text` for the group with this letter: `S1` becomes `Y1`.
+///
+/// This works on text because the names arrive as text. A server's `Debug` output does not know its group, and the
+/// released [`Writer::add`](crate::Writer::add) and the harness's `Violation` take finished strings.
 pub fn renamed(text: &str, letter: char) -> String {
     let mut renamed = String::with_capacity(text.len());
     for word in text.split_inclusive(|next: char| !next.is_alphanumeric()) {

@@ -27,6 +27,7 @@
 
 #[doc(hidden)]
 pub mod analysis;
+mod append_reply;
 mod causes;
 mod commands;
 mod compat;

@@ -320,11 +320,8 @@ impl Writer {
     pub fn reply(&mut self, at: Duration, from: usize, text: &str, message: Message, delivery: u64) {
         self.make_room();
         let to = self.arrivals.get(delivery);
-        // A reply's text is formatted without its request, so it speaks of entries even if none were sent.
-        let answers_heartbeat = matches!(&message.said, Payload::Reply { to, .. }
-            if matches!(&**to, Outline::Append { entries, .. } if entries.is_empty()));
-        let answer = text.strip_prefix("entries ").filter(|_| answers_heartbeat);
-        let reworded = answer.map(|answer| format!("heartbeat {}", answer.replace("stored", "accepted")));
+        let is_heartbeat = matches!(&message.said, Payload::Reply { to, .. } if to.is_heartbeat());
+        let reworded = is_heartbeat.then(|| crate::append_reply::for_heartbeat(text)).flatten();
         let text = reworded.as_deref().unwrap_or(text);
         let place =
             self.add(at, from, text, EventKind::Sent(Message { way: Direction::Reply { to }, ..message }));
