@@ -66,7 +66,9 @@ pub use history::{KvHistory, KvInput, KvOperation, KvOutcome, OpId};
 pub use kv::{KvVerdict, KvWitness, check_kv, check_kv_within};
 pub use picture::{Explained, explain_kv};
 pub use proof::Anomaly;
-pub use report::{Background, Sections, report_kv, report_kv_in, report_kv_sections, report_kv_with};
+pub use report::{
+    Background, Sections, report_kv, report_kv_in, report_kv_observed, report_kv_sections, report_kv_with,
+};
 pub use search::{KvModel, Model, Operation, RegisterInput, RegisterModel, Witness, check_model};
 pub use verdict::{Limits, Undecided, Verdict};
 

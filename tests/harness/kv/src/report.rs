@@ -1,6 +1,6 @@
 //! Formats the report for a non-linearizable history.
 
-use labcheck::{Background, KvHistory, KvWitness, Sections, report_kv_sections};
+use labcheck::{Background, KvHistory, KvWitness, Sections, report_kv_observed, report_kv_sections};
 
 /// The text width, excluding the report's two-column indent.
 const WIDTH: usize = 78;
@@ -8,30 +8,11 @@ const WIDTH: usize = 78;
 /// Combines the checker's report with the harness's observations. `known.seen` has one fact per line, and
 /// `known.cause` is empty unless the run proves the cause.
 pub(crate) fn report(history: &KvHistory, witness: &KvWitness, known: Option<&Background>) -> String {
-    let Sections { verdict: mut lines, operations, proof } = report_kv_sections(history, witness, WIDTH);
-    let cause = known.map(|known| &known.cause).filter(|cause| !cause.is_empty());
-    lines.extend(cause.map(|cause| wrap("Cause:", cause)));
-    lines.extend(operations);
-    if let Some(known) = known.filter(|known| !known.seen.is_empty()) {
-        lines.push("Observed in this run:".into());
-        lines.extend(known.seen.lines().map(|fact| wrap(" ", fact)));
+    if let Some(known) = known {
+        return report_kv_observed(history, witness, known, WIDTH);
     }
-    // After the indented argument come a prefix and a timeline, which the run's own events make redundant.
-    let argument = 1 + proof.iter().skip(1).take_while(|line| line.starts_with(' ')).count();
-    lines.extend(proof.into_iter().take(if known.is_some() { argument } else { usize::MAX }));
-    lines.join("\n")
-}
-
-/// Appends the words of `text` to `start`, wrapping lines the same way as the checker.
-fn wrap(start: &str, text: &str) -> String {
-    let mut lines = vec![start.to_owned()];
-    for word in text.split(' ') {
-        match lines.last_mut().filter(|line| line.len() + 1 + word.len() <= WIDTH) {
-            Some(line) => *line += &format!(" {word}"),
-            None => lines.push(format!("     {word}")),
-        }
-    }
-    lines.join("\n")
+    let Sections { verdict, operations, proof } = report_kv_sections(history, witness, WIDTH);
+    [verdict, operations, proof].concat().join("\n")
 }
 
 #[cfg(test)]

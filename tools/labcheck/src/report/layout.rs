@@ -3,7 +3,7 @@
 //! Read `source.rs` first.
 
 use super::source::{Piece, Shown, Source};
-use super::text::{count, wrap};
+use super::text::{count, wrap, wrap_with};
 use super::{drawing, explanation};
 use crate::proof::Proof;
 use crate::verdict::Undecided;
@@ -75,8 +75,37 @@ impl Page<'_> {
         lines.join("\n") + "\n"
     }
 
+    /// Assembles the report for a run whose events are shown separately, which makes a prefix and a timeline redundant.
+    pub(crate) fn text_with_observations(&self, source: &impl Source, known: &Background) -> String {
+        const HANGING: &str = "     ";
+        let (Sections { verdict: mut lines, operations, proof }, _) = self.essentials(source);
+        if !known.cause.is_empty() {
+            lines.extend(wrap_with(&format!("Cause: {}", known.cause), self.width, "", HANGING));
+        }
+        lines.extend(operations);
+        if !known.seen.is_empty() {
+            lines.push("Observed in this run:".into());
+            lines.extend(known.seen.lines().flat_map(|fact| wrap_with(fact, self.width, "  ", HANGING)));
+        }
+        lines.extend(proof);
+        lines.join("\n")
+    }
+
     /// Formats the sections, leaving room for `reserved` more lines if possible.
     pub(crate) fn sections(&self, source: &impl Source, reserved: usize) -> Sections {
+        let (mut sections, shown) = self.essentials(source);
+        let room = self.room_for_proof(&sections.verdict, &sections.operations);
+        // If there is not enough room, the drawing is dropped first, then the prefix.
+        for part in [self.lines(&self.prefix), drawing::draw(&shown, self.width)] {
+            if sections.proof.len() + part.len() + reserved <= room {
+                sections.proof.extend(part);
+            }
+        }
+        sections
+    }
+
+    /// The sections without the prefix and the timeline, and the operations that they list.
+    fn essentials(&self, source: &impl Source) -> (Sections, Vec<Shown>) {
         let (anomaly, checked) = (self.proof.anomaly(), count(self.operations, "operation"));
         let verdict = self.lines(&[format!("{} is NOT linearizable: {anomaly} ({checked})", self.subject)]);
 
@@ -93,16 +122,13 @@ impl Page<'_> {
         let mut proof = vec!["Why no valid order exists:".to_owned()];
         let sentences = explanation::sentences(self.proof, source);
         proof.extend(sentences.iter().flat_map(|sentence| wrap(sentence, self.width, "  ")));
+        proof.truncate(self.room_for_proof(&verdict, &operations));
+        (Sections { verdict, operations, proof }, shown)
+    }
+
+    fn room_for_proof(&self, verdict: &[String], operations: &[String]) -> usize {
         // A blank line precedes the proof.
-        let room = self.lines_max().saturating_sub(verdict.len() + operations.len() + 1);
-        // If there is not enough room, the drawing is dropped first, then the prefix.
-        for part in [self.lines(&self.prefix), drawing::draw(&shown, self.width)] {
-            if proof.len() + part.len() + reserved <= room {
-                proof.extend(part);
-            }
-        }
-        proof.truncate(room);
-        Sections { verdict, operations, proof }
+        self.lines_max().saturating_sub(verdict.len() + operations.len() + 1)
     }
 
     /// The maximum number of lines. Long proofs and narrow reports need more.

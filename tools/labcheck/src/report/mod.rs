@@ -67,6 +67,17 @@ pub fn report_kv_sections(history: &KvHistory, witness: &KvWitness, width: usize
     lay_out(history, witness, None, width, |page, source| page.sections(source, 0))
 }
 
+/// Like [`report_kv_in`], for a run whose events are shown separately. It has no prefix, no timeline and no final newline.
+/// `known.seen` has one fact per line, and `known.cause` is empty unless the run proves the cause.
+pub fn report_kv_observed(
+    history: &KvHistory,
+    witness: &KvWitness,
+    known: &Background,
+    width: usize,
+) -> String {
+    lay_out(history, witness, None, width, |page, source| page.text_with_observations(source, known))
+}
+
 /// Describes the longest linearizable prefix of a register's history in a file, unless finding it takes too long.
 pub(crate) fn longest_prefix<'a, O: Objects<'a>>(
     history: &KvHistory,

@@ -2,12 +2,17 @@
 
 /// Wraps text at spaces into lines of at most `width` columns, with a hanging indent.
 pub fn wrap(text: &str, width: usize, indent: &str) -> Vec<String> {
+    wrap_with(text, width, indent, &format!("{indent}   "))
+}
+
+/// Like [`wrap`], but every line after the first starts with `hanging`.
+pub fn wrap_with(text: &str, width: usize, indent: &str, hanging: &str) -> Vec<String> {
     let mut lines = Vec::new();
     let mut line = indent.to_owned();
     let mut is_empty = true;
     for word in text.split(' ') {
         if !is_empty && line.chars().count() + 1 + word.chars().count() > width {
-            lines.push(std::mem::replace(&mut line, format!("{indent}   ")));
+            lines.push(std::mem::replace(&mut line, hanging.to_owned()));
             is_empty = true;
         }
         if !is_empty {

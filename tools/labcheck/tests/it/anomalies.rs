@@ -340,3 +340,21 @@ fn injected_faults_are_named() {
         assert!(illegal > 500 && named * 100 >= illegal * percent, "{fault:?}: {named} of {illegal}");
     }
 }
+
+#[test]
+fn a_report_with_observations_ends_with_the_argument() {
+    let mut history = KvHistory::new();
+    let put = history.invoke(0, "k", KvInput::Put("a".into()));
+    history.ok(put, None);
+    let get = history.invoke(1, "k", KvInput::Get);
+    history.ok(get, Some(String::new()));
+    let verdict = check_kv(&history);
+    let witness = verdict.witness().unwrap();
+    let known = Background { seen: "word ".repeat(15) + "last", cause: String::new() };
+    let report = labcheck::report_kv_observed(&history, witness, &known, 78);
+    let (start, argument) = report.split_at(report.find("Why no valid order").unwrap());
+    assert!(start.ends_with(" word\n     last\n"), "{report}");
+    let whole = labcheck::report_kv_sections(&history, witness, 78).proof.join("\n");
+    let omitted = whole.strip_prefix(argument).unwrap();
+    assert!(omitted.contains("\n  time ") && !omitted.starts_with("\n "), "{whole}");
+}
