@@ -10,7 +10,7 @@ use std::time::Duration;
 use labgrading::Scope;
 use labrpc::{NodeId, Observer, ThreadInfo, World};
 use labtrace::execution::Involvement;
-use labtrace::{Trace, Writer};
+use labtrace::{Direction, Message, Trace, Writer};
 use parking_lot::Mutex;
 
 use crate::deadline::Deadline;
@@ -21,6 +21,7 @@ use crate::nodes::Nodes;
 use crate::probes::Probes;
 use crate::recorder::{Decoder, OpenTrace, Recorder};
 use crate::rule::Rule;
+use crate::task::Task;
 use crate::variables::Budget;
 use crate::violation::Violation;
 use crate::warnings::Warnings;
@@ -123,6 +124,15 @@ impl Context {
     /// The trace, which stays empty unless the run is recorded.
     pub fn trace(&self) -> &OpenTrace {
         &self.outputs.trace
+    }
+
+    /// When the first reply to the latest request of `task` was sent; `None` if there is none, or the run is not recorded.
+    pub fn replied_at<T, C>(&self, task: &Task<T, C>) -> Option<Duration> {
+        let thread = *task.thread.get()? as usize;
+        let call = *self.outputs.execution.lock().latest_calls.get(&thread)?;
+        let is_reply = |message: &Message| message.call == call && message.way != Direction::Request;
+        let writer = self.trace().lock();
+        writer.trace().events.iter().find(|event| event.message().is_some_and(is_reply)).map(|reply| reply.at)
     }
 
     /// Passes every subsequent simulator event to `observer`. A recorded run adds the event to the trace first.
@@ -316,5 +326,52 @@ impl Context {
     /// Evaluates `condition` every `poll` until it is true. Returns false if that takes longer than `limit`.
     pub fn wait_until(&self, limit: Duration, poll: Duration, condition: impl FnMut() -> bool) -> bool {
         Deadline::new(&self.world, [], limit).wait_until(poll, condition)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicU32, Ordering};
+
+    use labrpc::{Handlers, Peer, Recording, Request, thread};
+    use serde::{Deserialize, Serialize};
+
+    use super::*;
+    use crate::observers::Observers;
+    use crate::runner::run_benchmark;
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    #[derive(Debug, Serialize, Deserialize)]
+    struct Ping;
+
+    impl Request for Ping {
+        type Reply = u32;
+        const KIND: &'static str = "Ping";
+    }
+
+    #[test]
+    fn identical_requests_have_their_own_replies() {
+        run_benchmark(1, 1, Recording::Details, &Decoder::NONE, |context| {
+            context.observe(Rc::new(Observers::default()));
+            let world = context.world();
+            let [server, client] = ["S0", "C0"].map(|name| world.add_node(name));
+            let next_delay = AtomicU32::new(1);
+            let reply_late = move |Ping| {
+                let seconds = next_delay.fetch_add(1, Ordering::Relaxed);
+                thread::sleep(seconds * SECOND);
+                seconds
+            };
+            world.start(server, SECOND, move || Handlers::new().with(reply_late)).unwrap();
+            world.start(client, SECOND, Handlers::new).unwrap();
+            let ping = move || Peer::simulated(server).call(&Ping);
+            let tasks = [(); 2].map(|()| Task::spawn_polled(world, client, "client", (), ping));
+            thread::sleep(SECOND / 2);
+            assert_eq!(context.replied_at(&tasks[0]), None);
+            thread::sleep(3 * SECOND);
+            for task in &tasks {
+                assert_eq!(context.replied_at(task).unwrap().as_secs(), u64::from(task.answer().unwrap()));
+            }
+        });
     }
 }

@@ -1,7 +1,7 @@
 //! A handle to a call that runs on one of a node's threads while the test continues.
 
 use std::mem;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use labrpc::channel::{self, Receiver, RecvTimeoutError, Sender};
@@ -17,6 +17,8 @@ pub struct Task<T, C = ()> {
     pub node: NodeId,
     /// When it began, in virtual time.
     pub begun: Duration,
+    /// The serial number of its thread, once that has started.
+    pub(crate) thread: Arc<OnceLock<u32>>,
     /// A real lock, because a simulated one would be a scheduling point.
     state: Arc<Mutex<State<T>>>,
     /// Wakes a waiting test; `None` if the test polls.
@@ -91,8 +93,13 @@ impl<T: 'static, C> Task<T, C> {
         let (sender, returned) = channel.unzip();
         let (state, begun) = (Arc::new(Mutex::new(State::Running)), world.now());
         let completion = Completion { state: state.clone(), returned: sender };
-        world.spawn_on(node, thread, move || completion.complete(body()));
-        Task { call, node, begun, state, returned }
+        let serial = Arc::new(OnceLock::new());
+        let (own_serial, own_world) = (serial.clone(), world.clone());
+        world.spawn_on(node, thread, move || {
+            own_serial.get_or_init(move || own_world.running_thread());
+            completion.complete(body());
+        });
+        Task { call, node, begun, thread: serial, state, returned }
     }
 }
 

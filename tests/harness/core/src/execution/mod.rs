@@ -30,6 +30,8 @@ pub(crate) struct ExecutionRecorder {
     open: BTreeMap<usize, statements::Open>,
     /// The latest statements that write a field.
     assignments: VecDeque<Assignment>,
+    /// The call ID of each thread's latest request.
+    pub(crate) latest_calls: BTreeMap<usize, u64>,
 }
 
 impl ExecutionRecorder {

@@ -108,6 +108,11 @@ impl VariableRecorder {
         trace.set_line(line);
         self.probes.set(0);
         self.execution.lock().event(serial, self.running(), provenance, matches!(what, What::Delivered(_)));
+        if let What::Sent(message) = what
+            && message.leg == Leg::Request
+        {
+            self.execution.lock().latest_calls.insert(self.running(), message.call);
+        }
         if let What::NodeCrashed { node, .. } = what {
             self.execution.lock().crashed(node.0 as usize, self.world.now());
         }

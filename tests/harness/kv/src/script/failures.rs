@@ -1,12 +1,10 @@
 //! Failures whose reports depend on what S0 did earlier: a wrong reply, or a missing snapshot.
 
 use std::fmt::Display;
-use std::time::Duration;
 
 use harness_core::rule::{self, Rule};
-use harness_core::{Details, Violation, abbreviated};
+use harness_core::{Details, Violation};
 use labraft::{Index, PersistentState};
-use labtrace::Event;
 
 use super::{Sent, ServiceScript};
 
@@ -63,16 +61,7 @@ impl ServiceScript {
     }
 
     fn at_reply<T>(&self, sent: &Sent<T>, violation: Violation) -> Violation {
-        let Some(at) = self.replied_at(sent) else { return violation };
+        let Some(at) = self.context.replied_at(sent) else { return violation };
         Violation { at, ..violation.with(Details { by: Some(0), ..Details::default() }) }
-    }
-
-    /// When S0 replied to `sent`; `None` unless the run is recorded.
-    fn replied_at<T>(&self, sent: &Sent<T>) -> Option<Duration> {
-        let (writer, text) = (self.context.trace().lock(), abbreviated(&sent.call));
-        let call_of = |event: &Event| event.message().map(|message| message.call);
-        let mut events = writer.trace().events.iter().skip_while(|event| event.at < sent.begun);
-        let call = call_of(events.find(|event| event.node == sent.node.0 as usize && *event.text == *text)?)?;
-        events.find(|event| call_of(event) == Some(call)).map(|reply| reply.at)
     }
 }
