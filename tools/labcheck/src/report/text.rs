@@ -6,7 +6,7 @@ pub fn wrap(text: &str, width: usize, indent: &str) -> Vec<String> {
 }
 
 /// Like [`wrap`], but every line after the first starts with `hanging`.
-pub fn wrap_with(text: &str, width: usize, indent: &str, hanging: &str) -> Vec<String> {
+pub(crate) fn wrap_with(text: &str, width: usize, indent: &str, hanging: &str) -> Vec<String> {
     let mut lines = Vec::new();
     let mut line = indent.to_owned();
     let mut is_empty = true;
