@@ -4,7 +4,7 @@ use insta::assert_snapshot;
 use std::time::Duration;
 
 use labgrading::{Catalog, Class, Evidence, FailureReport, Outcome, SeedRange, Warning};
-use labtrace::{Direction, EntryId, EventKind, Message, Payload, Saved, TraceFile, Writer};
+use labtrace::{Direction, Entries, EntryId, EventKind, Message, Outline, Payload, Saved, TraceFile, Writer};
 
 use super::*;
 use crate::kit::Code;
@@ -322,7 +322,9 @@ fn traced() -> TraceFile {
     writer.reply(at(155_122), 2, "vote granted, term 1", parcel(1, 1, "RequestVote"), 1);
     writer.add(at(1_000_000), 0, "S4 is isolated", EventKind::Network);
     writer.request(at(1_203_004), 6, "append x 0 0 y to key 3", parcel(9, 1, "PutAppend"));
-    writer.request(at(1_203_500), 1, append, parcel(12, 5, "AppendEntries"));
+    let entries = Entries::new(EntryId { index: 6, term: 1 }, [1, 1], None);
+    let payload = Payload::Request(Outline::Append { term: 1, entries, commit: 6 }.into());
+    writer.request(at(1_203_500), 1, append, Message { said: payload, ..parcel(12, 5, "AppendEntries") });
     writer.request_arrived(at(1_203_991), 5, 12, 2);
     writer.add(at(1_203_999), 0, "measured wait_s", EventKind::Measured("wait_s".into()));
     writer.add(at(1_204_000), 3, "CRASHED", EventKind::Crashed);
