@@ -42,6 +42,9 @@ pub fn write_tests() {
         write(&binary, "");
     }
     println!("cargo::rustc-check-cfg=cfg(in_catalog, values(any()))");
+    // Parsing the catalogue takes longer than many tests do, so the harness gets the labs from this variable.
+    let labs = serde_json::to_string(&catalog.labs).expect("labs consist of strings");
+    println!("cargo::rustc-env=CATALOG_LABS={labs}");
     let precautions = Precautions::load();
     for stage in catalog.stages.iter().filter(|stage| stage.package == package) {
         println!("cargo::rustc-cfg=in_catalog={:?}", stage.binary);

@@ -1,6 +1,6 @@
 //! Classifies source locations for reports, and holds the hashes of the files under test.
 
-use std::sync::{LazyLock, OnceLock};
+use std::sync::OnceLock;
 
 use labgrading::{Catalog, Lab, Owner};
 
@@ -19,13 +19,16 @@ pub(crate) enum Part {
     Other,
 }
 
-/// Empty if the catalogue is invalid, in which case no graded test compiles.
-static LABS: LazyLock<Vec<Lab>> =
-    LazyLock::new(|| Catalog::load().map(|catalog| catalog.labs).unwrap_or_default());
+static LABS: OnceLock<Vec<Lab>> = OnceLock::new();
 
-/// Parses the catalogue now, so that no run pays for it with its memory budget or a simulated thread's stack.
-pub(crate) fn load_catalog() {
-    LazyLock::force(&LABS);
+/// Supplies the catalogue's labs as the JSON that [`labgrading::write_tests`] generates, which saves parsing the catalogue.
+pub fn register_labs(json: &str) {
+    LABS.get_or_init(|| serde_json::from_str(json).expect("the build script has encoded the labs"));
+}
+
+/// The catalogue's labs; none if it is invalid. Call this before a run, so that no simulated thread has to parse it.
+pub(crate) fn labs() -> &'static [Lab] {
+    LABS.get_or_init(|| Catalog::load().map(|catalog| catalog.labs).unwrap_or_default())
 }
 
 /// The normalized path of a location, which may end with a line and a column.
@@ -37,7 +40,7 @@ fn file_of(location: &str) -> String {
 
 /// Whose code a location is. It is a path, which may end with a line and a column.
 pub(crate) fn owner_of(location: &str) -> Owner {
-    Owner::of(&file_of(location), &LABS)
+    Owner::of(&file_of(location), labs())
 }
 
 /// Like [`owner_of`], but distinguishes the layers of the code under test.

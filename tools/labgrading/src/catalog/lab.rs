@@ -1,7 +1,9 @@
 //! A lab: a crate in which students implement some of the modules.
 
+use serde::{Deserialize, Serialize};
+
 /// One lab. Its stages are graded in order.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lab {
     /// The lab's id, such as `2`. Its stage ids begin with this prefix.
     pub id: String,

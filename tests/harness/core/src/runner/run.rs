@@ -179,7 +179,8 @@ pub(super) fn simulate(
     enforced: Option<Rule>,
     watching: Option<Budget>,
 ) -> SeedRun {
-    source_files::load_catalog();
+    // The first call may parse the catalogue, which must not count against the run.
+    source_files::labs();
     let seed = config.seed;
     let Scenario { servers, style, scope, decoder, missing, body } = run.scenario.clone();
     let config = Config {
