@@ -53,7 +53,7 @@ fn no_line_exceeds_a_terminal_and_only_log_entries_give_way() {
 #[test]
 fn a_wide_terminal_joins_lines_and_shows_more_of_the_logs() {
     let [narrow, wide] = [80, 120].map(|width| report().render(Layout::Terminal(width)));
-    assert!(narrow.contains("conflicts with its\n            leader's\n"), "{narrow}");
+    assert!(narrow.contains("conflicts with\n            its leader's\n"), "{narrow}");
     assert!(
         wide.contains("with its leader's\n") && wide.contains("9@2  store, labraft/src/raft.rs:280 or 279\n"),
         "{wide}"
