@@ -26,8 +26,33 @@ pub trait Watcher {
     /// Called when the thread with this serial number starts, waits, wakes up or exits.
     fn thread(&self, _serial: u32, _event: ThreadEvent) {}
 
-    /// Called before a thread runs a statement of a [`traced`](crate::traced) function.
-    fn statement(&self, _serial: u32, _function: &'static Function, _index: usize) {}
+    /// Called as a thread runs a [`traced`](crate::traced) function. It must not unwind.
+    fn probe(&self, _serial: u32, _probe: Probe<'_>) {}
+}
+
+/// A point in traced code. An index refers to the function's table.
+#[derive(Clone, Copy)]
+pub enum Probe<'a> {
+    /// A function or a closure was called. The index is that of its first statement.
+    Enter(&'static Function, usize),
+    /// The innermost call has ended, possibly by unwinding.
+    Leave,
+    /// A statement is about to run.
+    Statement(&'static Function, usize),
+    /// A site has this value.
+    Value(&'static Function, usize, &'a dyn Value),
+}
+
+/// A value in traced code. Formatting it may run the student's code.
+pub trait Value: Debug {
+    /// The name of its type.
+    fn type_name(&self) -> &'static str;
+}
+
+impl<T: Debug + ?Sized> Value for &T {
+    fn type_name(&self) -> &'static str {
+        std::any::type_name::<T>()
+    }
 }
 
 /// A thread's serial number, and a line that it has reached.
@@ -44,6 +69,8 @@ pub enum ThreadEvent {
     Woken(ThreadAt),
     /// It runs again. True if the wait has timed out.
     Resumed(bool),
+    /// It is about to unwind from a panic.
+    Panicked,
     /// Its function has returned.
     Exited,
 }
@@ -71,28 +98,50 @@ pub enum WaitKind {
 pub struct Function {
     pub name: &'static str,
     pub file: &'static str,
+    pub first_line: usize,
     pub last_line: usize,
+    pub returns_value: bool,
     /// In source order; never empty.
     pub statements: &'static [Statement],
+    pub sites: &'static [Site],
 }
 
-/// A statement or a match arm. It refers to others by their index in its function.
+/// A statement or a match arm.
 #[derive(Debug)]
 pub struct Statement {
     /// Its first line.
     pub line: usize,
+    /// Its last line before any statement that it contains.
+    pub end_line: usize,
     /// The line on which its last write ends.
-    pub last_line: usize,
-    /// The statement that contains it.
-    pub parent: Option<usize>,
-    /// The first statement of its block.
-    pub block: usize,
-    /// The first statement of its function or closure.
-    pub body: usize,
-    /// True if it decides which statement runs next.
-    pub is_condition: bool,
+    pub last_write_line: usize,
     /// The fields that it assigns, lends mutably, or modifies through a method of std's collections.
     pub writes: &'static [&'static str],
+}
+
+/// An expression or a binding whose value is recorded.
+#[derive(Debug)]
+#[allow(missing_docs)]
+pub struct Site {
+    pub kind: SiteKind,
+    /// Empty unless it is a variable.
+    pub name: &'static str,
+    /// The index of the statement that contains it. It has no meaning for an argument.
+    pub statement: usize,
+    /// The line and the column at which it begins, and those after its end. All count from 1.
+    pub span: [usize; 4],
+}
+
+/// What a [`Site`] is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs)]
+pub enum SiteKind {
+    Argument,
+    Local,
+    /// An operand of `&&` or `||`, a whole condition that has neither, or a pattern that may fail to match.
+    Condition,
+    /// One side of a comparison.
+    Operand,
 }
 
 /// A log inside a watched value.

@@ -8,10 +8,11 @@ use std::any::type_name;
 use std::fmt::Debug;
 use std::panic::Location;
 
-use crate::kernel::{self, Probing};
+use crate::kernel;
+pub use crate::probes::{Call, Tap, WithoutDebug, enter, probe, record_outcome, record_simple};
 pub use crate::watcher::{
-    Access, AccessKind, Function, Provenance, Statement, ThreadAt, ThreadEvent, ValueId, WaitKind,
-    WatchedLog, Watcher,
+    Access, AccessKind, Function, Probe, Provenance, Site, SiteKind, Statement, ThreadAt, ThreadEvent, Value,
+    ValueId, WaitKind, WatchedLog, Watcher,
 };
 
 /// Shows the fields of `state` in reports and traces, for a design without a lock.
@@ -46,20 +47,4 @@ pub fn source_line(at: &Location<'_>) -> String {
 /// Simplifies the path of a source file, as [`source_line`] does.
 pub fn source_file(path: &str) -> String {
     crate::location::tidy(path)
-}
-
-/// What [`traced`](crate::traced) inserts before each statement.
-#[inline(always)]
-pub fn probe(function: &'static Function, index: usize) {
-    // This ABI cannot unwind, so a call adds no cleanup code to its caller.
-    #[cold]
-    #[inline(never)]
-    extern "C" fn fire(function: &'static Function, index: usize) {
-        if let Some(kernel) = kernel::current() {
-            kernel.probe(function, index);
-        }
-    }
-    if Probing::is_enabled() {
-        fire(function, index);
-    }
 }

@@ -1,24 +1,43 @@
 //! The attribute `labrpc::traced`.
 //!
-//! Each function gets a static table of its statements, and a probe before each of them. A probe passes only that table
-//! and an index. It reads no variable and borrows nothing, so it cannot change what compiles.
+//! Each function gets a static table of its statements and values (`table.rs`), and calls to `labrpc::watching` that
+//! refer to this table. `probes.rs` inserts those for calls and statements, and `values.rs` those for values.
+//!
+//! Rewritten code can have worse diagnostics, and in rare cases does not compile. A lab's build script therefore turns
+//! the attribute off unless `cargo lab` asks for it, and `cargo lab` falls back to the plain code.
 
+mod bindings;
 mod probes;
+mod table;
+mod values;
 mod writes;
 
 use proc_macro::TokenStream;
 use quote::ToTokens;
-use syn::{ImplItem, Item};
+use syn::{ImplItem, Item, TraitItem};
 
-/// Lets reports and the debugger show which statements of an `impl` block or a function have run.
+/// If this variable is set while a crate compiles, the attribute does nothing.
+const UNTRACED: &str = "LABRPC_UNTRACED";
+
+/// Lets reports and the debugger show the calls, statements and values of a function, or of all functions in an `impl`
+/// block, a trait or an inline module.
 ///
-/// It changes nothing about a run, and outside a diagnostic rerun each statement only tests a flag. It does not see into
+/// It changes nothing about a run, and outside a recorded run each probe only tests a flag. It does not see into
 /// constants, macro calls, or statements that have attributes.
 #[proc_macro_attribute]
 pub fn traced(_: TokenStream, input: TokenStream) -> TokenStream {
-    // Probes would hide the patterns that clippy looks for. Syntax errors are the compiler's to report.
-    let (false, Ok(mut item)) = (cfg!(clippy), syn::parse(input.clone())) else { return input };
-    match &mut item {
+    // Probes would hide the patterns that clippy looks for.
+    if cfg!(clippy) || std::env::var_os(UNTRACED).is_some() {
+        return input;
+    }
+    // Syntax errors are the compiler's to report.
+    let Ok(mut item) = syn::parse(input.clone()) else { return input };
+    instrument(&mut item);
+    item.into_token_stream().into()
+}
+
+fn instrument(item: &mut Item) {
+    match item {
         Item::Fn(function) => probes::insert(&function.sig, &mut function.block),
         Item::Impl(block) => {
             for item in &mut block.items {
@@ -27,7 +46,16 @@ pub fn traced(_: TokenStream, input: TokenStream) -> TokenStream {
                 }
             }
         }
-        _ => return input,
+        Item::Trait(definition) => {
+            for item in &mut definition.items {
+                if let TraitItem::Fn(function) = item
+                    && let Some(body) = &mut function.default
+                {
+                    probes::insert(&function.sig, body);
+                }
+            }
+        }
+        Item::Mod(module) => module.content.iter_mut().flat_map(|(_, items)| items).for_each(instrument),
+        _ => {}
     }
-    item.into_token_stream().into()
 }

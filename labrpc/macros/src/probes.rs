@@ -1,191 +1,286 @@
-//! Inserts the probes into one function, and builds its table. `labrpc::watching::Statement` explains the fields.
+//! Inserts the probes for calls and statements into one function, and walks its code for `values.rs`.
 
 use std::mem;
 
-use proc_macro::{Span, TokenStream, TokenTree};
 use quote::{ToTokens, quote, quote_spanned};
 use syn::visit_mut::{self, VisitMut};
-use syn::{Attribute, Block, Expr, GenericArgument, Item, Local, Signature, Stmt, Type, parse_quote};
+use syn::{
+    Attribute, Block, Expr, ExprClosure, ExprIf, ExprMatch, ExprWhile, GenericArgument, Item, Local, Pat,
+    Signature, Stmt, Type, parse_quote, parse_quote_spanned,
+};
 
+use crate::table::{Extent, SiteKind, Statement, Table};
+use crate::values::{is_comparison, is_logical};
 use crate::writes::Aliases;
 
 #[derive(Default)]
-struct Statement {
-    line: usize,
-    last_line: usize,
-    position: Position,
-    is_condition: bool,
-    writes: Vec<String>,
-}
-
-#[derive(Clone, Copy, Default)]
-struct Position {
-    parent: Option<usize>,
-    block: usize,
-    body: usize,
-}
-
-#[derive(Default)]
-struct Probes {
-    statements: Vec<Statement>,
-    /// The position of the next statement. Its parent is the one being visited.
-    position: Position,
+pub(crate) struct Probes {
+    pub(crate) table: Table,
+    /// The statement that is being visited.
+    pub(crate) current: Option<usize>,
+    /// True inside a closure that has no stack frame of its own, and so no probes.
+    pub(crate) is_muted: bool,
     aliases: Aliases,
 }
 
 pub(crate) fn insert(signature: &Signature, body: &mut Block) {
-    let mut probes = Probes::default();
-    if signature.constness.is_none() {
-        probes.visit_block_mut(body);
-    }
-    if probes.statements.is_empty() {
+    let is_traced = matches!(body.stmts.first(), Some(Stmt::Item(Item::Use(import))) if import.to_token_stream().to_string().contains("WithoutDebug"));
+    if signature.constness.is_some() || signature.asyncness.is_some() || is_traced {
         return;
     }
-    let statements = probes.statements.iter().map(|Statement { line, last_line, position, is_condition, writes }| {
-        let Position { parent, block, body } = position;
-        let parent = parent.map_or(quote!(None), |index| quote!(Some(#index)));
-        quote!(::labrpc::watching::Statement {
-            line: #line, last_line: #last_line, parent: ::core::option::Option::#parent, block: #block, body: #body,
-            is_condition: #is_condition, writes: &[#(#writes),*],
-        })
-    });
-    let (name, last_line) = (signature.ident.to_string(), body.brace_token.span.close().unwrap().line());
-    let table = quote! {
-        static __TRACED: ::labrpc::watching::Function = ::labrpc::watching::Function {
-            name: #name, file: ::core::file!(), last_line: #last_line, statements: &[#(#statements),*],
-        };
-    };
-    body.stmts.insert(0, Stmt::Item(Item::Verbatim(table)));
+    let mut probes = Probes::default();
+    let arguments = probes.arguments(signature, &body.stmts);
+    probes.visit_block_mut(body);
+    if !probes.table.statements.is_empty() {
+        body.stmts
+            .splice(0..0, [probes.table.to_item(signature, body), enter(0)].into_iter().chain(arguments));
+    }
 }
 
-/// The spans of the first and the last token; `None` if `code` is empty, or has an attribute that might remove it.
-fn extent(code: &impl ToTokens) -> Option<(Span, Span)> {
-    let mut tokens = TokenStream::from(code.to_token_stream()).into_iter();
-    let first = tokens
-        .next()
-        .filter(|first| !matches!(first, TokenTree::Punct(sign) if "#;".contains(sign.as_char())))?;
-    Some((first.span(), tokens.last().unwrap_or(first).span()))
+/// Opens a stack frame, whose first statement has this index, until the end of the block.
+fn enter(first: usize) -> Stmt {
+    parse_quote!(let __call = ::labrpc::watching::enter(&__TRACED, #first);)
+}
+
+/// The probe of a statement. With this span, a warning about unreachable code still points to the statement.
+fn probe(index: usize, extent: Extent) -> Expr {
+    let table = quote!(&__TRACED, #index);
+    Expr::Verbatim(quote_spanned!(extent.first.start().into()=> ::labrpc::watching::probe(#table)))
 }
 
 fn has_blocks(expr: &Expr) -> bool {
     matches!(expr, Expr::If(_) | Expr::Match(_) | Expr::Loop(_) | Expr::While(_) | Expr::ForLoop(_))
 }
 
+/// True for a place expression. Wrapping it would move a `&mut` that is otherwise reborrowed.
+fn is_place(expr: &Expr) -> bool {
+    match expr {
+        Expr::Paren(inner) => is_place(&inner.expr),
+        Expr::Group(inner) => is_place(&inner.expr),
+        Expr::Unary(unary) => matches!(unary.op, syn::UnOp::Deref(_)),
+        _ => matches!(expr, Expr::Path(_) | Expr::Field(_) | Expr::Index(_)),
+    }
+}
+
+/// The patterns in the condition of an `if` or a `while`.
+fn patterns_in(condition: &Expr) -> Vec<Pat> {
+    match condition {
+        Expr::Let(test) => vec![(*test.pat).clone()],
+        Expr::Binary(both) if is_logical(&both.op) => {
+            [patterns_in(&both.left), patterns_in(&both.right)].concat()
+        }
+        _ => Vec::new(),
+    }
+}
+
 impl Probes {
-    /// Adds `code` to the table, visits it, and returns its probe and where it starts.
-    fn statement<T: ToTokens>(&mut self, code: &mut T, visit: fn(&mut Self, &mut T)) -> Option<(Expr, Span)> {
-        let (start, index, position) = (extent(code)?.0, self.statements.len(), self.position);
-        self.statements.push(Statement {
-            line: start.line(),
-            last_line: start.line(),
-            position,
-            ..Statement::default()
+    /// Adds a statement to the table, calls `visit` inside it, and returns its probe.
+    fn statement(&mut self, extent: Option<Extent>, visit: impl FnOnce(&mut Self)) -> Option<Expr> {
+        let extent = extent?;
+        if self.is_muted {
+            visit(self);
+            return None;
+        }
+        let (index, line) = (self.table.statements.len(), extent.first.line());
+        self.table.statements.push(Statement {
+            line,
+            end_line: extent.end_line(),
+            last_write_line: line,
+            writes: Vec::new(),
         });
-        self.position.parent = Some(index);
-        visit(self, code);
-        self.position = position;
-        // With this span, a warning about unreachable code still points to the statement. It is empty, because an editor
-        // would otherwise offer the probe as a definition of the statement's first word.
-        let (start, table) = (start.start(), quote!(&__TRACED, #index));
-        Some((Expr::Verbatim(quote_spanned!(start.into()=> ::labrpc::watching::probe(#table))), start))
+        let outer = self.current.replace(index);
+        visit(self);
+        self.current = outer;
+        if let [own, nested, ..] = &mut self.table.statements[index..] {
+            own.end_line = nested.line.saturating_sub(1).max(line);
+        }
+        Some(probe(index, extent))
     }
 
-    /// Probes a match arm or a closure's body, which need not be a block.
-    fn branch(&mut self, expr: &mut Expr) {
-        self.position.block = self.statements.len();
-        if matches!(expr, Expr::Block(_)) {
-            self.visit_expr_mut(expr);
-        } else if let Some((probe, start)) = self.statement(expr, Self::visit_expr_mut) {
-            // Unlike a block, an arm keeps the expression's temporaries exactly as long as before.
-            *expr = Expr::Verbatim(quote_spanned!(start.into()=> match #probe { () => #expr }));
+    /// Visits a block in which the variables of `patterns` are bound.
+    fn block_with(&mut self, kind: SiteKind, patterns: &[Pat], block: &mut Block) {
+        let taps = Vec::from_iter(
+            patterns.iter().flat_map(|pattern| self.variables(kind, pattern, &block.stmts, false)),
+        );
+        self.visit_block_mut(block);
+        block.stmts.splice(0..0, taps);
+    }
+
+    /// Visits a `let`, and returns the taps that follow it. `scope` has the statements after it.
+    fn local(&mut self, local: &mut Local, scope: &[Stmt]) -> Vec<Stmt> {
+        let Some(value) = &mut local.init else { return Vec::new() };
+        let is_annotated =
+            matches!(&local.pat, Pat::Type(typed) if !typed.ty.to_token_stream().to_string().contains('_'));
+        let is_typed = is_annotated || matches!(*value.expr, Expr::Struct(_));
+        let diverges = matches!(&*value.expr, Expr::Macro(call) if ["todo", "unimplemented", "unreachable", "panic"].iter().any(|name| call.mac.path.is_ident(name)));
+        let mut taps =
+            if diverges { Vec::new() } else { self.variables(SiteKind::Local, &local.pat, scope, is_typed) };
+        let outcomes = value.diverge.as_ref().and_then(|_| self.match_outcomes(&local.pat));
+        self.visit_local_init_mut(value);
+        self.aliases.bind(&local.pat, &value.expr);
+        if let (Some([failure, success]), Some((_, otherwise))) = (outcomes, &mut value.diverge)
+            && let Expr::Block(otherwise) = &mut **otherwise
+        {
+            otherwise.block.stmts.insert(0, failure);
+            taps.insert(0, success);
+        }
+        taps
+    }
+
+    fn if_else(&mut self, choice: &mut ExprIf) {
+        let patterns = patterns_in(&choice.cond);
+        let outcomes =
+            if let Expr::Let(test) = &*choice.cond { self.match_outcomes(&test.pat) } else { None };
+        self.condition(&mut choice.cond);
+        self.block_with(SiteKind::Local, &patterns, &mut choice.then_branch);
+        if let Some((_, other)) = &mut choice.else_branch {
+            if let (Expr::If(_), Some(extent)) = (&**other, Extent::of(other)) {
+                **other = parse_quote_spanned!(extent.last.end().into()=> { #other });
+            }
+            self.visit_expr_mut(other);
+        }
+        if let Some([failure, success]) = outcomes {
+            choice.then_branch.stmts.insert(0, success);
+            let (_, other) = choice.else_branch.get_or_insert_with(|| (Default::default(), parse_quote!({})));
+            if let Expr::Block(other) = &mut **other {
+                other.block.stmts.insert(0, failure);
+            }
         }
     }
 
-    fn closure(&mut self, body: &mut Expr) {
-        let outer = self.position;
-        self.position.body = self.statements.len();
-        // A closure that only makes a call has no probe, so its thread is named after the function that it calls.
-        let only_call = match body {
-            Expr::Block(block) => match &mut block.block.stmts[..] {
-                [Stmt::Expr(call @ (Expr::Call(_) | Expr::MethodCall(_)), _)] => Some(call),
-                _ => None,
-            },
-            _ => None,
+    fn while_loop(&mut self, repeat: &mut ExprWhile) {
+        let (patterns, extent) = (patterns_in(&repeat.cond), Extent::of(&repeat.cond));
+        let is_constant = matches!(*repeat.cond, Expr::Lit(_));
+        self.condition(&mut repeat.cond);
+        self.block_with(SiteKind::Local, &patterns, &mut repeat.body);
+        // Each iteration returns to the loop's own statement. A tuple keeps the temporaries as long as before.
+        let test = match &mut *repeat.cond {
+            Expr::Let(test) if !is_place(&test.expr) => &mut test.expr,
+            _ if patterns.is_empty() && !is_constant => &mut repeat.cond,
+            _ => return,
         };
-        if let Some(call) = only_call {
-            self.visit_expr_mut(call);
-        } else if has_blocks(body) {
-            self.branch(body);
-        } else {
-            self.visit_expr_mut(body);
+        if let Some(probe) = self.current.zip(extent).map(|(index, extent)| probe(index, extent)) {
+            **test = Expr::Verbatim(quote!((#probe, #test).1));
         }
-        self.position = outer;
     }
 
-    fn current(&mut self) -> &mut Statement {
-        &mut self.statements[self.position.parent.expect("every expression is in a statement")]
+    fn arms(&mut self, choice: &mut ExprMatch) {
+        self.visit_expr_mut(&mut choice.expr);
+        for arm in choice.arms.iter_mut().filter(|arm| arm.attrs.is_empty()) {
+            self.aliases.bind(&arm.pat, &choice.expr);
+            if let Pat::Guard(guarded) = &mut arm.pat {
+                self.visit_expr_mut(&mut guarded.guard);
+            }
+            match (Extent::of(&arm.body), &mut *arm.body) {
+                (_, Expr::Block(body)) => {
+                    self.block_with(SiteKind::Local, std::slice::from_ref(&arm.pat), &mut body.block)
+                }
+                (Some(extent), body) if !is_place(body) => {
+                    if let Some(probe) = self.statement(Some(extent), |probes| probes.visit_expr_mut(body)) {
+                        // Unlike a block, an arm keeps the expression's temporaries exactly as long as before.
+                        let arms = quote_spanned!(extent.last.end().into()=> { () => #body });
+                        *body =
+                            Expr::Verbatim(quote_spanned!(extent.first.start().into()=> match #probe #arms));
+                    }
+                }
+                (_, body) => self.visit_expr_mut(body),
+            }
+        }
+    }
+
+    /// A closure gets a frame unless it is one simple expression. A thread is then named after the function that it calls.
+    fn closure(&mut self, closure: &mut ExprClosure) {
+        let has_frame = closure.asyncness.is_none()
+            && match &*closure.body {
+                Expr::Block(body) => {
+                    !matches!(body.block.stmts[..], [] | [Stmt::Expr(Expr::Call(_) | Expr::MethodCall(_), _)])
+                }
+                body => has_blocks(body),
+            };
+        let (outer, first) = (mem::replace(&mut self.is_muted, !has_frame), self.table.statements.len());
+        if let (
+            true,
+            body @ (Expr::If(_) | Expr::Match(_) | Expr::Loop(_) | Expr::While(_) | Expr::ForLoop(_)),
+        ) = (has_frame, &mut *closure.body)
+        {
+            *body = parse_quote!({ #body });
+        }
+        match &mut *closure.body {
+            Expr::Block(body) if has_frame => {
+                self.block_with(
+                    SiteKind::Argument,
+                    &Vec::from_iter(closure.inputs.iter().cloned()),
+                    &mut body.block,
+                );
+                body.block.stmts.insert(0, enter(first));
+            }
+            body => self.visit_expr_mut(body),
+        }
+        self.is_muted = outer;
+    }
+
+    /// Notes what `expr` writes, and visits its parts.
+    pub(crate) fn descend(&mut self, expr: &mut Expr) {
+        let writes = self.aliases.written_by(expr);
+        if let (Some(index), false) = (self.current, writes.is_empty()) {
+            let statement = &mut self.table.statements[index];
+            statement.last_write_line =
+                statement.last_write_line.max(Extent::of(expr).map_or(0, Extent::end_line));
+            statement.writes.extend(writes);
+        }
+        match expr {
+            Expr::Const(_) | Expr::Async(_) => {}
+            Expr::Repeat(array) => self.visit_expr_mut(&mut array.expr),
+            Expr::Closure(closure) => self.closure(closure),
+            Expr::Match(choice) => self.arms(choice),
+            Expr::If(choice) if !self.is_muted => self.if_else(choice),
+            Expr::While(repeat) if !self.is_muted => self.while_loop(repeat),
+            Expr::ForLoop(each) => {
+                self.aliases.bind(&each.pat, &each.expr);
+                self.visit_expr_mut(&mut each.expr);
+                self.block_with(SiteKind::Local, &[(*each.pat).clone()], &mut each.body);
+            }
+            Expr::Let(test) => {
+                self.aliases.bind(&test.pat, &test.expr);
+                self.visit_expr_mut(&mut test.expr);
+            }
+            _ => visit_mut::visit_expr_mut(self, expr),
+        }
     }
 }
 
 impl VisitMut for Probes {
     fn visit_block_mut(&mut self, block: &mut Block) {
-        self.position.block = self.statements.len();
-        for mut statement in mem::take(&mut block.stmts) {
-            if !matches!(statement, Stmt::Item(_))
-                && let Some((probe, start)) = self.statement(&mut statement, Self::visit_stmt_mut)
-            {
-                block.stmts.push(Stmt::Expr(probe, Some(syn::token::Semi { spans: [start.into()] })));
-            }
+        let mut rest = mem::take(&mut block.stmts);
+        while !rest.is_empty() {
+            let (mut statement, mut taps) = (rest.remove(0), Vec::new());
+            let extent = Extent::of(&statement).filter(|_| !matches!(statement, Stmt::Item(_)));
+            let probe = self.statement(extent, |probes| match &mut statement {
+                Stmt::Local(local) => taps = probes.local(local, &rest),
+                // A tap would silence the warning about `a == b;`.
+                Stmt::Expr(expr, Some(_)) => probes.descend(expr),
+                other => probes.visit_stmt_mut(other),
+            });
+            let semicolon = extent.map(|extent| syn::token::Semi { spans: [extent.first.start().into()] });
+            block.stmts.extend(probe.map(|probe| Stmt::Expr(probe, semicolon)));
             block.stmts.push(statement);
-        }
-    }
-
-    fn visit_local_mut(&mut self, local: &mut Local) {
-        if let Some(value) = &mut local.init {
-            self.current().is_condition |= value.diverge.is_some();
-            self.visit_local_init_mut(value);
-            self.aliases.bind(&local.pat, &value.expr);
+            block.stmts.extend(taps);
         }
     }
 
     fn visit_expr_mut(&mut self, expr: &mut Expr) {
-        let writes = self.aliases.written_by(expr);
-        let statement = self.current();
-        if !writes.is_empty() {
-            statement.last_line =
-                statement.last_line.max(extent(expr).map_or(0, |(_, last)| last.end().line()));
-            statement.writes.extend(writes);
-        }
-        statement.is_condition |=
-            matches!(expr, Expr::Try(_)) || (has_blocks(expr) && !matches!(expr, Expr::Loop(_)));
         match expr {
-            Expr::Const(_) => return,
-            Expr::Repeat(array) => return self.visit_expr_mut(&mut array.expr),
-            Expr::Closure(closure) => return self.closure(&mut closure.body),
-            Expr::Match(choice) => {
-                self.visit_expr_mut(&mut choice.expr);
-                for arm in choice.arms.iter_mut().filter(|arm| arm.attrs.is_empty()) {
-                    self.aliases.bind(&arm.pat, &choice.expr);
-                    self.branch(&mut arm.body);
-                }
-                return;
+            Expr::Binary(both) if !self.is_muted && (is_logical(&both.op) || is_comparison(&both.op)) => {
+                self.condition(expr)
             }
-            Expr::If(choice) => {
-                if let Some((_, other)) =
-                    choice.else_branch.as_mut().filter(|(_, other)| matches!(**other, Expr::If(_)))
-                {
-                    **other = parse_quote!({ #other });
-                }
-            }
-            Expr::ForLoop(each) => self.aliases.bind(&each.pat, &each.expr),
-            Expr::Let(test) => self.aliases.bind(&test.pat, &test.expr),
-            _ => {}
+            _ => self.descend(expr),
         }
-        visit_mut::visit_expr_mut(self, expr);
     }
 
     // The expressions in these are evaluated at compile time.
     fn visit_attribute_mut(&mut self, _: &mut Attribute) {}
     fn visit_generic_argument_mut(&mut self, _: &mut GenericArgument) {}
+    fn visit_item_mut(&mut self, _: &mut Item) {}
+    fn visit_pat_mut(&mut self, _: &mut Pat) {}
     fn visit_type_mut(&mut self, _: &mut Type) {}
 }

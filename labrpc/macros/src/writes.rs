@@ -5,9 +5,12 @@ use std::collections::BTreeMap;
 use syn::visit::{self, Visit};
 use syn::{BinOp, Expr, FieldPat, Member, Pat, PatIdent};
 
-/// The methods of std's types that modify their receiver. Each also stands for longer names, as `pop` does for `pop_front`.
-const MUTATORS: &str = "append clear clone_from copy_from dedup drain extend fill get_or_insert insert or_default or_insert \
-    pop push remove replace resize retain reverse rotate sort splice split_off swap take truncate and_modify";
+/// The methods of std's types that modify their receiver.
+const MUTATORS: &str = "and_modify append clear clone_from drain fill insert or_default replace reverse splice split_off take truncate";
+
+/// Further such methods. Each also stands for longer names, as `pop` does for `pop_front`.
+const MUTATOR_FAMILIES: &str =
+    "copy_from dedup extend get_or_insert or_insert pop push remove resize retain rotate sort swap";
 
 /// The field from which each local variable was taken, as in `let shard = &mut self.shards[id]`.
 #[derive(Default)]
@@ -31,7 +34,8 @@ impl Aliases {
             Expr::Call(call) => call.args.iter().filter_map(lent).collect(),
             Expr::MethodCall(call) => {
                 let name = format!("{}_", call.method);
-                let mutates = MUTATORS.split(' ').any(|known| name.starts_with(&format!("{known}_")));
+                let mutates = MUTATORS.split(' ').any(|known| call.method == known)
+                    || MUTATOR_FAMILIES.split(' ').any(|known| name.starts_with(&format!("{known}_")));
                 // `Iterator::take` has an argument, and `Option::take` has none.
                 let mutates = mutates && (call.method != "take" || call.args.is_empty());
                 call.args

@@ -13,6 +13,7 @@ use crate::failure::{Cause, Failure, Stuck};
 use crate::ids::NodeId;
 use crate::location::{CallSite, Place, line};
 use crate::thread_info::{ThreadInfo, ThreadPanic, WaitingThread};
+use crate::watcher::ThreadEvent;
 
 impl ThreadInfo {
     /// The running simulated thread, if there is one. In an [`on_fatal`](crate::on_fatal) hook, this is the thread
@@ -211,6 +212,7 @@ pub(crate) fn install_panic_hook() {
                 let message = message_of(info.payload());
                 kernel.termination.panicked.borrow_mut().get_or_insert((place, message));
                 kernel.running.note_unwinding();
+                kernel.tell_watcher(|| (kernel.me(), ThreadEvent::Panicked));
             }
             _ => previous(info),
         }));

@@ -11,7 +11,7 @@ use super::Kernel;
 use super::threads::{State, ThreadId, Waiting};
 use crate::location::CallSite;
 use crate::watcher::{
-    Access, AccessKind, Function, Provenance, ThreadAt, ThreadEvent, ValueId, WaitKind, Watcher,
+    Access, AccessKind, Function, Probe, Provenance, ThreadAt, ThreadEvent, ValueId, WaitKind, Watcher,
 };
 
 /// The number of runs in this process that follow probes.
@@ -74,20 +74,25 @@ impl Kernel {
         });
     }
 
-    /// Called before the running thread runs a statement.
-    pub(crate) fn probe(&self, function: &'static Function, index: usize) {
+    /// Called as the running thread passes a probe.
+    pub(crate) fn probe(&self, probe: Probe<'_>) {
         let Some(Probing(functions)) = self.probing.get() else { return };
-        if index == 0 && !functions.borrow().iter().any(|&known| ptr::eq(known, function)) {
+        if let Probe::Enter(function, 0) = probe
+            && !functions.borrow().iter().any(|&known| ptr::eq(known, function))
+        {
             functions.borrow_mut().push(function);
         }
-        if let Some(watcher) = self.watcher().filter(|_| !std::thread::panicking()) {
-            watcher.statement(self.running_serial(), function, index);
+        // Destructors that run during an unwind are no part of the run, but the calls that it ends must be closed.
+        if let Some(watcher) = self.watcher()
+            && (!std::thread::panicking() || matches!(probe, Probe::Enter(..) | Probe::Leave))
+        {
+            watcher.probe(self.running_serial(), probe);
         }
     }
 
     pub(crate) fn function_at(&self, at: &Location<'_>) -> Option<&'static str> {
         let contains = |function: &&&Function| {
-            (function.statements[0].line..=function.last_line).contains(&(at.line() as usize))
+            (function.first_line..=function.last_line).contains(&(at.line() as usize))
                 && function.file == at.file()
         };
         self.probing.get()?.0.borrow().iter().find(contains).map(|function| function.name)
