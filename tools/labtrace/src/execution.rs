@@ -3,7 +3,7 @@
 //! Threads are identified by their serial numbers, and so are events. A long run keeps only its later waits and
 //! activations, which therefore have IDs.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,6 +11,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::describe::Line;
+use crate::steps::{Panic, Site, Steps};
 
 /// `path:line` in the student's code.
 pub type Location = Arc<str>;
@@ -24,6 +25,11 @@ pub struct Execution {
     pub paths: Vec<Vec<usize>>,
     pub statements: Vec<Statement>,
     pub functions: Vec<Function>,
+    pub sites: Vec<Site>,
+    /// The steps of some activations, by ID.
+    pub steps: BTreeMap<usize, Steps>,
+    /// The last panic in traced code.
+    pub panic: Option<Panic>,
     /// One for each event.
     pub origins: Vec<Origin>,
     /// The students' files that this run has used.
@@ -102,6 +108,7 @@ pub struct Waker {
     pub thread: usize,
     /// Its own last wait.
     pub wait: Option<usize>,
+    pub activation: Option<usize>,
     pub line: Option<Location>,
 }
 
@@ -116,12 +123,20 @@ pub struct Activation {
     pub path: usize,
     /// True if its end was not recorded, because it was too long.
     pub is_truncated: bool,
+    /// The number of probes that it passed.
+    pub probes: usize,
+    /// The activation that spawned or woke its thread.
+    pub trigger: Option<usize>,
+    /// The earlier activations in which the calls on its stack began.
+    pub entered_in: Vec<usize>,
 }
 
 /// A traced statement.
 #[derive(Clone, Debug)]
 pub struct Statement {
     pub line: Location,
+    /// The number of its last line before any statement that it contains.
+    pub end_line: usize,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -129,6 +144,8 @@ pub struct Function {
     pub name: String,
     pub file: String,
     pub lines: RangeInclusive<usize>,
+    #[serde(skip)]
+    pub returns_value: bool,
 }
 
 /// The state of the thread on which an event occurred.

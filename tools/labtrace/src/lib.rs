@@ -21,7 +21,7 @@
 //! evidence                         what the events prove about a server, and what they leave open
 //! groups  shards                   which servers form a group, and which shards they own
 //! meaning  write_text              what a field stands for, and how its changes read
-//! variables  execution             the changes to watched variables; the threads' waits and statements
+//! variables  execution  steps      the changes to watched variables; the threads' waits, statements and values
 //! event  outline  setup            the events, and what was unusual about the run
 //! ```
 
@@ -47,6 +47,8 @@ mod row;
 mod server_state;
 mod setup;
 mod shards;
+#[doc(hidden)]
+pub mod steps;
 #[cfg(test)]
 mod tests;
 mod trace;
@@ -73,4 +75,4 @@ pub use self::trace::{Linearization, Trace, Writer};
 pub use self::commands::has_marks;
 pub use self::compat::*;
 #[doc(hidden)]
-pub use self::file::{Diagnosis, Path};
+pub use self::file::{Diagnosis, Path, steps as stored_steps};

@@ -22,7 +22,7 @@ pub const MAP: &str = "{}";
 
 /// How much a trace knows about the servers' variables. During a run, this only advances.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
+#[serde(rename_all = "snake_case")]
 pub enum Watching {
     /// The code watches nothing.
     #[default]
@@ -35,6 +35,8 @@ pub enum Watching {
     Polled,
     /// The state is so large that some changes are recorded late, and without their line.
     Sampled,
+    /// Formatting the state would have taken too long.
+    TooLarge,
     /// The state could not be formatted.
     Failed,
 }
@@ -44,6 +46,7 @@ impl Watching {
     pub fn advice(self) -> Option<&'static str> {
         match self {
             Watching::Off => Some("To see your variables, derive `Debug` and use `Mutex::watched(state)`."),
+            Watching::TooLarge => Some("This run is too large to watch its variables."),
             Watching::Failed => {
                 Some("Watching failed: `Debug` panicked, printed, took a lock or ran too long.")
             }

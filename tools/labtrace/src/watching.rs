@@ -69,18 +69,34 @@ impl Trace {
         last.and_then(|last| self.sources.get(last)).map_or(0, |source| source.serial + 1)
     }
 
-    /// Takes the variables from a watched rerun with the same hash. `None` means that the rerun went wrong.
+    /// Takes the variables and the steps from a rerun with the same hash. `None` means that the rerun went wrong.
     pub fn add_variables(&mut self, rerun: Option<Trace>) {
-        // The hash leaves out printed lines, which `Debug` may have added.
-        match rerun
-            .filter(|rerun| rerun.watching != Watching::Failed && rerun.events.len() == self.events.len())
-        {
-            Some(Trace { sources, updates, watching, execution, .. }) => {
-                self.execution = execution;
-                (self.sources, self.updates, self.watching) = (sources, updates, watching);
-            }
-            None => self.watching = Watching::Failed,
+        let Some(Trace { sources, updates, watching, execution, .. }) =
+            rerun.filter(|rerun| self.has_events_of(rerun))
+        else {
+            self.watching = if self.watching == Watching::Off { Watching::Off } else { Watching::Failed };
+            return;
+        };
+        (self.execution, self.watching) = (execution, watching);
+        // Variables that end before the run does would be mistaken for its last values.
+        if watching < Watching::TooLarge {
+            (self.sources, self.updates) = (sources, updates);
         }
+    }
+
+    /// False if a rerun has other events. The hash leaves out printed lines, which `Debug` may have added.
+    pub fn has_events_of(&self, rerun: &Trace) -> bool {
+        rerun.events.len() == self.events.len()
+    }
+
+    /// Records why a rerun has left out the variables.
+    pub fn set_watching(&mut self, watching: Watching) {
+        self.watching = watching;
+    }
+
+    /// True if traced code has run.
+    pub fn is_traced(&self) -> bool {
+        !self.execution.statements.is_empty()
     }
 
     /// The source line of an event.

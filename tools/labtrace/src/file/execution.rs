@@ -25,7 +25,7 @@ const WAIT_MIN: Duration = Duration::from_micros(100);
 pub(super) struct Execution {
     pub(super) files: Vec<SourceFile>,
     pub(super) functions: Vec<Function>,
-    lines: Vec<Location>,
+    pub(super) lines: Vec<Location>,
     paths: Vec<(String, Vec<u32>)>,
     event: Vec<u32>,
     path: Vec<u32>,

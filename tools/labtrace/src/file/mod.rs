@@ -40,8 +40,8 @@
 //! Only a run with groups has `groups`, `stays` and `shard_story`. In such a run, votes and partition bits (`what` 7)
 //! identify servers by their index within the group.
 //!
-//! `variables.rs` describes the optional `sources` and `variables`, and `execution.rs` the optional `execution`. The optional
-//! `report` has the sections from which `verdict.report` was rendered; see `report/mod.rs`.
+//! `variables.rs` describes the optional `sources` and `variables`, `execution.rs` the optional `execution`, and `steps.rs`
+//! the optional `steps`. The optional `report` has the sections from which `verdict.report` was rendered; see `report/mod.rs`.
 //!
 //! A reader must reject an unknown `version`.
 
@@ -53,6 +53,8 @@ mod interner;
 mod legacy;
 mod operations;
 mod shard_timeline;
+#[doc(hidden)]
+pub mod steps;
 mod string_table;
 mod variables;
 
@@ -68,7 +70,8 @@ use self::execution::{Execution, Paths};
 pub use self::shard_timeline::ShardTimeline;
 use self::string_table::StringTable;
 use self::variables::{Sources, Variables};
-use crate::execution::function_at;
+use crate::analysis::Position;
+use crate::execution::{Function, function_at};
 use crate::groups::Group;
 use crate::report::Report;
 use crate::row::Row;
@@ -117,6 +120,9 @@ pub struct TraceFile {
     variables: Option<Variables>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     execution: Option<Execution>,
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub steps: Option<steps::Steps>,
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Diagnosis>,
@@ -222,6 +228,17 @@ impl Display for Unreadable {
 impl TraceFile {
     /// Builds the trace file for a run that ended with this verdict.
     pub fn new(run: Run, trace: &Trace, verdict: Option<Verdict>) -> TraceFile {
+        TraceFile::with_focus(run, trace, verdict, None)
+    }
+
+    /// Like [`TraceFile::new`], with the step at which the debugger opens.
+    #[doc(hidden)]
+    pub fn with_focus(
+        run: Run,
+        trace: &Trace,
+        verdict: Option<Verdict>,
+        focus: Option<Position>,
+    ) -> TraceFile {
         let mut texts = StringTable::default();
         let events = Columns::of(trace, &mut texts);
         let (changes, exact) = Changes::of(trace);
@@ -249,6 +266,7 @@ impl TraceFile {
             sources,
             variables,
             execution: Execution::of(trace, paths),
+            steps: steps::Steps::of(trace, focus),
             diagnosis: None,
             report: None,
         }
@@ -333,6 +351,13 @@ impl TraceFile {
         Some(&function_at(&self.execution.as_ref()?.functions, location)?.name)
     }
 
+    /// The function and the statement with these indices, which must come from [`TraceFile::steps`].
+    #[doc(hidden)]
+    pub fn statement(&self, function: usize, statement: usize) -> Option<(&Function, &str)> {
+        let execution = self.execution.as_ref()?;
+        Some((execution.functions.get(function)?, execution.lines.get(statement)?))
+    }
+
     /// The hash that a source file had in this run.
     #[doc(hidden)]
     pub fn hash_of(&self, path: &str) -> Option<u32> {
@@ -370,6 +395,11 @@ impl TraceFile {
             && self.sources.iter().all(|sources| sources.is_whole(events))
             && self.variables.iter().all(|variables| variables.is_whole(self.sources.as_ref(), events, nodes))
             && self.execution.iter().all(|execution| execution.is_whole(events, nodes))
+            && self.steps.iter().all(|steps| {
+                self.execution
+                    .as_ref()
+                    .is_some_and(|of| steps.is_whole(of.lines.len(), of.functions.len(), events, nodes))
+            })
             && self.diagnosis.iter().flat_map(|diagnosis| &diagnosis.nodes).all(|&node| node < nodes)
             && self.are_groups_whole()
     }

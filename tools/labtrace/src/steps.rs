@@ -1,0 +1,121 @@
+//! The steps of traced code, with their values and call stacks. Only a diagnostic rerun records them.
+//!
+//! A long run has too many, so [`select`] chooses the activations to record from the first recording.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::execution::Activation;
+use crate::trace::Trace;
+
+/// An activation keeps at most this many steps: the first and the last.
+pub const STEPS_MAX: usize = 2_000;
+
+/// The number of probes before the failure that are recorded.
+const RECENT_PROBES: usize = 50_000;
+
+/// The number of probes for earlier activations, each of which is the last of its path on its node.
+const EARLIER_PROBES: usize = 20_000;
+
+/// The number of threads through which an activation is followed back to the one that prompted it.
+pub(crate) const TRIGGERS_MAX: usize = 3;
+
+/// An expression or a binding whose value is recorded. It has no source text, apart from a variable's name.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Site {
+    pub kind: SiteKind,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub name: String,
+    /// The line and the column at which it begins, and those after its end. All count from 1, and columns in characters.
+    pub span: [usize; 4],
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SiteKind {
+    Argument,
+    Local,
+    /// A part of a condition, or a pattern that may fail to match. Its value is `true` or `false`.
+    Condition,
+    /// One side of a comparison.
+    Operand,
+}
+
+/// The index of a site, and the `Debug` text of its value.
+pub type Value = (usize, Arc<str>);
+
+/// One call of a function or a closure.
+#[derive(Debug, Default)]
+pub struct Frame {
+    pub function: usize,
+    pub is_closure: bool,
+    /// The innermost traced caller, and the statement that it is running.
+    pub caller: Option<(Arc<Frame>, usize)>,
+    pub arguments: Vec<Value>,
+}
+
+/// One execution of a statement. A statement that contains others may have a further step after them.
+#[derive(Clone, Debug)]
+pub struct Step {
+    pub statement: usize,
+    pub frame: Arc<Frame>,
+    /// The number of events before it, including dropped ones.
+    pub after: usize,
+    pub values: Vec<Value>,
+}
+
+/// The steps of an activation.
+#[derive(Clone, Debug, Default)]
+pub struct Steps {
+    pub list: Vec<Step>,
+    /// The number of steps that are missing after the first half of [`STEPS_MAX`].
+    pub omitted: usize,
+}
+
+/// Where a thread was when it panicked.
+#[derive(Clone, Copy, Debug)]
+pub struct Panic {
+    pub at: Duration,
+    pub activation: usize,
+    /// `None` unless steps were recorded.
+    pub step: Option<usize>,
+}
+
+/// The IDs of the activations whose steps a rerun should record, for a run that fails or ends at time `focus`.
+pub fn select(trace: &Trace, focus: Duration) -> BTreeSet<usize> {
+    let execution = &trace.execution;
+    let before = &execution.activations[..execution.activations.partition_point(|one| one.at <= focus)];
+    let (mut recent, mut earlier, mut paths) = (RECENT_PROBES, EARLIER_PROBES, BTreeSet::new());
+    let is_affordable = |activation: &&Activation| {
+        let is_last = paths.insert((execution.threads[activation.thread].node, activation.path));
+        let budget = if recent > 0 {
+            &mut recent
+        } else if is_last {
+            &mut earlier
+        } else {
+            return false;
+        };
+        let was_left = *budget > 0;
+        *budget = budget.saturating_sub(activation.probes.min(2 * STEPS_MAX));
+        was_left
+    };
+    let mut selected = BTreeSet::from_iter(before.iter().rev().filter(is_affordable).map(|one| one.id));
+    // Arguments are recorded where a call begins, and a message is often built by another thread.
+    let mut added = selected.clone();
+    for _ in 0..=TRIGGERS_MAX {
+        let activations = added.iter().filter_map(|&id| execution.activation(Some(id)));
+        let needed = activations.flat_map(|one| one.entered_in.iter().chain(&one.trigger).copied());
+        added = Vec::from_iter(needed).into_iter().filter(|&id| selected.insert(id)).collect();
+    }
+    selected
+}
+
+impl Frame {
+    /// The frames above this one, innermost first, each with the statement that it is running.
+    pub fn callers(&self) -> impl Iterator<Item = &(Arc<Frame>, usize)> {
+        std::iter::successors(self.caller.as_ref(), |(frame, _)| frame.caller.as_ref())
+    }
+}
