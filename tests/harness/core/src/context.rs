@@ -22,7 +22,7 @@ use crate::probes::Probes;
 use crate::recorder::{Decoder, OpenTrace, Recorder};
 use crate::rule::Rule;
 use crate::task::Task;
-use crate::variables::Budget;
+use crate::variables::Inspection;
 use crate::violation::Violation;
 use crate::warnings::Warnings;
 
@@ -43,8 +43,8 @@ pub(crate) struct Outputs {
     pub(crate) failed: Arc<Mutex<Option<Involvement>>>,
     /// See [`Context::note_obstacle`].
     pub(crate) obstacle: Arc<Mutex<Option<String>>>,
-    /// Set in a diagnostic rerun, whose trace also has the watched variables.
-    pub(crate) watching: Option<Budget>,
+    /// What a diagnostic rerun adds to its trace.
+    pub(crate) inspection: Arc<Inspection>,
 }
 
 impl Outputs {
@@ -61,7 +61,7 @@ impl Outputs {
             involved: Arc::default(),
             failed: Arc::default(),
             obstacle: Arc::default(),
-            watching: None,
+            inspection: Arc::default(),
         }
     }
 
@@ -147,7 +147,7 @@ impl Context {
                 self.trace().clone(),
                 self.decoder,
                 self.outputs.execution.clone(),
-                self.outputs.watching,
+                Inspection::clone(&self.outputs.inspection),
                 observer,
             );
             self.world.observe(Rc::new(recorder));

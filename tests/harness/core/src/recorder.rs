@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use crate::abbreviation::abbreviated;
 use crate::execution::ExecutionRecorder;
 use crate::fact::Fact;
-use crate::variables::{Budget, VariableRecorder};
+use crate::variables::{Inspection, VariableRecorder};
 
 /// A trace that is being written. It outlives the run.
 pub type OpenTrace = Arc<Mutex<Writer>>;
@@ -65,10 +65,10 @@ impl Recorder {
         trace: OpenTrace,
         decoder: &'static Decoder,
         execution: Arc<Mutex<ExecutionRecorder>>,
-        watching: Option<Budget>,
+        inspection: Inspection,
         next: Rc<dyn Observer>,
     ) -> Recorder {
-        let variables = Rc::new(VariableRecorder::new(world.clone(), trace.clone(), execution, watching));
+        let variables = Rc::new(VariableRecorder::new(world.clone(), trace.clone(), execution, inspection));
         world.set_watcher(variables.clone());
         Recorder { world, trace, decoder, variables, next, text: RefCell::default() }
     }

@@ -1,8 +1,9 @@
 //! Records what the threads of a recorded run do between its events. It never runs the student's code.
 
+mod calls;
 mod statements;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::panic;
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use labrpc::ThreadRole;
 use labrpc::watching::{self, Provenance, ThreadAt, ThreadEvent, source_file, source_line};
 use labtrace::execution::{Execution, Location, Origin, SourceFile, Thread, Wait, WaitKind, Waker};
 
-pub(crate) use self::statements::{Assignment, Mark};
+pub(crate) use self::statements::{Assignment, Mark, Now};
 use crate::source_files::{Part, hash_of, is_students, part_of};
 
 /// At this many waits, or activations, the older half is dropped.
@@ -23,11 +24,15 @@ pub(crate) struct ExecutionRecorder {
     execution: Execution,
     /// The text of each location that is the student's, by line and file.
     lines: BTreeMap<(u32, &'static str), Option<Location>>,
-    /// The index of each function's first statement, by the address of its table.
-    offsets: BTreeMap<usize, usize>,
+    /// By the address of a function's table.
+    offsets: BTreeMap<usize, statements::Offsets>,
     path_numbers: BTreeMap<Vec<usize>, usize>,
     /// The activations in progress, by thread.
     open: BTreeMap<usize, statements::Open>,
+    /// The calls in progress, by thread. No stack is empty.
+    stacks: BTreeMap<usize, Vec<calls::Call>>,
+    /// The activations whose steps are recorded.
+    pub(crate) selected: BTreeSet<usize>,
     /// The latest statements that write a field.
     assignments: VecDeque<Assignment>,
     /// The call ID of each thread's latest request.
@@ -85,10 +90,17 @@ impl ExecutionRecorder {
     }
 
     fn waker(&mut self, (thread, at): ThreadAt) -> Waker {
-        Waker { thread: thread as usize, wait: self.thread(thread as usize).last_wait, line: self.line(at) }
+        let thread = thread as usize;
+        Waker {
+            thread,
+            wait: self.thread(thread).last_wait,
+            activation: self.activation_of(thread),
+            line: self.line(at),
+        }
     }
 
-    pub(crate) fn thread_event(&mut self, thread: usize, event: ThreadEvent, now: Duration) {
+    /// Records an event of `thread`, which need not be the running one. `cause` is what the running thread is handling.
+    pub(crate) fn thread_event(&mut self, Now { thread, cause, at: now }: Now, event: ThreadEvent) {
         match event {
             ThreadEvent::Spawned(node, role, parent) => {
                 let waker = parent.map(|parent| self.waker(parent));
@@ -116,6 +128,7 @@ impl ExecutionRecorder {
                     wait.waker.take_if(|_| has_timed_out);
                 }
             }
+            ThreadEvent::Panicked => self.panicked(Now { thread, cause, at: now }),
             ThreadEvent::Exited => {
                 self.end_activation(thread);
                 let thread = self.thread(thread);

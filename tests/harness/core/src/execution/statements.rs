@@ -4,7 +4,8 @@ use std::ptr;
 use std::time::Duration;
 
 use labrpc::watching::{self, source_file};
-use labtrace::execution::{Activation, Function, Location, Statement};
+use labtrace::execution::{Activation, Execution, Function, Location, Statement};
+use labtrace::steps::{Site, SiteKind, Steps};
 
 use super::{CallSite, ExecutionRecorder, RECORDS_MAX};
 
@@ -19,9 +20,28 @@ const ASSIGNMENTS_MAX: usize = 10_000;
 
 /// An activation in progress.
 pub(super) struct Open {
-    id: usize,
+    pub(super) id: usize,
     cause: Option<usize>,
-    path: Vec<usize>,
+    pub(super) path: Vec<usize>,
+    probes: usize,
+    /// `None` unless its steps are recorded.
+    pub(super) steps: Option<Steps>,
+}
+
+/// The running thread, the event that it is handling, and the time.
+#[derive(Clone, Copy)]
+pub(crate) struct Now {
+    pub(crate) thread: usize,
+    pub(crate) cause: Option<usize>,
+    pub(crate) at: Duration,
+}
+
+/// Where the parts of a function's table begin in the execution's lists.
+#[derive(Clone, Copy)]
+pub(super) struct Offsets {
+    pub(super) function: usize,
+    pub(super) statement: usize,
+    pub(super) site: usize,
 }
 
 /// One execution of a statement that writes a field.
@@ -50,22 +70,12 @@ pub(crate) struct Mark {
 }
 
 impl ExecutionRecorder {
-    pub(crate) fn statement(
-        &mut self,
-        thread: usize,
-        function: &'static watching::Function,
-        index: usize,
-        cause: Option<usize>,
-        at: Duration,
-    ) {
-        let number = self.offset_of(function) + index;
-        if self.open.get(&thread).is_none_or(|open| open.cause != cause) {
-            self.begin_activation(thread, cause, at);
-            self.thread(thread).name.get_or_insert_with(|| {
-                if index == 0 { function.name.into() } else { format!("closure in {}", function.name).into() }
-            });
-        }
-        let Open { id, path, .. } = self.open.get_mut(&thread).expect("it has begun");
+    /// Records that a thread is about to run a statement.
+    pub(super) fn statement(&mut self, now: Now, function: &'static watching::Function, index: usize) {
+        let Now { thread, cause, at } = now;
+        let number = self.offsets_of(function).statement + index;
+        let Open { id, path, .. } = self.activation(now);
+        let id = *id;
         if path.len() < PATH_MAX {
             path.push(number);
             collapse(path);
@@ -84,46 +94,71 @@ impl ExecutionRecorder {
                 line,
                 at,
                 after,
-                activation: *id,
+                activation: id,
                 cause,
             });
         }
     }
 
-    fn offset_of(&mut self, function: &'static watching::Function) -> usize {
-        let offset = self.execution.statements.len();
-        let known = *self.offsets.entry(ptr::from_ref(function).addr()).or_insert(offset);
-        if known == offset {
+    /// Adds a function's table to the execution, unless it is there.
+    pub(super) fn offsets_of(&mut self, function: &'static watching::Function) -> Offsets {
+        let Execution { functions, statements, sites, .. } = &self.execution;
+        let next = Offsets { function: functions.len(), statement: statements.len(), site: sites.len() };
+        let known = *self.offsets.entry(ptr::from_ref(function).addr()).or_insert(next);
+        if known.function == next.function {
             self.note_file(function.file);
-            let file = source_file(function.file);
-            let statements = function.statements.iter();
-            self.execution
-                .statements
-                .extend(statements.map(|own| Statement { line: format!("{file}:{}", own.line).into() }));
-            let lines = function.statements[0].line..=function.last_line;
-            self.execution.functions.push(Function { name: function.name.into(), file, lines });
+            let (Execution { functions, statements, sites, .. }, file) =
+                (&mut self.execution, source_file(function.file));
+            let statement = |own: &watching::Statement| Statement {
+                line: format!("{file}:{}", own.line).into(),
+                end_line: own.end_line,
+            };
+            statements.extend(function.statements.iter().map(statement));
+            sites.extend(function.sites.iter().map(site));
+            functions.push(Function {
+                name: function.name.into(),
+                file,
+                lines: function.first_line..=function.last_line,
+                returns_value: function.returns_value,
+            });
         }
         known
     }
 
-    fn begin_activation(&mut self, thread: usize, cause: Option<usize>, at: Duration) {
+    /// The activation that a thread is in. It begins now if the thread has waited, or handles another event.
+    pub(super) fn activation(&mut self, now: Now) -> &mut Open {
+        if self.open.get(&now.thread).is_none_or(|open| open.cause != now.cause) {
+            self.begin_activation(now);
+        }
+        let open = self.open.get_mut(&now.thread).expect("it has begun");
+        open.probes += 1;
+        open
+    }
+
+    fn begin_activation(&mut self, Now { thread, cause, at }: Now) {
         self.end_activation(thread);
         let node = self.thread(thread).node;
         self.execution.nodes.insert(node);
+        let trigger = self.last_wait(thread).and_then(|wait| wait.waker.as_ref()?.activation);
+        let mut entered_in =
+            Vec::from_iter(self.stacks.get(&thread).into_iter().flatten().map(|call| call.entered_in));
+        entered_in.dedup();
         let activations = &mut self.execution.activations;
         if activations.len() == RECORDS_MAX {
             activations.drain(..RECORDS_MAX / 2);
         }
         let id = activations.last().map_or(0, |last| last.id + 1);
-        activations.push(Activation { id, thread, at, cause, ..Activation::default() });
-        self.open.insert(thread, Open { id, cause, path: Vec::new() });
+        activations.push(Activation { id, thread, at, cause, trigger, entered_in, ..Activation::default() });
+        let steps = self.selected.contains(&id).then(Steps::default);
+        self.open.insert(thread, Open { id, cause, path: Vec::new(), probes: 0, steps });
     }
 
     pub(super) fn end_activation(&mut self, thread: usize) {
-        let Some(Open { id, path, .. }) = self.open.remove(&thread) else { return };
-        let Some(place) = id.checked_sub(self.execution.activations[0].id) else { return };
-        let (activation, paths) = (&mut self.execution.activations[place], &mut self.execution.paths);
-        activation.is_truncated = path.len() == PATH_MAX;
+        let Some(Open { id, path, probes, steps, .. }) = self.open.remove(&thread) else { return };
+        self.execution.steps.extend(steps.filter(|steps| !steps.list.is_empty()).map(|steps| (id, steps)));
+        let Some(index) = id.checked_sub(self.execution.activations[0].id) else { return };
+        let (activation, paths) = (&mut self.execution.activations[index], &mut self.execution.paths);
+        (activation.is_truncated, activation.probes) = (path.len() == PATH_MAX, probes);
         activation.path = *self.path_numbers.entry(path).or_insert_with_key(|path| {
             paths.push(path.clone());
             paths.len() - 1
@@ -140,7 +175,7 @@ impl ExecutionRecorder {
         const SEARCHED: usize = 200;
         let is_current = |assignment: &&Assignment| {
             assignment.thread == thread
-                && (assignment.statement.line..=assignment.statement.last_line)
+                && (assignment.statement.line..=assignment.statement.last_write_line)
                     .contains(&(at.line() as usize))
                 && assignment.file == at.file()
         };
@@ -164,6 +199,16 @@ impl ExecutionRecorder {
             .cloned()
             .collect()
     }
+}
+
+fn site(site: &watching::Site) -> Site {
+    let kind = match site.kind {
+        watching::SiteKind::Argument => SiteKind::Argument,
+        watching::SiteKind::Local => SiteKind::Local,
+        watching::SiteKind::Condition => SiteKind::Condition,
+        watching::SiteKind::Operand => SiteKind::Operand,
+    };
+    Site { kind, name: site.name.into(), span: site.span }
 }
 
 /// Removes the end of a path if it repeats the statements right before it.

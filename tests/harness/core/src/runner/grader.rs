@@ -278,7 +278,7 @@ impl Grader<'_> {
         let is_repeatable = violation.is_none_or(|violation| violation.rule != rule::REPEATABLE);
         let before_watching = self
             .before_watching
-            .filter(|_| is_repeatable && (recorded.is_watchable() || !wake_ups(recorded).is_empty()))?;
+            .filter(|_| is_repeatable && (recorded.is_inspectable() || !wake_ups(recorded).is_empty()))?;
         let judged = violation.map_or(Judged::passed(), |violation| {
             Judged::failed(
                 violation,

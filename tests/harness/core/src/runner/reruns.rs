@@ -6,12 +6,14 @@ use std::time::Duration;
 use labgrading::Test;
 use labrpc::{Config, Recording};
 use labtrace::analysis::Symptom;
+use labtrace::variables::Watching;
+use labtrace::{Trace, steps};
 use parking_lot::Mutex;
 
 use super::run::{RunSpec, SeedRun, simulate};
 use super::scenario::Scenario;
 use crate::context::Context;
-use crate::variables::Budget;
+use crate::variables::{Budget, Inspection};
 
 /// The spurious wake-ups to try on a run that has timed out.
 pub(super) fn wake_ups(recorded: &SeedRun) -> Vec<(usize, Duration)> {
@@ -40,7 +42,8 @@ fn with_lost_wake_up(run: RunSpec<'_>, config: Config, recorded: SeedRun) -> See
         time_limit_s: run.test.time_limit_s.min(recorded.virtual_time.as_secs() + 5),
         ..run.test.clone()
     };
-    let (rerun, mut recorded) = repeat(RunSpec { scenario, test, ..run }, config, recorded, None);
+    let (rerun, mut recorded) =
+        repeat(RunSpec { scenario, test, ..run }, config, recorded, Inspection::default());
     let got_further = rerun.outcome.as_ref().err().is_none_or(|other| {
         other.at > violation.at
             && (other.rule != violation.rule || test_steps(&rerun) > test_steps(&recorded))
@@ -57,38 +60,82 @@ fn test_steps(run: &SeedRun) -> usize {
 }
 
 /// Returns the rerun, and then `recorded`.
-fn repeat(run: RunSpec<'_>, config: Config, recorded: SeedRun, budget: Option<Budget>) -> (SeedRun, SeedRun) {
+fn repeat(run: RunSpec<'_>, config: Config, recorded: SeedRun, inspection: Inspection) -> (SeedRun, SeedRun) {
     /// Formatting the largest state that is watched takes a fraction of this CPU time.
     const STUCK_AFTER: Duration = Duration::from_secs(2);
     let (_alone, enforced) = (ONE_RERUN.lock(), recorded.enforced);
     *REPEATED.lock() = Some(recorded);
     let config =
         Config { record: Recording::Details, stuck_after: config.stuck_after.min(STUCK_AFTER), ..config };
-    let rerun = simulate(run, config, enforced, budget);
+    let rerun = simulate(run, config, enforced, inspection);
     (rerun, REPEATED.lock().take().expect("only a fatal failure takes it"))
 }
 
-/// Repeats a `recorded` run, and adds any lost wake-up and the watched variables to its trace. These are most
-/// detailed just before `focus`.
+/// Repeats a `recorded` run, and adds any lost wake-up, the watched variables and the values in traced code to its trace.
+/// These are most detailed just before `focus`.
 ///
-/// Nothing else runs the student's `Debug` code, and nothing but the variables is taken from the rerun. If that code
+/// Nothing else runs the student's `Debug` code, and nothing but its results is taken from a rerun. If that code
 /// never returns, the hook for fatal failures finds the recorded run through [`interrupted_rerun`].
 pub(super) fn diagnosed(run: RunSpec<'_>, config: Config, recorded: SeedRun, focus: Duration) -> SeedRun {
-    let recorded = with_lost_wake_up(run, config.clone(), recorded);
-    let Some(trace) = recorded.trace.as_ref().filter(|_| recorded.is_watchable()) else { return recorded };
-    let budget = Budget::new(recorded.steps, trace.added_by(focus));
-    let (rerun, mut recorded) = repeat(run, config, recorded, Some(budget));
-    let is_same = (rerun.trace_hash, rerun.virtual_time) == (recorded.trace_hash, recorded.virtual_time);
-    match &mut recorded.trace {
+    let mut recorded = with_lost_wake_up(run, config.clone(), recorded);
+    let Some(trace) = recorded.trace.as_ref().filter(|_| recorded.is_inspectable()) else { return recorded };
+    let is_watched = trace.watching() == Watching::Available && !recorded.is_runaway();
+    let budget = is_watched.then(|| Budget::new(recorded.steps, trace.added_by(focus)));
+    let activations = steps::select(trace, focus);
+    let mut plans = vec![Inspection { budget, activations: activations.clone(), ..Inspection::default() }];
+    if is_watched && !activations.is_empty() {
+        // If a faulty `Debug` changes the run, either half may still succeed alone.
+        plans.extend([
+            Inspection { activations, ..Inspection::default() },
+            Inspection { budget, ..Inspection::default() },
+        ]);
+    }
+    let mut rerun = None;
+    for plan in plans {
+        (rerun, recorded) = inspect(run, &config, recorded, plan);
+        if rerun.is_some() {
+            break;
+        }
+    }
+    let trace = recorded.trace.as_mut().expect("the run was recorded");
+    match rerun {
         // Where a hash map's order is random, runs also diverge without a fault in `Debug`.
-        Some(trace) if !is_same && !labrpc::is_std_seeded() => trace.note_omission(
+        None if !labrpc::is_std_seeded() => trace.note_omission(
             "variables are missing because the run did not replay: on this machine, the seed does not control `HashMap` \
              or std's clocks",
         ),
-        Some(trace) => trace.add_variables(rerun.trace.filter(|_| is_same)),
-        None => {}
+        rerun => trace.add_variables(rerun),
+    }
+    if is_watched && trace.watching() == Watching::Available && labrpc::is_std_seeded() {
+        trace.set_watching(Watching::Failed);
     }
     recorded
+}
+
+/// Returns the trace of a rerun that equals `recorded`, if there is one, and then `recorded`. A rerun that is spoilt by
+/// formatting a value is repeated without that value's type.
+fn inspect(
+    run: RunSpec<'_>,
+    config: &Config,
+    mut recorded: SeedRun,
+    mut plan: Inspection,
+) -> (Option<Trace>, SeedRun) {
+    /// Each costs a rerun.
+    const FAULTY_TYPES_MAX: usize = 6;
+    while plan.faulty_types.len() <= FAULTY_TYPES_MAX {
+        let rerun;
+        (rerun, recorded) = repeat(run, config.clone(), recorded, plan.clone());
+        let suspect = plan.suspect.lock().take();
+        if let Some(suspect) = suspect {
+            plan.faulty_types.push(suspect);
+            continue;
+        }
+        let is_same = (rerun.trace_hash, rerun.virtual_time) == (recorded.trace_hash, recorded.virtual_time);
+        let has_same_events =
+            |rerun: &Trace| recorded.trace.as_ref().is_some_and(|trace| trace.has_events_of(rerun));
+        return (rerun.trace.filter(|rerun| is_same && has_same_events(rerun)), recorded);
+    }
+    (None, recorded)
 }
 
 /// The run that [`diagnosed`] is repeating, and the lock that admits one such rerun at a time.

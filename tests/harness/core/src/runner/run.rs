@@ -23,7 +23,7 @@ use crate::recorder::OpenTrace;
 use crate::rule::{self, Rule};
 use crate::run_limits;
 use crate::source_files;
-use crate::variables::Budget;
+use crate::variables::Inspection;
 use crate::violation::Violation;
 use crate::warnings::Warnings;
 
@@ -104,11 +104,15 @@ impl SeedRun {
         (ended, violation)
     }
 
-    /// True if a rerun could add variables to the trace. Code that is not written yet has none worth showing.
-    pub(super) fn is_watchable(&self) -> bool {
-        self.trace.as_ref().is_some_and(|trace| trace.watching() == Watching::Available)
-            && !is_unwritten(&self.outcome)
-            && !is_runaway(&self.outcome)
+    /// True if a rerun could add variables or values to the trace. Code that is not written yet has none worth showing.
+    pub(super) fn is_inspectable(&self) -> bool {
+        self.trace.as_ref().is_some_and(|trace| {
+            trace.is_traced() || (trace.watching() == Watching::Available && !self.is_runaway())
+        }) && !is_unwritten(&self.outcome)
+    }
+
+    pub(super) fn is_runaway(&self) -> bool {
+        is_runaway(&self.outcome)
     }
 
     /// The trace file, if the run was recorded. `options` are those that replay it.
@@ -127,10 +131,10 @@ impl SeedRun {
             length_us: self.virtual_time.as_micros() as u64,
             counts_lines: false,
         };
-        let Some(StoredFailure { verdict, diagnosis, report }) = failure else {
+        let Some(StoredFailure { verdict, diagnosis, report, focus }) = failure else {
             return Some(TraceFile::new(run, trace, None));
         };
-        let mut file = TraceFile::new(run, trace, Some(verdict));
+        let mut file = TraceFile::with_focus(run, trace, Some(verdict), focus);
         (file.diagnosis, file.report) = (Some(diagnosis), Some(report));
         Some(file)
     }
@@ -163,11 +167,11 @@ pub(super) fn record_diverging(run: RunSpec<'_>, seed: u64, turn: Turn) -> SeedR
 /// Runs a seed to its end. If the only violations were tolerated, but the test owns one of their rules, the result is a
 /// second run that ends at that violation. It also explains more than an exhausted budget does.
 pub(super) fn run_with(run: RunSpec<'_>, config: Config) -> SeedRun {
-    let whole = simulate(run, config.clone(), None, None);
+    let whole = simulate(run, config.clone(), None, Inspection::default());
     let owned = whole.warnings.iter().map(|warning| warning.rule).find(|rule| rule.is_owned_by(run.test));
     match owned {
         Some(rule) if whole.outcome.is_ok() || is_runaway(&whole.outcome) => {
-            simulate(run, config, Some(rule), None)
+            simulate(run, config, Some(rule), Inspection::default())
         }
         _ => whole,
     }
@@ -177,7 +181,7 @@ pub(super) fn simulate(
     run: RunSpec<'_>,
     config: Config,
     enforced: Option<Rule>,
-    watching: Option<Budget>,
+    inspection: Inspection,
 ) -> SeedRun {
     // The first call may parse the catalogue, which must not count against the run.
     source_files::labs();
@@ -197,7 +201,7 @@ pub(super) fn simulate(
     let trace = Trace::new(servers, scope >= Scope::Disk, style != Style::ServiceScript);
     let outputs = Outputs {
         warnings: Warnings::new(run.precautions, enforced),
-        watching,
+        inspection: inspection.into(),
         ..Outputs::new(trace, selection)
     };
     *RECORDED.lock() = (config.record != Recording::Off).then(|| outputs.trace.clone());
@@ -233,9 +237,9 @@ pub(super) fn simulate(
             let mut cost = steps.max(STEPS_PER_UNIT * diagnostics.work);
             if is_runaway(&outcome) {
                 cost = RUNAWAY_COST;
-                trace
-                    .iter_mut()
-                    .for_each(|trace| trace.note_omission("this run is too large to shrink or to watch"));
+                trace.iter_mut().for_each(|trace| {
+                    trace.note_omission("this run is too large to shrink, or to watch its variables")
+                });
             }
             SeedRun {
                 seed,

@@ -51,7 +51,15 @@ impl Budget {
     /// Pays for a comparison. Returns false if watching must be abandoned.
     pub(super) fn spend(&mut self, bytes: usize, writes: usize) -> bool {
         self.left -= (bytes + writes * PER_WRITE) as i64;
-        self.left > -DEBT_MAX
+        !self.is_exhausted()
+    }
+
+    pub(super) fn exhaust(&mut self) {
+        self.left = -DEBT_MAX;
+    }
+
+    pub(super) fn is_exhausted(&self) -> bool {
+        self.left <= -DEBT_MAX
     }
 }
 

@@ -8,6 +8,7 @@ mod attribution;
 mod budget;
 mod diff;
 mod parse;
+mod values;
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -18,7 +19,7 @@ use std::time::Duration;
 use std::{mem, thread};
 
 use labrpc::time::Instant;
-use labrpc::watching::{Access, AccessKind, Function, ThreadEvent, ValueId, WatchedLog, Watcher};
+use labrpc::watching::{Access, AccessKind, Probe, ThreadEvent, ValueId, WatchedLog, Watcher};
 use labrpc::{Leg, NodeId, What, World};
 use labtrace::variables::{RAFT, SERVICE, Update, Watching};
 use labtrace::{EventKind, Writer};
@@ -26,7 +27,9 @@ use parking_lot::Mutex;
 
 pub(crate) use self::budget::Budget;
 use self::diff::{Baseline, LOG, Log};
-use crate::execution::{CallSite, ExecutionRecorder, Mark};
+pub(crate) use self::values::Inspection;
+use self::values::ValueFormatter;
+use crate::execution::{CallSite, ExecutionRecorder, Mark, Now};
 use crate::source_files::{Part, part_of};
 
 /// A value with a longer text is not watched. This also ends a `Debug` that prints forever.
@@ -47,6 +50,7 @@ pub(crate) struct VariableRecorder {
     probes: Cell<usize>,
     /// Whether each file is Raft's.
     files: RefCell<BTreeMap<&'static str, bool>>,
+    formatter: ValueFormatter,
     text: Cell<Text>,
     is_formatting: Cell<bool>,
     /// The log of the value that is being formatted, and whether the value has shown it yet.
@@ -73,12 +77,14 @@ impl VariableRecorder {
         world: World,
         trace: Arc<Mutex<Writer>>,
         execution: Arc<Mutex<ExecutionRecorder>>,
-        budget: Option<Budget>,
+        inspection: Inspection,
     ) -> VariableRecorder {
+        execution.lock().selected.clone_from(&inspection.activations);
         VariableRecorder {
             world,
             trace,
-            budget: Cell::new(budget),
+            budget: Cell::new(inspection.budget),
+            formatter: ValueFormatter::new(inspection),
             values: RefCell::default(),
             execution,
             probes: Cell::new(0),
@@ -106,6 +112,7 @@ impl VariableRecorder {
             _ => self.line(provenance.sender.filter(|_| is_apply)),
         };
         trace.set_line(line);
+        self.formatter.note_activity();
         self.probes.set(0);
         self.execution.lock().event(serial, self.running(), provenance, matches!(what, What::Delivered(_)));
         if let What::Sent(message) = what
@@ -132,6 +139,14 @@ impl VariableRecorder {
 
     fn is_rafts(&self, at: CallSite) -> bool {
         *self.files.borrow_mut().entry(at.file()).or_insert_with(|| part_of(at.file()) == Part::Raft)
+    }
+
+    fn now(&self, serial: u32) -> Now {
+        Now {
+            thread: serial as usize,
+            cause: self.world.provenance().cause.map(|cause| cause as usize),
+            at: self.world.now(),
+        }
     }
 
     fn running(&self) -> usize {
@@ -226,18 +241,21 @@ impl VariableRecorder {
     /// Records the changes of the pending borrow. This is the only place that runs the student's `Debug`.
     fn compare(&self, value: &mut Value, access: &Access<'_>, budget: &mut Budget) -> bool {
         let mut text = self.text.take();
-        text.0.clear();
+        text.text.clear();
         self.log.replace((mem::take(&mut value.baseline.log), false));
         self.is_formatting.set(true);
         let result = panic::catch_unwind(AssertUnwindSafe(|| write!(text, "{:?}", access.value)));
         self.is_formatting.set(false);
         value.baseline.log = self.log.take().0;
+        if text.is_full {
+            budget.exhaust();
+        }
         let (Ok(Ok(())), Some(update)) = (result, value.pending.take()) else { return false };
 
         let local = Instant::now() - (Instant::now() - Duration::from_nanos(u64::MAX));
         let clock_offset = self.world.now().as_nanos() as i128 - local.as_nanos() as i128;
-        let writes = value.baseline.update(&text.0, clock_offset);
-        value.bytes = text.0.len() + value.baseline.log.len() / 2;
+        let writes = value.baseline.update(&text.text, clock_offset);
+        value.bytes = text.text.len() + value.baseline.log.len() / 2;
         let is_affordable = budget.spend(value.bytes, writes.len());
         let since = value.since.take().filter(|_| self.probes.get() < PROBES_MAX);
         if !writes.is_empty() {
@@ -260,7 +278,7 @@ impl VariableRecorder {
 
 impl Watcher for VariableRecorder {
     fn access(&self, access: &Access<'_>) {
-        if access.node == NodeId::TESTER {
+        if access.node == NodeId::TESTER || self.formatter.note_activity() {
             return;
         }
         if access.kind == AccessKind::Sample {
@@ -270,24 +288,49 @@ impl Watcher for VariableRecorder {
         let is_intact = self.record(access, &mut budget) && self.budget.get().is_some();
         self.budget.set(is_intact.then_some(budget));
         if !is_intact {
-            self.trace.lock().set_watching(Watching::Failed);
+            self.trace.lock().set_watching(if budget.is_exhausted() {
+                Watching::TooLarge
+            } else {
+                Watching::Failed
+            });
         }
     }
 
     fn thread(&self, serial: u32, event: ThreadEvent) {
         self.probes.set(0);
-        labrpc::unmetered(|| self.execution.lock().thread_event(serial as usize, event, self.world.now()));
+        // A panic in `Debug` is no part of the run, and the kit may panic while it holds the lock.
+        let is_formatting = self.formatter.note_activity() || self.is_formatting.get();
+        if matches!(event, ThreadEvent::Panicked) && (is_formatting || self.execution.is_locked()) {
+            return;
+        }
+        labrpc::unmetered(|| self.execution.lock().thread_event(self.now(serial), event));
     }
 
-    fn statement(&self, serial: u32, function: &'static Function, index: usize) {
+    fn probe(&self, serial: u32, probe: Probe<'_>) {
         // The kit's own calls to `Debug` are no part of the run.
-        if self.probes.get() < PROBES_MAX && !self.is_formatting.get() && !self.trace.is_locked() {
-            self.probes.update(|count| count + 1);
-            let (cause, now) = (self.world.provenance().cause.map(|cause| cause as usize), self.world.now());
-            labrpc::unmetered(|| {
-                self.execution.lock().statement(serial as usize, function, index, cause, now)
-            });
+        if self.probes.get() >= PROBES_MAX
+            || self.is_formatting.get()
+            || self.formatter.is_formatting()
+            || self.trace.is_locked()
+        {
+            return;
         }
+        self.probes.update(|count| count + 1);
+        let now = self.now(serial);
+        labrpc::unmetered(|| match probe {
+            _ if self.probes.get() == PROBES_MAX => self.execution.lock().forget_calls(),
+            Probe::Enter(function, first) => self.execution.lock().enter(now, function, first > 0),
+            Probe::Leave => self.execution.lock().leave(now.thread),
+            Probe::Statement(function, index) => self.execution.lock().step(now, function, index),
+            Probe::Value(function, site, value) => {
+                let is_wanted = self.execution.lock().pass_site(now, function, site);
+                if let Some(text) =
+                    is_wanted.then(|| self.formatter.format(value, || self.world.now())).flatten()
+                {
+                    self.execution.lock().add_value(now.thread, function, site, text);
+                }
+            }
+        });
     }
 
     fn is_formatting(&self) -> bool {
@@ -320,10 +363,14 @@ fn owner(at: CallSite) -> &'static str {
 
 /// A buffer that refuses more than [`TEXT_MAX`] bytes.
 #[derive(Default)]
-struct Text(String);
+struct Text {
+    text: String,
+    is_full: bool,
+}
 
 impl fmt::Write for Text {
     fn write_str(&mut self, text: &str) -> fmt::Result {
-        if self.0.len() + text.len() > TEXT_MAX { Err(fmt::Error) } else { self.0.write_str(text) }
+        self.is_full = self.text.len() + text.len() > TEXT_MAX;
+        if self.is_full { Err(fmt::Error) } else { self.text.write_str(text) }
     }
 }

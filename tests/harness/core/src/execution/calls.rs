@@ -1,0 +1,182 @@
+//! Follows each thread's call stack through traced code, and records the steps of the selected activations.
+
+use std::sync::Arc;
+
+use labrpc::watching::{Function, SiteKind};
+use labtrace::steps::{Frame, Panic, STEPS_MAX, Step, Steps, Value};
+
+use super::ExecutionRecorder;
+use super::statements::Now;
+
+/// A call in progress.
+pub(super) struct Call {
+    function: usize,
+    is_closure: bool,
+    /// The activation in which it began.
+    pub(super) entered_in: usize,
+    /// The statement that it is running.
+    statement: Option<usize>,
+    /// The activation in which it last had a step, and the number of earlier steps there, including omitted ones.
+    last_step: Option<(usize, usize)>,
+    arguments: Vec<Value>,
+    /// Created for its first step, when its arguments are complete.
+    frame: Option<Arc<Frame>>,
+}
+
+impl ExecutionRecorder {
+    pub(crate) fn enter(&mut self, now: Now, function: &'static Function, is_closure: bool) {
+        let name =
+            || if is_closure { format!("closure in {}", function.name).into() } else { function.name.into() };
+        self.thread(now.thread).name.get_or_insert_with(name);
+        let (function, entered_in) = (self.offsets_of(function).function, self.activation(now).id);
+        let call = Call {
+            function,
+            is_closure,
+            entered_in,
+            statement: None,
+            last_step: None,
+            arguments: Vec::new(),
+            frame: None,
+        };
+        self.stacks.entry(now.thread).or_default().push(call);
+    }
+
+    pub(crate) fn leave(&mut self, thread: usize) {
+        if self.stacks.get_mut(&thread).is_some_and(|stack| stack.pop().is_none() || stack.is_empty()) {
+            self.stacks.remove(&thread);
+        }
+    }
+
+    /// Forgets all calls, because probes have been ignored.
+    pub(crate) fn forget_calls(&mut self) {
+        self.stacks.clear();
+    }
+
+    /// Records that a thread is about to run the statement with this index in `function`.
+    pub(crate) fn step(&mut self, now: Now, function: &'static Function, index: usize) {
+        self.statement(now, function, index);
+        let statement = self.offsets_of(function).statement + index;
+        self.add_step(now, function, statement);
+    }
+
+    /// Records that a thread has passed a site. Returns true if its value is wanted, for [`Self::add_value`].
+    pub(crate) fn pass_site(&mut self, now: Now, function: &'static Function, index: usize) -> bool {
+        let (site, offsets) = (&function.sites[index], self.offsets_of(function));
+        let (statement, open) = (offsets.statement + site.statement, self.activation(now));
+        let (id, is_wanted) = (open.id, open.steps.is_some());
+        if site.kind == SiteKind::Argument {
+            return is_wanted;
+        }
+        if open.path.is_empty() {
+            // The thread has resumed in the middle of this statement.
+            open.path.push(statement);
+        }
+        let is_running = |call: &Call| {
+            call.statement == Some(statement)
+                && call.last_step.is_some_and(|(activation, _)| activation == id)
+        };
+        let is_current = self.stacks.get(&now.thread).and_then(|stack| stack.last()).is_some_and(is_running);
+        let has_room = |(steps, step): (&mut Steps, usize)| {
+            steps.list[step].values.iter().all(|(other, _)| *other != offsets.site + index)
+        };
+        if !is_current || !self.current_step(now.thread).is_some_and(has_room) {
+            self.add_step(now, function, statement);
+        }
+        is_wanted
+    }
+
+    pub(crate) fn add_value(
+        &mut self,
+        thread: usize,
+        function: &'static Function,
+        index: usize,
+        text: Arc<str>,
+    ) {
+        let (kind, value) = (function.sites[index].kind, (self.offsets_of(function).site + index, text));
+        if kind == SiteKind::Argument {
+            let call = self.stacks.get_mut(&thread).and_then(|stack| stack.last_mut());
+            call.into_iter().for_each(|call| call.arguments.push(value.clone()));
+        } else if let Some((steps, step)) = self.current_step(thread) {
+            steps.list[step].values.push(value);
+        }
+    }
+
+    /// Notes where a thread was when it panicked.
+    pub(super) fn panicked(&mut self, now: Now) {
+        let running = self
+            .stacks
+            .get(&now.thread)
+            .and_then(|stack| stack.last())
+            .map(|call| (call.function, call.statement));
+        let Some((function, Some(statement))) = running else { return };
+        let activation = self.activation(now).id;
+        if self.current_step(now.thread).is_none() {
+            self.push_step(now.thread, function, statement);
+        }
+        let step = self.current_step(now.thread).map(|(_, step)| step);
+        self.execution.panic = Some(Panic { at: now.at, activation, step });
+    }
+
+    /// The steps of a thread's activation, and the index among them of its innermost call's last step.
+    fn current_step(&mut self, thread: usize) -> Option<(&mut Steps, usize)> {
+        let (open, (activation, number)) =
+            (self.open.get_mut(&thread)?, self.stacks.get(&thread)?.last()?.last_step?);
+        let steps = open.steps.as_mut().filter(|_| activation == open.id)?;
+        let index = if number < STEPS_MAX / 2 {
+            number
+        } else {
+            number.checked_sub(steps.omitted).filter(|&index| index >= STEPS_MAX / 2)?
+        };
+        Some((steps, index))
+    }
+
+    fn add_step(&mut self, now: Now, function: &'static Function, statement: usize) {
+        // The call began before the recording did.
+        if !self.stacks.contains_key(&now.thread) {
+            self.enter(now, function, false);
+        }
+        let function = self.offsets_of(function).function;
+        self.push_step(now.thread, function, statement);
+    }
+
+    fn push_step(&mut self, thread: usize, function: usize, statement: usize) {
+        let (Some(stack), Some(open)) = (self.stacks.get_mut(&thread), self.open.get_mut(&thread)) else {
+            return;
+        };
+        let Some(call) = stack.last_mut().filter(|call| call.function == function) else { return };
+        call.statement = Some(statement);
+        let Some(steps) = &mut open.steps else { return };
+        let step = Step {
+            statement,
+            frame: frame_of(stack),
+            after: self.execution.origins.len(),
+            values: Vec::new(),
+        };
+        // A `while` loop has a probe of its own, and one in its condition.
+        steps.list.pop_if(|last| {
+            last.statement == statement
+                && last.values.is_empty()
+                && last.after == step.after
+                && Arc::ptr_eq(&last.frame, &step.frame)
+        });
+        if steps.list.len() == STEPS_MAX {
+            steps.omitted += steps.list.drain(STEPS_MAX / 2..STEPS_MAX * 3 / 4).len();
+        }
+        stack.last_mut().expect("it has a call").last_step =
+            Some((open.id, steps.omitted + steps.list.len()));
+        steps.list.push(step);
+    }
+}
+
+/// The frame of the innermost call.
+fn frame_of(stack: &mut [Call]) -> Arc<Frame> {
+    let first_new = stack.iter().rposition(|call| call.frame.is_some()).map_or(0, |known| known + 1);
+    for depth in first_new..stack.len() {
+        let caller = stack[..depth].last().and_then(|caller| caller.frame.clone().zip(caller.statement));
+        let call = &mut stack[depth];
+        let arguments = std::mem::take(&mut call.arguments);
+        call.frame =
+            Some(Arc::new(Frame { function: call.function, is_closure: call.is_closure, caller, arguments }));
+    }
+    stack.last().and_then(|call| call.frame.clone()).expect("it has a call")
+}

@@ -1,0 +1,103 @@
+//! Formats the values that traced code passes to its probes.
+//!
+//! That can run the student's `Debug`. If it panics, waits, prints or otherwise takes part in the run, the rerun is spoilt.
+//! Its type is then reported, so that the next rerun can leave it out.
+
+use std::cell::Cell;
+use std::collections::BTreeSet;
+use std::fmt::{self, Write};
+use std::panic::{self, AssertUnwindSafe};
+use std::sync::Arc;
+
+use labrpc::watching::Value;
+use parking_lot::Mutex;
+
+use super::Budget;
+
+/// The number of characters after which a value is truncated.
+const LENGTH_MAX: usize = 160;
+
+/// The text of a value whose type is left out.
+const UNFORMATTABLE: &str = "<its `Debug` failed>";
+
+/// What a diagnostic rerun records.
+#[derive(Clone, Default)]
+pub(crate) struct Inspection {
+    /// `None` leaves out the watched variables.
+    pub(crate) budget: Option<Budget>,
+    /// The activations whose steps and values are recorded.
+    pub(crate) activations: BTreeSet<usize>,
+    /// The types that are not formatted.
+    pub(crate) faulty_types: Vec<&'static str>,
+    /// The type that is being formatted. It stays set if that has spoilt the rerun.
+    pub(crate) suspect: Arc<Mutex<Option<&'static str>>>,
+}
+
+pub(super) struct ValueFormatter {
+    inspection: Inspection,
+    is_formatting: Cell<bool>,
+    is_disturbed: Cell<bool>,
+}
+
+impl ValueFormatter {
+    pub(super) fn new(inspection: Inspection) -> ValueFormatter {
+        ValueFormatter { inspection, is_formatting: Cell::new(false), is_disturbed: Cell::new(false) }
+    }
+
+    /// Call this when something happens in the run. Returns true if a value's `Debug` has caused it.
+    pub(super) fn note_activity(&self) -> bool {
+        self.is_disturbed.update(|was| was || self.is_formatting.get());
+        self.is_formatting.get()
+    }
+
+    pub(super) fn is_formatting(&self) -> bool {
+        self.is_formatting.get()
+    }
+
+    /// The text of a value, unless it is not worth showing. `clock` returns the virtual time, which every operation advances.
+    pub(super) fn format<T: PartialEq>(&self, value: &dyn Value, clock: impl Fn() -> T) -> Option<Arc<str>> {
+        let name = value.type_name();
+        // These stand for a server's whole state, and using a guard counts as an access to it.
+        if name.starts_with("&mut ") || name.contains("Guard<") || self.is_disturbed.get() {
+            return None;
+        }
+        if self.inspection.faulty_types.contains(&name) {
+            return Some(UNFORMATTABLE.into());
+        }
+        let (mut text, before) = (Truncated::default(), clock());
+        *self.inspection.suspect.lock() = Some(name);
+        self.is_formatting.set(true);
+        let result = panic::catch_unwind(AssertUnwindSafe(|| write!(text, "{value:?}")));
+        self.is_formatting.set(false);
+        if result.is_err() || clock() != before || self.is_disturbed.get() {
+            self.is_disturbed.set(true);
+            return None;
+        }
+        *self.inspection.suspect.lock() = None;
+        Some(match (result, text.length > LENGTH_MAX) {
+            (_, true) => (text.text + "..").into(),
+            (Ok(Ok(())), false) => text.text.into(),
+            _ => UNFORMATTABLE.into(),
+        })
+    }
+}
+
+/// A buffer that fails after [`LENGTH_MAX`] characters, which ends even a `Debug` that would print forever.
+#[derive(Default)]
+struct Truncated {
+    text: String,
+    length: usize,
+}
+
+impl Write for Truncated {
+    fn write_str(&mut self, piece: &str) -> fmt::Result {
+        for character in piece.chars() {
+            self.length += 1;
+            if self.length > LENGTH_MAX {
+                return Err(fmt::Error);
+            }
+            self.text.push(if character.is_control() { ' ' } else { character });
+        }
+        Ok(())
+    }
+}
