@@ -88,6 +88,9 @@ fn question(ms: u64) -> Question<'static> {
         is_scripted: false,
         source_lines: 5,
         timeline: None,
+        input: None,
+        is_panic: false,
+        line: None,
     }
 }
 

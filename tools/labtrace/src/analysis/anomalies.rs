@@ -295,7 +295,7 @@ fn request_in(event: &Event) -> Option<(&Message, &Outline)> {
 }
 
 /// The term that a server reveals with an event.
-fn term_in(event: &Event) -> Option<Term> {
+pub(super) fn term_in(event: &Event) -> Option<Term> {
     match &event.deed {
         EventKind::Sent(Message { said: Payload::Request(request), .. }) => Some(request.term()),
         EventKind::Sent(Message { said: Payload::Reply { term, .. }, .. })

@@ -4,12 +4,16 @@
 
 mod anomalies;
 mod causal_history;
+mod decisions;
 mod divergence;
 mod events;
+mod evidence;
 mod focus;
 mod group_table;
+mod inputs;
 mod latency;
 mod methods;
+mod positions;
 mod question;
 mod ranking;
 mod relevance;
@@ -17,6 +21,7 @@ mod rows;
 mod server_table;
 mod setup;
 mod shard_table;
+mod stack;
 mod stalls;
 mod threads;
 mod timeline;
@@ -27,8 +32,11 @@ use std::collections::BTreeSet;
 pub use self::causal_history::CausalHistory;
 use self::causal_history::ranked_events;
 pub use self::divergence::{Divergence, divergence};
-pub use self::question::{FailurePoint, Question, Symptom, Timeline};
+pub use self::positions::Position;
+pub(crate) use self::positions::{step_of_event, step_of_update};
+pub use self::question::{FailurePoint, Input, Question, Symptom, Timeline};
 use self::ranking::Ranking;
+pub use self::stack::describe_call;
 use crate::event::Payload;
 use crate::groups::{Group, PLAIN};
 use crate::meaning::Subject;
@@ -53,6 +61,8 @@ pub struct Analysis {
     pub chain: Vec<usize>,
     /// The nodes involved, most relevant first.
     pub nodes: Vec<usize>,
+    /// The step that the failure is shown with.
+    pub focus: Option<Position>,
 }
 
 /// Runs every analysis that applies to a failure.
@@ -92,7 +102,10 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     // Raft's state has no bearing on a service's wrong result.
     let is_raft_relevant = !question.is_above_raft() || question.symptom == Symptom::Timeout;
     let tabulated = group.or((!trace.has_groups()).then_some(cluster)).filter(|_| is_raft_relevant);
+    let evidence =
+        evidence::evidence(trace, question, &nodes, offending_output(trace, question, &events, &chain));
     let tables = [
+        stack::stack(trace, question),
         threads,
         wake_ups::lost_wake_up(trace, moment.at),
         Some(Section::new(SectionKind::Stalled, "by the operating system before the failure", stalls)),
@@ -115,7 +128,28 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         events,
         chain,
         nodes,
+        focus: evidence.iter().find_map(|evidence| evidence.position),
     }
+}
+
+/// The event with which the student's code violated the rule, if that is known.
+fn offending_output(
+    trace: &Trace,
+    question: Question<'_>,
+    events: &[(usize, String)],
+    chain: &[usize],
+) -> Option<usize> {
+    if question.timeline.is_some() {
+        return events
+            .iter()
+            .map(|(index, _)| *index)
+            .rfind(|&index| focus::exchange(trace, index).is_some())
+            .filter(|_| question.is_action);
+    }
+    // A script checks what it has received, whereas a cluster's checks see each event as it occurs.
+    let last =
+        chain.last().filter(|&&last| question.is_scripted || trace.events[last].at == question.moment.at)?;
+    Some(trace.send_event(*last)).filter(|&output| trace.execution.nodes.contains(&trace.events[output].node))
 }
 
 /// The number of source lines that the events may name, besides those of the `threads`.

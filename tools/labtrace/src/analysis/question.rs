@@ -55,6 +55,33 @@ pub struct Question<'a> {
     pub source_lines: usize,
     /// The events to show, if the test has selected them itself.
     pub timeline: Option<Timeline<'a>>,
+    /// The input to which the violated rule requires a reaction.
+    pub input: Option<Input>,
+    pub is_panic: bool,
+    /// The location in the student's code that the check or the simulator has named. It may have a column.
+    pub line: Option<&'a str>,
+}
+
+/// Something that a server receives.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Input {
+    /// A message with a higher term than the server had shown.
+    HigherTerm,
+    VoteRequest,
+    GrantedVote,
+    /// AppendEntries, with or without entries.
+    Append,
+    /// A successful reply to a request with entries.
+    Acknowledgement,
+    /// A reply that rejects AppendEntries because the logs do not match.
+    Rejection,
+    Snapshot,
+    SnapshotReply,
+    /// A call of `start`.
+    Command,
+    ClientRequest,
+    /// A committed entry, which a service receives.
+    AppliedEntry,
 }
 
 /// Events that a test has selected and formatted, in a type of the harness that is released.

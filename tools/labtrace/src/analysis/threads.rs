@@ -126,6 +126,36 @@ pub(super) fn waiting_threads(trace: &Trace, question: Question<'_>, nodes: &[us
     Section::new(SectionKind::Threads, "at the failure", rows)
 }
 
+/// A wait that keeps the test waiting.
+pub(super) enum Obstacle<'a> {
+    /// Its thread holds a lock that others need, or cannot send.
+    Blocking(&'a Wait),
+    /// Its thread serves a request or a call of the test.
+    Pending(&'a Wait),
+}
+
+/// The wait on one of `nodes` that most directly accounts for a timeout, if there is one.
+pub(super) fn obstacle<'a>(
+    trace: &'a Trace,
+    question: Question<'_>,
+    nodes: &[usize],
+) -> Option<Obstacle<'a>> {
+    let (at, execution) = (question.moment.at, &trace.execution);
+    let open = Vec::from_iter(execution.waits_at(at));
+    let own = || open.iter().copied().filter(|wait| nodes.contains(&execution.threads[wait.thread].node));
+    if let Some(blocked) = own().find(|wait| is_blocked(wait, at)) {
+        let holder = |wait: &&Wait| {
+            open.iter()
+                .copied()
+                .find(|other| Some(other.thread) == wait.holder.as_ref().map(|(holder, _)| *holder))
+        };
+        return std::iter::successors(Some(blocked), holder).take(open.len()).last().map(Obstacle::Blocking);
+    }
+    let is_pending =
+        |wait: &&Wait| execution.threads[wait.thread].spawned_at.is_none() && wait.since + LONG <= at;
+    own().find(is_pending).map(Obstacle::Pending)
+}
+
 /// True for the wait of a thread that a service has spawned.
 fn is_services(trace: &Trace, wait: &Wait) -> bool {
     trace.execution.threads[wait.thread]

@@ -70,6 +70,7 @@ fn label(kind: SectionKind) -> &'static str {
         SectionKind::Observed => "",
         SectionKind::Checked => "checked",
         SectionKind::Expected => "expected",
+        SectionKind::Stack => "stack",
         SectionKind::Setup => "setup",
         SectionKind::Warning => "warning",
         SectionKind::Threads => "threads",

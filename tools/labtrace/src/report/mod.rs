@@ -1,6 +1,7 @@
 //! A failure report as data. The analyses and the harness build it, and only `layout` turns it into text.
 
 mod layout;
+mod listing;
 mod server_table;
 mod wrap;
 
@@ -11,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::layout::lines_of;
 pub use self::layout::{Layout, fit_text, in_columns};
+pub use self::listing::{Annotation, Listing, indentation, source_lines};
 pub use self::wrap::wrap;
 use crate::describe::Line;
 use crate::event::Index;
@@ -52,6 +54,7 @@ pub enum SectionKind {
     Observed,
     Checked,
     Expected,
+    Stack,
     Setup,
     Warning,
     Threads,
@@ -174,6 +177,13 @@ impl Report {
     /// Appends a section that consists of one sentence or command.
     pub fn add(&mut self, kind: SectionKind, text: impl Into<String>) {
         self.sections.push(Section::new(kind, text, Vec::new()));
+    }
+
+    /// Like [`Report::add`], but puts the section before the commands.
+    pub fn insert(&mut self, kind: SectionKind, text: impl Into<String>) {
+        let index =
+            self.sections.iter().position(|section| section.kind.is_command()).unwrap_or(self.sections.len());
+        self.sections.insert(index, Section::new(kind, text, Vec::new()));
     }
 
     /// The first section of this kind.

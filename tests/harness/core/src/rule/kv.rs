@@ -1,6 +1,6 @@
 //! The rules of lab 3.
 
-use labtrace::analysis::Symptom;
+use labtrace::analysis::{Input, Symptom};
 
 use super::{CLIENT, END_TO_END, Rule, SERVICE, contract, liveness, performance, safety};
 
@@ -64,9 +64,10 @@ rules! {
     LEADER_REMEMBERED = performance("a client tries the last known leader first", "Raft 8")
         .owned_by(&["3a::client_remembers_leader"]).about(CLIENT);
     OPERATION_IS_LOGGED =
-        liveness("a leader appends each write to its log and replicates it", "Raft 5.3, 8").about(SERVICE);
+        liveness("a leader appends each write to its log and replicates it", "Raft 5.3, 8").about(SERVICE)
+            .after(Input::ClientRequest);
     LEADER_ANSWERS = liveness("a leader replies once the operation is committed and applied", "Raft 5.3, 8")
-        .about(SERVICE);
+        .about(SERVICE).after(Input::AppliedEntry);
     ANSWERED_AFTER_COMMIT =
         safety("a server replies Ok only after the operation is committed and applied", "Raft 5.3, 8")
             .about(SERVICE);
@@ -95,7 +96,7 @@ rules! {
     ).about(SERVICE);
     SNAPSHOT_AT_LIMIT =
         liveness("every server, leader or not, takes a snapshot when its log reaches the limit", "")
-            .about(SERVICE);
+            .about(SERVICE).after(Input::AppliedEntry);
     SNAPSHOT_NOT_BEFORE_LIMIT =
         performance("a server does not take a snapshot before its log reaches the limit", "")
             .owned_by(&["3b::snapshot_size", "4c::content_deleted"]).about(SERVICE);

@@ -1,6 +1,6 @@
 //! The rules of membership changes (2F). "Thesis" is Ongaro's dissertation.
 
-use labtrace::analysis::Symptom;
+use labtrace::analysis::{Input, Symptom};
 
 use super::{
     COMMITS, ELECTIONS, LOGS, Rule, SNAPSHOTS, TIMERS, VOTING, contract, liveness, performance, safety,
@@ -70,5 +70,5 @@ rules! {
             .by_action().about(TIMERS);
     STICKINESS_EXPIRES =
         liveness("a server handles vote requests again once no leader is known to be alive", "thesis 4.2.3")
-            .by_action().about(TIMERS);
+            .by_action().about(TIMERS).after(Input::VoteRequest);
 }

@@ -30,7 +30,7 @@ use std::fmt::{self, Display, Formatter};
 
 use labgrading::{Class, Test};
 pub use labtrace::Subject;
-use labtrace::analysis::Symptom;
+use labtrace::analysis::{Input, Symptom};
 
 pub use self::kv::*;
 pub use self::membership::*;
@@ -53,6 +53,7 @@ pub struct Rule {
     kind: Kind,
     subjects: &'static [Subject],
     symptom: Option<Symptom>,
+    input: Option<Input>,
 }
 
 /// Where a violation is only a warning, apart from the tests that do not own its rule.
@@ -79,6 +80,7 @@ impl Rule {
             kind: Kind::Ordinary,
             subjects: &[],
             symptom: None,
+            input: None,
         }
     }
 
@@ -114,6 +116,15 @@ impl Rule {
 
     pub(crate) fn symptom(self) -> Symptom {
         self.symptom.unwrap_or(if self.is_about_timeout() { Symptom::Timeout } else { Symptom::Other })
+    }
+
+    /// Names the input to which the rule requires a reaction. A report shows how the server handled the last such input.
+    const fn after(self, input: Input) -> Rule {
+        Rule { input: Some(input), ..self }
+    }
+
+    pub(crate) fn input(self) -> Option<Input> {
+        self.input
     }
 
     /// Names the tests that deduct points for this rule, at most one per lab. A violation does not end a run, and

@@ -1,6 +1,6 @@
 //! The rules of lab 2.
 
-use labtrace::analysis::Symptom;
+use labtrace::analysis::{Input, Symptom};
 
 use super::{
     COMMITS, DELIVERY, ELECTIONS, FOLLOWING, Kind, LOGS, PROGRESS, REPLICATION, RESTRICTION, Rule, SAVES,
@@ -19,18 +19,22 @@ rules! {
         "a reply to RequestVote carries the server's term after it has adopted the candidate's",
         "Raft 5.1, Figure 2",
     ).owned_by(&["2a::vote_table"]).about(TERMS);
-    LATER_TERM_ADOPTED = safety("a server that sees a higher term adopts it", "Raft 5.1").about(TERMS);
+    LATER_TERM_ADOPTED = safety("a server that sees a higher term adopts it", "Raft 5.1").about(TERMS)
+        .after(Input::HigherTerm);
     LATER_TERM_FOLLOWED =
-        safety("a server that sees a higher term adopts it and becomes a follower", "Raft 5.1").about(TERMS);
+        safety("a server that sees a higher term adopts it and becomes a follower", "Raft 5.1").about(TERMS)
+            .after(Input::HigherTerm);
     LATER_TERM_IN_REPLY_ADOPTED =
         liveness("a server adopts any higher term that it sees in a request or a reply", "Raft 5.1")
-            .about(TERMS);
-    LEADER_STEPS_DOWN = liveness("a leader that sees a higher term steps down", "Raft 5.1").about(TERMS);
+            .about(TERMS).after(Input::HigherTerm);
+    LEADER_STEPS_DOWN = liveness("a leader that sees a higher term steps down", "Raft 5.1").about(TERMS)
+        .after(Input::HigherTerm);
     LEADER_STEPS_DOWN_AT_ONCE =
-        liveness("a leader that sees a higher term steps down immediately", "Raft 5.1").about(TERMS);
+        liveness("a leader that sees a higher term steps down immediately", "Raft 5.1").about(TERMS)
+            .after(Input::HigherTerm);
     REFUSING_LEADER_STEPS_DOWN =
         liveness("a leader steps down on any higher term, even in a request that it rejects", "Raft 5.1")
-            .about(TERMS);
+            .about(TERMS).after(Input::HigherTerm);
     HIGHER_TERM_REQUEST_HANDLED = contract(
         "a server that adopts the term of a request goes on to handle that request",
         "Raft 5.1, Figure 2",
@@ -45,7 +49,7 @@ rules! {
             .owned_by(&["2a::stalled_elections"]).about(VOTING);
     VOTES_FOR_FIRST =
         liveness("in each term, a server votes for the first candidate that requests its vote", "Raft 5.2")
-            .about(VOTING);
+            .about(VOTING).after(Input::VoteRequest);
     UP_TO_DATE_VOTE = safety(
         "a server votes only for a candidate whose log is at least as up to date as its own",
         "Raft 5.4.1",
@@ -53,7 +57,7 @@ rules! {
     CANDIDATES_HEARD = liveness(
         "a server handles every vote request, even while it is hearing from its leader",
         "Raft 5.1, 5.2; contract of `request_vote`",
-    ).about(VOTING);
+    ).about(VOTING).after(Input::VoteRequest);
     CANDIDATE_NAMES_LAST = safety(
         "RequestVote carries the index and term of the candidate's last entry",
         "Raft 5.4.1, Figure 2",
@@ -70,20 +74,21 @@ rules! {
         safety("a leader has won votes from a majority of all servers in its term", "Raft 5.2")
             .about(ELECTIONS);
     MAJORITY_WINS =
-        liveness("a candidate with a majority of votes becomes leader", "Raft 5.2").about(ELECTIONS);
+        liveness("a candidate with a majority of votes becomes leader", "Raft 5.2").about(ELECTIONS)
+            .after(Input::GrantedVote);
     SINGLE_SERVER_WINS =
         liveness("a single server is a majority, so it elects itself", "Raft 5.2").about(ELECTIONS);
     WINNER_SPEAKS = liveness(
         "a candidate with a majority of votes becomes leader and notifies the other servers",
         "Raft 5.2",
-    ).about(ELECTIONS);
+    ).about(ELECTIONS).after(Input::GrantedVote);
     WINS_ONCE = performance(
         "a candidate becomes leader only once per term; surplus votes have no effect",
         "Raft 5.2",
     ).owned_by(&["2a::wins_once"]).about(ELECTIONS);
     CANDIDATE_FOLLOWS =
         liveness("a candidate that hears from the leader of its term becomes a follower", "Raft 5.2")
-            .about(ELECTIONS);
+            .about(ELECTIONS).after(Input::Append);
     ONE_LEADER = safety("a term has at most one leader", "Raft 5.2, Election Safety").about(ELECTIONS);
     NO_LEADER_IN_MINORITY =
         safety("no server becomes leader without a majority", "Raft 5.2").about(ELECTIONS);
@@ -91,8 +96,10 @@ rules! {
         liveness("servers that can reach each other elect a leader", "Raft 5.2").about(ELECTIONS);
     LEADER_ELECTED_SOON = performance("a leader is elected quickly", "median over all seeds")
         .owned_by(&["2a::many_elections"]).about(ELECTIONS);
-    LEADERS_TERM_SHARED = liveness("servers that hear from a leader adopt its term", "Raft 5.1").about(TERMS);
-    LEADER_FOLLOWED = liveness("servers that hear from a leader follow it", "Raft 5.1").about(TERMS);
+    LEADERS_TERM_SHARED = liveness("servers that hear from a leader adopt its term", "Raft 5.1").about(TERMS)
+        .after(Input::Append);
+    LEADER_FOLLOWED = liveness("servers that hear from a leader follow it", "Raft 5.1").about(TERMS)
+        .after(Input::Append);
     LEADERSHIP_ENDS = performance("a server stops acting as leader when its term ends", "Raft 5.1, 5.2")
         .owned_by(&["2a::leadership_ends"]).about(TERMS);
 
@@ -115,19 +122,24 @@ rules! {
         performance("a leader that steps down gives its successor time before it starts an election", "")
             .of_kind(Kind::Advisory).about(TIMERS);
     HEARTBEAT_HOLDS_OFF =
-        liveness("a server that hears from its leader does not start an election", "Raft 5.2").about(TIMERS);
+        liveness("a server that hears from its leader does not start an election", "Raft 5.2").about(TIMERS)
+            .after(Input::Append);
     MISMATCH_HOLDS_OFF = liveness(
         "AppendEntries from the current leader resets the election timer, even if the logs do not match",
         "Raft 5.2",
-    ).about(TIMERS);
+    ).about(TIMERS).after(Input::Append);
     SNAPSHOT_HOLDS_OFF =
-        liveness("a snapshot from the current leader resets the election timer", "Raft 5.2, 7").about(TIMERS);
+        liveness("a snapshot from the current leader resets the election timer", "Raft 5.2, 7").about(TIMERS)
+            .after(Input::Snapshot);
     OLD_LEADER_KEEPS_TIMER =
-        liveness("a message from a stale leader does not reset the election timer", "Raft 5.2").about(TIMERS);
+        liveness("a message from a stale leader does not reset the election timer", "Raft 5.2").about(TIMERS)
+            .after(Input::Append);
     GRANT_RESETS_TIMER =
-        liveness("granting a vote resets the election timer", "Raft 5.2, Figure 2").about(TIMERS);
+        liveness("granting a vote resets the election timer", "Raft 5.2, Figure 2").about(TIMERS)
+            .after(Input::VoteRequest);
     REFUSAL_KEEPS_TIMER =
-        liveness("denying a vote does not reset the election timer", "Raft 5.2, Figure 2").about(TIMERS);
+        liveness("denying a vote does not reset the election timer", "Raft 5.2, Figure 2").about(TIMERS)
+            .after(Input::VoteRequest);
     REPLY_KEEPS_TIMER = contract(
         "a reply that denies a vote does not reset the candidate's election timer",
         "Raft 5.2, Figure 2",
@@ -190,7 +202,8 @@ rules! {
     HINT_MATCHES_LOG =
         contract("a conflict hint with a term names an entry in the follower's log", "end of Raft 5.3")
             .owned_by(&["2b::hints_are_in_range"]).about(LOGS);
-    LEADER_BACKS_UP = liveness("a leader backtracks until the two logs match", "Raft 5.3").about(REPLICATION);
+    LEADER_BACKS_UP = liveness("a leader backtracks until the two logs match", "Raft 5.3").about(REPLICATION)
+        .after(Input::Rejection);
     LEADER_BACKS_UP_SOON = performance(
         "a leader repairs a follower's log without delay",
         "end of Raft 5.3; median over all seeds",
@@ -257,21 +270,21 @@ rules! {
     LEADER_COMMITS = liveness(
         "a leader commits an entry from its own term once a majority, including itself, has stored it",
         "Raft 5.3",
-    ).about(COMMITS);
+    ).about(COMMITS).after(Input::Acknowledgement);
     SINGLE_SERVER_COMMITS =
         liveness("a single server is a majority, so it commits its entries without any reply", "Raft 5.3")
-            .about(COMMITS);
+            .about(COMMITS).after(Input::Command);
     COMMIT_INDEX_TRAVELS =
         liveness("the leader's next message carries the commit index to its followers", "Raft 5.3")
             .about(COMMITS);
     FOLLOWER_COMMITS = liveness(
         "a follower commits and applies the entries that its leader has committed",
         "Raft 5.3, Figure 2, AppendEntries 5",
-    ).about(FOLLOWING);
+    ).about(FOLLOWING).after(Input::Append);
     FOLLOWER_ACCEPTS_AND_COMMITS = liveness(
         "a follower accepts entries if it has the preceding one, and commits them when its leader does",
         "Raft 5.3",
-    ).about(FOLLOWING);
+    ).about(FOLLOWING).after(Input::Append);
     FOLLOWER_COMMITS_LEADERS_ENTRIES = safety(
         "a follower commits only entries that are known to match the leader's log",
         "Raft Figure 2, AppendEntries 5",
@@ -395,7 +408,7 @@ rules! {
     ).owned_by(&["2d::leader_sends_snapshot"]).about(TERMS);
     SENT_AFTER_SNAPSHOT =
         liveness("after sending its snapshot, a leader sends the entries that follow it", "Raft 7")
-            .about(REPLICATION);
+            .about(REPLICATION).after(Input::SnapshotReply);
     OLD_TERMS_SNAPSHOT_REJECTED =
         safety("a server rejects requests with a stale term", "Raft 5.1, Figure 13, 1").about(SNAPSHOTS);
     SNAPSHOT_INSTALLED =
@@ -404,7 +417,8 @@ rules! {
     SNAPSHOT_DELIVERED_AT_ONCE = performance(
         "an installed snapshot reaches the service without waiting for another message",
         "Raft Figure 13, 8",
-    ).owned_by(&["2d::snapshot_is_installed"]).about(DELIVERY).shows_as(Symptom::Timeout);
+    ).owned_by(&["2d::snapshot_is_installed"]).about(DELIVERY).shows_as(Symptom::Timeout)
+    .after(Input::Snapshot);
     DELIVERED_SNAPSHOT_TERM =
         contract("the service receives a snapshot with the term of its last entry", "contract of `ApplyMsg`")
             .owned_by(&["2d::snapshot_is_installed"]).about(DELIVERY);
@@ -434,7 +448,7 @@ rules! {
             .about(DELIVERY);
     COVERED_MATCHES =
         liveness("a snapshot covers only committed entries, so it matches every leader's log", "Raft 7")
-            .about(SNAPSHOTS);
+            .about(SNAPSHOTS).after(Input::Append);
 
     // Linearizable reads.
     READ_COVERS_WRITES = safety(

@@ -6,7 +6,8 @@ use labtrace::analysis::{Analysis, Question, Symptom, Timeline, analyze};
 use labtrace::{FailurePoint, Subject, Trace};
 
 use crate::nodes::node_of;
-use crate::source_files::{Part, part_of};
+use crate::rule;
+use crate::source_files::{Part, is_students, part_of};
 use crate::violation::Violation;
 
 /// The number of source lines that a report aims to name.
@@ -50,7 +51,21 @@ fn question<'a>(violation: &'a Violation, trace: &Trace, is_scripted: bool) -> Q
     };
     let source_lines = SOURCE_LINES - usize::from(node.is_some() && details.line.is_some());
     let (symptom, timeline) = (symptom(violation), timeline(violation));
-    Question { group, moment, subjects, symptom, is_action, is_scripted, source_lines, timeline }
+    let (input, is_panic) = (violation.rule.input(), violation.rule.id() == rule::NO_PANIC.id());
+    let line = details.line.as_deref().filter(|line| is_students(line));
+    Question {
+        group,
+        moment,
+        subjects,
+        symptom,
+        is_action,
+        is_scripted,
+        source_lines,
+        timeline,
+        input,
+        is_panic,
+        line,
+    }
 }
 
 /// A liveness rule can also be violated by a reply, in which case the test was not waiting.

@@ -1,7 +1,7 @@
 //! Assembles a failure report: the violation, the analyses of its trace, and the commands that replay the run.
 
 use labgrading::{Class, Test};
-use labtrace::analysis::{Analysis, Symptom};
+use labtrace::analysis::{Analysis, Position, Symptom};
 use labtrace::report::{Heading, Report, Row, Section, SectionKind};
 use labtrace::{Diagnosis, Verdict, seconds};
 
@@ -34,6 +34,8 @@ pub(super) struct StoredFailure {
     pub(super) verdict: Verdict,
     pub(super) diagnosis: Diagnosis,
     pub(super) report: Report,
+    /// Where the debugger opens.
+    pub(super) focus: Option<Position>,
 }
 
 impl StoredFailure {
@@ -43,7 +45,7 @@ impl StoredFailure {
         report: Report,
         details: RunDetails<'_>,
     ) -> StoredFailure {
-        let Analysis { events, chain, nodes, .. } = details.analysis.cloned().unwrap_or_default();
+        let Analysis { events, chain, nodes, focus, .. } = details.analysis.cloned().unwrap_or_default();
         let verdict = Verdict {
             at_us: labtrace::micros(violation.at),
             class: violation.rule.class.to_string(),
@@ -58,7 +60,7 @@ impl StoredFailure {
         };
         let causes = violation.rule.usual_causes(test.stage()).into_iter().map(String::from).collect();
         let diagnosis = Diagnosis { nodes, is_timeout: symptom(violation) == Symptom::Timeout, causes };
-        StoredFailure { verdict, diagnosis, report }
+        StoredFailure { verdict, diagnosis, report, focus }
     }
 }
 
