@@ -7,6 +7,7 @@ mod source;
 
 fn main() {
     source::note_lab();
+    source::note_tracing();
     source::note_implemented("has_read_index", "read_index");
     source::note_implemented("has_membership", "make_reconfigurable");
 }

@@ -2,5 +2,6 @@
 
 fn main() {
     labgrading::note_lab();
+    labgrading::note_tracing();
     labgrading::write_tests();
 }

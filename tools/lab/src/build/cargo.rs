@@ -95,11 +95,14 @@ struct FirstError {
 }
 
 /// Runs cargo and returns the binaries it built, by name. `what` describes them to the user.
+///
+/// If one of the `traced` packages does not compile, no diagnostic is shown, because the caller builds it again.
 pub(super) fn run(
     mut cargo: Command,
     what: &'static str,
     mark: &Mark,
-    log: Option<&mut String>,
+    traced: &[&str],
+    mut log: Option<&mut String>,
 ) -> Result<BTreeMap<String, PathBuf>, Failed> {
     cargo.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let activity = Arc::new(Activity::new());
@@ -113,7 +116,18 @@ pub(super) fn run(
     let errors = group.cargo.stderr.take().expect("its errors are piped");
     let cargos_own = read_own(errors, what, progress.clone(), Arc::downgrade(&activity));
     let output = group.cargo.stdout.take().expect("its output is piped");
-    let Built { programs, first_error } = read_messages(output, &progress, &activity, log)?;
+    let (mut held, is_verbose) = (String::new(), log.is_none());
+    let mut show = |text: &str| match &mut log {
+        Some(log) => log.push_str(text),
+        // If standard error is closed, the exit code still reports the result.
+        None => progress.make_room(|| drop(anstream::stderr().write_all(text.as_bytes()))),
+    };
+    let on_diagnostic = |text: &str| if traced.is_empty() { show(text) } else { held.push_str(text) };
+    let Built { programs, first_error } = read_messages(output, &activity, is_verbose, on_diagnostic)?;
+    if !held.is_empty() && first_error.as_ref().is_none_or(|error| !traced.contains(&error.package.as_str()))
+    {
+        show(&held);
+    }
     let status = group.cargo.wait().map_err(cannot_run)?;
     if interrupt::is_cancelled() {
         // The next build starts at once. Waiting for the group could take long, because it lasts until its zombies are
@@ -150,13 +164,12 @@ struct Built {
     first_error: Option<FirstError>,
 }
 
-/// Reads all of cargo's messages. Compiler errors go to `log` if given, and otherwise to standard error along with
-/// warnings from the student's crates.
+/// Reads all of cargo's messages. Passes on compiler errors and, if `is_verbose`, warnings from the student's crates.
 fn read_messages(
     output: ChildStdout,
-    progress: &Progress,
     activity: &Activity,
-    mut log: Option<&mut String>,
+    is_verbose: bool,
+    mut on_diagnostic: impl FnMut(&str),
 ) -> Result<Built, Error> {
     let mut built = Built::default();
     for line in BufReader::new(output).lines() {
@@ -170,13 +183,8 @@ fn read_messages(
             if let Some(advice) = advice {
                 text.push_str(&format!("{}\n", fitted(advice, terminal::width())));
             }
-            match &mut log {
-                Some(log) if is_error => log.push_str(&text),
-                None if is_error || is_students_crate(&package) => {
-                    // If standard error is closed, the exit code still reports the result.
-                    progress.make_room(|| drop(anstream::stderr().write_all(text.as_bytes())));
-                }
-                _ => {}
+            if is_error || (is_verbose && is_students_crate(&package)) {
+                on_diagnostic(&text);
             }
             if is_error {
                 built.first_error.get_or_insert(FirstError { package, is_of_what_was_built });

@@ -3,10 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::{check_statically, force_rebuild, message_format, with_recovery};
+use super::{check_statically, force_rebuild, message_format, tracing};
 use crate::error::Error;
 use crate::kit::{Code, Kit, ungraded};
 use crate::run::scenario::read_scenario;
+use crate::students::up_to_lab;
 
 const PACKAGE: &str = "labscenario";
 
@@ -92,14 +93,16 @@ pub fn build_for(
 
 fn compile(kit: &Kit, code: Code, subject: Subject, log: Option<&mut String>) -> Result<PathBuf, Error> {
     let format = message_format(log.is_none());
-    let command = || {
+    let command = |features: &[String]| {
         let mut cargo = kit.cargo();
-        cargo.args(["build", "--package", PACKAGE, "--bin", PACKAGE, format]);
+        cargo.args(["build", "--package", PACKAGE, "--bin", PACKAGE, format]).args(features);
         cargo.args((subject == Subject::Raft).then_some("--no-default-features"));
         cargo.args(code.feature.iter().flat_map(|feature| ["--features", feature]));
         cargo
     };
-    let program = with_recovery(kit, "the cluster", command, log)?.remove(PACKAGE);
+    let program = tracing::build(kit, code, up_to_lab(subject.lab()), "the cluster", command, log)?
+        .programs
+        .remove(PACKAGE);
     program.ok_or_else(|| Error::Kit(format!("cargo did not build the binary {PACKAGE}")))
 }
 

@@ -7,7 +7,7 @@ use std::fs::{self, File};
 
 use labgrading::{Catalog, Test};
 
-use super::Binaries;
+use super::{Binaries, Build};
 use crate::error::Error;
 use crate::kit::{Code, Kit};
 use crate::os::disk;
@@ -35,7 +35,7 @@ pub(crate) fn once_per_run(
     if let Some((_, program)) = recorded.split_once('\n').filter(|(id, _)| *id == run_id) {
         let sources = [(test.lab().to_owned(), kit.source(Code::STUDENT, test.lab())?)].into();
         let programs = [(test.stage().to_owned(), program.into())].into();
-        return Ok(super::binaries(kit, Code::STUDENT, sources, programs));
+        return Ok(super::binaries(kit, Code::STUDENT, sources, Build { programs, untraced: Vec::new() }));
     }
     let binaries = super::stages(catalog, kit, &[test], Code::STUDENT, None)?;
     disk::write(&record, format!("{run_id}\n{}", binaries.program(test.stage()).display()))?;

@@ -148,7 +148,8 @@ fn run(arguments: &Arguments) -> Result<u8, Error> {
     let chosen = SeedRange::from_environment().map_err(Error::Usage)?;
     let seeds = |test: &Test| chosen.unwrap_or(SeedRange { first: 1, last: test.seeds });
     super::watch_for_interrupts()?;
-    let kit = Kit::find()?;
+    // Cargo has just compiled the plain code. Tracing it would take a second build after every edit.
+    let kit = Kit::find()?.without_tracing();
     match (&tests[..], env::var("NEXTEST_RUN_ID")) {
         ([], _) => Err(Error::Usage("no test is selected, so nothing was graded".into())),
         ([test], Ok(run_id)) => run_for_nextest(catalog, &kit, test, seeds(test), &run_id),

@@ -6,6 +6,7 @@ pub(crate) mod checksums;
 pub mod identity;
 mod plan;
 pub mod pristine;
+pub(crate) mod sources;
 mod succession;
 pub(crate) mod todos;
 pub mod ungraded;
@@ -130,9 +131,20 @@ pub struct Kit {
     sandbox: Option<Sandbox>,
     /// Cargo configuration overrides, as `KEY=VALUE`.
     cargo_config: Vec<String>,
+    /// True if its builds leave `#[labrpc::traced]` off.
+    is_plain: bool,
 }
 
 impl Kit {
+    /// The same kit, whose builds share their artifacts with those of plain `cargo test`.
+    pub(crate) fn without_tracing(self) -> Kit {
+        Kit { is_plain: true, ..self }
+    }
+
+    pub(crate) fn traces_code(&self) -> bool {
+        !self.is_plain
+    }
+
     /// Finds the kit that contains the current folder.
     ///
     /// # Errors
@@ -153,7 +165,7 @@ impl Kit {
     /// The kit at `root`. Each copy needs its own target folder: cargo names its output after a package's path *within*
     /// the workspace, so copies that share a target folder would overwrite each other's files.
     pub fn at(root: PathBuf, target: PathBuf) -> Kit {
-        Kit { root, target, sandbox: None, cargo_config: Vec::new() }
+        Kit { root, target, sandbox: None, cargo_config: Vec::new(), is_plain: false }
     }
 
     /// Returns the kit, configured to build and run its code in `sandbox`.

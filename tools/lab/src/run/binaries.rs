@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use labgrading::Test;
 
 use crate::os::sandbox::Sandbox;
+use crate::students::up_to_lab;
 
 /// The test binary of each stage.
 #[derive(Clone, Debug)]
@@ -14,6 +15,10 @@ pub struct Binaries {
     pub(crate) programs: BTreeMap<String, PathBuf>,
     /// The labs that were requested but could not be built, each with the reason.
     pub(crate) unbuilt: BTreeMap<String, String>,
+    /// The packages that compile only without `#[labrpc::traced]`.
+    pub(crate) untraced: Vec<String>,
+    /// True if the attribute was not turned on at all.
+    pub(crate) is_plain: bool,
     /// For each lab, the hash of the files that its binaries must have been built from.
     pub(crate) sources: BTreeMap<String, String>,
     /// The copy of the kit that contains their source.
@@ -44,8 +49,28 @@ impl Binaries {
         binaries
     }
 
+    /// What a test's report lacks because of how these were built.
+    pub(crate) fn limitations(&self, test: &Test) -> Vec<String> {
+        if self.is_plain {
+            return vec!["`cargo test` records no values or call stacks; the commands below do".into()];
+        }
+        let packages = up_to_lab(test.lab()).into_iter().map(|lab| &lab.package);
+        packages
+            .filter(|package| self.untraced.contains(package))
+            .map(|package| why_untraced(package))
+            .collect()
+    }
+
     /// The hash of the files that a test's binary must have been built from.
     pub fn source(&self, test: &Test) -> &str {
         &self.sources[test.lab()]
     }
+}
+
+/// Says that a package was built without the attribute, and what follows from that.
+pub(crate) fn why_untraced(package: &str) -> String {
+    format!(
+        "{package} was built without `#[labrpc::traced]`, which cannot handle some of its code. That is the kit's fault, \
+         and costs no points, but reports and the debugger lack this lab's statements, values and call stacks."
+    )
 }

@@ -206,13 +206,13 @@ pub(crate) fn run(
         None => {
             let seed = run.seeds.last().map_or(order.seeds.first, |last| last.seed.saturating_add(1));
             let seed = (seed <= order.seeds.last).then_some(seed);
-            let mut failure = early_exit::report(&test.id, seed, status, &errors);
+            let failure = early_exit::report(&test.id, seed, status, &errors);
             let mut report = Report::from_text(&failure.report);
             if let Some(seed) = seed {
                 let (id, suffix) = (&test.id, &order.replay_suffix);
                 report.add(SectionKind::Replay, format!("cargo lab replay {id} --seed {seed}{suffix}"));
             }
-            (failure.report, run.report) = (report.to_string(), Some(report));
+            run.report = Some(report);
             Outcome::Failed(failure)
         }
         Some((outcome, source)) if source == binaries.source(test) => outcome,
@@ -224,8 +224,19 @@ pub(crate) fn run(
             )));
         }
     };
+    if let (Outcome::Failed(failure), Some(report)) = (&mut run.outcome, &mut run.report) {
+        complete(report, test, binaries);
+        failure.report = report.to_string();
+    }
     run.printed.extend(errors.lines().map(str::to_owned));
     Ok(run)
+}
+
+/// Adds to a report what its test process could not know.
+fn complete(report: &mut Report, test: &Test, binaries: &Binaries) {
+    if report.section(SectionKind::Checked).is_some() {
+        binaries.limitations(test).into_iter().for_each(|note| report.insert(SectionKind::Note, note));
+    }
 }
 
 /// A piece of output from a test process.

@@ -1,0 +1,69 @@
+//! Builds the student's code with `#[labrpc::traced]` turned on, or else without it.
+//!
+//! The attribute rewrites code, which must never cost a student anything. If a lab does not compile that way, its
+//! diagnostics are discarded and it is built as written. Any errors then come from the plain code.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+
+use labgrading::Lab;
+
+use super::with_recovery;
+use crate::error::Error;
+use crate::kit::{Code, Kit};
+use crate::run::binaries::why_untraced;
+use crate::terminal::{self, DULL, fitted, painted};
+
+/// The feature of a lab's crate that turns the attribute on.
+const FEATURE: &str = "traced";
+
+/// The result of a build.
+pub(super) struct Build {
+    /// By name.
+    pub(super) programs: BTreeMap<String, PathBuf>,
+    /// The labs' packages that compile only without the attribute.
+    pub(super) untraced: Vec<String>,
+}
+
+/// Runs the cargo command that `command` returns, for features that trace as many of the student's `labs` as possible.
+pub(super) fn build<'a>(
+    kit: &Kit,
+    code: Code,
+    labs: impl IntoIterator<Item = &'a Lab>,
+    what: &'static str,
+    command: impl Fn(&[String]) -> Command,
+    mut log: Option<&mut String>,
+) -> Result<Build, Error> {
+    let labs = labs
+        .into_iter()
+        .filter(|lab| kit.traces_code() && code.given_for(lab).is_none() && has_feature(kit, lab));
+    let (mut traced, mut untraced) = (Vec::from_iter(labs.map(|lab| lab.package.as_str())), Vec::new());
+    traced.sort_unstable();
+    traced.dedup();
+    let programs = loop {
+        let features = Vec::from_iter(traced.iter().map(|package| format!("--features={package}/{FEATURE}")));
+        match with_recovery(kit, what, || command(&features), &traced, log.as_deref_mut()) {
+            Err(Error::DoesNotCompile { package, .. } | Error::CompilerEnded { package, .. })
+                if traced.contains(&package.as_str()) =>
+            {
+                traced.retain(|other| *other != package);
+                untraced.push(package);
+            }
+            result => break result?,
+        }
+    };
+    for package in untraced.iter().filter(|_| log.is_none()) {
+        let text = fitted(&format!("warning: {}", why_untraced(package)), terminal::width());
+        terminal::say(text.trim_end().replacen("warning:", &painted(DULL, "warning:"), 1));
+    }
+    Ok(Build { programs, untraced })
+}
+
+/// False for a course's own lab that has no such feature. The attribute is then always on.
+fn has_feature(kit: &Kit, lab: &Lab) -> bool {
+    let text = fs::read_to_string(kit.root().join(&lab.package).join("Cargo.toml")).unwrap_or_default();
+    let manifest = text.parse::<toml::Table>().unwrap_or_default();
+    manifest.get("features").is_some_and(|features| features.get(FEATURE).is_some())
+}
