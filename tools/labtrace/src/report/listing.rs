@@ -1,0 +1,223 @@
+//! Lays out lines of source code with their values below them, as rustc does.
+
+use serde::{Deserialize, Serialize};
+
+use super::wrap::{LongWords, wrap_line};
+use crate::steps::{Site, SiteKind};
+use crate::variables::abridged;
+
+/// The width to which an operand is abridged.
+const OPERAND_WIDTH: usize = 28;
+
+/// A value gets at least this much room. If there is less to the right of its site, it goes to the left.
+const ROOM_MIN: usize = 24;
+
+/// The further indentation of a wrapped line.
+const HANG: usize = 4;
+
+/// A recorded value, and where it belongs.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Annotation {
+    pub site: Site,
+    pub text: String,
+}
+
+/// The lines of a source file, and how to show them.
+#[derive(Clone, Copy)]
+pub struct Listing<'a> {
+    pub source: &'a [String],
+    pub values: &'a [Annotation],
+    /// The number of columns of indentation that are removed.
+    pub dedent: usize,
+    /// The number of columns for code and values.
+    pub width: usize,
+}
+
+type Point = (usize, usize);
+
+fn start(site: &Site) -> Point {
+    (site.span[0], site.span[1])
+}
+
+fn end(site: &Site) -> Point {
+    (site.span[2], site.span[3])
+}
+
+fn length(text: &str) -> usize {
+    text.chars().count()
+}
+
+/// Splits a source file into lines that are safe to print, and whose columns are those that the compiler counts.
+pub fn source_lines(text: &str) -> Vec<String> {
+    text.trim_start_matches('\u{feff}').lines().map(|line| line.replace(char::is_control, " ")).collect()
+}
+
+pub fn indentation(line: &str) -> usize {
+    line.len() - line.trim_start_matches(' ').len()
+}
+
+impl Listing<'_> {
+    /// The rows of the line with this number: its code, wrapped if necessary, and the values that begin on it.
+    pub fn rows(&self, number: usize) -> Vec<String> {
+        let Some(line) = number.checked_sub(1).and_then(|index| self.source.get(index)) else {
+            return Vec::new();
+        };
+        let (code, mut rows) = (line.trim(), Vec::new());
+        let indent = indentation(line).saturating_sub(self.dedent).min(self.width / 3);
+        let widths = [indent, indent + HANG].map(|margin| self.width.saturating_sub(margin));
+        for piece in wrap_line(code, widths, LongWords::Break).into_iter().filter(|piece| !piece.is_empty()) {
+            let margin = if rows.is_empty() { indent } else { indent + HANG };
+            let first = 1 + length(&line[..piece.as_ptr().addr() - line.as_ptr().addr()]);
+            let is_here = |value: &&Annotation| {
+                matches!(value.site.kind, SiteKind::Condition | SiteKind::Local)
+                    && ((number, first)..(number, first + length(piece))).contains(&start(&value.site))
+            };
+            let label = |value: &Annotation| (margin + value.site.span[1] - first, self.label(value));
+            rows.push(format!("{:margin$}{piece}", ""));
+            rows.extend(self.pack(self.values.iter().filter(is_here).map(label).collect()));
+        }
+        rows
+    }
+
+    /// Such as `false: 3 < 5` for a comparison.
+    fn label(&self, value: &Annotation) -> String {
+        let contains = |outer: &Site, inner: &Site| start(outer) <= start(inner) && end(inner) <= end(outer);
+        // A comparison begins with its left operand and ends with its right one.
+        let is_own = |operand: &&Annotation| {
+            operand.site.kind == SiteKind::Operand
+                && contains(&value.site, &operand.site)
+                && (start(&operand.site) == start(&value.site)) != (end(&operand.site) == end(&value.site))
+        };
+        let mut operands = Vec::from_iter(self.values.iter().filter(is_own));
+        operands.sort_by_key(|operand| (start(&operand.site), std::cmp::Reverse(end(&operand.site))));
+        let (mut text, mut next) = (format!("{}: ", value.text), start(&value.site));
+        for operand in &operands {
+            if start(&operand.site) >= next {
+                text += &(self.between(next, start(&operand.site)) + &abridged(&operand.text, OPERAND_WIDTH));
+                next = end(&operand.site);
+            }
+        }
+        if operands.is_empty() { value.text.clone() } else { text + &self.between(next, end(&value.site)) }
+    }
+
+    /// The code from one point to another, on one line.
+    fn between(&self, from: Point, to: Point) -> String {
+        let part = |(number, line): (usize, &String)| {
+            let characters =
+                (1..).zip(line.chars()).filter(|&(column, _)| (from..to).contains(&(number, column)));
+            let part = String::from_iter(characters.map(|(_, character)| character));
+            if number == from.0 { part } else { format!(" {}", part.trim_start()) }
+        };
+        (1..=to.0).zip(self.source).skip(from.0.saturating_sub(1)).map(part).collect()
+    }
+
+    /// Puts labels below their columns, in as few rows as they allow.
+    fn pack(&self, mut labels: Vec<(usize, String)>) -> Vec<String> {
+        labels.sort();
+        let mut rows: Vec<String> = Vec::new();
+        for (column, label) in labels {
+            let (left, right) = (column.saturating_sub(1), self.width.saturating_sub(column + 2));
+            let (offset, text) =
+                match right >= length(&label).min(ROOM_MIN) && (right >= length(&label) || right >= left) {
+                    true => (column, format!("^ {}", within(&label, right))),
+                    false => {
+                        let text = within(&label, left);
+                        (left.saturating_sub(length(&text)), format!("{text} ^"))
+                    }
+                };
+            match rows.iter_mut().find(|row| length(row) + 2 <= offset) {
+                Some(row) => *row = format!("{row:offset$}{text}"),
+                None => rows.push(format!("{:offset$}{text}", "")),
+            }
+        }
+        rows
+    }
+}
+
+/// `text`, or its beginning.
+fn within(text: &str, width: usize) -> String {
+    match length(text) <= width {
+        true => text.into(),
+        false => text.chars().take(width.saturating_sub(2)).chain("..".chars()).take(width).collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The rows of the first line of `source`. Each value is given by the first occurrence of its expression.
+    fn rows(source: &str, width: usize, values: &[(SiteKind, &str, &str)]) -> Vec<String> {
+        let point = |offset: usize| {
+            [
+                1 + source[..offset].matches('\n').count(),
+                1 + length(source[..offset].rsplit('\n').next().unwrap()),
+            ]
+        };
+        let annotation = |&(kind, code, text): &(SiteKind, &str, &str)| {
+            let offset = source.find(code).unwrap();
+            let span = [point(offset), point(offset + code.len())].concat().try_into().unwrap();
+            Annotation { site: Site { kind, name: String::new(), span }, text: text.into() }
+        };
+        Listing {
+            source: &source_lines(source),
+            values: &Vec::from_iter(values.iter().map(annotation)),
+            dedent: 4,
+            width,
+        }
+        .rows(1)
+    }
+
+    use SiteKind::{Condition, Local, Operand};
+
+    #[test]
+    fn each_part_of_a_condition_has_its_outcome_and_operands() {
+        let values = [
+            (Operand, "args.term", "3"),
+            (Operand, "self.term", "5"),
+            (Condition, "args.term < self.term", "true"),
+            (Operand, "é.role", "Follower"),
+            (Condition, "é.role == Leader", "false"),
+        ];
+        let source = "    if args.term < self.term && é.role == Leader {";
+        assert_eq!(
+            rows(source, 70, &values),
+            [
+                "if args.term < self.term && é.role == Leader {",
+                "   ^ true: 3 < 5            ^ false: Follower == Leader"
+            ]
+        );
+        assert_eq!(
+            rows(source, 32, &values),
+            [
+                "if args.term < self.term &&",
+                "   ^ true: 3 < 5",
+                "    é.role == Leader {",
+                "    ^ false: Follower == Leader"
+            ]
+        );
+    }
+
+    #[test]
+    fn values_that_would_collide_get_their_own_rows_and_none_exceeds_the_width() {
+        let long = "x".repeat(99);
+        let values = [(Local, "one", "Some(12345)"), (Local, "two", long.as_str())];
+        assert_eq!(
+            rows("\t\t\t\tlet (one, two) = f();", 40, &values)[1..],
+            ["     ^ Some(12345)".to_owned(), format!("          ^ {}..", &long[..26])]
+        );
+        for width in 12..60 {
+            assert!(
+                rows("    let (one, two) = f();", width, &values).iter().all(|row| length(row) <= width),
+                "{width}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_comparison_may_span_lines() {
+        let values =
+            [(Operand, "count", "2"), (Operand, "half", "2"), (Condition, "count\n        > half", "false")];
+        assert_eq!(rows("    if count\n        > half {", 70, &values)[1], "   ^ false: 2 > 2");
+    }
+}
