@@ -1,6 +1,7 @@
 //! Tests of the harness itself, run against the reference. They need the `solution` feature.
 
 mod traced;
+mod values;
 mod variables;
 
 use std::time::Duration;

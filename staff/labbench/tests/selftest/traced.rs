@@ -106,7 +106,44 @@ macro_rules! awkward {
                 order.into_inner()
             }
 
+            fn reborrows(is_first: bool, first: &mut Vec<u8>, second: &mut Vec<u8>) -> usize {
+                let target = match is_first {
+                    true => &mut *first,
+                    false => second,
+                };
+                target.push(1);
+                let source: &Vec<u8> = match first.len() {
+                    0 => &*first,
+                    _ => second,
+                };
+                source.len() + second.len()
+            }
+
+            fn inference<T: PartialEq>(one: T, other: T) -> usize {
+                #[derive(PartialEq)]
+                struct Opaque(u8);
+                let mut later = Vec::new();
+                let unknown = Default::default();
+                later.push(Opaque(unknown));
+                let (text, bytes): (&str, &[u8]) = ("a", &[1]);
+                let outcomes = [one == other, later[0] == Opaque(0), *text < *"b", *bytes == [1], !(unknown > 0 || text.is_empty())];
+                outcomes.iter().filter(|&&outcome| outcome).count()
+            }
+
+            fn loop_temporaries() -> Vec<u8> {
+                let (order, mut left) = (RefCell::new(Vec::new()), 1..3);
+                while let (Some(number), _) = (left.next(), &Noisy(&order, 9)) {
+                    order.borrow_mut().push(number);
+                }
+                while Noisy(&order, 7).1 > 0 && order.borrow().len() < 7 {
+                    order.borrow_mut().push(0);
+                }
+                order.into_inner()
+            }
+
             fn check() {
+                assert_eq!((Self::reborrows(false, &mut Vec::new(), &mut vec![7]), Self::inference(1, 2)), (2, 4));
+                assert_eq!(Self::loop_temporaries(), [1, 9, 2, 9, 9, 7, 0, 7]);
                 assert_eq!((Self::constants(), Self::conditional_tail()), (12, 1));
                 assert_eq!((Self::labels(), Self::closures()), (Some(7), 5));
                 assert_eq!(Self::temporaries(), [2, 4, 13, 3, 1]);

@@ -190,6 +190,7 @@ fn a_faulty_debug_loses_only_the_variables() {
             }
         }),
     ];
+    let last = faults.len() - 1;
     for (number, Calls(fault)) in faults.into_iter().enumerate() {
         let body = move || {
             let _state = Mutex::watched(Calls(fault));
@@ -197,6 +198,7 @@ fn a_faulty_debug_loses_only_the_variables() {
         };
         let (plain, watched) = (prepare(body).run(), watched(body));
         assert_eq!((plain.hash, plain.failure), (watched.hash, watched.failure), "fault {number}");
-        assert_eq!(watched.trace.unwrap().watching(), Watching::Failed, "fault {number}");
+        let reason = if number == last { Watching::TooLarge } else { Watching::Failed };
+        assert_eq!(watched.trace.unwrap().watching(), reason, "fault {number}");
     }
 }
