@@ -4,7 +4,7 @@
 pub(super) use self::waits::note_timed_wait;
 #[cfg(windows)]
 pub(super) use self::waits::skip_sleep;
-use super::frames::students_frames;
+use super::frames::innermost_frames;
 use crate::kernel::Kernel;
 
 /// Replacements for std's panic messages.
@@ -19,7 +19,7 @@ pub(super) fn refuse(kernel: &Kernel, message: &'static str) {
 }
 
 fn calling_line() -> String {
-    students_frames().into_iter().next().unwrap_or_else(|| "an unknown line".into())
+    innermost_frames().0.into_iter().next().unwrap_or_else(|| "an unknown line".into())
 }
 
 /// Detects loops that wait in real time. On Linux, the watchdog does that, from the state of the OS thread.
@@ -28,7 +28,7 @@ mod waits {
     use std::cell::Cell;
 
     use crate::failure::Cause;
-    use crate::host::frames::students_frames;
+    use crate::host::frames::innermost_frames;
     use crate::host::virtual_os::simulation;
     use crate::host::watchdog::{is_ending, report_fatal};
     use crate::kernel::Kernel;
@@ -59,7 +59,11 @@ mod waits {
     /// waiting like this, reports it and terminates the process.
     pub(in crate::host) fn note_timed_wait() {
         if let Some(kernel) = simulation().filter(|kernel| count_wait(kernel)) {
-            report_fatal(&kernel, |place| Cause::Stuck { place, blocked: true, frames: students_frames() });
+            report_fatal(&kernel, |place| Cause::Stuck {
+                place,
+                blocked: true,
+                frames: innermost_frames().0,
+            });
         }
     }
 

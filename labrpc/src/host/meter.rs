@@ -6,7 +6,7 @@
 use std::cell::Cell;
 use std::time::Duration;
 
-use super::frames::students_frames;
+use super::frames::innermost_frames;
 use super::watchdog::{Vitals, end_process, is_ending};
 use crate::failure::Failure;
 use crate::ids::NodeId;
@@ -60,7 +60,7 @@ impl Meter {
         let cause = kernel.exceed(Overrun::Memory {
             limit,
             place: kernel.place_of_last_operation(),
-            frames: students_frames(),
+            frames: innermost_frames().0,
         });
         let vitals = Vitals::here().expect("a simulation is watched while it runs");
         end_process(&vitals.fatal(Failure { at: Duration::from_nanos(kernel.now()), cause }));

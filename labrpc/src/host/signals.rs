@@ -10,7 +10,7 @@ use std::mem::{self, MaybeUninit};
 use std::ptr;
 use std::sync::{Once, OnceLock};
 
-use super::frames::students_frames;
+use super::frames::innermost_frames;
 use super::os_thread::ASK;
 use super::watchdog::{Suspicion, Vitals, report_fatal};
 use crate::constants::STACK_BYTES;
@@ -80,8 +80,9 @@ impl Drop for HandlerStack {
 extern "C" fn on_ask(_signal: libc::c_int, _info: *mut libc::siginfo_t, _context: *mut libc::c_void) {
     let Some(kernel) = current() else { return };
     let Some(suspicion) = Vitals::here().and_then(|vitals| vitals.suspicion()) else { return };
-    let blocked = suspicion == Suspicion::Blocked;
-    report_fatal(&kernel, |place| Cause::Stuck { place, blocked, frames: students_frames() });
+    let (frames, is_waiting) = innermost_frames();
+    let blocked = suspicion == Suspicion::Blocked || is_waiting;
+    report_fatal(&kernel, |place| Cause::Stuck { place, blocked, frames });
 }
 
 /// Reports a stack overflow, and leaves all other memory faults to the previous handler. Runs on the handler
@@ -93,7 +94,7 @@ extern "C" fn on_fault(signal: libc::c_int, info: *mut libc::siginfo_t, _context
         && is_in_guard(kernel.stack_limit(), page_bytes(), address)
     {
         let kib = STACK_BYTES / 1024;
-        report_fatal(&kernel, |place| Cause::StackOverflow { place, kib, frames: students_frames() });
+        report_fatal(&kernel, |place| Cause::StackOverflow { place, kib, frames: innermost_frames().0 });
     }
     // This is not a stack overflow in a simulated thread, so defer to the previous handler.
     if let Some(previous) = PREVIOUS.get() {
