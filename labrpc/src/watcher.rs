@@ -26,6 +26,9 @@ pub trait Watcher {
     /// Called when the thread with this serial number starts, waits, wakes up or exits.
     fn thread(&self, _serial: u32, _event: ThreadEvent) {}
 
+    /// Called after the note that records a line which the code under test has printed or logged.
+    fn printed(&self) {}
+
     /// Called as a thread runs a [`traced`](crate::traced) function. It must not unwind.
     fn probe(&self, _serial: u32, _probe: Probe<'_>) {}
 }
@@ -113,6 +116,8 @@ pub struct Statement {
     pub line: usize,
     /// Its last line before any statement that it contains.
     pub end_line: usize,
+    /// The number of statements that it contains. They follow it in the table.
+    pub nested: usize,
     /// The line on which its last write ends.
     pub last_write_line: usize,
     /// The fields that it assigns, lends mutably, or modifies through a method of std's collections.

@@ -85,14 +85,17 @@ impl Probes {
         self.table.statements.push(Statement {
             line,
             end_line: extent.end_line(),
+            nested: 0,
             last_write_line: line,
             writes: Vec::new(),
         });
         let outer = self.current.replace(index);
         visit(self);
         self.current = outer;
-        if let [own, nested, ..] = &mut self.table.statements[index..] {
-            own.end_line = nested.line.saturating_sub(1).max(line);
+        if let [own, nested @ ..] = &mut self.table.statements[index..]
+            && let Some(first) = nested.first()
+        {
+            (own.end_line, own.nested) = (first.line.saturating_sub(1).max(line), nested.len());
         }
         Some(probe(index, extent))
     }

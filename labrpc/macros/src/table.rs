@@ -13,6 +13,7 @@ pub(crate) struct Table {
 pub(crate) struct Statement {
     pub(crate) line: usize,
     pub(crate) end_line: usize,
+    pub(crate) nested: usize,
     pub(crate) last_write_line: usize,
     pub(crate) writes: Vec<String>,
 }
@@ -69,8 +70,8 @@ impl Table {
 
     /// The definition of `__TRACED`.
     pub(crate) fn to_item(&self, signature: &Signature, body: &Block) -> Stmt {
-        let statements = self.statements.iter().map(|Statement { line, end_line, last_write_line, writes }| {
-            quote!(Statement { line: #line, end_line: #end_line, last_write_line: #last_write_line, writes: &[#(#writes),*] })
+        let statements = self.statements.iter().map(|Statement { line, end_line, nested, last_write_line, writes }| {
+            quote!(Statement { line: #line, end_line: #end_line, nested: #nested, last_write_line: #last_write_line, writes: &[#(#writes),*] })
         });
         let sites = self.sites.iter().map(|Site { kind, name, statement, extent }| {
             let (kind, start, end) = (format_ident!("{kind:?}"), extent.first.start(), extent.last.end());

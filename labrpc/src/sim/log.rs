@@ -34,10 +34,17 @@ impl Sim {
             if piece.ends_with(b"\n") {
                 let text = format!("prints: {}", String::from_utf8_lossy(&line).trim_end());
                 line.clear();
-                self.tell(&What::Note { node: self.kernel.my_node(), text: &text });
+                self.note_output(&text);
             }
         }
         true
+    }
+
+    fn note_output(&self, text: &str) {
+        self.tell(&What::Note { node: self.kernel.my_node(), text });
+        if let Some(watcher) = self.kernel.watcher() {
+            watcher.printed();
+        }
     }
 }
 
@@ -61,7 +68,7 @@ impl Subscriber for Listener {
         let Some(sim) = here() else { return };
         let mut line = Line(format!("{}:", event.metadata().level()));
         event.record(&mut line);
-        sim.tell(&What::Note { node: sim.kernel.my_node(), text: &line.0 });
+        sim.note_output(&line.0);
     }
 
     fn enter(&self, _span: &Id) {}

@@ -4,7 +4,7 @@
 //! activations, which therefore have IDs.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -137,6 +137,8 @@ pub struct Statement {
     pub line: Location,
     /// The number of its last line before any statement that it contains.
     pub end_line: usize,
+    /// The statements that it contains.
+    pub nested: Range<usize>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -109,11 +109,12 @@ impl ExecutionRecorder {
             self.note_file(function.file);
             let (Execution { functions, statements, sites, .. }, file) =
                 (&mut self.execution, source_file(function.file));
-            let statement = |own: &watching::Statement| Statement {
+            let statement = |(next, own): (usize, &watching::Statement)| Statement {
                 line: format!("{file}:{}", own.line).into(),
                 end_line: own.end_line,
+                nested: next..next + own.nested,
             };
-            statements.extend(function.statements.iter().map(statement));
+            statements.extend((known.statement + 1..).zip(function.statements).map(statement));
             sites.extend(function.sites.iter().map(site));
             functions.push(Function {
                 name: function.name.into(),

@@ -333,6 +333,12 @@ impl Watcher for VariableRecorder {
         });
     }
 
+    fn printed(&self) {
+        if let Some(mut trace) = self.trace.try_lock() {
+            labrpc::unmetered(|| trace.mark_output());
+        }
+    }
+
     fn is_formatting(&self) -> bool {
         self.is_formatting.get()
     }
