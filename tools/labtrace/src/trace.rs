@@ -131,8 +131,11 @@ impl Trace {
     pub fn note_omission(&mut self, text: &str) {
         let at = self.events.last().map_or(Duration::ZERO, |last| last.at);
         self.events.push(Event { at, node: 0, text: text.into(), deed: EventKind::Note });
-        self.sources
-            .push(Source { serial: self.sources.last().map_or(0, |last| last.serial + 1), line: None });
+        self.sources.push(Source {
+            serial: self.sources.last().map_or(0, |last| last.serial + 1),
+            line: None,
+            is_output: false,
+        });
         self.omissions.push(text.into());
     }
 
@@ -271,6 +274,7 @@ impl Writer {
         let servers = self.trace.servers.min(names.len().saturating_sub(1));
         let (kept, total) = (self.trace.events.len(), self.added());
         let mut trace = Trace { names, servers, ..self.trace };
+        trace.name_commands();
         if kept < total {
             trace.note_omission(&format!("only the last {kept} of this run's {total} events were kept"));
         }
@@ -290,7 +294,7 @@ impl Writer {
             None => text.into(),
         };
         self.trace.events.push(Event { at, node, text, deed });
-        self.trace.sources.push(Source { serial: self.added(), line: None });
+        self.trace.sources.push(Source { serial: self.added(), line: None, is_output: false });
         place
     }
 

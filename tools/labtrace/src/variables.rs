@@ -128,6 +128,8 @@ pub(crate) struct Source {
     pub(crate) serial: usize,
     /// The line of a send, a save or an apply; for a receipt, the last line at which its handler used the state.
     pub(crate) line: Option<Arc<str>>,
+    /// True for a line that the student's code has printed or logged.
+    pub(crate) is_output: bool,
 }
 
 /// A field's own value, and those of its elements.

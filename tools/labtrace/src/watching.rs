@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::event::Direction;
+use crate::event::{Direction, Event, EventKind};
 use crate::execution::{Execution, Involvement, Origin};
 use crate::groups::Group;
 use crate::trace::{Trace, Writer};
@@ -37,6 +37,16 @@ impl Writer {
             .is_some_and(|sent| !(is_rafts && trace.is_client(trace.events[sent].node)))
         {
             trace.sources[place].line = line;
+        }
+    }
+
+    /// Marks the last event as a line that the student's code has printed or logged.
+    pub fn mark_output(&mut self) {
+        let Trace { sources, events, .. } = &mut self.trace;
+        if let (Some(source), Some(Event { node: 1.., deed: EventKind::Note, .. })) =
+            (sources.last_mut(), events.last())
+        {
+            source.is_output = true;
         }
     }
 

@@ -58,7 +58,7 @@ impl Write {
     }
 
     /// `5@2`, if this changes an entry of the kit's log.
-    fn entry_id(&self) -> Option<&str> {
+    pub(crate) fn entry_id(&self) -> Option<&str> {
         let id = self.new.as_ref().or(self.old.as_ref())?.split(' ').next()?;
         (Some(id.split_once('@')?.0) == self.key.as_deref()).then_some(id)
     }

@@ -61,7 +61,7 @@ pub(super) fn described(rows: &[Row]) -> Vec<(usize, String)> {
 
 pub(super) fn title(question: Question<'_>, rows: &[Row]) -> &'static str {
     if rows.iter().any(|row| matches!(row, Row::Event { line, .. } if line.is_marked)) {
-        "leading to the failure; each marked event caused the next"
+        "leading to the failure; each event with > caused the next"
     } else if question.is_action {
         "leading to the failure"
     } else {

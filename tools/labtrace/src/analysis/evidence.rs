@@ -7,6 +7,9 @@
 //! | a thread is blocked, or keeps a caller waiting | where it waits |
 //! | a wrong message, save or delivery | what produced it, and the last write to the rule's variables |
 //! | no reaction to an input that the rule names | the last condition in the handling of that input |
+//! | an exchange repeats without progress | the same, for its last reply |
+
+use std::collections::BTreeSet;
 
 use super::decisions::{Decisions, last_decision};
 use super::inputs::last_input;
@@ -15,11 +18,13 @@ use super::question::{Input, Question, Symptom};
 use super::threads::{Obstacle, obstacle, thread_name};
 use crate::describe::seconds;
 use crate::event::{Direction, EventKind};
-use crate::execution::{Activation, Wait, split};
+use crate::execution::{Activation, Wait, function_at, split};
 use crate::memory::Memories;
 use crate::steps::TRIGGERS_MAX;
 use crate::trace::Trace;
 use crate::variables::Write;
+
+const EXCERPTS_MAX: usize = 2;
 
 /// Some code, and why it is shown.
 #[derive(Clone, Debug, PartialEq)]
@@ -44,11 +49,35 @@ impl Evidence {
 }
 
 /// The evidence for a failure, most direct first. `output` is the event that violated the rule, if one did.
+/// `last_reply` is the receipt of a reply that keeps recurring without progress.
 pub(super) fn evidence(
     trace: &Trace,
     question: Question<'_>,
     nodes: &[usize],
     output: Option<usize>,
+    last_reply: Option<usize>,
+) -> Vec<Evidence> {
+    let mut evidence = direct(trace, question, nodes, output, last_reply);
+    if let Some(first) = evidence.first().and_then(|first| first.position).filter(|_| question.line.is_none())
+        && let Some(query) = Decisions::of(trace, first.activation).last_query(first.step)
+    {
+        evidence.insert(1, Evidence::at(trace, "that one of these conditions called".into(), query));
+    }
+    let function = |one: &Evidence| {
+        function_at(&trace.execution.functions, &one.location)
+            .map_or(one.location.clone(), |function| format!("{}:{}", function.file, function.lines.start()))
+    };
+    let mut shown = BTreeSet::new();
+    evidence.retain(|one| shown.len() < EXCERPTS_MAX && shown.insert(function(one)));
+    evidence
+}
+
+fn direct(
+    trace: &Trace,
+    question: Question<'_>,
+    nodes: &[usize],
+    output: Option<usize>,
+    last_reply: Option<usize>,
 ) -> Vec<Evidence> {
     if let Some(line) = question.line.map(without_column) {
         return vec![named_line(trace, question, line)];
@@ -57,7 +86,8 @@ pub(super) fn evidence(
         return wrong_output(trace, question, output);
     }
     let waiting = (question.symptom == Symptom::Timeout).then(|| obstacle(trace, question, nodes)).flatten();
-    let handling = question.input.and_then(|input| input_handling(trace, question, input, nodes[0]));
+    let repeated = last_reply.and_then(|reply| handling(trace, reply));
+    let handling = repeated.or_else(|| input_handling(trace, question, question.input?, nodes[0]));
     Vec::from_iter(match waiting {
         Some(Obstacle::Blocking(wait)) => waiting_thread(trace, wait),
         Some(Obstacle::Pending(wait)) => handling.or_else(|| waiting_thread(trace, wait)),

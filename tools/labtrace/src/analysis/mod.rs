@@ -8,15 +8,18 @@ mod decisions;
 mod divergence;
 mod events;
 mod evidence;
+mod excerpt;
 mod focus;
 mod group_table;
 mod inputs;
 mod latency;
 mod methods;
+mod output;
 mod positions;
 mod question;
 mod ranking;
 mod relevance;
+mod replication;
 mod rows;
 mod server_table;
 mod setup;
@@ -68,7 +71,10 @@ pub struct Analysis {
 /// Runs every analysis that applies to a failure.
 pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     let Question { group, moment, timeline, .. } = question;
-    let (ranked, chain) = ranked_events(trace, group, moment);
+    let (mut ranked, chain) = ranked_events(trace, group, moment);
+    let stuck = replication::stuck_follower(trace, question);
+    // The round stands for all of its repetitions.
+    ranked.retain(|event| !stuck.as_ref().is_some_and(|stuck| stuck.includes(trace, event.index)));
     let mut events = match timeline {
         Some(Timeline { events: [], .. }) => causal_history::history(trace, group, moment).told,
         Some(timeline) => timeline.events.to_vec(),
@@ -102,9 +108,16 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
     // Raft's state has no bearing on a service's wrong result.
     let is_raft_relevant = !question.is_above_raft() || question.symptom == Symptom::Timeout;
     let tabulated = group.or((!trace.has_groups()).then_some(cluster)).filter(|_| is_raft_relevant);
-    let evidence =
-        evidence::evidence(trace, question, &nodes, offending_output(trace, question, &events, &chain));
+    let output = offending_output(trace, question, &events, &chain);
+    let evidence = evidence::evidence(
+        trace,
+        question,
+        &nodes,
+        output,
+        stuck.as_ref().and_then(|stuck| stuck.last_reply),
+    );
     let tables = [
+        stuck.map(|stuck| stuck.section),
         stack::stack(trace, question),
         threads,
         wake_ups::lost_wake_up(trace, moment.at),
@@ -114,7 +127,12 @@ pub fn analyze(trace: &Trace, question: Question<'_>) -> Analysis {
         group_table::group_table(trace, moment.at),
         tabulated.and_then(|group| server_table::servers(trace, group, moment.at)),
     ];
-    let tables = tables.into_iter().flatten().filter(|section| !section.rows.is_empty());
+    let code = evidence.iter().map(|evidence| excerpt::section(trace, evidence));
+    let tables = code
+        .chain(tables)
+        .chain([Some(output::output(trace, moment.at))])
+        .flatten()
+        .filter(|section| !section.rows.is_empty());
     let notes =
         trace.omissions().iter().map(|omission| Section::new(SectionKind::Note, omission, Vec::new()));
     Analysis {

@@ -37,13 +37,13 @@ pub(super) fn lost_wake_up(trace: &Trace, failed_at: Duration) -> Option<Section
     let SpuriousWakeUp { thread, at, effect } = trace.spurious_wake_up.as_ref()?;
     let wait = trace.execution.waits_at(failed_at).find(|wait| wait.thread == *thread)?;
     let text = format!("nothing had woken {} since {}", thread_name(trace, *thread), seconds(wait.since));
-    let rerun = format!("a rerun woke it at {}, and the test got further after this:", seconds(*at));
+    let rerun = format!("a rerun woke only this thread, at {}, and got further after this:", seconds(*at));
     let rows = vec![
         thread_row(trace, *thread, text, wait.line.as_deref()),
         Detail::new(Level::Top, rerun).into(),
         Detail::new(Level::Continuation, &effect.what).after([&effect.who]).into(),
     ];
-    Some(Section::new(SectionKind::WakeUp, "is missing or was lost", rows))
+    Some(Section::new(SectionKind::WakeUp, "may be missing, or was lost", rows))
 }
 
 /// The spuriously ended wait that led directly to the event at `index`.

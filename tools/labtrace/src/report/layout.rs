@@ -1,6 +1,7 @@
 //! Lays a report out as text, for any width.
 
 use std::fmt::{self, Display, Formatter};
+use std::ops::RangeInclusive;
 
 use super::wrap::{LongWords, wrap_line};
 use super::{Detail, Heading, Level, Report, Row, Section, SectionKind, Source};
@@ -13,6 +14,10 @@ const USUAL_WIDTH: usize = 80;
 /// The indentation of a section's label, and of its rows.
 const LABEL_INDENT: usize = 2;
 const ROW_INDENT: usize = 4;
+
+/// An excerpt takes what is left of this many lines, within its own limits.
+const FIRST_SCREEN: usize = 24;
+pub(super) const EXCERPT_ROWS: RangeInclusive<usize> = 6..=14;
 
 /// Where the text goes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,6 +75,9 @@ fn label(kind: SectionKind) -> &'static str {
         SectionKind::Observed => "",
         SectionKind::Checked => "checked",
         SectionKind::Expected => "expected",
+        SectionKind::Follower => "follower",
+        SectionKind::Code => "code",
+        SectionKind::Output => "output",
         SectionKind::Stack => "stack",
         SectionKind::Setup => "setup",
         SectionKind::Warning => "warning",
@@ -145,7 +153,9 @@ impl Page {
     fn section(&mut self, Section { kind, title, rows }: &Section) {
         if *kind != SectionKind::Observed {
             let start = format!("{:<10}", label(*kind));
-            match rows.is_empty() && !kind.is_command() {
+            match (rows.is_empty() && !kind.is_command())
+                || matches!(kind, SectionKind::Code | SectionKind::Follower)
+            {
                 true => self.prose(&start, title, start.len()),
                 false => self.row(&start, title, start.len()),
             }
@@ -176,6 +186,13 @@ impl Page {
                         true => self.located(&start, text, source.as_ref()),
                         false => self.limited_row(&start, text, ""),
                     }
+                }
+                Row::Excerpt(excerpt) => {
+                    self.prose("--> ", &excerpt.heading(), 4);
+                    let height = FIRST_SCREEN
+                        .saturating_sub(self.lines.len())
+                        .clamp(*EXCERPT_ROWS.start(), *EXCERPT_ROWS.end());
+                    excerpt.lines(self.room(), height).iter().for_each(|line| self.row("", line, 6));
                 }
                 Row::Table(rows) => self.table(rows),
                 Row::Servers(table) => table.lines(self.room()).iter().for_each(|line| self.row("", line, 4)),

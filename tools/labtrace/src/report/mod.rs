@@ -1,6 +1,8 @@
 //! A failure report as data. The analyses and the harness build it, and only `layout` turns it into text.
 
+mod excerpt;
 mod layout;
+mod legend;
 mod listing;
 mod server_table;
 mod wrap;
@@ -10,6 +12,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::excerpt::Excerpt;
 pub(crate) use self::layout::lines_of;
 pub use self::layout::{Layout, fit_text, in_columns};
 pub use self::listing::{Annotation, Listing, indentation, source_lines};
@@ -54,12 +57,13 @@ pub enum SectionKind {
     Observed,
     Checked,
     Expected,
-    Stack,
     Setup,
-    Warning,
+    Follower,
+    WakeUp,
+    Code,
+    Stack,
     Threads,
     Time,
-    WakeUp,
     Faults,
     Steps,
     Stalled,
@@ -68,6 +72,8 @@ pub enum SectionKind {
     Shards,
     Groups,
     Servers,
+    Output,
+    Warning,
     Note,
     Replay,
     Debug,
@@ -104,6 +110,7 @@ pub enum Row {
     /// Rows of cells, aligned in columns.
     Table(Vec<Vec<String>>),
     Servers(ServerTable),
+    Excerpt(Box<Excerpt>),
 }
 
 /// A fact about a thread or an event.
@@ -184,6 +191,12 @@ impl Report {
         let index =
             self.sections.iter().position(|section| section.kind.is_command()).unwrap_or(self.sections.len());
         self.sections.insert(index, Section::new(kind, text, Vec::new()));
+    }
+
+    /// The excerpts of code, in order.
+    pub fn excerpts(&mut self) -> impl Iterator<Item = &mut Excerpt> {
+        let rows = self.sections.iter_mut().flat_map(|section| &mut section.rows);
+        rows.filter_map(|row| if let Row::Excerpt(excerpt) = row { Some(&mut **excerpt) } else { None })
     }
 
     /// The first section of this kind.
