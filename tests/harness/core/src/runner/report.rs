@@ -13,6 +13,15 @@ use crate::violation::Violation;
 /// The number of a storm's faults that are shown. A longer list of steps follows the events.
 const FEW_FAULTS: usize = 3;
 
+/// The number of a model-based test's steps that are shown: the last ones.
+const STEPS_MAX: usize = 16;
+
+/// The number of warnings that are shown: the last ones.
+const WARNINGS_MAX: usize = 2;
+
+/// The number of lines of a list in the observed behaviour, such as one of blocked threads.
+const LISTED_MAX: usize = 8;
+
 /// The parts of a run that a report shows besides the violation.
 #[derive(Clone, Copy, Default)]
 pub(super) struct RunDetails<'a> {
@@ -100,7 +109,7 @@ pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: R
     }
     report.add(SectionKind::Checked, violation.rule.to_string());
     report.add(SectionKind::Expected, &violation.expected);
-    for warning in details.warnings {
+    for warning in &details.warnings[details.warnings.len().saturating_sub(WARNINGS_MAX)..] {
         report.add(SectionKind::Warning, format!("at {}s, {}", seconds(warning.at), warning.summary()));
     }
     report.sections.extend(details.analysis.iter().flat_map(|analysis| analysis.sections.clone()));
@@ -110,6 +119,7 @@ pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: R
         SectionKind::Faults | SectionKind::Steps if details.faults.len() > FEW_FAULTS => SectionKind::Compare,
         kind => kind,
     });
+    report.add_legends();
     report
 }
 
@@ -118,6 +128,11 @@ pub(super) fn findings(test: &Test, seed: u64, violation: &Violation, details: R
 /// `Violation::seen` is released as text, so only indentation marks such a list.
 fn observed(violation: &Violation, anomalies: &[String]) -> Vec<Row> {
     let (mut lines, is_laid_out) = (Vec::from_iter(violation.seen.lines()), violation.details.is_laid_out);
+    let listed = lines.iter().rev().take_while(|line| line.starts_with(' ') && !is_laid_out).count();
+    let omitted = format!("  and {} more", listed.saturating_sub(LISTED_MAX));
+    if listed > LISTED_MAX {
+        lines.splice(lines.len() + LISTED_MAX - listed.., [omitted.as_str()]);
+    }
     let index = match lines.iter().position(|line| line.starts_with(' ')).filter(|_| !is_laid_out) {
         Some(list) if list > 1 && lines[list - 1].ends_with(':') => list - 1,
         _ => lines.len(),
@@ -136,15 +151,13 @@ fn sentence(line: &str) -> Row {
 
 /// The faults of a storm, or the steps of a model-based test.
 fn faults(faults: &[(usize, String)], is_scripted: bool) -> Option<Section> {
-    let (kind, title, omitted) = match faults.len().saturating_sub(FEW_FAULTS) {
-        _ if is_scripted => (SectionKind::Steps, "taken by the test".into(), 0),
-        0 => (SectionKind::Faults, "injected by the storm".into(), 0),
-        omitted => (
-            SectionKind::Faults,
-            format!("injected by the storm; the last {FEW_FAULTS} of {}", faults.len()),
-            omitted,
-        ),
+    let (kind, title, limit) = match is_scripted {
+        true => (SectionKind::Steps, "taken by the test", STEPS_MAX),
+        false => (SectionKind::Faults, "injected by the storm", FEW_FAULTS),
     };
+    let omitted = faults.len().saturating_sub(limit);
+    let title =
+        if omitted > 0 { format!("{title}; the last {limit} of {}", faults.len()) } else { title.into() };
     let described = faults[omitted..].iter().filter(|(_, fault)| !fault.is_empty());
     let rows =
         Vec::from_iter(described.map(|(number, text)| Row::Step { number: *number, text: text.clone() }));
@@ -176,6 +189,20 @@ mod tests {
         assert_eq!(kinds(0), [Setup, Events, Servers]);
         assert_eq!(kinds(FEW_FAULTS), [Setup, Faults, Events, Servers]);
         assert_eq!(kinds(FEW_FAULTS + 1), [Setup, Events, Faults, Servers]);
+    }
+
+    #[test]
+    fn every_list_has_a_limit() {
+        let steps: Vec<_> = (1..=1_193).map(|number| (number, "a step".to_owned())).collect();
+        let section = faults(&steps, true).unwrap();
+        assert_eq!(
+            (&*section.title, section.rows.len()),
+            ("taken by the test; the last 16 of 1193", STEPS_MAX)
+        );
+        let violation =
+            Violation::new(rule::LEADER_ELECTED, "", format!("deadlock{}", "\n  a thread".repeat(20)));
+        let rows = observed(&violation, &[]);
+        assert_eq!((rows.len(), rows.last()), (LISTED_MAX + 2, Some(&sentence("  and 12 more"))));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labgrading::Test;
-use labrpc::{Config, Recording};
+use labrpc::{Config, Recording, Turn};
 use labtrace::analysis::Symptom;
 use labtrace::variables::Watching;
 use labtrace::{Trace, steps};
@@ -14,6 +14,7 @@ use super::run::{RunSpec, SeedRun, simulate};
 use super::scenario::Scenario;
 use crate::context::Context;
 use crate::variables::{Budget, Inspection};
+use crate::violation::Violation;
 
 /// The spurious wake-ups to try on a run that has timed out.
 pub(super) fn wake_ups(recorded: &SeedRun) -> Vec<(usize, Duration)> {
@@ -28,11 +29,43 @@ pub(super) fn wake_ups(recorded: &SeedRun) -> Vec<(usize, Duration)> {
     }
 }
 
-/// Wakes the threads that wait on a condition variable, which is always legal, and notes if that overcomes the timeout.
-fn with_lost_wake_up(run: RunSpec<'_>, config: Config, recorded: SeedRun) -> SeedRun {
+/// Notes a lost wake-up, if waking one thread that waits on a condition variable, which is always legal, overcomes the timeout.
+///
+/// A wake-up also changes the schedule. It therefore counts only if control runs, which change the schedule at the same time
+/// without waking anything, fail as before.
+fn with_lost_wake_up(run: RunSpec<'_>, config: Config, mut recorded: SeedRun) -> SeedRun {
+    /// The number of threads that are tried alone.
+    const THREADS_MAX: usize = 8;
+    const CONTROL_RUNS: u64 = 2;
     let wake_ups = wake_ups(&recorded);
     let (Err(violation), false) = (recorded.outcome.clone(), wake_ups.is_empty()) else { return recorded };
-    let body = run.scenario.body.clone();
+    let further = |wake_ups: &[(usize, Duration)], turn| {
+        further_run(run, Config { turn, ..config.clone() }, &recorded, wake_ups)
+    };
+    let threads = Vec::from_iter(wake_ups.chunk_by(|one, next| one.0 == next.0));
+    // One run rules out most timeouts.
+    let is_promising = threads.len() == 1 || further(&wake_ups, None).is_some();
+    let mut candidates = threads.into_iter().take(if is_promising { THREADS_MAX } else { 0 });
+    let found = candidates.find_map(|own| Some((further(own, None)?, own[0].1)));
+    let is_not_luck =
+        |at: Duration| (1..=CONTROL_RUNS).all(|way| further(&[], Some(Turn { at, way })).is_none());
+    if let Some((rerun, _)) = found.filter(|&(_, at)| is_not_luck(at))
+        && let Some(trace) = &mut recorded.trace
+    {
+        trace.note_lost_wake_up(&rerun, violation.at);
+    }
+    recorded
+}
+
+/// Repeats a `recorded` failure with these wake-ups, and returns its trace if the test gets further.
+fn further_run(
+    run: RunSpec<'_>,
+    config: Config,
+    recorded: &SeedRun,
+    wake_ups: &[(usize, Duration)],
+) -> Option<Trace> {
+    let (violation, body, wake_ups) =
+        (recorded.outcome.as_ref().err()?, run.scenario.body.clone(), wake_ups.to_vec());
     let body = Arc::new(move |context: &Context| {
         wake_ups.iter().for_each(|&(thread, at)| context.world().wake_spuriously(thread as u32, at));
         body(context);
@@ -42,16 +75,13 @@ fn with_lost_wake_up(run: RunSpec<'_>, config: Config, recorded: SeedRun) -> See
         time_limit_s: run.test.time_limit_s.min(recorded.virtual_time.as_secs() + 5),
         ..run.test.clone()
     };
-    let (rerun, mut recorded) =
-        repeat(RunSpec { scenario, test, ..run }, config, recorded, Inspection::default());
-    let got_further = rerun.outcome.as_ref().err().is_none_or(|other| {
-        other.at > violation.at
-            && (other.rule != violation.rule || test_steps(&rerun) > test_steps(&recorded))
-    });
-    if let (Some(trace), Some(rerun), true) = (&mut recorded.trace, &rerun.trace, got_further) {
-        trace.note_lost_wake_up(rerun, violation.at);
-    }
-    recorded
+    let (rerun, _) =
+        repeat(RunSpec { scenario, test, ..run }, config, recorded.clone(), Inspection::default());
+    let is_further = |other: &Violation| {
+        other.at > violation.at && (other.rule != violation.rule || test_steps(&rerun) > test_steps(recorded))
+    };
+    let got_further = rerun.outcome.as_ref().err().is_none_or(is_further);
+    rerun.trace.filter(|_| got_further)
 }
 
 /// How far the test got: the number of its own events, such as checks and faults.
