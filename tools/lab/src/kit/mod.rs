@@ -6,7 +6,8 @@ pub(crate) mod checksums;
 pub mod identity;
 mod plan;
 pub mod pristine;
-pub(crate) mod sources;
+#[doc(hidden)]
+pub mod sources;
 mod succession;
 pub(crate) mod todos;
 pub mod ungraded;

@@ -19,6 +19,8 @@ pub struct Binaries {
     pub(crate) untraced: Vec<String>,
     /// True if the attribute was not turned on at all.
     pub(crate) is_plain: bool,
+    /// True if no student's code is under test, so that reports may show the staff's.
+    pub(crate) is_staffs: bool,
     /// For each lab, the hash of the files that its binaries must have been built from.
     pub(crate) sources: BTreeMap<String, String>,
     /// The copy of the kit that contains their source.

@@ -21,9 +21,11 @@ use labtrace::report::{Report, SectionKind};
 
 use super::binaries::Binaries;
 use crate::error::Error;
+use crate::kit::sources;
 use crate::os::sandbox::Task;
 use crate::os::{nonce, process_group, worker};
 use crate::run::traces::PackedTrace;
+use crate::students::is_students;
 use crate::terminal::{self, interrupt};
 
 /// The maximum number of output bytes kept per process, so that endless output cannot exhaust memory.
@@ -225,7 +227,7 @@ pub(crate) fn run(
         }
     };
     if let (Outcome::Failed(failure), Some(report)) = (&mut run.outcome, &mut run.report) {
-        complete(report, test, binaries);
+        complete(report, test, binaries, &run.printed);
         failure.report = report.to_string();
     }
     run.printed.extend(errors.lines().map(str::to_owned));
@@ -233,8 +235,17 @@ pub(crate) fn run(
 }
 
 /// Adds to a report what its test process could not know.
-fn complete(report: &mut Report, test: &Test, binaries: &Binaries) {
+fn complete(report: &mut Report, test: &Test, binaries: &Binaries, printed: &[String]) {
+    // A student's report may involve the reference of an earlier lab, whose text must stay out of it.
+    for excerpt in report.excerpts().filter(|excerpt| binaries.is_staffs || is_students(&excerpt.file)) {
+        excerpt.source = sources::matching(&binaries.root, &excerpt.file, excerpt.hash).unwrap_or_default();
+    }
     if report.section(SectionKind::Checked).is_some() {
+        // Only on Linux does the trace include the output.
+        if !printed.is_empty() && report.section(SectionKind::Output).is_none() && !cfg!(target_os = "linux")
+        {
+            report.insert(SectionKind::Output, "of your code is printed by the replay command");
+        }
         binaries.limitations(test).into_iter().for_each(|note| report.insert(SectionKind::Note, note));
     }
 }

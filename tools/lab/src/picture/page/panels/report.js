@@ -14,6 +14,7 @@
  * @property {{text: string, source: ReportSource | null}} [change]
  * @property {{level: string, columns: string[], text: string, source: ReportSource | null}} [detail]
  * @property {string[][]} [table]
+ * @property {{file: string, statement: {start: number}, call: string | null}} [excerpt]
  * @property {{log_title: string | null, rows: ServerRow[]}} [servers]
  *
  * @typedef {object} FailureReport
@@ -52,11 +53,13 @@ function serverCells({ log_title: title, rows }) {
 }
 
 /** @type {(row: ReportRow, rows: ReportRow[]) => HTMLElement} */
-function reportRow({ sentence, preformatted, step, event, change, detail, table, servers }, rows) {
+function reportRow({ sentence, preformatted, step, event, change, detail, table, servers, excerpt }, rows) {
   if (sentence) return reportLine(sentence.indent > 0 ? "continuation" : "top", [], sentence.text);
   if (step) return reportLine("top", [String(step.number)], step.text);
   if (change) return reportLine("nested", [], change.text, change.source);
   if (detail) return reportLine(detail.level, detail.columns, detail.text, detail.source);
+  // The source pane shows the lines.
+  if (excerpt) return reportLine("top", ["-->"], [`${excerpt.file}:${excerpt.statement.start}`, excerpt.call].filter(Boolean).join(", "));
   if (table) return reportTable(table);
   if (servers) return reportTable(serverCells(servers));
   if (!event) return html("pre", {}, preformatted || " ");
