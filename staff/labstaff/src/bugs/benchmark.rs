@@ -1,6 +1,8 @@
 //! Checks the failure reports of the known bugs for flaws, and measures their length and cost.
 
 use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
 
 use lab::Error;
 use lab::build::Binaries;
@@ -10,10 +12,10 @@ use lab::run::runner;
 use lab::terminal::put;
 use labgrading::{SeedRange, Usage};
 use labtrace::TraceFile;
-use labtrace::report::{Row, SectionKind};
+use labtrace::report::{Row, SectionKind, source_lines};
 
 use super::builder::Builder;
-use super::collection::Bug;
+use super::collection::{Bug, design_folder};
 use super::detection::Failure;
 use super::outcome::Measurement;
 use crate::stderr::say;
@@ -37,7 +39,17 @@ impl Measurement {
         else {
             return Ok(Err("  the test passed when it was repeated\n".into()));
         };
-        let report = builder.with_original_paths(grade.failure().map_or("", |failure| &failure.report));
+        let mut sections = grade.report().unwrap_or_default();
+        let mut is_patched = false;
+        for excerpt in sections.excerpts() {
+            // A bundle compiles copies, whose hashes the trace lacks.
+            excerpt.file = builder.with_original_paths(&excerpt.file);
+            let (original, patched) = versions(bug, builder, &excerpt.file)?;
+            excerpt.source = source_lines(&patched);
+            is_patched |=
+                patched_lines(&original, &patched).any(|line| excerpt.shown_lines().contains(&line));
+        }
+        let report = builder.with_original_paths(&sections.to_string());
         let flaw = match grade.trace().map(|trace| trace.open()) {
             _ if grade.class() != Some(caught.class) => Some("its class has changed".into()),
             Some(Ok(trace)) => flaw(&trace).or_else(|| missing_phrase(&report, bug.shows.as_deref()?)),
@@ -53,10 +65,46 @@ impl Measurement {
             id: bug.id.clone(),
             lab: test.lab().into(),
             report,
+            has_excerpt: sections.section(SectionKind::Code).is_some(),
+            is_patched,
             usage: grade.usage(),
             warnings: grade.identified_warnings(),
         }))
     }
+}
+
+/// The text of a file before and after a bug's patch.
+fn versions(bug: &Bug, builder: &Builder<'_>, file: &str) -> Result<(String, String), Error> {
+    let read = |path: PathBuf| fs::read_to_string(path).unwrap_or_default();
+    let patched = builder.overlay.files.iter().find(|(path, _)| path == Path::new(file));
+    let patched = patched.map_or_else(
+        || read(builder.kit.root().join(file)),
+        |(_, text)| String::from_utf8_lossy(text).into(),
+    );
+    // A design's files replace those of the reference.
+    let design = design_folder(builder.kit, &bug.patch)?
+        .filter(|_| builder.overlay.files.iter().any(|(path, _)| path == Path::new(file)));
+    let in_design = design.and_then(|folder| {
+        let name = Path::new(file).file_name()?;
+        let files = labgrading::files_under(&builder.kit.root().join(folder)).ok()?;
+        files
+            .iter()
+            .find(|path| path.file_name() == Some(name))
+            .or(files.iter().find(|path| name == "mod.rs" && path.ends_with("raft.rs")))
+            .cloned()
+    });
+    Ok((read(in_design.unwrap_or_else(|| builder.kit.root().join(file))), patched))
+}
+
+/// The numbers of the lines that a patch has added, and of those on either side of lines that it has removed.
+fn patched_lines(original: &str, patched: &str) -> impl Iterator<Item = usize> + use<> {
+    let patch = diffy::DiffOptions::new().set_context_len(0).create_patch(original, patched);
+    let ranges = patch
+        .hunks()
+        .iter()
+        .map(|hunk| hunk.new_range())
+        .map(|new| if new.is_empty() { new.start()..new.start() + 2 } else { new.range() });
+    Vec::from_iter(ranges.flatten()).into_iter()
 }
 
 /// What is wrong with the report in a trace.
@@ -121,7 +169,8 @@ pub(super) fn publish(kit: &Kit, measurements: &[&Measurement]) -> Result<(), Er
 fn table(measurements: &[&Measurement]) -> String {
     let mut labs: BTreeMap<&str, Vec<&Measurement>> = BTreeMap::new();
     measurements.iter().for_each(|one| labs.entry(&one.lab).or_default().push(one));
-    let mut table = String::from("lab  reports  median lines   most CPU time     most memory\n");
+    let mut table =
+        String::from("lab  reports  excerpt  patched line  median lines   most CPU time     most memory\n");
     for (lab, all) in labs {
         let mut lengths = Vec::from_iter(all.iter().map(|one| one.report.lines().count()));
         lengths.sort_unstable();
@@ -133,7 +182,11 @@ fn table(measurements: &[&Measurement]) -> String {
         let memory =
             memory.map_or("-".into(), |(usage, id)| format!("{} MB ({id})", usage.peak_bytes / 1_000_000));
         let (reports, median) = (all.len(), lengths[all.len() / 2]);
-        table += &format!("{lab:<3}  {reports:>7}  {median:>12}  {time:>14}  {memory:>14}\n");
+        let excerpts = all.iter().filter(|one| one.has_excerpt).count();
+        let patched = all.iter().filter(|one| one.is_patched).count();
+        table += &format!(
+            "{lab:<3}  {reports:>7}  {excerpts:>7}  {patched:>12}  {median:>12}  {time:>14}  {memory:>14}\n"
+        );
     }
     table
 }
@@ -151,6 +204,8 @@ mod tests {
                 id: id.into(),
                 lab: id[1..].into(),
                 report: "line\n".repeat(lines),
+                has_excerpt: lines > 5,
+                is_patched: lines > 20,
                 usage,
                 warnings: Vec::new(),
             }
@@ -163,6 +218,6 @@ mod tests {
         ];
         let table = table(&all.each_ref());
         let rows = table.lines().skip(1).map(|row| Vec::from_iter(row.split_whitespace()).join(" "));
-        assert_eq!(Vec::from_iter(rows), ["2 3 20 7.0 s (A2) 30 MB (C2)", "3 1 5 - -"]);
+        assert_eq!(Vec::from_iter(rows), ["2 3 3 1 20 7.0 s (A2) 30 MB (C2)", "3 1 0 0 5 - -"]);
     }
 }

@@ -4,6 +4,7 @@ use std::io::Write;
 
 use lab::Error;
 use lab::build::{self, Binaries};
+use lab::kit::Kit;
 use labgrading::{Catalog, Test};
 use lablauncher::code::SOLUTION;
 
@@ -14,6 +15,8 @@ use crate::work_tree::{Overlay, WorkTree};
 /// An implementation, and where and how to build it.
 pub(super) struct Builder<'a> {
     pub(super) catalog: &'a Catalog,
+    /// The checkout, without any patch.
+    pub(super) kit: &'a Kit,
     pub(super) tree: &'a WorkTree,
     pub(super) profile: Profile,
     pub(super) overlay: &'a Overlay,

@@ -101,7 +101,8 @@ impl Grader<'_> {
         let profile = self.profile(subject, bundle);
         let id = subject.id();
         let bundle = bundle.map(|bundle| (bundle, id.as_str()));
-        let builder = |replay_suffix| Builder { catalog, tree, profile, overlay, bundle, replay_suffix };
+        let builder =
+            |replay_suffix| Builder { catalog, kit: self.kit, tree, profile, overlay, bundle, replay_suffix };
         match subject {
             Subject::Bug(bug) => {
                 let grade = if self.options.reports_only { Self::report } else { Self::grade_bug };

@@ -33,6 +33,9 @@ pub(super) struct Measurement {
     pub(super) id: String,
     pub(super) lab: String,
     pub(super) report: String,
+    pub(super) has_excerpt: bool,
+    /// True if an excerpt shows a line that the bug has changed.
+    pub(super) is_patched: bool,
     /// The cost of the test, from its first seed to its report.
     pub(super) usage: Option<Usage>,
     pub(super) warnings: Vec<Identified>,

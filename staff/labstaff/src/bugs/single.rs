@@ -140,6 +140,7 @@ pub(crate) fn build_variant<'a>(
     let tree = WorkTree::of(kit, &[])?;
     let builder = Builder {
         catalog,
+        kit,
         tree: &tree,
         profile,
         overlay: &overlay,
