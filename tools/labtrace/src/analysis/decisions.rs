@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::positions::{Position, step_of_update, steps_of};
 use crate::event::EventKind;
 use crate::execution::function_at;
-use crate::steps::{Frame, SiteKind, Step};
+use crate::steps::{Frame, SiteKind, Step, Value};
 use crate::trace::Trace;
 
 /// The steps of one activation.
@@ -22,7 +22,7 @@ pub(super) fn stack_of(frame: &Arc<Frame>) -> impl Iterator<Item = &Arc<Frame>> 
     iter::once(frame).chain(frame.callers().map(|(caller, _)| caller))
 }
 
-fn is_within(step: &Step, frame: &Arc<Frame>) -> bool {
+pub(super) fn is_within(step: &Step, frame: &Arc<Frame>) -> bool {
     stack_of(&step.frame).any(|other| Arc::ptr_eq(other, frame))
 }
 
@@ -111,7 +111,25 @@ impl<'a> Decisions<'a> {
         self.position(deciding.unwrap_or(step))
     }
 
-    /// The last decision in a query that a condition in the function of `step` has called, up to that step.
+    /// The step itself if its function changed anything; otherwise, its call in the nearest function that decides and
+    /// changed something, or else in the outermost one that decides.
+    pub(super) fn with_effect(&self, mut step: usize) -> Position {
+        while !self.writes(&self.steps[step].frame)
+            && let Some(call) = self.calls(step).find(|&call| self.decides(&self.steps[call].frame))
+        {
+            step = call;
+        }
+        self.position(step)
+    }
+
+    /// The outcomes of the parts of a step's condition.
+    fn outcomes(&self, step: usize) -> Vec<&str> {
+        let is_condition = |(site, _): &&Value| self.trace.execution.sites[*site].kind == SiteKind::Condition;
+        self.steps[step].values.iter().filter(is_condition).map(|(_, outcome)| &**outcome).collect()
+    }
+
+    /// The last decision in a query that a condition in the function of `step` has called, up to that step. A query is
+    /// left out if another part of that condition overruled it.
     pub(super) fn last_query(&self, step: usize) -> Option<Position> {
         let frame = &self.steps[step].frame;
         let end = step
@@ -122,7 +140,12 @@ impl<'a> Decisions<'a> {
                 .count();
         let is_asked = |other: usize| {
             let call = self.calls(other).find(|&call| Arc::ptr_eq(&self.steps[call].frame, frame));
-            call.is_some_and(|call| self.is_decision(&self.steps[call]))
+            let is_decisive = |call: usize| match self.outcomes(call)[..] {
+                [] => false,
+                [_] => true,
+                [.., last] => self.outcomes(other).last() == Some(&last),
+            };
+            call.is_some_and(is_decisive)
                 && !self.steps[other].frame.is_closure
                 && self.is_query(&self.steps[other].frame)
         };

@@ -19,6 +19,7 @@ use super::threads::{Obstacle, obstacle, thread_name};
 use crate::describe::seconds;
 use crate::event::{Direction, EventKind};
 use crate::execution::{Activation, Wait, function_at, split};
+use crate::meaning::Subject;
 use crate::memory::Memories;
 use crate::steps::TRIGGERS_MAX;
 use crate::trace::Trace;
@@ -79,13 +80,14 @@ fn direct(
     output: Option<usize>,
     last_reply: Option<usize>,
 ) -> Vec<Evidence> {
-    if let Some(line) = question.line.map(without_column) {
+    let waiting = (question.symptom == Symptom::Timeout).then(|| obstacle(trace, question, nodes)).flatten();
+    let is_blocked = !question.is_panic && matches!(waiting, Some(Obstacle::Blocking(_)));
+    if let Some(line) = question.line.map(without_column).filter(|_| !is_blocked) {
         return vec![named_line(trace, question, line)];
     }
     if let Some(output) = output {
         return wrong_output(trace, question, output);
     }
-    let waiting = (question.symptom == Symptom::Timeout).then(|| obstacle(trace, question, nodes)).flatten();
     let repeated = last_reply.and_then(|reply| handling(trace, reply));
     let handling = repeated.or_else(|| input_handling(trace, question, question.input?, nodes[0]));
     Vec::from_iter(match waiting {
@@ -166,12 +168,16 @@ fn wrong_output(trace: &Trace, question: Question<'_>, index: usize) -> Vec<Evid
         // A service computes its reply when it applies the entry, and an event loop does so for its handlers.
         EventKind::Sent(message) if message.way != Direction::Request => {
             let cause = trace.index_of(origin.cause);
-            [
-                cause
-                    .and_then(|cause| handling(trace, cause))
-                    .or_else(|| step.and_then(|_| produced("replied", step))),
-                write,
-            ]
+            // A helper that changed nothing cannot have affected the reply.
+            let handled = cause.and_then(|cause| handling(trace, cause)).and_then(|handled| {
+                let at = handled.position?;
+                Some(Evidence::at(
+                    trace,
+                    handled.title,
+                    Decisions::of(trace, at.activation).with_effect(at.step),
+                ))
+            });
+            [handled.or_else(|| step.and_then(|_| produced("replied", step))), write]
         }
         EventKind::Sent(_) | EventKind::Saved(_) => {
             let what = event.message().map_or("saved".into(), |message| format!("sent {}", message.kind));
@@ -188,7 +194,11 @@ fn wrong_output(trace: &Trace, question: Question<'_>, index: usize) -> Vec<Evid
         EventKind::Applied { .. } | EventKind::AppliedSnapshot(_) => {
             let is_senders = |one: &Activation| one.thread == origin.sender && one.at <= event.at;
             let position = trace.line_of(index).and_then(|line| step_at(trace, line, is_senders));
-            [write, produced("sent this to its service", position)]
+            // Under other rules, the entry was delivered correctly, but should not have been committed.
+            let is_about_delivery =
+                matches!(question.subjects.first(), Some(Subject::Applied | Subject::Snapshot));
+            let is_shown = is_about_delivery || write.is_none();
+            [write, produced("sent this to its service", position).filter(|_| is_shown)]
         }
         EventKind::Took(_) => [handling(trace, index), write],
         _ => [write, None],

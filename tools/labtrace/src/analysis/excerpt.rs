@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
+use super::decisions::is_within;
 use super::evidence::Evidence;
-use super::positions::{Position, step_of_update, steps_of};
+use super::positions::{Position, includes, step_of_update, steps_of};
 use super::stack::call;
 use crate::execution::{function_at, split};
 use crate::report::{Annotation, Excerpt, Row, Section, SectionKind};
-use crate::steps::{Step, Value};
+use crate::steps::{SiteKind, Step, Value};
 use crate::trace::Trace;
 use crate::variables::summarize;
 
@@ -57,7 +58,7 @@ fn lines_of(trace: &Trace, statement: usize) -> RangeInclusive<usize> {
 fn add_steps(trace: &Trace, position: Position, excerpt: &mut Excerpt) {
     let (execution, steps) = (&trace.execution, steps_of(trace, position.activation));
     let anchor = &steps[position.step];
-    let (pass, end) = last_pass(steps, position.step);
+    let (pass, end) = last_pass(trace, steps, position.step);
     let lines = lines_of(trace, anchor.statement);
     if lines.start() == excerpt.statement.start() {
         excerpt.statement = lines;
@@ -66,7 +67,12 @@ fn add_steps(trace: &Trace, position: Position, excerpt: &mut Excerpt) {
     let annotation =
         |(site, text): &Value| Annotation { site: execution.sites[*site].clone(), text: text.to_string() };
     excerpt.values = pass.iter().flat_map(|&step| &steps[step].values).map(annotation).collect();
-    excerpt.skipped = skipped(trace, steps, anchor);
+    let ran = ran(trace, position);
+    if let Some(last) = last_known(trace, position, &ran) {
+        excerpt.skipped = skipped(trace, &ran, last);
+        let ends = ran.iter().chain([&last]).map(|&known| *lines_of(trace, known).end());
+        excerpt.context = *excerpt.context.start()..=ends.fold(*excerpt.statement.end(), usize::max);
+    }
 
     let mut changes: BTreeMap<usize, Vec<String>> = BTreeMap::new();
     for update in trace.updates.iter().filter(|update| update.activation == Some(position.activation)) {
@@ -94,7 +100,7 @@ fn add_steps(trace: &Trace, position: Position, excerpt: &mut Excerpt) {
 }
 
 /// The steps of the anchor's call, without those of other iterations of a loop, and the index at which they end.
-fn last_pass(steps: &[Step], anchor: usize) -> (Vec<usize>, usize) {
+fn last_pass(trace: &Trace, steps: &[Step], anchor: usize) -> (Vec<usize>, usize) {
     let mut pass: Vec<usize> = Vec::new();
     for (index, step) in
         steps.iter().enumerate().filter(|(_, step)| Arc::ptr_eq(&step.frame, &steps[anchor].frame))
@@ -105,7 +111,13 @@ fn last_pass(steps: &[Step], anchor: usize) -> (Vec<usize>, usize) {
             steps[earlier].statement == step.statement
                 && (new.is_empty() || old.iter().any(|(site, _)| new.iter().any(|(other, _)| other == site)))
         };
-        match pass.iter().position(is_repeated) {
+        let is_enclosed =
+            |statement: usize| trace.execution.statements[step.statement].nested.contains(&statement);
+        let is_later = |&earlier: &usize| {
+            steps[earlier].statement > step.statement && !is_enclosed(steps[earlier].statement)
+        };
+        // Either means that a loop has begun another iteration.
+        match pass.iter().position(|earlier| is_repeated(earlier) || is_later(earlier)) {
             Some(_) if index > anchor => return (pass, index),
             Some(start) => pass.truncate(start),
             None => {}
@@ -115,20 +127,55 @@ fn last_pass(steps: &[Step], anchor: usize) -> (Vec<usize>, usize) {
     (pass, steps.len())
 }
 
-/// The statements of the anchor's function that its activation passed over.
-fn skipped(trace: &Trace, steps: &[Step], anchor: &Step) -> Vec<RangeInclusive<usize>> {
-    let own = steps.iter().filter(|step| step.frame.function == anchor.frame.function);
-    let ran = BTreeSet::from_iter(own.map(|step| step.statement));
-    let (Some(&first), Some(&last)) = (ran.first(), ran.last()) else { return Vec::new() };
-    // Statements are numbered in source order. Those after the last one that ran count only if its condition guards them.
-    let is_guarded = |&statement: &usize| {
-        statement <= last || trace.execution.statements[last].nested.contains(&statement)
+/// The statements that the anchor's call and its closures ran in this activation, including the one in which it began.
+fn ran(trace: &Trace, anchor: Position) -> BTreeSet<usize> {
+    let (execution, steps) = (&trace.execution, steps_of(trace, anchor.activation));
+    let frame = &steps[anchor.step].frame;
+    let is_own = |step: &&Step| step.frame.function == frame.function && is_within(step, frame);
+    let mut ran = BTreeSet::from_iter(steps.iter().filter(is_own).map(|step| step.statement));
+    let calling = steps[0].frame.callers().filter(|(caller, _)| Arc::ptr_eq(caller, frame));
+    ran.extend(calling.map(|&(_, statement)| statement));
+    let wait = execution.activation(Some(anchor.activation)).and_then(|one| {
+        execution.waits.iter().rfind(|wait| wait.thread == one.thread && wait.until == Some(one.at))
+    });
+    if let (Some(line), Some(&first), Some(&last)) =
+        (wait.and_then(|wait| wait.line.as_ref()), ran.first(), ran.last())
+    {
+        let end = last.max(execution.statements[last].nested.end.saturating_sub(1));
+        ran.extend((first..=end).filter(|&statement| includes(trace, statement, line)));
+    }
+    ran
+}
+
+/// The last statement of the anchor's function of which it is known whether it ran. Statements are numbered in source
+/// order. Until a call returns, those after the last one that ran may still run.
+fn last_known(trace: &Trace, anchor: Position, ran: &BTreeSet<usize>) -> Option<usize> {
+    let (execution, steps) = (&trace.execution, steps_of(trace, anchor.activation));
+    let (frame, last) = (&steps[anchor.step].frame, *ran.last()?);
+    let has_panicked = execution.panic.is_some_and(|panic| panic.activation == anchor.activation);
+    let has_returned =
+        !frame.is_closure && !has_panicked && steps[anchor.step..].iter().any(|step| !is_within(step, frame));
+    let is_condition = |(site, _): &Value| execution.sites[*site].kind == SiteKind::Condition;
+    let is_decided = steps
+        .iter()
+        .rfind(|step| step.statement == last)
+        .is_some_and(|step| step.values.iter().any(is_condition));
+    let is_known = |&statement: &usize| match has_returned {
+        true => {
+            function_at(&execution.functions, &execution.statements[statement].line)
+                == Some(&execution.functions[frame.function])
+        }
+        false => is_decided && execution.statements[last].nested.contains(&statement),
     };
+    (last + 1..execution.statements.len()).take_while(is_known).last().or(Some(last))
+}
+
+/// The lines of the statements, from the first that `ran` up to `last`, that were passed over.
+fn skipped(trace: &Trace, ran: &BTreeSet<usize>, last: usize) -> Vec<RangeInclusive<usize>> {
     let shares_line = |lines: &RangeInclusive<usize>| {
         ran.iter().any(|&other| lines_of(trace, other).contains(lines.start()))
     };
-    let passed_over = (first..trace.execution.statements.len())
-        .take_while(is_guarded)
-        .filter(|statement| !ran.contains(statement));
+    let passed_over =
+        (ran.first().copied().unwrap_or(last)..=last).filter(|statement| !ran.contains(statement));
     passed_over.map(|statement| lines_of(trace, statement)).filter(|lines| !shares_line(lines)).collect()
 }

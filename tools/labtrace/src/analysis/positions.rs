@@ -19,9 +19,9 @@ pub(super) fn steps_of(trace: &Trace, activation: usize) -> &[Step] {
     trace.execution.steps.get(&activation).map_or(&[], |steps| &steps.list)
 }
 
-/// True if a step's statement includes the line at `location`.
-fn includes(trace: &Trace, step: &Step, location: &str) -> bool {
-    let statement = &trace.execution.statements[step.statement];
+/// True if a statement includes the line at `location`.
+pub(super) fn includes(trace: &Trace, statement: usize, location: &str) -> bool {
+    let statement = &trace.execution.statements[statement];
     let lines = split(&statement.line).zip(split(location));
     lines.is_some_and(|((file, first), (other, line))| {
         file == other && (first..=statement.end_line).contains(&line)
@@ -45,7 +45,7 @@ pub(crate) fn step_of_event(trace: &Trace, index: usize) -> Option<Position> {
     let (activation, serial) = (trace.origin(index).activation?, trace.sources.get(index)?.serial);
     let at_line = || {
         last_step(trace, activation, serial, |step| {
-            trace.line_of(index).is_some_and(|line| includes(trace, step, line))
+            trace.line_of(index).is_some_and(|line| includes(trace, step.statement, line))
         })
     };
     match &trace.events[index].deed {
@@ -74,7 +74,7 @@ pub(super) fn step_at(
     matches: impl Fn(&Activation) -> bool,
 ) -> Option<Position> {
     let recorded = trace.execution.steps.keys().rev().filter_map(|&id| trace.execution.activation(Some(id)));
-    recorded
-        .filter(|one| matches(one))
-        .find_map(|one| last_step(trace, one.id, usize::MAX, |step| includes(trace, step, location)))
+    recorded.filter(|one| matches(one)).find_map(|one| {
+        last_step(trace, one.id, usize::MAX, |step| includes(trace, step.statement, location))
+    })
 }
