@@ -45,11 +45,16 @@ fn with_lost_wake_up(run: RunSpec<'_>, config: Config, mut recorded: SeedRun) ->
     let threads = Vec::from_iter(wake_ups.chunk_by(|one, next| one.0 == next.0));
     // One run rules out most timeouts.
     let is_promising = threads.len() == 1 || further(&wake_ups, None).is_some();
-    let mut candidates = threads.into_iter().take(if is_promising { THREADS_MAX } else { 0 });
-    let found = candidates.find_map(|own| Some((further(own, None)?, own[0].1)));
     let is_not_luck =
         |at: Duration| (1..=CONTROL_RUNS).all(|way| further(&[], Some(Turn { at, way })).is_none());
-    if let Some((rerun, _)) = found.filter(|&(_, at)| is_not_luck(at))
+    // A later wake-up leaves less room for luck, but also less time for its effect.
+    let prove = |own: &[(usize, Duration)]| {
+        let mut reruns =
+            (0..own.len()).map_while(|first| Some((further(&own[first..], None)?, own[first].1)));
+        reruns.find(|&(_, at)| is_not_luck(at))
+    };
+    if let Some((rerun, _)) =
+        threads.into_iter().take(if is_promising { THREADS_MAX } else { 0 }).find_map(prove)
         && let Some(trace) = &mut recorded.trace
     {
         trace.note_lost_wake_up(&rerun, violation.at);
