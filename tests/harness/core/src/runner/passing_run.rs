@@ -57,8 +57,9 @@ impl PassingRun {
     }
 
     pub(super) fn section(&self) -> Section {
+        let digits = self.events.iter().map(|line| seconds(line.at).len()).max().unwrap_or(0);
         let row = |(label, line): (&str, &Line)| {
-            vec![label.into(), seconds(line.at), line.who.clone(), line.what.clone()]
+            vec![label.into(), format!("{:>digits$}", seconds(line.at)), line.who.clone(), line.what.clone()]
         };
         let table = Row::Table(PassingRun::LABELS.into_iter().zip(&self.events).map(row).collect());
         let title = format!("with a passing run that is identical up to {}", seconds(self.from));
