@@ -14,9 +14,9 @@ use crate::violation::{Details, Violation, blocking_line};
 pub(super) fn not_started(violation: &Violation, panics: &[ThreadPanic]) -> Option<Violation> {
     let todos = || panics.iter().filter(|panic| panic.failure.cause.unwritten().is_some());
     let reason = if violation.rule == rule::NO_PANIC {
-        // One of the server's own threads died at a `todo!`. Threads waiting for its reply then panic.
+        // A `todo!` makes another thread panic only if that one was waiting for it, on a channel or in `join`.
         let own = todos().find(|todo| matches!(todo.thread.role, ThreadRole::Unnamed(_)));
-        own.or_else(|| todos().next().filter(|_| names_broken_channel(&violation.seen)))
+        own.or_else(|| todos().next()).filter(|_| names_dead_thread(&violation.seen))
     } else {
         let handler = todos().find(|todo| matches!(todo.thread.role, ThreadRole::Handler(_)));
         handler.or_else(|| todos().next()).filter(|_| violation.rule.is_about_timeout())
@@ -24,10 +24,10 @@ pub(super) fn not_started(violation: &Violation, panics: &[ThreadPanic]) -> Opti
     reason.map(|todo| violation_of(&todo.failure, Some(todo.thread.node)))
 }
 
-/// True if a panic message shows that the other end of a channel was dropped. `unwrap` keeps only the text of
-/// an error.
-fn names_broken_channel(message: &str) -> bool {
-    ["RecvError", "SendError", "Disconnected"].iter().any(|error| message.contains(error))
+/// True if a panic message shows that the other end of a channel was dropped, or that a joined thread has panicked.
+/// `unwrap` keeps only the text of an error.
+fn names_dead_thread(message: &str) -> bool {
+    ["RecvError", "SendError", "Disconnected", "Any { .. }"].iter().any(|error| message.contains(error))
 }
 
 /// The violation for a failure that the simulator itself reports. `node` is that of the failed thread, if any.
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_thread_that_is_not_written_explains_why_others_panic() {
+    fn a_thread_that_is_not_written_explains_only_the_panics_of_those_that_wait_for_it() {
         fn unwritten() {
             // Unlike `panic!`, this bypasses the process-wide hook that `kit_panics` tests.
             std::panic::resume_unwind(Box::new("not yet implemented: 2A: the loop"))
@@ -187,7 +187,9 @@ mod tests {
         let expected = Some("2A: the loop".to_owned());
         let (own, named) = (panics_of(|| drop(thread::spawn(unwritten))), panics_of(unwritten));
         assert_eq!(server_of(own[0].thread.node), 0);
-        assert_eq!(told("index out of bounds", &own), expected);
+        assert_eq!(told("it answers: RecvError", &own), expected);
+        assert_eq!(told("called `Result::unwrap()` on an `Err` value: Any { .. }", &own), expected);
+        assert_eq!(told("called `Option::unwrap()` on a `None` value", &own), None);
         assert_eq!(told("it answers: RecvError", &named), expected);
         assert_eq!(told("index out of bounds", &named), None);
         assert_eq!(told("it answers: RecvError", &[]), None);
