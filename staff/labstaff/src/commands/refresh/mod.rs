@@ -95,10 +95,11 @@ pub(super) fn run(
     let mut translation = Translation::read(catalog, kit)?;
     for file in chapters.iter().filter(|file| is_meant(&name_of(file))) {
         let text = fs::read_to_string(file).map_err(|error| Error::file("read", file, &error))?;
+        let given = regions::without_texts(&text);
         let fresh = regions::rewritten(&name_of(file), &text, |what| {
             stop_if_asked()?;
             let is_left = arguments.quick && what.starts_with(OUTPUT);
-            if is_left { Ok(None) } else { sources.text(what).map(Some) }
+            if is_left { Ok(None) } else { sources.text(what, &given).map(Some) }
         })?;
         if fresh != text {
             disk::write(file, &fresh)?;

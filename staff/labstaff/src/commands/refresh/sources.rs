@@ -27,6 +27,9 @@ const REFERENCE: &str = "staff/solutions";
 /// The name of the source for command output.
 pub(super) const OUTPUT: &str = "output";
 
+/// Follows the work in a marker whose output may contain source text.
+const WITH_SOURCE: &str = " with source";
+
 /// Everything that a chapter can show.
 pub(super) struct Sources<'a> {
     catalog: &'a Catalog,
@@ -58,7 +61,8 @@ impl<'a> Sources<'a> {
     /// | `hints rules` | the hints for all checkpoints |
     /// | `output WORK: COMMAND; COMMAND` | the output of the last command, run by a student with this work |
     /// | `output WORK, at TEXT: COMMAND` | that output, from the line that starts with this text to the end of its block |
-    pub(super) fn text(&mut self, what: &str) -> Result<String, Error> {
+    /// | `output WORK with source...` | the same with excerpts, whose lines must be among those `given` in the chapter |
+    pub(super) fn text(&mut self, what: &str, given: &str) -> Result<String, Error> {
         let unknown = || Error::Kit(format!("nothing in the kit is called '{what}'"));
         let (source, rest) = what.split_once(' ').ok_or_else(unknown)?;
         match source {
@@ -86,7 +90,7 @@ impl<'a> Sources<'a> {
                 recordings::moment(self.kit, run, node, text)?.ok_or_else(unknown)
             }
             "hints" => Ok(self.hints.text(rest)),
-            OUTPUT => self.output(rest)?.ok_or_else(unknown),
+            OUTPUT => self.output(rest, given)?.ok_or_else(unknown),
             _ => Err(unknown()),
         }
     }
@@ -120,9 +124,11 @@ impl<'a> Sources<'a> {
     }
 
     /// Runs the commands in `WORK: COMMAND; COMMAND`. `None` if `asked` is not in that form.
-    fn output(&mut self, asked: &str) -> Result<Option<String>, Error> {
+    fn output(&mut self, asked: &str, given: &str) -> Result<Option<String>, Error> {
         let Some((work, commands)) = asked.split_once(": ") else { return Ok(None) };
         let (work, at) = work.split_once(", at ").unwrap_or((work, ""));
+        self.student.shows_source = work.ends_with(WITH_SOURCE);
+        let work = work.trim_end_matches(WITH_SOURCE);
         self.student.forget()?;
         let mut shown = None;
         for command in commands.split("; ") {
@@ -130,10 +136,27 @@ impl<'a> Sources<'a> {
             let arguments: Vec<&str> = arguments.split_whitespace().collect();
             let output = self.student.cargo(work, &arguments)?;
             let part = if at.is_empty() { output.trim_end().into() } else { part_at(&output, at) };
+            if let Some(line) =
+                revealed(&part, self.student.code(), given).filter(|_| self.student.shows_source)
+            {
+                return Err(Error::Kit(format!(
+                    "the output of `{command}` reveals a line of {work} that the chapter does not give: {line}"
+                )));
+            }
             shown = Some(format!("```console\n$ {command}\n{part}\n```"));
         }
         Ok(shown)
     }
+}
+
+/// A statement of `code` that is in `output`, but not in `given`. Its beginning suffices, because long lines are wrapped.
+fn revealed<'a>(output: &str, code: &'a str, given: &str) -> Option<&'a str> {
+    let mut statements =
+        code.lines().map(str::trim).filter(|line| line.ends_with([';', '{']) && line.len() > 10);
+    statements.find(|line| {
+        let beginning = line.get(..40).unwrap_or(line);
+        output.contains(beginning) && !given.contains(beginning)
+    })
 }
 
 /// The part of an output from the line that begins with `start` to the next empty line or, if that line is
@@ -221,6 +244,17 @@ mod tests {
         assert_eq!(item_in(text, "fn say").as_deref(), Some(expected));
         assert_eq!(item_in(text, "fn c").as_deref(), Some("fn c();\n"));
         assert_eq!(item_in(text, "fn d"), None);
+    }
+
+    #[test]
+    fn an_output_may_show_only_the_code_that_its_chapter_gives() {
+        let code = "fn vote() {\n    let is_free = voted_for.is_none();\n    voted_for = Some(id);\n}\n";
+        let output = " 2 | let is_free = voted_for.is_none();\n 3 | voted_for = Some(id);\n";
+        assert_eq!(revealed(output, code, code), None);
+        assert_eq!(
+            revealed(output, code, "let is_free = voted_for.is_none();"),
+            Some("voted_for = Some(id);")
+        );
     }
 
     #[test]

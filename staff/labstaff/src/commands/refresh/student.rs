@@ -8,6 +8,7 @@ use std::process::{Command, Output};
 
 use lab::Error;
 use lab::build::scenario::{self, Subject};
+use lab::kit::sources::HIDE_SOURCE;
 use lab::kit::{Code, Kit};
 use lab::run::scenario::Runner;
 use lab::students::{labs, up_to_lab};
@@ -34,11 +35,15 @@ pub(super) struct Student<'a> {
     /// Created on first use, because a chapter may contain no outputs at all.
     tree: Option<WorkTree>,
     work: String,
+    /// The text of the student's files, unless they are the skeleton.
+    code: String,
+    /// Whether commands may print source text. It is the reference's, which the book must not reveal.
+    pub(super) shows_source: bool,
 }
 
 impl<'a> Student<'a> {
     pub(super) fn new(catalog: &'a Catalog, kit: &'a Kit) -> Student<'a> {
-        Student { catalog, kit, tree: None, work: String::new() }
+        Student { catalog, kit, tree: None, work: String::new(), code: String::new(), shows_source: false }
     }
 
     /// Runs `cargo ARGUMENTS` with `work` in the student's files: `skeleton`, `complete`, a step such as
@@ -66,6 +71,7 @@ impl<'a> Student<'a> {
             }
         };
         command.env("NO_COLOR", "1").env("COLUMNS", COLUMNS);
+        command.envs((!self.shows_source).then_some((HIDE_SOURCE, "1")));
         let said = |output: &Output| String::from_utf8_lossy(&output.stderr).into_owned();
         match command.output() {
             Ok(output) if matches!(output.status.code(), Some(0 | 1)) => {
@@ -79,6 +85,11 @@ impl<'a> Student<'a> {
             ))),
             Err(error) => Err(Error::Kit(format!("cannot run cargo: {error}"))),
         }
+    }
+
+    /// The text of the files with which the last command ran.
+    pub(super) fn code(&self) -> &str {
+        &self.code
     }
 
     /// Builds the scenario runner with `work` in the student's files. It is valid until the next build.
@@ -118,6 +129,7 @@ impl<'a> Student<'a> {
         };
         self.tree()?.lay_over(&overlay)?;
         self.work = work.into();
+        self.code = overlay.files.iter().map(|(_, content)| String::from_utf8_lossy(content)).collect();
         Ok(())
     }
 
