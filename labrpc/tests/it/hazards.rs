@@ -42,6 +42,7 @@ fn child() {
         "std_lock" => std_lock,
         "parking_lot_lock" => parking_lot_lock,
         "socket" => silent_socket,
+        "std_timeout" => std_timeout,
         "overflow" => || assert_ne!(depth(black_box(0)), 1),
         other => panic!("there is no hazard called {other}"),
     };
@@ -91,6 +92,13 @@ fn silent_socket() {
     }
 }
 
+/// A wait that ends often enough for the thread to use CPU time.
+fn std_timeout() {
+    thread::sleep(ms(5));
+    let (_sender, receiver) = std::sync::mpsc::channel::<u8>();
+    while receiver.recv_timeout(Duration::from_millis(100)).is_err() {}
+}
+
 fn depth(n: u64) -> u64 {
     let frame = black_box([n; 32]);
     if n == u64::MAX { frame[0] } else { depth(n + 1) + black_box(frame)[31] }
@@ -123,6 +131,15 @@ fn a_loop_that_waits_in_real_time_is_reported() {
     let text = last_words("socket");
     let words = "thread 'ticker' is blocked by something outside the simulation, at it/hazards.rs:";
     assert!(text.contains(words), "{text}");
+}
+
+#[test]
+fn a_std_channel_with_a_timeout_is_no_endless_loop() {
+    let text = last_words("std_timeout");
+    assert!(
+        text.contains("is blocked by something outside the simulation") && !text.contains("endless"),
+        "{text}"
+    );
 }
 
 #[test]

@@ -31,7 +31,7 @@ impl Measurement {
         binaries: &Binaries,
         caught: &Failure,
     ) -> Result<Result<Measurement, String>, Error> {
-        let chosen = bug.shows.as_ref().and(bug.report.as_ref());
+        let chosen = bug.shows.as_ref().or(bug.omits.as_ref()).and(bug.report.as_ref());
         let id = chosen.unwrap_or(&caught.test);
         let test = builder.catalog.test(id).ok_or_else(|| builder.catalog.unknown(id))?;
         let seeds = SeedRange { first: 1, last: if chosen.is_some() { bug.seeds } else { caught.seeds } };
@@ -52,7 +52,9 @@ impl Measurement {
         let report = builder.with_original_paths(&sections.to_string());
         let flaw = match grade.trace().map(|trace| trace.open()) {
             _ if grade.class() != Some(caught.class) => Some("its class has changed".into()),
-            Some(Ok(trace)) => flaw(&trace).or_else(|| missing_phrase(&report, bug.shows.as_deref()?)),
+            Some(Ok(trace)) => {
+                flaw(&trace).or_else(|| wrong_phrase(&report, bug.shows.as_deref(), bug.omits.as_deref()))
+            }
             // Running out of memory ends the process before anything is recorded.
             None if bug.violates.iter().any(|rule| rule == "MEMORY_IS_BOUNDED") => None,
             // The verdict survives a fault in the code that explains it, but the trace does not.
@@ -143,13 +145,19 @@ fn has_equal_sides(change: &str) -> bool {
         .is_some_and(|rest| rest.is_empty() || rest.starts_with(", "))
 }
 
-/// The first phrase of a `shows` header that the text of a report lacks.
-fn missing_phrase(report: &str, shows: &str) -> Option<String> {
+/// The first phrase of a `shows` header that the text of a report lacks, or of an `omits` header that it contains.
+fn wrong_phrase(report: &str, shows: Option<&str>, omits: Option<&str>) -> Option<String> {
     let text = Vec::from_iter(report.split_whitespace()).join(" ");
-    let rest = shows
-        .split(" | ")
-        .try_fold(text.as_str(), |rest, phrase| Ok(rest.split_once(phrase).ok_or(phrase)?.1));
-    rest.err().map(|phrase: &str| format!("it lacks: {phrase}"))
+    let [mut required, mut forbidden] =
+        [shows, omits].map(|header| header.into_iter().flat_map(|list| list.split(" | ")));
+    match required
+        .try_fold(text.as_str(), |rest, phrase| Ok::<_, &str>(rest.split_once(phrase).ok_or(phrase)?.1))
+    {
+        Ok(_) => {
+            forbidden.find(|phrase| text.contains(phrase)).map(|phrase| format!("it contains: {phrase}"))
+        }
+        Err(phrase) => Some(format!("it lacks: {phrase}")),
+    }
 }
 
 /// Prints each lab's figures, and saves the reports.

@@ -9,6 +9,7 @@
 //! - `warns` (optional): the IDs of rules that it may be warned of, although their owners pass.
 //! - `report` (optional): the test whose report goes into `REPORTS.md`.
 //! - `shows` (optional): phrases that this report must contain, in order and separated by ` | `.
+//! - `omits` (optional): phrases that it must not contain, also separated by ` | `.
 //! - `on` (optional): the design to patch instead of the reference: a folder among the variants or next to the patch.
 //!   If the patch has no changes, the design itself is the bug.
 
@@ -40,6 +41,7 @@ pub(super) struct Bug {
     pub(super) violates: Vec<String>,
     pub(super) report: Option<String>,
     pub(super) shows: Option<String>,
+    pub(super) omits: Option<String>,
     pub(super) patch: Patch,
 }
 
@@ -70,6 +72,7 @@ impl Bug {
             violates: violates.into_iter().map(rule_id).collect(),
             report,
             shows: field("shows").ok(),
+            omits: field("omits").ok(),
             patch,
         })
     }
