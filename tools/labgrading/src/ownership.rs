@@ -8,7 +8,7 @@ use crate::Lab;
 pub enum Owner {
     /// A module that students write, according to the catalogue.
     Student,
-    /// Other code under test, such as the reference solution, a variant, a known bug or an experiment.
+    /// Other code under test, such as the staff's solution, a variant, a known bug or an experiment.
     Staff,
     /// A test, or a library that panics on invalid arguments: std, labrpc's facade, or a lab's contract.
     Provided,

@@ -6,7 +6,7 @@ use std::{env, fs};
 use labgrading::text_hash;
 use labtrace::report::source_lines;
 
-/// If this variable is set, no command shows source text. The book's outputs are made from the reference that way.
+/// If this variable is set, no command shows source text. This keeps solutions out of the book's outputs.
 pub const HIDE_SOURCE: &str = "LAB_HIDE_SOURCE";
 
 /// The lines of a source file in the kit at `root`, if they are those that ran.
