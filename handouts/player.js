@@ -22,9 +22,8 @@ class Figure {
     this.times = (placeholder.dataset.times ?? "").split(" ").map((time) => Math.round(Number(time) * 1e6));
     this.captions = [...placeholder.querySelectorAll("li")];
     this.player = new Player(new Run(outcome.trace, outcome), () => this.draw());
-    const hasLogs = this.player.run.changes.logs.length > 0;
     placeholder.replaceChildren(html("figure", { class: "raft" },
-      html("div", { class: "scene" }, this.ring.element, hasLogs ? this.logs.element : ""),
+      html("div", { class: "scene" }, this.ring.element, this.player.run.hasLogs ? this.logs.element : ""),
       html("figcaption", {}, this.transport, html("ol", { "aria-live": "polite" }, ...this.captions))));
     placeholder.addEventListener("keydown", (event) => this.press(event));
     this.go(0);

@@ -95,7 +95,8 @@ class Logs {
     const { index, term, command, status, isCovered } = entry;
     const title = [command, isCovered ? words.inSnapshot : `${words.term} ${term || words.unknown}`, words[status]].filter(Boolean).join(", ");
     const attributes = { class: `entry ${status}`, "--term": termColour(term), title };
-    const parts = [html("b", {}, isCovered ? "s" : String(term || words.unknown)), html("span", {}, command)];
+    const label = isCovered ? "s" : String(term || words.unknown);
+    const parts = [html("b", { "--digits": label.length }, label), html("span", {}, command)];
     if (!this.follow) return html("div", { ...attributes, role: "img" }, ...parts);
     return html("button", { ...attributes, type: "button", click: () => this.follow?.(index) }, ...parts);
   }

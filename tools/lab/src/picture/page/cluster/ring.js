@@ -179,7 +179,7 @@ class Ring {
       svg("circle", { class: "disc", r: SERVER_RADIUS }),
       status === "leader" ? svg("path", { class: "crown", d: "M-12-35l-3-17 9 7 6-11 6 11 9-7-3 17z" }) : "",
       svg("text", { class: "name", y: -9 }, name),
-      svg("text", { y: 11 }, `${words.term} ${term}`),
+      svg("text", { class: term > 999 ? "long-term" : "", y: 11 }, `${words.term} ${term}`),
       svg("rect", { x: -38, y: 26, width: 76, height: 20, rx: 10 }),
       svg("text", { class: "role", y: 36 }, words[status]),
       ...votes.map((isGranted, voter) =>

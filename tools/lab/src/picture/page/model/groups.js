@@ -43,9 +43,9 @@ class ShardStory {
     this.operations = new Set(operations);
     const called = run.file.operations.filter((one) => this.operations.has(one.number)).map((one) => one.called);
     const events = [...messages, ...called, ...(run.verdict?.told ?? []).map(([event]) => event)];
-    /** The nodes involved, and the last event. */
+    /** The nodes involved, and the last event other than printed output. */
     this.cast = new Set(events.flatMap((event) => [run.node[event], run.other[event]]));
-    this.last = Math.max(...events, 0);
+    this.last = Math.max(...events.filter((event) => run.kind[event] !== KIND.NOTE), 0);
     const ended = new Set(run.ends.map((end) => run.sending[end]));
     /** Messages still in flight when the run ended, such as one that violated a rule. */
     this.unfinished = messages.filter((sent) => !ended.has(sent));

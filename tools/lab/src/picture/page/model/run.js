@@ -106,6 +106,11 @@ class Run {
     /** For each event, the index of its first change plus one; 0 if it has none. */
     this.firstChange = new Uint32Array(this.length);
     this.readChanges(file.changes);
+    /** True if a server ever has a log entry or a snapshot. */
+    this.hasLogs = file.changes.logs.some((change) => change.includes(" ")) ||
+      this.changes.what.some((what, number) => (what === WHAT.COVERED || what === WHAT.APPLIED) && this.changes.value[number] > 0);
+    /** @type {number | null} */
+    this.violation = this.findViolation();
     /** @type {Variables} */
     this.variables = new Variables(file);
     /** @type {Cluster} */
@@ -367,10 +372,13 @@ class Run {
     return { time: this.at[event], event, writes: this.variables.countBy(this.at[event], event) };
   }
 
-  /** The event that violated a rule, or else the last one before the failure; null if there is none. */
-  get violation() {
+  /** The event that violated a rule, or else the last one before the failure. Printed output does not count. */
+  findViolation() {
     if (!this.verdict || this.length === 0) return null;
-    return this.verdict.chain.at(-1) ?? this.proof.at(-1)?.returned ?? Math.max(this.lastBefore(this.verdict.at_us), 0);
+    const culprit = this.verdict.chain.at(-1);
+    const last = culprit ?? this.proof.at(-1)?.returned ?? Math.max(this.lastBefore(this.verdict.at_us), 0);
+    const event = this.kind.findLastIndex((kind, one) => one <= last && kind !== KIND.NOTE && (culprit === undefined || this.node[one] === this.node[culprit]));
+    return event < 0 ? null : event;
   }
 }
 
