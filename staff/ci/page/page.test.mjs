@@ -19,6 +19,16 @@ const MOVE = "V03-4b-under_load";
 /** Most tests concern the diagram. */
 const open = (browser, file, options) => openPage(browser, file, { hash: "#view=diagram", ...options });
 
+/** Opens a page that has another trace in place of its own. */
+function openTrace(trace, options) {
+  const file = `${folder}edited.htm`;
+  const packed = gzipSync(JSON.stringify(trace)).toString("base64");
+  writeFileSync(file, readFileSync(`${folder}passed/lock-herd.html`, "utf8").replace(/(?<=id="trace">)[^<]*/, packed));
+  return openPage(browser, file, options);
+}
+
+const readTrace = (path) => JSON.parse(gunzipSync(readFileSync(path)));
+
 let browser;
 before(async () => { browser = await launch(); });
 after(() => browser.close());
@@ -66,6 +76,67 @@ test("a page has the location of a write, but no source text", async () => {
   const { tab } = await openPage(browser, named("P02-2c-votes_survive"));
   await tab.getByTitle("current_term").first().click();
   assert.match(await tab.innerText("#source"), /\.rs:\d+[^]*contains no source code/);
+  await tab.context().close();
+});
+
+test("the log grid appears only in a run that has log entries", async () => {
+  for (const [path, hasLogs] of [["staff/released/executed-lines.trace", false], ["staff/released/variables.trace", true]]) {
+    const { tab } = await openTrace(readTrace(path));
+    assert.equal(await tab.isVisible("#logs"), hasLogs, path);
+    await tab.context().close();
+  }
+});
+
+test("logs that were not watched are marked as inferred", async () => {
+  const { variables, ...trace } = readTrace("staff/released/variables.trace");
+  assert.ok(variables);
+  const { tab } = await openTrace(trace);
+  assert.equal(await tab.innerText("#logsInferred"), "Inferred from messages and saves");
+  await tab.context().close();
+});
+
+test("terms of four and five digits fit their log cells", async () => {
+  for (const term of [1152, 88888]) {
+    const trace = readTrace("handouts/runs/old-entry-counted.trace");
+    trace.changes.logs = trace.changes.logs.map((change) => change.replace(/ \d+/g, ` ${term}`));
+    const { tab } = await openTrace(trace);
+    const overflows = await tab.locator("#logs .entry b", { hasText: String(term) }).evaluateAll((all) => all.map((label) => {
+      const text = document.createRange();
+      text.selectNodeContents(label);
+      return text.getBoundingClientRect().width - label.parentElement.clientWidth;
+    }));
+    assert.ok(overflows.length > 0 && overflows.every((pixels) => pixels <= 0), `${term}: ${overflows}`);
+    await tab.context().close();
+  }
+});
+
+test("printed output is never selected in place of the failure", async () => {
+  const NOTE = 18;
+  for (const endsChain of [true, false]) {
+    const trace = readTrace("staff/released/executed-lines.trace");
+    const { events, verdict } = trace;
+    const [violation, printed] = [verdict.chain.at(-1), events.at.length];
+    assert.equal(violation, printed - 1);
+    const note = { at: 0, node: events.node[violation], kind: NOTE, other: 0, name: 0, text: 1, link: 0, cause: 0, first: 0, count: 0 };
+    for (const [column, value] of Object.entries(note)) events[column].push(value);
+    trace.texts.push("got a vote");
+    verdict.chain = endsChain ? [printed] : [];
+    const { tab } = await openTrace(trace);
+    assert.deepEqual(await tab.evaluate(() => [page.view.event, page.run.textOf(page.run.length - 1)]), [violation, "got a vote"]);
+    await tab.context().close();
+  }
+});
+
+test("a trace without values still steps through its statements", async () => {
+  const { tab, noise } = await openTrace(readTrace("staff/released/executed-lines.trace"));
+  assert.ok(await tab.isHidden("#source"));
+  await tab.getByRole("button", { name: "voted_for", exact: true }).click();
+  assert.equal(await tab.innerText("#source .location"), "labraft/src/raft/election.rs:97");
+  assert.match(await tab.innerText("#source"), /only the statements/);
+  await tab.keyboard.press(",");
+  assert.notEqual(await tab.innerText("#source .location"), "labraft/src/raft/election.rs:97");
+  await tab.keyboard.press(".");
+  assert.deepEqual([await tab.innerText("#source .location"), await tab.isVisible("#stack"), noise], ["labraft/src/raft/election.rs:97", false, []]);
   await tab.context().close();
 });
 
@@ -341,10 +412,8 @@ test("strings from a student's code are rendered as plain text", async () => {
   file.run.test = evil;
   Object.assign(file.verdict, { summary: evil, report: evil, rule: evil });
   file.report = JSON.parse(JSON.stringify(file.report), (key, value) => (["text", "title", "what", "test"].includes(key) ? evil : value));
-  const changed = gzipSync(JSON.stringify(file)).toString("base64");
-  const evilFile = `${folder}evil.htm`;
-  writeFileSync(evilFile, page.replace(packed, () => changed));
-  const { tab, noise } = await open(browser, evilFile);
+  file.steps.texts = file.steps.texts.map(() => evil);
+  const { tab, noise } = await openTrace(file, { hash: "#view=diagram" });
   await tab.evaluate(() => page.choose(5));
   await settled(tab);
   assert.deepEqual(noise, []);

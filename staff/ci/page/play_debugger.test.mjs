@@ -29,12 +29,12 @@ test("one click leads from a failed storm to the statement that advanced the com
   assert.ok(Number(await value("commit_index").innerText()) < Number(commit));
 });
 
-test("the path steps backwards across calls, and forwards again", async () => {
+test("the code of a write steps backwards across calls, and forwards again", async () => {
   await play(STORM);
   await value("commit_index").click();
-  await click("Previous statement");
+  await click("Step back over");
   assert.match(await tab.innerText("#source mark"), /if by_majority > self\.commit_index/);
-  assert.match((await tab.locator("#source [data-ran]").allInnerTexts()).join(), /self\.commit_index = by_majority/);
+  assert.match(await tab.innerText("#source mark samp"), /^\d+ > \d+ → true$/);
   await press(".");
   assert.match(await tab.innerText("#source mark"), /self\.commit_index = by_majority/);
   await stepUntil(async () => (await tab.innerText("#source .origin b")) === "note_match", () => press(","));
@@ -52,7 +52,7 @@ test("source is shown only if it is the version that ran", async () => {
   spawnSync(LAB, ["trace", ...STORM, "--save", file]);
   await play([file, "--solution"]);
   await value("commit_index").click();
-  assert.equal(await tab.locator("#source mark").count(), 0);
+  assert.doesNotMatch(await tab.innerText("#source"), /self\.commit_index/);
   assert.match(await tab.innerText("#source"), /advance_commit_index[^]*is not the one that ran/);
 });
 
@@ -64,7 +64,7 @@ test("switching views keeps the moment and the selection", async () => {
   await click("Diagram");
   assert.deepEqual(await state(), before);
   assert.ok(await tab.evaluate("page.diagram.lanes.from <= page.player.time && page.player.time <= page.diagram.lanes.to"));
-  await tab.click("#lanes", { position: { x: 500, y: 60 } });
+  await tab.click("#lanes", { position: { x: 200, y: 60 } });
   const moved = await Promise.all([tab.innerText("#clock"), tab.innerText("#nodes [aria-pressed=true]")]);
   assert.notEqual(moved[0], before[0]);
   await click("Cluster");
@@ -73,7 +73,6 @@ test("switching views keeps the moment and the selection", async () => {
 
 test("a released trace opens at its failure, with its values marked as inferred", async () => {
   await play(["staff/released/run.lab"]);
-  assert.ok(await tab.isVisible("#logsInferred"));
   assert.match(await tab.innerText("#inferred"), /^Inferred[^]*#\[derive\(Debug\)\].*Mutex::watched\(state\)/);
 });
 
@@ -102,6 +101,6 @@ test("saving reruns a test's seed, and markup in the source stays text", async (
   await tab.locator("#verdict", { hasText: "liveness" }).waitFor({ timeout: 300_000 });
   assert.equal(await tab.innerText("#title"), "2a::initial_election, seed 18446744073709551615");
   await value("commit_index").click();
-  assert.ok((await tab.innerText("#source mark")).endsWith(`= 7; // ${markup}`));
+  assert.ok((await tab.innerText("#source mark code")).endsWith(`= 7; // ${markup}`));
   assert.equal(await tab.locator("img").count(), 0);
 });

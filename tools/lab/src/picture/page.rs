@@ -26,12 +26,14 @@ const FILES: &[(&str, &str)] = files![
     "page.html",
     "cluster/cluster.css",
     "style.css",
+    "panels/source.css",
     "dom.js",
     "words.js",
     "model/file.js",
     "model/run.js",
     "model/variables.js",
     "model/execution.js",
+    "model/steps.js",
     "model/cluster.js",
     "model/network.js",
     "model/clients.js",
@@ -47,6 +49,8 @@ const FILES: &[(&str, &str)] = files![
     "diagram/diagram.js",
     "panels/timeline.js",
     "panels/inspector.js",
+    "panels/listing.js",
+    "panels/stack.js",
     "panels/source.js",
     "panels/details.js",
     "panels/events.js",
@@ -128,7 +132,7 @@ mod tests {
         assert!(page.contains("connect-src 'none'"));
         // A namespace is only a name.
         let page = page.replace("http://www.w3.org/2000/svg", "");
-        assert!(page.len() < 240_000, "the page takes {} bytes without a trace", page.len());
+        assert!(page.len() < 280_000, "the page takes {} bytes without a trace", page.len());
         for outside in ["http://", "https://", "src=", "@import", "url(", "fetch(", "innerHTML"] {
             assert!(!page.contains(outside), "{outside}");
         }

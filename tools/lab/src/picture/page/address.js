@@ -16,9 +16,14 @@ function readAddress(page) {
   // Links from earlier releases have a range, but do not name the view.
   const mode = asked.get("view") ?? (from === null ? page.mode : "diagram");
   if (mode !== page.mode) page.switchTo(mode === "cluster" ? mode : "diagram");
+  const code = asked.get("code");
+  if (event !== null || time >= 0) page.source.close();
   if (event !== null) page.choose(event);
   if (time >= 0 && event === null) page.seek(time);
   else if (time >= 0) page.player.pause(time);
+  const [activation, step] = code?.split(".").map(Number) ?? [];
+  if (code === "failure") page.source.openFailure();
+  else if (page.steps.has({ activation, step })) page.goToStep({ activation, step });
   view.second = number("second", run.length);
   view.index = number("index");
   view.shard = number("shard") ?? view.shard;
@@ -34,7 +39,7 @@ function readAddress(page) {
 }
 
 /** @param {Page} page */
-function writeAddress({ run, view, mode, player }) {
+function writeAddress({ run, view, mode, player, source: { position, isAtFailure } }) {
   // A shard timeline's margins have zero duration, so they cannot be restored from timestamps.
   const isWholeStory = view.story && view.storyScale?.span.every((place, end) => Math.abs(place - [view.from, view.to][end]) < 1);
   const [from, to] = [view.from, view.to].map((place) => (mode === "cluster" || isWholeStory ? null : Math.max(Math.round(view.scale.time(place)), 0)));
@@ -44,6 +49,7 @@ function writeAddress({ run, view, mode, player }) {
     show: view.classes.size < CLASSES.length ? [...view.classes].join(",") : null,
     ...(view.group && { shard: view.shard, group: view.group.letter, unfold: [...view.unfolded].map(({ letter }) => letter).join("") }),
     story: view.shardStory && !view.story ? 0 : null,
+    code: isAtFailure ? "failure" : position && `${position.activation}.${position.step}`,
     ask: fragment().get("ask"), lang: fragment().get("lang"),
   };
   const pairs = Object.entries(kept).filter(([, value]) => value !== null).map(([name, value]) => [name, String(value)]);

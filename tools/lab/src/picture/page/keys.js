@@ -42,7 +42,9 @@ function listenToKeys(page) {
     // macOS reserves Ctrl with an arrow. Elsewhere, Alt with an arrow leaves the page.
     const isOptionArrow = event.altKey && key.startsWith("Arrow") && navigator.userAgent.includes("Macintosh");
     if ((event.altKey && !isOptionArrow) || event.metaKey || document.querySelector(":popover-open")) return;
-    if (target.matches("input:not([type=range], [type=checkbox]), textarea, select, pre")) return key === "Escape" && target.blur();
+    if (target.matches("input:not([type=range], [type=checkbox]), textarea, select")) return key === "Escape" && target.blur();
+    // These keys scroll a listing.
+    if (target.matches("pre") && (key === " " || key.startsWith("Arrow"))) return;
     const isInList = target.id === "events";
     const direction = { ArrowLeft: -1, ArrowRight: 1, ArrowUp: isInList ? -1 : 0, ArrowDown: isInList ? 1 : 0 }[key];
     const shortcut = field("singleKeys").checked && !ctrlKey && shortcutFor(page, key.toLowerCase());

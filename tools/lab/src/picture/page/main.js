@@ -38,6 +38,7 @@ class Page {
   constructor(run, host = {}) {
     this.run = run;
     this.execution = new Execution(run.file);
+    this.steps = new Steps(run);
     this.host = host;
     this.view = new View(run);
     this.player = new Player(run, () => {
@@ -71,6 +72,7 @@ class Page {
     const old = this.view;
     this.run = this.player.run = run;
     this.execution = new Execution(run.file);
+    this.steps = new Steps(run);
     this.view = new View(run);
     this.view.adopt(old);
     this.view.relate();
@@ -109,7 +111,7 @@ class Page {
   }
 
   /**
-   * Selects an event, and goes to it.
+   * Selects an event, and goes to it. If the source pane is open, it follows.
    * @param {number} event
    */
   choose(event, isSecond = false) {
@@ -122,7 +124,9 @@ class Page {
     if (run.isServer(run.node[view.event])) view.node = run.node[view.event];
     if (this.sidebar.tab === "messages") this.sidebar.tab = "events";
     view.relate();
-    this.source.close();
+    // The comparison of two events needs the room.
+    if (this.source.isOpen && view.second === null) this.source.open({ event });
+    else this.source.close();
     this.player.pauseAt(run.momentOf(view.event));
   }
 
@@ -162,7 +166,7 @@ class Page {
     if (is_timeout) byId("threads").setAttribute("open", "");
     view.node = nodes.find((node) => run.isServer(node) || run.clients.nodes.includes(node)) ?? suspects.findLast((node) => run.isServer(node)) ?? view.node;
     view.relate();
-    this.source.close();
+    this.source.openFailure();
     this.sidebar.tab = "story";
     this.player.moment = run.momentAt(run.stop);
   }
@@ -181,12 +185,36 @@ class Page {
     this.view.relate();
     this.view.reveal(moment.time);
     this.player.pauseAt(moment);
+    byId("source").scrollIntoView({ block: "nearest" });
+  }
+
+  /**
+   * Shows a step, and the cluster just after it.
+   * @param {Position} position
+   */
+  goToStep(position) {
+    const { run, view, steps, source } = this;
+    const { node, cause } = steps.activations[position.activation];
+    const moment = steps.momentOf(position);
+    if (position.activation !== source.position?.activation) Object.assign(view, { event: cause, second: null });
+    if (run.isServer(node) || run.clients.nodes.includes(node)) view.node = node;
+    source.moveTo(position);
+    view.relate();
+    view.reveal(moment.time);
+    this.player.pauseAt(moment);
+  }
+
+  /** @param {number} depth */
+  selectFrame(depth) {
+    this.source.selectFrame(depth);
+    this.draw();
   }
 
   /** @param {{event: number} | {location: string}} subject */
   showSource(subject) {
     this.source.open(subject);
     this.draw();
+    byId("source").scrollIntoView({ block: "nearest" });
   }
 
   /**
@@ -202,6 +230,7 @@ class Page {
     const [first, last] = [life[0], life[life.length - 1]].map((event) => view.scale.places[event]);
     const margin = (last - first) * 0.1 + 1000;
     view.show(first - margin, last + margin);
+    this.source.close();
     this.choose(life[0]);
     this.switchTo("diagram");
   }
@@ -238,6 +267,7 @@ class Page {
     this.timeline.draw();
     if (mode === "cluster") this.ring.draw(player, servers, { node, sent });
     this.source.draw();
+    byId("logs").hidden = !run.hasLogs;
     if (servers.length > 0) {
       const inferred = servers.filter((server) => !run.variables.isExact(server.node, WHAT.LOG)).map(({ name }) => name);
       set(byId("logsInferred"), { hidden: inferred.length === 0 }).textContent =

@@ -9,6 +9,9 @@ function splitLocation(location) {
   return { file, line: Number(line) };
 }
 
+/** @param {string} path */
+const baseName = (path) => path.replace(/.*\//, "");
+
 /**
  * The same as `text_hash` in labgrading.
  * @param {string} text
@@ -60,7 +63,7 @@ class Execution {
   /** @param {string} location */
   functionAt(location) {
     const { file, line } = splitLocation(location);
-    return this.data?.functions.find((one) => one.file === file && one.lines.start <= line && line <= one.lines.end)?.name ?? "";
+    return this.data?.functions.find((one) => one.file === file && one.lines.start <= line && line <= one.lines.end);
   }
 
   /**

@@ -14,7 +14,7 @@ function details(page) {
   /** @type {HTMLElement[]} */
   const parts = [html("p", {}, html("small", {}, `${view.timeInWords(run.at[event])} `), html("b", {}, run.inWords(event)))];
   if (second !== null) parts.push(html("p", {}, link(second)), html("p", {}, view.relation));
-  const hasPath = page.execution.pathOfEvent(event).lines.length > 0;
+  const hasPath = page.steps.ofEvent(event) !== undefined || page.execution.pathOfEvent(event).lines.length > 0;
   const origin = hasPath || run.variables.locations.get(event) ? event : run.sending[event];
   const location = run.variables.locations.get(origin);
   const label = hasPath ? words.stepThrough : location && html("code", {}, location);

@@ -31,9 +31,18 @@ const reportTime = (time) => (time.secs + time.nanos / 1e9).toFixed(6);
 /** @param {ReportSource} source */
 function sourceLabel(source) {
   const name = source.function ? `${source.function}, ` : "";
-  const others = source.alternatives.map((location) => location.split("/").at(-1));
+  const others = source.alternatives.map(baseName);
   return `${source.is_borrow ? "via " : ""}${name}${[source.location, ...others].join(" or ")}`;
 }
+
+/**
+ * The source lines that a run's report cites, in order.
+ * @param {TraceFile} file
+ * @param {string} [kind] Only those in sections of this kind.
+ */
+const reportSources = ({ report }, kind) => (report?.sections ?? [])
+  .filter((section) => kind === undefined || section.kind === kind)
+  .flatMap(({ rows }) => rows.flatMap(({ change, detail }) => (change ?? detail)?.source ?? []));
 
 /** @type {(level: string, cells: string[], text: string, source?: ReportSource | null) => HTMLElement} */
 const reportLine = (level, cells, text, source) =>

@@ -1,38 +1,55 @@
-// The code behind a write, an event or a wait, with the path that ran.
+// The code behind a failure, a write, an event or a wait, and the controls that step through it.
 // A trace has only locations; `cargo lab play` supplies the source text.
 "use strict";
 
-/** The number of lines shown on either side of a location. */
-const SOURCE_CONTEXT = 80;
-
-/** Comments, strings and keywords, each in its own group. */
-const RUST_TOKENS = /(\/\/.*)|("(?:\\.|[^"\\])*")|\b(as|break|const|continue|else|enum|fn|for|if|impl|in|let|loop|match|move|mut|pub|return|self|struct|use|while)\b/;
+/** @type {[StepKind, string, string][]} The keys that step backwards and forwards. */
+const STEP_KEYS = [["into", ",", "."], ["over", "<", ">"], ["out", "u", "o"]];
 
 class Source {
+  isOpen = false;
   /** @type {number | null} The write that is shown. */
   write = null;
   /** @type {number | null} Or else, the event that is shown. */
   event = null;
-  /** The line that is shown. */
+  /** True until the reader leaves the code of the failure. */
+  isAtFailure = false;
+  /** The line that is shown; empty if none was recorded. */
   location = "";
-  /** @type {Path} */
+  /** @type {Position | null} The step that is shown, if its values were recorded. */
+  position = null;
+  /** @type {Call[]} Innermost first. */
+  stack = [];
+  /** The index of the selected call in `stack`. */
+  depth = 0;
+  /** True if the last move may have skipped steps that were not recorded. */
+  hasSkipped = false;
+  /** @type {Path} Without a position, the statements that ran. */
   path = { thread: "", lines: [] };
-  /** The position of `location` in the path, or -1. */
+  /** The index of `location` in the path, or -1. */
   step = -1;
+  header = html("div");
 
   /** @param {Page} page */
   constructor(page) {
     this.page = page;
+    this.listing = new Listing(page);
+    byId("source").append(this.header, this.listing.element);
   }
 
-  get isOpen() {
-    return this.write !== null || this.location !== "";
+  close() {
+    Object.assign(this, { isOpen: false, write: null, event: null, isAtFailure: false, location: "", position: null, stack: [], depth: 0, hasSkipped: false });
+    Object.assign(this, { path: { thread: "", lines: [] }, step: -1 });
+    Object.assign(this.listing, { file: "", isExpanded: false });
   }
 
   /** @param {{write?: number, event?: number, location?: string}} subject */
   open({ write, event, location = "" }) {
-    const { execution, run } = this.page;
-    [this.write, this.event] = [write ?? null, event ?? null];
+    const { execution, run, steps } = this.page;
+    this.close();
+    const position = write === undefined ? steps.ofEvent(event ?? -1) : steps.writers.get(write);
+    if (position) this.moveTo(position);
+    Object.assign(this, { isOpen: true, write: write ?? null, event: event ?? null });
+    if (position) return;
     this.path = write === undefined ? execution.pathOfEvent(event ?? -1) : execution.originOf(write).path;
     if (write !== undefined) return this.visit(run.variables.describe(write).location);
     const recorded = run.variables.locations.get(event ?? -1) ?? location;
@@ -41,98 +58,209 @@ class Source {
     else this.visit(this.path.lines.includes(recorded) ? recorded : this.path.lines.at(-1) ?? recorded);
   }
 
-  /** @param {string} location */
-  visit(location, step = this.path.lines.lastIndexOf(location)) {
-    [this.location, this.step] = [location, step];
+  /** Opens the step that the trace names for the failure, or else the first line that its report cites. */
+  openFailure() {
+    const { steps: { focus }, run: { file } } = this.page;
+    const [cited] = [...reportSources(file, "stack"), ...reportSources(file)];
+    this.close();
+    if (focus) this.moveTo(focus);
+    else if (cited && this.textOf(cited.location).lines) {
+      this.open({ location: cited.location });
+      this.stack = reportSources(file, "stack").map((source) => this.untracedCall(source));
+    }
+    this.isAtFailure = this.isOpen;
   }
 
-  close() {
-    this.write = this.event = null;
-    this.location = "";
+  /** @param {Position} position */
+  moveTo(position) {
+    const { position: old, page: { steps } } = this;
+    const isSameActivation = position.activation === old?.activation;
+    if (!isSameActivation) this.write = this.event = null;
+    const crossesGap = isSameActivation && steps.activations[old.activation].omitted > 0 && old.step < STEPS_BEFORE_GAP !== position.step < STEPS_BEFORE_GAP;
+    const hasSkipped = crossesGap || (old !== null && !isSameActivation && steps.data.is_partial && steps.areOfOneThread(old.activation, position.activation));
+    Object.assign(this, { isOpen: true, isAtFailure: false, position, hasSkipped, stack: steps.stackAt(position) });
+    const [panic] = reportSources(this.page.run.file, "stack");
+    if (panic && position.activation === steps.focus?.activation && position.step === steps.focus.step) this.addPanic(panic);
+    this.selectFrame(0);
+  }
+
+  /**
+   * A panic can be on a later line of its statement, or in a function that is not traced.
+   * @param {ReportSource} panic
+   */
+  addPanic(panic) {
+    const { execution } = this.page;
+    const [innermost] = this.stack;
+    if (execution.functionAt(panic.location) === execution.functionAt(innermost.location)) innermost.location = panic.location;
+    else this.stack.unshift(this.untracedCall(panic));
+  }
+
+  /** @type {(source: ReportSource) => Call} */
+  untracedCall = (source) => ({ frame: null, name: source.function ?? words.untraced, isClosure: false, location: source.location, arguments: [] });
+
+  /** @param {number} depth */
+  selectFrame(depth) {
+    [this.depth, this.location] = [depth, this.stack[depth].location];
+  }
+
+  /** @param {string} location */
+  visit(location, step = this.path.lines.lastIndexOf(location)) {
+    [this.location, this.step] = [location ?? "", step];
+  }
+
+  /**
+   * The lines of a location's file if they can be shown, and what the reader should know about them.
+   * @param {string} location
+   * @returns {{lines: string[] | null, hint: string}}
+   */
+  textOf(location) {
+    if (!location) return { lines: null, hint: this.write === null ? words.noCode : words.noLine };
+    const { execution, host: { sources, isRecording } } = this.page;
+    const { file, line } = splitLocation(location);
+    const text = sources?.get(file);
+    const [lines, matches] = text === undefined ? [[], undefined] : [text.split(/\r?\n/), execution.matches(file, text)];
+    if (matches === false) return { lines: null, hint: words.changedSource };
+    if (!(line <= lines.length)) return { lines: null, hint: sources ? words.noSuchSource : words.noSource };
+    return { lines, hint: isRecording && !matches ? words.otherSource : "" };
   }
 
   draw() {
-    const { page, location } = this;
-    const panel = set(byId("source"), { hidden: !this.isOpen });
-    const close = () => iconButton("remove", words.close, () => {
+    const { page, location, listing, isOpen } = this;
+    byId("source").hidden = !isOpen;
+    // Without any text, the pane needs less room.
+    set(byId("main"), { "data-code": isOpen && (page.host.sources ? "text" : "locations") });
+    drawStack(page);
+    const inputs = [page.revision, isOpen, this.write, this.event, this.isAtFailure, location, this.step, this.position, this.depth, listing.isExpanded];
+    const isNew = render(this.header, inputs, () => (isOpen ? this.headerRows() : []));
+    if (!isNew || !isOpen) return;
+    const { lines } = this.textOf(location);
+    listing.element.hidden = !lines && !this.position;
+    const isPanic = this.depth === 0 && location === reportSources(page.run.file, "stack")[0]?.location && this.isAtFocus;
+    if (!listing.element.hidden) listing.draw(location, lines, this.annotations(), isPanic);
+  }
+
+  /** True at the code of the failure, even if the reader has left it and come back. */
+  get isAtFocus() {
+    const { position, page: { steps: { focus } } } = this;
+    return this.isAtFailure || (position !== null && position.activation === focus?.activation && position.step === focus.step);
+  }
+
+  /** @returns {Annotations} What the selected call has done so far. */
+  annotations() {
+    const { position, page: { steps } } = this;
+    const { frame = null, arguments: given = [] } = this.stack[this.depth] ?? {};
+    if (!position || frame === null) {
+      const { file } = splitLocation(this.location);
+      const lines = this.path.lines.map(splitLocation).filter((one) => one.file === file);
+      return { values: [], effects: new Map(), ran: new Map(lines.map(({ line }) => [line, "now"])) };
+    }
+    const { activation } = position;
+    const history = steps.history(frame, position);
+    const values = [...given.map((value) => ({ ...value, statement: -1, activation, isOld: false })), ...steps.valuesIn(history)];
+    /** @type {Annotations} */
+    const annotations = { values, effects: new Map(), ran: new Map() };
+    /** @type {(pairs: [number, number][], step: number) => number[]} */
+    const madeBy = (pairs, step) => pairs.filter(([one]) => one === step).map(([, item]) => item);
+    for (const one of history) {
+      const { line } = splitLocation(steps.locationOf(one));
+      annotations.ran.set(line, one.activation === activation ? "now" : "earlier");
+      if (one.activation !== activation) continue;
+      const [writes, events] = [steps.activations[activation].writes, steps.activations[activation].events].map((pairs) => madeBy(pairs, one.step));
+      const all = annotations.effects.get(line) ?? { writes: [], events: [] };
+      annotations.effects.set(line, { writes: [...all.writes, ...writes], events: [...all.events, ...events] });
+    }
+    return annotations;
+  }
+
+  headerRows() {
+    const { page, location, position } = this;
+    const close = iconButton("remove", words.close, () => {
       this.close();
       page.draw();
     });
-    const isNew = render(panel, [page.revision, this.write, this.event, location, this.step], () => (this.isOpen ? [
-      html("div", { class: "row" }, ...this.heading(), close()),
-      html("p", { class: "origin" }, ...this.stepper(), html("b", {}, page.execution.functionAt(location)), html("code", { class: "location" }, location), ...this.origin()),
-      ...this.listing(),
-    ] : []));
-    const line = isNew && panel.querySelector("mark");
-    if (!line) return;
-    line.parentElement?.scrollTo(0, line.offsetTop - line.parentElement.clientHeight / 2 + line.offsetHeight / 2);
-    panel.scrollIntoView({ block: "nearest" });
+    const call = this.stack[this.depth];
+    const name = call ? callName(call) : page.execution.functionAt(location)?.name ?? "";
+    const hints = [this.textOf(location).hint, this.hasSkipped ? words.skippedSteps : "", this.path.lines.length > 0 && !position ? this.whyNoValues() : ""];
+    return [
+      html("div", { class: "row" }, ...this.heading(), close),
+      html("div", { class: "origin" }, ...(position ? this.stepper(position) : this.pathStepper()), html("b", {}, name), html("code", { class: "location" }, location)),
+      html("p", { class: "origin" }, ...this.origin()),
+      ...hints.filter(Boolean).map((hint) => html("p", { class: "hint" }, ...withCode(hint))),
+    ];
+  }
+
+  whyNoValues() {
+    const { steps, run } = this.page;
+    return steps.data.is_partial ? words.earlyValues : run.variables.watching === "too_large" ? words.tooLargeForValues : words.noValues;
   }
 
   heading() {
-    const { page, write, event } = this;
-    if (write === null) return [html("h2", {}, event === null ? words.source : page.run.inWords(event))];
-    const described = page.run.variables.describe(write);
+    const { page, write, position } = this;
+    const { run, steps } = page;
+    /** @param {string} text */
+    const title = (text) => [html("h2", { title: text }, text)];
+    if (this.event !== null) return title(run.inWords(this.event));
+    if (write === null && position) {
+      const { node, at_us: time, cause } = steps.activations[position.activation];
+      const heading = say(words.activation, { node: run.names[node], time: page.view.timeInWords(time) });
+      return title(cause === null ? heading : `${heading}${words.comma}${say(words.handling, { event: run.inWords(cause) })}`);
+    }
+    if (write === null) return title(this.isAtFailure ? words.citedLine : words.source);
+    const described = run.variables.describe(write);
     /** @type {(icon: "left" | "right", label: string, other?: number) => HTMLElement} */
     const jump = (icon, label, other) => set(iconButton(icon, label, () => page.goToWrite(other ?? write)), { disabled: other === undefined });
     const change = writeInWords(described);
-    return [html("h2", { title: change }, `${page.run.names[described.node]} `, html("code", {}, change)),
+    return [html("h2", { title: change }, `${run.names[described.node]} `, html("code", {}, change)),
       jump("left", words.previousWrite, described.previous), jump("right", words.nextWrite, described.next)];
   }
 
-  stepper() {
+  /** @param {Position} position */
+  stepper(position) {
+    const { page } = this;
+    const frames = this.stack.slice(this.depth).flatMap(({ frame }) => frame ?? []);
+    return STEP_KEYS.map(([kind, ...keys]) => {
+      const [name, ...labels] = words.stepKinds[kind];
+      const [back, forward] = [-1, 1].map((direction, index) => {
+        const to = page.steps.destination(position, frames, kind, direction);
+        const control = iconButton(direction < 0 ? "left" : "right", labels[index], () => to && page.goToStep(to));
+        return set(control, { disabled: !to, "aria-keyshortcuts": keys[index], title: say(words.withKey, { label: labels[index], key: keys[index] }) });
+      });
+      return html("span", { class: "stepper" }, back, name, forward);
+    });
+  }
+
+  pathStepper() {
     const { step, path: { lines } } = this;
-    /** @type {(icon: "back" | "forward", label: string, key: string, to: number) => HTMLElement} */
+    /** @type {(icon: "left" | "right", label: string, key: string, to: number) => HTMLElement} */
     const move = (icon, label, key, to) => set(iconButton(icon, label, () => {
       this.visit(lines[to], to);
       this.page.draw();
     }), { disabled: !lines[to], "aria-keyshortcuts": key });
     if (lines.length === 0) return [];
-    return [move("back", words.previousStatement, ",", step - 1), move("forward", words.nextStatement, ".", step + 1),
-      step < 0 ? "" : html("span", {}, say(words.statement, { place: step + 1, count: lines.length }))];
+    return [html("span", { class: "stepper" }, move("left", words.previousStatement, ",", step - 1),
+      step < 0 ? "" : say(words.statement, { place: step + 1, count: lines.length }), move("right", words.nextStatement, ".", step + 1))];
   }
 
-  /** The thread and the cause, and how precisely a write is located. */
+  /** The thread and the cause, and how precisely a write is located. The call stack names the thread of a step. */
   origin() {
     const { page, write } = this;
-    if (write === null) return [this.path.thread && html("span", {}, say(words.thread, this.path))];
+    if (write === null) return this.path.thread && !this.position ? [html("span", {}, say(words.thread, this.path))] : [];
     const { thread, cause, location } = page.run.variables.describe(write);
+    const causeLink = cause === null ? "" : button(say(words.handling, { event: page.run.inWords(cause) }), () => page.choose(cause), { class: "link" });
     const { statements, isInitial } = page.execution.originOf(write);
+    const isHere = this.position ? this.position === page.steps.writers.get(write) : location === this.location;
+    const via = statements.length === 0 && !isInitial && location && isHere ? html("span", {}, words.via) : "";
     /** @param {string} line */
-    const link = (line) => button(html("code", {}, line.replace(/.*\//, "")), () => {
+    const link = (line) => button(html("code", {}, baseName(line)), () => {
+      const position = this.position && page.steps.lastAt(line, page.steps.writers.get(write) ?? this.position);
+      if (position) return page.goToStep(position);
+      Object.assign(this, { position: null, stack: [], depth: 0, path: page.execution.originOf(write).path });
       this.visit(line);
       page.draw();
     }, { class: "link", "aria-current": line === this.location && "true" });
     return [
-      statements.length === 0 && !isInitial && location && location === this.location ? html("span", {}, words.via) : "",
-      ...(statements.length > 1 ? [html("span", {}, words.oneOf), ...statements.map(link)] : []),
-      thread && html("span", {}, say(words.thread, { thread })),
-      cause === null ? "" : button(say(words.handling, { event: page.run.inWords(cause) }), () => page.choose(cause), { class: "link" }),
-    ];
-  }
-
-  listing() {
-    /** @param {string} text */
-    const hint = (text) => [html("p", { class: "hint" }, ...withCode(text))];
-    if (!this.location) return hint(words.noLine);
-    const { execution, host: { sources, isRecording } } = this.page;
-    const { file, line } = splitLocation(this.location);
-    const text = sources?.get(file);
-    const [lines, matches] = text === undefined ? [[], undefined] : [text.split(/\r?\n/), execution.matches(file, text)];
-    if (matches === false) return hint(words.changedSource);
-    if (!(line <= lines.length)) return hint(sources ? words.noSuchSource : words.noSource);
-    const [first, ran] = [Math.max(line - SOURCE_CONTEXT, 1), new Set(this.path.lines)];
-    return [
-      isRecording && !matches ? html("p", { class: "origin" }, words.otherSource) : "",
-      html("pre", { class: "listing", tabindex: 0 }, ...lines.slice(first - 1, line + SOURCE_CONTEXT).map((code, place) =>
-        html(first + place === line ? "mark" : "span", { "data-line": first + place, "data-ran": ran.has(`${file}:${first + place}`) }, ...highlighted(code)))),
+      via, ...(statements.length > 1 ? [html("span", {}, words.oneOf), ...statements.map(link)] : []),
+      thread && !this.position ? html("span", {}, say(words.thread, { thread })) : "", causeLink,
     ];
   }
 }
-
-/** @param {ReturnType<Variables["describe"]>} write */
-const writeInWords = ({ name, old, text }) => `${name}: ${old === undefined ? "" : `${old} → `}${text ?? words.removed}`;
-
-/** @param {string} line */
-const highlighted = (line) => line.split(RUST_TOKENS).map((part = "", place) =>
-  (part && place % 4 > 0 ? html("span", { class: ["comment", "string", "keyword"][(place % 4) - 1] }, part) : part));
