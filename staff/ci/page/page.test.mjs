@@ -28,6 +28,7 @@ function openTrace(trace, options) {
 }
 
 const readTrace = (path) => JSON.parse(gunzipSync(readFileSync(path)));
+const embeddedTrace = (file) => JSON.parse(gunzipSync(Buffer.from(readFileSync(file, "utf8").match(/id="trace">([^<]*)</)[1], "base64")));
 
 let browser;
 before(async () => { browser = await launch(); });
@@ -76,6 +77,20 @@ test("a page has the location of a write, but no source text", async () => {
   const { tab } = await openPage(browser, named("P02-2c-votes_survive"));
   await tab.getByTitle("current_term").first().click();
   assert.match(await tab.innerText("#source"), /\.rs:\d+[^]*contains no source code/);
+  await tab.context().close();
+});
+
+test("a panic in a function that is not traced is shown above its traced callers", async () => {
+  const trace = embeddedTrace(named("P02-2c-votes_survive"));
+  const source = { location: "labraft/src/helper.rs:7", function: null, alternatives: [], is_borrow: false };
+  trace.report.sections.push({ kind: "stack", title: "", rows: [{ detail: { level: "top", columns: [], text: "", source } }] });
+  const last = trace.steps.activations.findLastIndex(({ steps }) => steps.length > 0);
+  trace.steps.focus = [last, 0];
+  const { tab } = await openTrace(trace);
+  assert.match(await tab.innerText("#source mark"), /^helper\.rs:7\s+panicked here$/);
+  assert.equal(await tab.innerText("#stack [aria-current] b"), "(not traced)");
+  await tab.locator("#stack li button").nth(1).click();
+  assert.equal(await tab.innerText("#source .location"), trace.execution.lines[trace.steps.activations[last].steps[0][0]]);
   await tab.context().close();
 });
 
@@ -403,9 +418,7 @@ test("the URL restores the view, with a question", async () => {
 });
 
 test("strings from a student's code are rendered as plain text", async () => {
-  const page = readFileSync(named("P02-2c-votes_survive"), "utf8");
-  const packed = page.match(/id="trace">([^<]*)</)[1];
-  const file = JSON.parse(gunzipSync(Buffer.from(packed, "base64")));
+  const file = embeddedTrace(named("P02-2c-votes_survive"));
   const evil = '</script><script>document.title="evil"</script><img src=x onerror="document.title=\'evil\'"> {script}';
   file.texts = file.texts.map((text) => `${evil}${text}`);
   file.names[1] = evil;

@@ -37,7 +37,7 @@ test("the code of a write steps backwards across calls, and forwards again", asy
   assert.match(await tab.innerText("#source mark samp"), /^\d+ > \d+ → true$/);
   await press(".");
   assert.match(await tab.innerText("#source mark"), /self\.commit_index = by_majority/);
-  await stepUntil(async () => (await tab.innerText("#source .origin b")) === "note_match", () => press(","));
+  await stepUntil(async () => (await tab.innerText("#stack [aria-current] b")) === "note_match", () => press(","));
 });
 
 test("a server lists its threads, each with the line at which it waits", async () => {
@@ -53,7 +53,8 @@ test("source is shown only if it is the version that ran", async () => {
   await play([file, "--solution"]);
   await value("commit_index").click();
   assert.doesNotMatch(await tab.innerText("#source"), /self\.commit_index/);
-  assert.match(await tab.innerText("#source"), /advance_commit_index[^]*is not the one that ran/);
+  assert.match(await tab.innerText("#source"), /is not the one that ran/);
+  assert.equal(await tab.innerText("#stack [aria-current] b"), "advance_commit_index");
 });
 
 test("switching views keeps the moment and the selection", async () => {
