@@ -23,7 +23,10 @@ function readAddress(page) {
   else if (time >= 0) page.player.pause(time);
   const [activation, step] = code?.split(".").map(Number) ?? [];
   if (code === "failure") page.source.openFailure();
-  else if (page.steps.has({ activation, step })) page.goToStep({ activation, step });
+  else if (page.steps.has({ activation, step })) {
+    page.goToStep({ activation, step });
+    view.event = event;
+  }
   view.second = number("second", run.length);
   view.index = number("index");
   view.shard = number("shard") ?? view.shard;

@@ -167,6 +167,7 @@ class Page {
     view.node = nodes.find((node) => run.isServer(node) || run.clients.nodes.includes(node)) ?? suspects.findLast((node) => run.isServer(node)) ?? view.node;
     view.relate();
     this.source.openFailure();
+    if (this.source.position) this.selectNodeOf(this.source.position);
     this.sidebar.tab = "story";
     this.player.moment = run.momentAt(run.stop);
   }
@@ -193,15 +194,24 @@ class Page {
    * @param {Position} position
    */
   goToStep(position) {
-    const { run, view, steps, source } = this;
-    const { node, cause } = steps.activations[position.activation];
+    const { view, steps, source } = this;
+    const { cause } = steps.activations[position.activation];
     const moment = steps.momentOf(position);
     if (position.activation !== source.position?.activation) Object.assign(view, { event: cause, second: null });
-    if (run.isServer(node) || run.clients.nodes.includes(node)) view.node = node;
+    this.selectNodeOf(position);
     source.moveTo(position);
     view.relate();
     view.reveal(moment.time);
     this.player.pauseAt(moment);
+  }
+
+  /**
+   * Lets the inspector show the node on which a step ran.
+   * @param {Position} position
+   */
+  selectNodeOf({ activation }) {
+    const { node } = this.steps.activations[activation];
+    if (this.run.isServer(node) || this.run.clients.nodes.includes(node)) this.view.node = node;
   }
 
   /** @param {number} depth */

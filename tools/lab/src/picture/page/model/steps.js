@@ -9,7 +9,7 @@
  * @typedef {SiteValue & {statement: number, activation: number, isOld: boolean}} FrameValue
  *   An old value is from an earlier iteration of a loop.
  * @typedef {{frame: number | null, name: string, isClosure: boolean, location: string, arguments: SiteValue[]}} Call
- *   A function that is not traced has no frame.
+ *   A call that is known only from the report has no frame.
  */
 
 /** An activation that is too long has this many steps before those that it omits. */
@@ -182,13 +182,26 @@ class Steps {
   }
 
   /**
-   * @param {number} one
-   * @param {number} other
+   * True if two positions are in one thread, and steps between them may not have been recorded.
+   * @param {Position} one
+   * @param {Position} other
    */
-  areOfOneThread(one, other) {
-    let activation = /** @type {number | undefined} */ (Math.min(one, other));
-    while (activation !== undefined && activation < Math.max(one, other)) activation = this.later.get(activation);
-    return activation === Math.max(one, other);
+  mayOmitBetween(one, other) {
+    const [first, last] = [Math.min(one.activation, other.activation), Math.max(one.activation, other.activation)];
+    if (first === last) return this.activations[first].omitted > 0 && (one.step < STEPS_BEFORE_GAP) !== (other.step < STEPS_BEFORE_GAP);
+    let activation = first;
+    while (activation < last) activation = this.later.get(activation) ?? Infinity;
+    return this.data.is_partial && activation === last;
+  }
+
+  /**
+   * The writes and the events of a step.
+   * @param {Position} position
+   */
+  effectsOf({ activation, step }) {
+    /** @param {[number, number][]} pairs */
+    const own = (pairs) => pairs.filter(([maker]) => maker === step).map(([, index]) => index);
+    return { writes: own(this.activations[activation].writes), events: own(this.activations[activation].events) };
   }
 
   /** @param {Position} position */

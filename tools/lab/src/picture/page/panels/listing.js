@@ -2,7 +2,7 @@
 "use strict";
 
 /**
- * @typedef {object} Annotations What a call did, by line number.
+ * @typedef {object} Annotations What a call has done. The maps are by line number.
  * @property {FrameValue[]} values
  * @property {Map<number, {writes: number[], events: number[]}>} effects
  * @property {Map<number, "now" | "earlier">} ran Lines that ran only before the thread's last wait are "earlier".
@@ -90,7 +90,8 @@ class Listing {
       const code = html("code", {}, ...(lines ? this.underlined(text, number, conditions) : [text]));
       const hang = Math.min(text.search(/\S|$/) + 2, HANGING_INDENT_MAX);
       const attributes = { "data-line": lines ? number : "", "data-ran": ran.get(number) ?? false, "--hang": `${hang}ch` };
-      return html(number === current ? "mark" : "span", attributes, code, ...notes.filter(({ line }) => line === number).map(({ note }) => note));
+      const own = notes.filter(({ line }) => line === number).map(({ note }) => note);
+      return html(number === current ? "mark" : "span", attributes, code, own.length > 0 ? html("span", { class: "notes" }, ...own) : "");
     }));
     this.file = file;
     this.reveal(scrolled, lines && this.page.execution.functionAt(location)?.lines.start);
@@ -99,7 +100,7 @@ class Listing {
   /**
    * Scrolls to the current line, unless it is in view. The function's signature is included if there is room.
    * @param {number | null} scrolled The scroll position so far, if it was in this file.
-   * @param {number | null} [signature]
+   * @param {number | null} [signature] The line of the function's first statement.
    */
   reveal(scrolled, signature) {
     const { element } = this;
@@ -107,8 +108,10 @@ class Listing {
     if (!line) return;
     const [top, bottom] = [line.offsetTop, line.offsetTop + line.offsetHeight];
     const isInView = scrolled !== null && top >= scrolled + height * 0.1 && bottom <= scrolled + height * 0.9;
-    const start = /** @type {HTMLElement | undefined} */ (element.children[(signature ?? 0) - 2])?.offsetTop ?? top;
-    element.scrollTop = isInView ? scrolled : Math.min(Math.max(Math.min(start, top - height * 0.35), bottom - height * 0.8), top);
+    const tops = [...element.children].map((row) => /** @type {HTMLElement} */ (row).offsetTop);
+    const start = tops[(signature ?? 0) - 2] ?? top;
+    const wanted = Math.min(Math.max(Math.min(start, top - height * 0.35), bottom - height * 0.8), top, element.scrollHeight - height);
+    element.scrollTop = isInView ? scrolled : tops.findLast((rowTop) => rowTop <= wanted) ?? 0;
   }
 
   /**

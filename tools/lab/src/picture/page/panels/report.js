@@ -36,13 +36,20 @@ function sourceLabel(source) {
 }
 
 /**
- * The source lines that a run's report cites, in order.
+ * The source lines that a run's report cites, in order, each with the text of its row.
  * @param {TraceFile} file
  * @param {string} [kind] Only those in sections of this kind.
  */
 const reportSources = ({ report }, kind) => (report?.sections ?? [])
   .filter((section) => kind === undefined || section.kind === kind)
-  .flatMap(({ rows }) => rows.flatMap(({ change, detail }) => (change ?? detail)?.source ?? []));
+  .flatMap(({ rows }) => rows.map(({ change, detail }) => change ?? detail))
+  .flatMap((row) => (row?.source ? [{ ...row.source, text: row.text }] : []));
+
+/**
+ * The line of a panic, or else the first line that the report cites.
+ * @param {TraceFile} file
+ */
+const failureSource = (file) => reportSources(file, "stack").at(0) ?? reportSources(file).at(0);
 
 /** @type {(level: string, cells: string[], text: string, source?: ReportSource | null) => HTMLElement} */
 const reportLine = (level, cells, text, source) =>

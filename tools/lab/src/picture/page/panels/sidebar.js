@@ -76,7 +76,7 @@ class Sidebar {
             view.shardStory && number ? html("b", { class: "number" }, String(number)) : "",
             html("small", {}, run.file.run.counts_lines ? view.timeInWords(run.at[event]) : seconds(run.at[event])), text))),
     ]);
-    if (isNew) scrollToItem(list, list.querySelector("[aria-current]"));
+    if (isNew) scrollToItem(list, list.querySelector("[aria-current]") ?? (page.source.isAtFailure ? list.lastElementChild : null));
   }
 
   drawMessages() {

@@ -61,12 +61,12 @@ class Source {
   /** Opens the step that the trace names for the failure, or else the first line that its report cites. */
   openFailure() {
     const { steps: { focus }, run: { file } } = this.page;
-    const [cited] = [...reportSources(file, "stack"), ...reportSources(file)];
+    const cited = failureSource(file);
     this.close();
     if (focus) this.moveTo(focus);
     else if (cited && this.textOf(cited.location).lines) {
       this.open({ location: cited.location });
-      this.stack = reportSources(file, "stack").map((source) => this.untracedCall(source));
+      this.stack = reportSources(file, "stack").map((source) => this.citedCall(source));
     }
     this.isAtFailure = this.isOpen;
   }
@@ -74,13 +74,11 @@ class Source {
   /** @param {Position} position */
   moveTo(position) {
     const { position: old, page: { steps } } = this;
-    const isSameActivation = position.activation === old?.activation;
-    if (!isSameActivation) this.write = this.event = null;
-    const crossesGap = isSameActivation && steps.activations[old.activation].omitted > 0 && old.step < STEPS_BEFORE_GAP !== position.step < STEPS_BEFORE_GAP;
-    const hasSkipped = crossesGap || (old !== null && !isSameActivation && steps.data.is_partial && steps.areOfOneThread(old.activation, position.activation));
+    if (position.activation !== old?.activation) this.write = this.event = null;
+    const hasSkipped = old !== null && steps.mayOmitBetween(old, position);
     Object.assign(this, { isOpen: true, isAtFailure: false, position, hasSkipped, stack: steps.stackAt(position) });
     const [panic] = reportSources(this.page.run.file, "stack");
-    if (panic && position.activation === steps.focus?.activation && position.step === steps.focus.step) this.addPanic(panic);
+    if (panic && this.isAtFocus) this.addPanic(panic);
     this.selectFrame(0);
   }
 
@@ -92,11 +90,17 @@ class Source {
     const { execution } = this.page;
     const [innermost] = this.stack;
     if (execution.functionAt(panic.location) === execution.functionAt(innermost.location)) innermost.location = panic.location;
-    else this.stack.unshift(this.untracedCall(panic));
+    else this.stack.unshift(this.citedCall(panic));
   }
 
-  /** @type {(source: ReportSource) => Call} */
-  untracedCall = (source) => ({ frame: null, name: source.function ?? words.untraced, isClosure: false, location: source.location, arguments: [] });
+  /**
+   * A call of which only the report's line is known.
+   * @param {ReportSource} source
+   * @returns {Call}
+   */
+  citedCall({ location }) {
+    return { frame: null, name: this.page.execution.functionAt(location)?.name ?? words.untraced, isClosure: false, location, arguments: [] };
+  }
 
   /** @param {number} depth */
   selectFrame(depth) {
@@ -136,7 +140,7 @@ class Source {
     const { lines } = this.textOf(location);
     listing.element.hidden = !lines && !this.position;
     const isPanic = this.depth === 0 && location === reportSources(page.run.file, "stack")[0]?.location && this.isAtFocus;
-    if (!listing.element.hidden) listing.draw(location, lines, this.annotations(), isPanic);
+    if (!listing.element.hidden) listing.draw(location, lines, this.annotations(lines !== null), isPanic);
   }
 
   /** True at the code of the failure, even if the reader has left it and come back. */
@@ -145,29 +149,36 @@ class Source {
     return this.isAtFailure || (position !== null && position.activation === focus?.activation && position.step === focus.step);
   }
 
-  /** @returns {Annotations} What the selected call has done so far. */
-  annotations() {
-    const { position, page: { steps } } = this;
-    const { frame = null, arguments: given = [] } = this.stack[this.depth] ?? {};
-    if (!position || frame === null) {
-      const { file } = splitLocation(this.location);
-      const lines = this.path.lines.map(splitLocation).filter((one) => one.file === file);
-      return { values: [], effects: new Map(), ran: new Map(lines.map(({ line }) => [line, "now"])) };
-    }
-    const { activation } = position;
-    const history = steps.history(frame, position);
-    const values = [...given.map((value) => ({ ...value, statement: -1, activation, isOld: false })), ...steps.valuesIn(history)];
+  /**
+   * What the selected call has done so far.
+   * @param {boolean} includesOthers Adds the other calls of the stack that are in its file.
+   */
+  annotations(includesOthers) {
+    const { position, stack, page: { steps } } = this;
+    const { file } = splitLocation(this.location);
     /** @type {Annotations} */
-    const annotations = { values, effects: new Map(), ran: new Map() };
-    /** @type {(pairs: [number, number][], step: number) => number[]} */
-    const madeBy = (pairs, step) => pairs.filter(([one]) => one === step).map(([, item]) => item);
-    for (const one of history) {
-      const { line } = splitLocation(steps.locationOf(one));
-      annotations.ran.set(line, one.activation === activation ? "now" : "earlier");
-      if (one.activation !== activation) continue;
-      const [writes, events] = [steps.activations[activation].writes, steps.activations[activation].events].map((pairs) => madeBy(pairs, one.step));
-      const all = annotations.effects.get(line) ?? { writes: [], events: [] };
-      annotations.effects.set(line, { writes: [...all.writes, ...writes], events: [...all.events, ...events] });
+    const annotations = { values: [], effects: new Map(), ran: new Map() };
+    if (!position) {
+      for (const one of this.path.lines.map(splitLocation)) if (one.file === file) annotations.ran.set(one.line, "now");
+      return annotations;
+    }
+    const annotated = new Set();
+    for (const { frame, location, arguments: given } of [stack[this.depth], ...(includesOthers ? stack : [])]) {
+      if (frame === null || splitLocation(location).file !== file) continue;
+      // The lines of a recursive function can show only one of its calls.
+      const body = String(steps.data.frames[frame].slice(0, 2));
+      if (annotated.has(body)) continue;
+      annotated.add(body);
+      const history = steps.history(frame, position);
+      annotations.values.push(...given.map((value) => ({ ...value, statement: -1, activation: position.activation, isOld: false })), ...steps.valuesIn(history));
+      for (const one of history) {
+        const { line } = splitLocation(steps.locationOf(one));
+        const isNow = one.activation === position.activation;
+        annotations.ran.set(line, isNow ? "now" : "earlier");
+        if (!isNow) continue;
+        const [{ writes = [], events = [] } = {}, made] = [annotations.effects.get(line), steps.effectsOf(one)];
+        annotations.effects.set(line, { writes: [...writes, ...made.writes], events: [...events, ...made.events] });
+      }
     }
     return annotations;
   }
@@ -178,12 +189,12 @@ class Source {
       this.close();
       page.draw();
     });
-    const call = this.stack[this.depth];
-    const name = call ? callName(call) : page.execution.functionAt(location)?.name ?? "";
+    // The call stack has the name otherwise.
+    const name = this.stack.length === 0 ? html("b", {}, page.execution.functionAt(location)?.name ?? "") : "";
     const hints = [this.textOf(location).hint, this.hasSkipped ? words.skippedSteps : "", this.path.lines.length > 0 && !position ? this.whyNoValues() : ""];
     return [
       html("div", { class: "row" }, ...this.heading(), close),
-      html("div", { class: "origin" }, ...(position ? this.stepper(position) : this.pathStepper()), html("b", {}, name), html("code", { class: "location" }, location)),
+      html("div", { class: "origin" }, ...(position ? this.stepper(position) : this.pathStepper()), name, html("code", { class: "location" }, location)),
       html("p", { class: "origin" }, ...this.origin()),
       ...hints.filter(Boolean).map((hint) => html("p", { class: "hint" }, ...withCode(hint))),
     ];
@@ -205,7 +216,7 @@ class Source {
       const heading = say(words.activation, { node: run.names[node], time: page.view.timeInWords(time) });
       return title(cause === null ? heading : `${heading}${words.comma}${say(words.handling, { event: run.inWords(cause) })}`);
     }
-    if (write === null) return title(this.isAtFailure ? words.citedLine : words.source);
+    if (write === null) return title(this.isAtFailure ? say(words.citedLine, { text: failureSource(run.file)?.text ?? "" }) : words.source);
     const described = run.variables.describe(write);
     /** @type {(icon: "left" | "right", label: string, other?: number) => HTMLElement} */
     const jump = (icon, label, other) => set(iconButton(icon, label, () => page.goToWrite(other ?? write)), { disabled: other === undefined });
