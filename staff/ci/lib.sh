@@ -111,6 +111,9 @@ need_crate() {
     PATH=$folder/bin:$PATH
 }
 
+# The version is pinned, because another one may render pages differently.
+need_mdbook() { need_crate mdbook 0.5.2; }
+
 # need_npm FOLDER PACKAGE@VERSION...: makes libraries available to Node.js.
 need_npm() {
     need npm nodejs npm

@@ -44,6 +44,12 @@ fn the_kits_own_tests_are_left_out() {
 }
 
 #[test]
+fn the_only_workflow_is_the_one_that_grades() {
+    let workflows = Vec::from_iter(kit().into_keys().filter(|path| path.starts_with(".github/")));
+    assert_eq!(workflows, [".github/workflows/grade.yml"]);
+}
+
+#[test]
 fn the_readme_links_to_files_of_the_kit() {
     let files = kit();
     for rest in String::from_utf8_lossy(&files["README.md"]).split("](").skip(1) {
