@@ -58,6 +58,29 @@ fn the_readme_links_to_files_of_the_kit() {
     }
 }
 
+#[test]
+fn the_editor_finds_the_students_files_and_no_others_of_the_same_name() {
+    let files = kit();
+    let text = String::from_utf8_lossy(&files[".vscode/settings.json"]);
+    let json: String = text.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
+    let settings: Value = serde_json::from_str(&json).expect("it is JSON with comments");
+    let excludes = |setting: &str, path: &str| {
+        let folders = settings[setting].as_object().expect("it lists folders");
+        folders.keys().any(|folder| Path::new(path).starts_with(folder))
+    };
+    let has_same_name =
+        |path: &&String| ["/raft.rs", "/server.rs", "/client.rs"].iter().any(|name| path.ends_with(name));
+    let is_searched = |path: &&String| !excludes("files.exclude", path) && !excludes("search.exclude", path);
+    assert_eq!(
+        Vec::from_iter(files.keys().filter(has_same_name).filter(is_searched)),
+        ["labkv/src/client.rs", "labkv/src/server.rs", "labraft/src/raft.rs"]
+    );
+    let needed = ["lab", "handouts/", "experiments/", "tests/catalog.toml", "tests/raft_", "tests/kv_"];
+    for path in files.keys().filter(|path| needed.iter().any(|prefix| path.starts_with(prefix))) {
+        assert!(!excludes("files.exclude", path), "{path} is hidden");
+    }
+}
+
 /// Cargo must not need to change the lock file: `--locked` forbids that, and `cargo lab doctor` reports it.
 #[test]
 fn cargo_accepts_the_lock_file() {
