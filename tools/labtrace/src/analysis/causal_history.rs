@@ -80,7 +80,8 @@ pub(super) fn ranked_events(
         EventKind::Crashed if trace.is_scripted => false,
         _ => is_meant(event),
     };
-    let Some(last) = trace.events[..end].iter().rposition(is_meant) else {
+    let is_printed = |index: usize| trace.sources.get(index).is_some_and(|source| source.is_output);
+    let Some(last) = (0..end).rfind(|&index| is_meant(&trace.events[index]) && !is_printed(index)) else {
         return Default::default();
     };
     let culprit = (!moment.is_silence).then_some(last);
