@@ -15,7 +15,21 @@ const OPENING: [&str; 2] = ["Before you begin", "Tasks"];
 /// The section that every lab chapter has next to the task that it motivates.
 const PREDICTION: &str = "Predict before you run";
 
-/// The sections that close every lab chapter, after its tasks, in order.
+/// The sections of a stage's page of rules, in order.
+const RULES_PAGE: [&str; 3] = ["The rules and their tests", "What each test does", "Reading a failure"];
+
+/// The sections that follow the tasks if the stage has a page of rules, in order.
+const CLOSING_WITH_RULES_PAGE: [&str; 7] = [
+    "Exercise",
+    "Questions",
+    "When you are done",
+    "Challenges",
+    "What we left out",
+    "Hints",
+    "Rules, tests and failures",
+];
+
+/// The sections that follow the tasks in any other lab chapter, in order.
 const CLOSING: [&str; 9] = [
     "The rules and their tests",
     "What each test does",
@@ -55,6 +69,18 @@ fn chapters_in(folder: &str) -> BTreeMap<String, String> {
 fn chapter_of<'a>(stage: &Stage, chapters: &'a BTreeMap<String, String>) -> (&'a String, &'a String) {
     let file = Path::new(&stage.chapter).file_name().expect("it is a file").to_string_lossy();
     chapters.get_key_value(&*file).expect("each stage has a chapter")
+}
+
+/// The file that states a stage's rules: its page of rules if it has one, or else its chapter.
+pub(crate) fn rules_file(stage: &Stage) -> String {
+    let page = format!("{}-rules.md", stage.id);
+    let chapter = stage.chapter.rsplit('/').next().unwrap_or_default();
+    if handouts().join(LANGUAGES[0]).join(&page).exists() { page } else { chapter.into() }
+}
+
+/// The titles of a page's sections.
+fn sections(text: &str) -> Vec<&str> {
+    text.lines().filter_map(|line| line.strip_prefix("## ")).collect()
 }
 
 /// The text without its code blocks.
@@ -152,11 +178,10 @@ fn every_test_is_told_of_in_its_chapter_and_no_other_is_named() {
     let catalog = Catalog::load().expect("the catalogue is valid");
     let chapters = chapters();
     for stage in &catalog.stages {
-        let (file, chapter) = chapter_of(stage, &chapters);
-        let rules =
-            between(chapter, "\n## The rules and their tests\n", "\n## ").next().expect("it has rules");
-        let tests =
-            between(chapter, "\n## What each test does\n", "\n## ").next().expect("it describes tests");
+        let file = rules_file(stage);
+        let page = &chapters[&file];
+        let rules = between(page, "\n## The rules and their tests\n", "\n## ").next().expect("it has rules");
+        let tests = between(page, "\n## What each test does\n", "\n## ").next().expect("it describes tests");
         for test in catalog.tests_of(&stage.id) {
             let part = if test.is_checkpoint { rules } else { tests };
             assert!(part.contains(&format!("`{}`", test.id)), "{file} does not describe {}", test.id);
@@ -179,8 +204,14 @@ fn lab_chapters_have_the_same_parts() {
     let chapters = chapters();
     for stage in &catalog.stages {
         let (file, chapter) = chapter_of(stage, &chapters);
-        let headings: Vec<&str> = chapter.lines().filter_map(|line| line.strip_prefix("## ")).collect();
-        assert!(headings.starts_with(&OPENING) && headings.ends_with(&CLOSING), "{file}: {headings:?}");
+        let (headings, rules) = (sections(chapter), rules_file(stage));
+        let closing: &[&str] = if rules == *file {
+            &CLOSING
+        } else {
+            assert_eq!(sections(&chapters[&rules]), RULES_PAGE, "{rules}");
+            &CLOSING_WITH_RULES_PAGE
+        };
+        assert!(headings.starts_with(&OPENING) && headings.ends_with(closing), "{file}: {headings:?}");
         assert!(headings.contains(&PREDICTION), "{file} asks for a prediction");
         let mut middle = headings[OPENING.len()..].iter();
         let first = middle.find(|heading| !["First run", PREDICTION].contains(heading));
@@ -190,6 +221,22 @@ fn lab_chapters_have_the_same_parts() {
         assert_eq!(tasks as u32, last.unwrap_or(0), "{file} explains each task");
         let top = chapter.split("\n## ").next().unwrap_or_default();
         assert!(top.contains("\n![") && top.contains("you will be able to"), "{file} begins with a diagram");
+    }
+}
+
+/// Courses link to the sections that a chapter had before they moved to its page of rules.
+#[test]
+fn a_chapter_keeps_the_anchors_of_its_page_of_rules() {
+    let catalog = Catalog::load().expect("the catalogue is valid");
+    for folder in LANGUAGES {
+        let chapters = chapters_in(folder);
+        for stage in &catalog.stages {
+            let (file, chapter) = chapter_of(stage, &chapters);
+            let kept = anchors(chapter);
+            for title in sections(&chapters[&rules_file(stage)]) {
+                assert!(anchors(&format!("## {title}")).is_subset(&kept), "{folder}/{file}: {title}");
+            }
+        }
     }
 }
 

@@ -12,6 +12,8 @@ use labgrading::{Catalog, Class, Stage};
 use syn::{Item, Type};
 use walkdir::WalkDir;
 
+use crate::book::rules_file;
+
 const LIMITS: &str = "tests/harness/core/src/limits.rs";
 const ENGLISH: &str = "handouts/src";
 const CHINESE: &str = "handouts/src/zh";
@@ -91,10 +93,9 @@ fn catalog() -> Catalog {
     Catalog::load().expect("the catalogue is valid")
 }
 
-/// The files of the chapters that state rules, in the order in which students read them.
-fn chapters(catalog: &Catalog) -> Vec<&str> {
-    let files = catalog.stages.iter().filter_map(|stage| stage.chapter.rsplit('/').next());
-    [SETUP].into_iter().chain(files).collect()
+/// The files of the pages that state rules, in the order in which students read them.
+fn chapters(catalog: &Catalog) -> Vec<String> {
+    [SETUP.to_owned()].into_iter().chain(catalog.stages.iter().map(rules_file)).collect()
 }
 
 /// The table rows of the book in `folder` that state a rule or quote a limit.

@@ -1,4 +1,4 @@
-//! The mistakes that usually violate each rule, by stage. Each chapter's table "Reading a failure" lists the same ones.
+//! The mistakes that usually violate each rule, by stage. The book's tables "Reading a failure" list the same ones.
 
 /// The table of a lab, in the order of its chapters' rows.
 macro_rules! causes {
@@ -40,11 +40,14 @@ mod tests {
     fn each_chapter_lists_the_causes_of_its_stage() {
         let catalog = labgrading::Catalog::load().unwrap();
         for stage in catalog.stages.iter().filter(|stage| all().any(|cause| cause.stage == stage.id)) {
-            let chapter = std::fs::read_to_string(format!("../../../{}", stage.chapter)).unwrap();
-            let table = chapter.lines().skip_while(|line| !line.ends_with("| usual cause |")).skip(2);
+            // The table is on the stage's page of rules if it has one, or else in its chapter.
+            let read = |file: &str| std::fs::read_to_string(format!("../../../{file}"));
+            let rules_page = format!("handouts/src/{}-rules.md", stage.id);
+            let page = read(&rules_page).or_else(|_| read(&stage.chapter)).unwrap();
+            let table = page.lines().skip_while(|line| !line.ends_with("| usual cause |")).skip(2);
             let listed = table.map_while(|row| Some(row.strip_suffix(" |")?.rsplit_once(" | ")?.1));
             let expected = all().filter(|cause| cause.stage == stage.id).map(|cause| cause.text);
-            assert_eq!(Vec::from_iter(listed), Vec::from_iter(expected), "{}", stage.chapter);
+            assert_eq!(Vec::from_iter(listed), Vec::from_iter(expected), "stage {}", stage.id);
         }
     }
 
