@@ -23,7 +23,7 @@ use crate::meaning::Subject;
 use crate::memory::Memories;
 use crate::steps::TRIGGERS_MAX;
 use crate::trace::Trace;
-use crate::variables::Write;
+use crate::variables::{Write, abridged};
 
 const EXCERPTS_MAX: usize = 2;
 
@@ -221,25 +221,39 @@ fn builder(trace: &Trace, send: Position) -> Option<Position> {
     step_at(trace, spawned_at, |one| Some(one.id) == activation.trigger)
 }
 
-/// The last write on `node` to the first of the rule's subjects that has one.
+/// The last write on `node` to the first of the rule's subjects that has one. After a restart, that may be the value with
+/// which the server began.
 fn last_write(trace: &Trace, question: Question<'_>, node: usize) -> Option<Evidence> {
     let before = &trace.updates[..trace.updates.partition_point(|update| update.at <= question.moment.at)];
-    let own =
-        || before.iter().rev().filter(|update| update.node == node).take_while(|update| !update.is_initial);
+    let own = Vec::from_iter(before.iter().filter(|update| update.node == node));
+    let start = own.iter().rposition(|update| update.is_initial).unwrap_or(0);
+    let has_restarted = trace.events[..own.get(start)?.after]
+        .iter()
+        .any(|event| event.node == node && matches!(event.deed, EventKind::Crashed));
+    let own = &own[start + usize::from(own[start].is_initial && !has_restarted)..];
     let memories = Memories::new(trace);
-    let subject = |write: &Write| write.field.subject(memories.interprets(&write.field));
-    let (update, write) =
-        question.subjects.iter().filter(|subject| subject.is_rafts()).find_map(|&wanted| {
-            own().find_map(|update| {
-                Some((update, update.writes.iter().find(|write| subject(write) == wanted)?))
-            })
-        })?;
-    let title = format!(
-        "with which {} last changed `{}`, at {}",
-        trace.names[node],
-        write.field.short_name(),
-        seconds(update.at)
-    );
+    let last = |wanted: Subject, is_known: bool| {
+        let is_wanted = |write: &&Write| {
+            memories.interprets(&write.field) == is_known && write.field.subject(is_known) == wanted
+        };
+        own.iter().rev().find_map(|&update| Some((update, update.writes.iter().find(is_wanted)?)))
+    };
+    // A field that the kit knows goes before one that only has a similar name, such as `voted_for` before `votes`.
+    let mut subjects = question.subjects.iter().filter(|subject| subject.is_rafts());
+    let (update, write) = subjects.find_map(|&wanted| last(wanted, true).or_else(|| last(wanted, false)))?;
+    let (name, field, at) = (&trace.names[node], write.field.short_name(), seconds(update.at));
+    if update.is_initial {
+        let value =
+            write.new.as_deref().filter(|_| write.key.is_none() && write.field.subject(true) != Subject::Log);
+        let value = value.map(|value| format!(" = {}", abridged(value, 20))).unwrap_or_default();
+        let (title, line) = (
+            format!("with which {name} restarted at {at}; `{field}`{value} dates from then"),
+            update.line.as_deref()?,
+        );
+        let position = step_at(trace, line, |one| Some(one.id) == update.activation);
+        return Some(Evidence { title, location: line.into(), position });
+    }
     let write = step_of_update(trace, update)?;
+    let title = format!("with which {name} last changed `{field}`, at {at}");
     Some(Evidence::at(trace, title, Decisions::of(trace, write.activation).around(write.step)))
 }

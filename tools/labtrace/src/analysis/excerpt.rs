@@ -8,11 +8,13 @@ use super::decisions::is_within;
 use super::evidence::Evidence;
 use super::positions::{Position, includes, step_of_update, steps_of};
 use super::stack::call;
-use crate::execution::{function_at, split};
+use crate::execution::{Statement, function_at, split};
+use crate::meaning::Subject;
+use crate::memory::Memories;
 use crate::report::{Annotation, Excerpt, Row, Section, SectionKind};
 use crate::steps::{SiteKind, Step, Value};
 use crate::trace::Trace;
-use crate::variables::summarize;
+use crate::variables::{Update, Write, summarize};
 
 /// The number of lines on either side of a statement whose function is unknown.
 const CONTEXT: usize = 3;
@@ -74,6 +76,7 @@ fn add_steps(trace: &Trace, position: Position, excerpt: &mut Excerpt) {
         excerpt.context = *excerpt.context.start()..=ends.fold(*excerpt.statement.end(), usize::max);
     }
 
+    let memories = Memories::new(trace);
     let mut changes: BTreeMap<usize, Vec<String>> = BTreeMap::new();
     for update in trace.updates.iter().filter(|update| update.activation == Some(position.activation)) {
         // A change that a callee has made belongs to the call.
@@ -84,19 +87,37 @@ fn add_steps(trace: &Trace, position: Position, excerpt: &mut Excerpt) {
                 || steps[write.step].frame.callers().any(|(frame, _)| Arc::ptr_eq(frame, &anchor.frame))
         };
         if let Some(own) = own.filter(is_below).filter(|own| pass.contains(own)) {
-            let line = *lines_of(trace, steps[own].statement).end();
-            changes
-                .entry(line)
-                .or_default()
-                .extend(update.by_field().map(|writes| summarize(writes, VALUE_WIDTH)));
+            let (line, doubt) =
+                (*lines_of(trace, steps[own].statement).end(), other_lines(trace, update, &steps[own]));
+            let is_news = |writes: &&[Write]| {
+                writes[0].field.subject(memories.interprets(&writes[0].field)) != Subject::Bookkeeping
+            };
+            let texts =
+                update.by_field().filter(is_news).map(|writes| summarize(writes, VALUE_WIDTH) + &doubt);
+            changes.entry(line).or_default().extend(texts);
         }
     }
+    changes.retain(|_, texts| !texts.is_empty());
     for (line, mut texts) in changes {
         let omitted = texts.len().saturating_sub(CHANGES_MAX);
         texts.truncate(CHANGES_MAX);
         let more = if omitted > 0 { format!("; and {omitted} more") } else { String::new() };
         excerpt.changes.push((line, texts.join("; ") + &more));
     }
+}
+
+/// Names the other statements beside `step` that may have made an update, because nothing was sampled between them.
+fn other_lines(trace: &Trace, update: &Update, step: &Step) -> String {
+    let execution = &trace.execution;
+    let own = &execution.statements[step.statement].line;
+    let is_rival = |line: &&Arc<str>| {
+        let encloses = |other: &Statement| other.line == **line && other.nested.contains(&step.statement);
+        *line != own
+            && function_at(&execution.functions, line) == function_at(&execution.functions, own)
+            && !execution.statements.iter().any(encloses)
+    };
+    let lines = update.statements.iter().filter(is_rival).filter_map(|line| Some(split(line)?.1));
+    lines.map(|line| format!(" (or at line {line})")).take(2).collect()
 }
 
 /// The steps of the anchor's call, without those of other iterations of a loop, and the index at which they end.
