@@ -78,6 +78,9 @@ pub fn summarize(writes: &[Write], width: usize) -> String {
     let [first, .., last] = writes else { return writes[0].describe(width) };
     let name = first.name();
     if last.entry_id().is_some() {
+        if let Some(shift) = shift(writes) {
+            return format!("{name}: {shift}");
+        }
         let range = |verb: &str, side: fn(&Write) -> &Option<Arc<str>>| {
             let entries = writes.iter().filter(|write| write.key.is_some());
             let mut ids = entries.filter_map(|write| side(write).as_ref()?.split(' ').next());
@@ -98,6 +101,20 @@ pub fn summarize(writes: &[Write], width: usize) -> String {
         0 => last.describe(width),
         more => format!("{}, and {more} more", last.describe(width)),
     }
+}
+
+/// Describes writes that only moved a log's entries to other indexes. Compaction does so until it has both dropped the
+/// prefix and updated the index of the snapshot.
+fn shift(writes: &[Write]) -> Option<String> {
+    let contents = |side: fn(&Write) -> &Option<Arc<str>>| {
+        let entries = writes.iter().filter(|write| write.key.is_some());
+        Vec::from_iter(entries.filter_map(|write| Some(side(write).as_ref()?.split_once('@')?.1)))
+    };
+    let (old, new) = (contents(|write| &write.old), contents(|write| &write.new));
+    (!new.is_empty() && old.ends_with(&new)).then(|| match old.len() - new.len() {
+        0 => format!("renumbered, kept {}", new.len()),
+        dropped => format!("dropped the first {dropped}, kept {}", new.len()),
+    })
 }
 
 impl Splice {

@@ -103,6 +103,19 @@ fn a_sequence_is_described_by_what_was_dropped_cut_or_added() {
 }
 
 #[test]
+fn a_log_that_is_compacted_in_two_statements_gains_no_entries() {
+    let mut script = Script::new();
+    script.write(0, 1, &["log={}", "log=1=1@1 a", "log=2=2@1 b", "log=3=3@2 c"]);
+    script.write(1, 1, &["log=1=1@2 c", "log=2=", "log=3="]);
+    script.write(2, 1, &["log=1=", "log=3=3@2 c"]);
+    let updates = script.finish().updates;
+    assert_eq!(
+        Vec::from_iter(updates[1..].iter().map(|update| crate::variables::summarize(&update.writes, 9))),
+        ["log: dropped the first 2, kept 1", "log: renumbered, kept 1"]
+    );
+}
+
+#[test]
 fn a_file_keeps_the_changes_and_is_refused_if_they_are_damaged() {
     let trace = follower(&["log={}"], &["log=1=1@1 a", "log=1=1@2 b"]);
     let text = TraceFile::new(Run::default(), &trace, None).write();
