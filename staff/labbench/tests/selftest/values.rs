@@ -179,3 +179,18 @@ fn a_large_run_keeps_the_part_before_its_failure() {
     assert!(!steps.is_partial && steps.activations[0].omitted > 80_000 && steps.focus.is_some());
     assert!(recorded.contains("number = 100") && recorded.contains("number = 30000"));
 }
+
+#[labrpc::traced]
+fn spin(limit: u64) {
+    let state = Mutex::watched(0);
+    while *state.lock() < limit {}
+}
+
+#[test]
+fn a_run_that_spins_is_too_large_to_watch_but_has_its_last_values() {
+    let run = watched(|| spin(7));
+    let report = &run.failure.as_ref().expect("it busy-waits").report;
+    assert!(report.contains("too large") && !report.contains("`Debug`"), "{report}");
+    assert_ne!(run.trace.as_ref().unwrap().watching(), Watching::Failed);
+    assert!(values(&run).contains("limit = 7"));
+}
