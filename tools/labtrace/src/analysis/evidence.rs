@@ -23,7 +23,7 @@ use crate::meaning::Subject;
 use crate::memory::Memories;
 use crate::steps::TRIGGERS_MAX;
 use crate::trace::Trace;
-use crate::variables::{Write, abridged};
+use crate::variables::{Update, Write, abridged};
 
 const EXCERPTS_MAX: usize = 2;
 
@@ -221,8 +221,8 @@ fn builder(trace: &Trace, send: Position) -> Option<Position> {
     step_at(trace, spawned_at, |one| Some(one.id) == activation.trigger)
 }
 
-/// The last write on `node` to the first of the rule's subjects that has one. After a restart, that may be the value with
-/// which the server began.
+/// The last write on `node` to the first of the rule's subjects that has one. If there is none since a restart, it is the
+/// value with which the server began.
 fn last_write(trace: &Trace, question: Question<'_>, node: usize) -> Option<Evidence> {
     let before = &trace.updates[..trace.updates.partition_point(|update| update.at <= question.moment.at)];
     let own = Vec::from_iter(before.iter().filter(|update| update.node == node));
@@ -230,17 +230,9 @@ fn last_write(trace: &Trace, question: Question<'_>, node: usize) -> Option<Evid
     let has_restarted = trace.events[..own.get(start)?.after]
         .iter()
         .any(|event| event.node == node && matches!(event.deed, EventKind::Crashed));
-    let own = &own[start + usize::from(own[start].is_initial && !has_restarted)..];
-    let memories = Memories::new(trace);
-    let last = |wanted: Subject, is_known: bool| {
-        let is_wanted = |write: &&Write| {
-            memories.interprets(&write.field) == is_known && write.field.subject(is_known) == wanted
-        };
-        own.iter().rev().find_map(|&update| Some((update, update.writes.iter().find(is_wanted)?)))
-    };
-    // A field that the kit knows goes before one that only has a similar name, such as `voted_for` before `votes`.
-    let mut subjects = question.subjects.iter().filter(|subject| subject.is_rafts());
-    let (update, write) = subjects.find_map(|&wanted| last(wanted, true).or_else(|| last(wanted, false)))?;
+    let (initial, later) = own[start..].split_at(usize::from(own[start].is_initial));
+    let (update, write) = last_among(trace, question, later)
+        .or_else(|| last_among(trace, question, initial).filter(|_| has_restarted))?;
     let (name, field, at) = (&trace.names[node], write.field.short_name(), seconds(update.at));
     if update.is_initial {
         let value =
@@ -256,4 +248,22 @@ fn last_write(trace: &Trace, question: Question<'_>, node: usize) -> Option<Evid
     let write = step_of_update(trace, update)?;
     let title = format!("with which {name} last changed `{field}`, at {at}");
     Some(Evidence::at(trace, title, Decisions::of(trace, write.activation).around(write.step)))
+}
+
+/// The last write in `updates` to the first of the rule's subjects that has one.
+fn last_among<'a>(
+    trace: &Trace,
+    question: Question<'_>,
+    updates: &[&'a Update],
+) -> Option<(&'a Update, &'a Write)> {
+    let memories = Memories::new(trace);
+    let last = |wanted: Subject, is_known: bool| {
+        let is_wanted = |write: &&Write| {
+            memories.interprets(&write.field) == is_known && write.field.subject(is_known) == wanted
+        };
+        updates.iter().rev().find_map(|&update| Some((update, update.writes.iter().find(is_wanted)?)))
+    };
+    // A field that the kit knows goes before one that only has a similar name, such as `voted_for` before `votes`.
+    let mut subjects = question.subjects.iter().filter(|subject| subject.is_rafts());
+    subjects.find_map(|&wanted| last(wanted, true).or_else(|| last(wanted, false)))
 }
