@@ -12,6 +12,7 @@ use serde::Deserialize;
 use super::activity::Activity;
 use super::recovery::Mark;
 use crate::error::Error;
+use crate::kit::Kit;
 use crate::os::process_group::{self, Group};
 use crate::students::is_students_crate;
 use crate::terminal::progress::Progress;
@@ -75,10 +76,10 @@ const SIGTERM: u32 = 15;
 const SIGABRT: u32 = 6;
 
 /// Why cargo failed.
-pub(super) struct Failed {
-    pub(super) error: Error,
+struct Failed {
+    error: Error,
     /// True if leftovers from an earlier build may be the cause.
-    pub(super) is_doubtful: bool,
+    is_doubtful: bool,
 }
 
 impl From<Error> for Failed {
@@ -94,10 +95,42 @@ struct FirstError {
     is_of_what_was_built: bool,
 }
 
+/// Like [`run`]. If the build fails due to an interrupted build's leftovers, cleans and retries.
+pub(super) fn with_recovery(
+    kit: &Kit,
+    what: &'static str,
+    command: impl Fn() -> Command,
+    traced: &[&str],
+    mut log: Option<&mut String>,
+) -> Result<BTreeMap<String, PathBuf>, Error> {
+    let mark = Mark::set(kit.target())?;
+    let mut result = run(command(), what, &mark, traced, log.as_deref_mut());
+    if mark.was_found && result.as_ref().is_err_and(|failed| failed.is_doubtful) {
+        terminal::say("an interrupted build left incomplete files; removing them and rebuilding");
+        mark.clean()?;
+        if let Some(log) = &mut log {
+            log.clear();
+        }
+        result = run(command(), what, &mark, traced, log);
+    }
+    let built = match result {
+        Err(Failed { error: interrupted @ Error::Interrupted(_), .. }) => return Err(interrupted),
+        // Artifacts that this build did not reach may still be incomplete.
+        Err(Failed { error, .. }) if mark.was_found => return Err(error),
+        Err(Failed { error, .. }) => {
+            mark.clear()?;
+            return Err(error);
+        }
+        Ok(built) => built,
+    };
+    mark.clear()?;
+    Ok(built)
+}
+
 /// Runs cargo and returns the binaries it built, by name. `what` describes them to the user.
 ///
 /// If one of the `traced` packages does not compile, no diagnostic is shown, because the caller builds it again.
-pub(super) fn run(
+fn run(
     mut cargo: Command,
     what: &'static str,
     mark: &Mark,

@@ -5,7 +5,8 @@ use std::path::Path;
 
 use labgrading::{Catalog, Lab, Stage, files_under};
 
-use super::{command, with_recovery};
+use super::cargo::with_recovery;
+use super::command;
 use crate::error::Error;
 use crate::kit::{Code, Kit, pristine};
 use crate::os::archive::Files;

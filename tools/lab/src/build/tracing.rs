@@ -10,7 +10,7 @@ use std::process::Command;
 
 use labgrading::Lab;
 
-use super::with_recovery;
+use super::cargo::with_recovery;
 use crate::error::Error;
 use crate::kit::{Code, Kit};
 use crate::run::binaries::why_untraced;
