@@ -209,7 +209,10 @@ impl Crate {
             let named = module.named.iter().filter(|path| **path != ["main"]).filter_map(|path| {
                 // A path is relative to its own module unless it has been made absolute.
                 let own: Names = at.iter().chain(path).cloned().collect();
-                self.file_of(path, 0).or_else(|| self.file_of(&own, 0))
+                // An imported type hides one of the same name in the crate's root.
+                let is_imported =
+                    path[0].starts_with(char::is_uppercase) && module.imports.contains_key(&path[0]);
+                self.file_of(path, 0).filter(|_| !is_imported).or_else(|| self.file_of(&own, 0))
             });
             let named = named.filter(|file| *file != module.file);
             imports.entry(&module.file).or_default().extend(named);
