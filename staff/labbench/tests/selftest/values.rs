@@ -182,8 +182,10 @@ fn a_large_run_keeps_the_part_before_its_failure() {
 
 #[labrpc::traced]
 fn spin(limit: u64) {
-    let state = Mutex::watched(0);
-    while *state.lock() < limit {}
+    let state = Mutex::watched(vec![0; 5_000]);
+    loop {
+        state.lock()[0] += limit;
+    }
 }
 
 #[test]
