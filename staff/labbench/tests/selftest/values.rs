@@ -191,8 +191,6 @@ fn spin(limit: u64) {
 #[test]
 fn a_run_that_spins_is_too_large_to_watch_but_has_its_last_values() {
     let run = watched(|| spin(7));
-    let report = &run.failure.as_ref().expect("it busy-waits").report;
-    assert!(report.contains("too large") && !report.contains("`Debug`"), "{report}");
-    assert_ne!(run.trace.as_ref().unwrap().watching(), Watching::Failed);
+    assert_eq!(run.trace.as_ref().unwrap().watching(), Watching::TooLarge);
     assert!(values(&run).contains("limit = 7"));
 }

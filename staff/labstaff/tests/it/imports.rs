@@ -210,8 +210,9 @@ impl Crate {
                 // A path is relative to its own module unless it has been made absolute.
                 let own: Names = at.iter().chain(path).cloned().collect();
                 // An imported type hides one of the same name in the crate's root.
-                let is_imported =
-                    path[0].starts_with(char::is_uppercase) && module.imports.contains_key(&path[0]);
+                let is_imported = path.first().is_some_and(|name| {
+                    name.starts_with(char::is_uppercase) && module.imports.contains_key(name)
+                });
                 self.file_of(path, 0).filter(|_| !is_imported).or_else(|| self.file_of(&own, 0))
             });
             let named = named.filter(|file| *file != module.file);
