@@ -1,24 +1,14 @@
 //! The steps of traced code, with their values and call stacks. Only a diagnostic rerun records them.
 //!
-//! A long run has too many, so [`select`] chooses the activations to record from the first recording.
+//! A long run has too many, so [`crate::analysis::activations_to_record`] chooses some from the first recording.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::execution::Activation;
-use crate::trace::Trace;
-
 /// An activation keeps at most this many steps: the first and the last.
 pub const STEPS_MAX: usize = 2_000;
-
-/// The number of probes before the failure that are recorded.
-const RECENT_PROBES: usize = 50_000;
-
-/// The number of probes for earlier activations, each of which is the last of its path on its node.
-const EARLIER_PROBES: usize = 20_000;
 
 /// The number of threads through which an activation is followed back to the one that prompted it.
 pub(crate) const TRIGGERS_MAX: usize = 3;
@@ -82,35 +72,6 @@ pub struct Panic {
     pub activation: usize,
     /// `None` unless steps were recorded.
     pub step: Option<usize>,
-}
-
-/// The IDs of the activations whose steps a rerun should record, for a run that fails or ends at time `focus`.
-pub fn select(trace: &Trace, focus: Duration) -> BTreeSet<usize> {
-    let execution = &trace.execution;
-    let before = &execution.activations[..execution.activations.partition_point(|one| one.at <= focus)];
-    let (mut recent, mut earlier, mut paths) = (RECENT_PROBES, EARLIER_PROBES, BTreeSet::new());
-    let is_affordable = |activation: &&Activation| {
-        let is_last = paths.insert((execution.threads[activation.thread].node, activation.path));
-        let budget = if recent > 0 {
-            &mut recent
-        } else if is_last {
-            &mut earlier
-        } else {
-            return false;
-        };
-        let was_left = *budget > 0;
-        *budget = budget.saturating_sub(activation.probes.min(2 * STEPS_MAX));
-        was_left
-    };
-    let mut selected = BTreeSet::from_iter(before.iter().rev().filter(is_affordable).map(|one| one.id));
-    // Arguments are recorded where a call begins, and a message is often built by another thread.
-    let mut added = selected.clone();
-    for _ in 0..=TRIGGERS_MAX {
-        let activations = added.iter().filter_map(|&id| execution.activation(Some(id)));
-        let needed = activations.flat_map(|one| one.entered_in.iter().chain(&one.trigger).copied());
-        added = Vec::from_iter(needed).into_iter().filter(|&id| selected.insert(id)).collect();
-    }
-    selected
 }
 
 impl Frame {

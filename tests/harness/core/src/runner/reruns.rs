@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use labgrading::Test;
 use labrpc::{Config, Recording, Turn};
-use labtrace::analysis::Symptom;
+use labtrace::Trace;
+use labtrace::analysis::{Symptom, activations_to_record};
 use labtrace::variables::Watching;
-use labtrace::{Trace, steps};
 use parking_lot::Mutex;
 
 use super::run::{RunSpec, SeedRun, simulate};
@@ -116,7 +116,7 @@ pub(super) fn diagnosed(run: RunSpec<'_>, config: Config, recorded: SeedRun, foc
     let Some(trace) = recorded.trace.as_ref().filter(|_| recorded.is_inspectable()) else { return recorded };
     let is_watched = trace.watching() == Watching::Available && !recorded.is_runaway();
     let budget = is_watched.then(|| Budget::new(recorded.steps, trace.added_by(focus)));
-    let activations = steps::select(trace, focus);
+    let activations = activations_to_record(trace, focus);
     let mut plans = vec![Inspection { budget, activations: activations.clone(), ..Inspection::default() }];
     if is_watched && !activations.is_empty() {
         // If a faulty `Debug` changes the run, either half may still succeed alone.
