@@ -1,27 +1,12 @@
 //! Lists the contents of folders.
 
-use std::io;
 use std::path::{Path, PathBuf};
 
 use lab::Error;
-use walkdir::{DirEntry, WalkDir};
+use labworktree::{below, readable};
 
 /// The path of the variants folder within the kit.
 pub(crate) const VARIANTS: &str = "staff/variants";
-
-/// Everything under `folder`, sorted by name, with each folder before its contents. Links are not followed.
-pub(crate) fn below(folder: &Path) -> WalkDir {
-    WalkDir::new(folder).min_depth(1).sort_by_file_name()
-}
-
-/// Converts a directory walk error into an [`Error`].
-pub(crate) fn readable(entry: walkdir::Result<DirEntry>) -> Result<DirEntry, Error> {
-    entry.map_err(|error| {
-        let path = error.path().unwrap_or(Path::new("a folder")).to_owned();
-        let error = error.into_io_error().unwrap_or_else(|| io::Error::other("it contains itself"));
-        Error::file("read", &path, &error)
-    })
-}
 
 /// The paths of everything directly in `folder`, sorted by name.
 pub(crate) fn entries(folder: &Path) -> Result<Vec<PathBuf>, Error> {

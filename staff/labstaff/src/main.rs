@@ -2,7 +2,7 @@
 //! submissions. `lablauncher` builds and starts it.
 //!
 //! Start with `commands/`, which has one module per command. `submissions/`, `bugs/` and `mutants/` grade code that
-//! is overlaid on a copy of the kit (`work_tree.rs`), and `roster/` reads class lists and gradebooks.
+//! is overlaid on a copy of the kit (`labworktree`), and `roster/` reads class lists and gradebooks.
 
 mod bugs;
 mod commands;
@@ -14,7 +14,6 @@ mod profile;
 mod roster;
 mod stderr;
 mod submissions;
-mod work_tree;
 
 use std::process::ExitCode;
 

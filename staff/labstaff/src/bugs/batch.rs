@@ -8,6 +8,7 @@ use lab::kit::Kit;
 use lab::terminal::progress::Progress;
 use lab::terminal::{BAD, GOOD, painted, put};
 use labgrading::Catalog;
+use labworktree::{Overlay, WorkTree};
 
 use super::bundle::{self, Bundle, Member};
 use super::collection::Collection;
@@ -19,7 +20,6 @@ use crate::journal::Journal;
 use crate::pool;
 use crate::profile::Profile;
 use crate::stderr::say;
-use crate::work_tree::{Overlay, WorkTree};
 
 /// A rebuild keeps only one core busy, so long batches use several work trees. A tree's first build pays off only if
 /// the tree grades at least this many subjects.

@@ -7,10 +7,10 @@ use lab::build::{self, Binaries};
 use lab::kit::Kit;
 use labgrading::{Catalog, Test};
 use lablauncher::code::SOLUTION;
+use labworktree::{Overlay, WorkTree};
 
 use super::bundle::Bundle;
 use crate::profile::Profile;
-use crate::work_tree::{Overlay, WorkTree};
 
 /// An implementation, and where and how to build it.
 pub(super) struct Builder<'a> {

@@ -18,13 +18,13 @@ use std::path::{Path, PathBuf};
 use lab::Error;
 use lab::kit::Kit;
 use labgrading::{Catalog, Class};
+use labworktree::Overlay;
 
 use super::builder::Builder;
 use super::design::Design;
 use super::patch::{Patch, patches_in};
 use super::warnings;
 use crate::folder::{VARIANTS, entries, name_of};
-use crate::work_tree::Overlay;
 
 /// The path of the bug collection within the kit.
 pub(super) const BUGS: &str = "staff/bugs";

@@ -9,9 +9,9 @@ use lab::kit::Kit;
 use lab::students::labs;
 use labgrading::Lab;
 use lablauncher::code::reference_of;
+use labworktree::Overlay;
 
 use super::patch::{Sources, read_sources};
-use crate::work_tree::Overlay;
 
 pub(super) struct Design {
     /// Its folder, relative to the kit.

@@ -8,7 +8,6 @@ use labgrading::{Class, SeedRange, Test};
 
 use super::collection::Bug;
 use super::outcome::{Outcome, counted};
-use crate::profile::verdicts_only;
 
 /// A test failure.
 #[derive(Clone)]
@@ -124,7 +123,7 @@ pub(super) fn quickly(
     seeds: SeedRange,
     needs_example: bool,
 ) -> Result<Option<Detection>, Error> {
-    let terse = verdicts_only(binaries);
+    let terse = binaries.verdicts_only();
     let named = |id: Option<&str>| Vec::from_iter(tests.iter().copied().filter(|test| Some(&*test.id) == id));
     let checkpoints = Vec::from_iter(tests.iter().copied().filter(|test| test.is_checkpoint));
     let mut failures: Vec<Failure> = Vec::new();

@@ -11,6 +11,7 @@ use lab::run::traces::file_name;
 use labgrading::{Catalog, SeedRange, Test};
 use lablauncher::code::SOLUTION;
 use laboutput::Folder;
+use labworktree::{Overlay, WorkTree};
 
 use super::builder::Builder;
 use super::bundle::Bundle;
@@ -21,7 +22,6 @@ use super::selection::{Selection, Subject};
 use super::variants::VARIANT_SEEDS;
 use super::{ranges, steps, table};
 use crate::profile::Profile;
-use crate::work_tree::{Overlay, WorkTree};
 
 /// The options of `cargo lab bugs` that affect a result.
 #[derive(Debug)]

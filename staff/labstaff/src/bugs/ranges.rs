@@ -10,7 +10,6 @@ use labgrading::{SeedRange, Test};
 use super::collection::Bug;
 use super::detection::Failure;
 use super::outcome::Outcome;
-use crate::profile::verdicts_only;
 
 /// For each range, how many seeds it took to catch a bug; `None` if the range missed it.
 struct Needed(Vec<Option<u64>>);
@@ -43,7 +42,7 @@ pub(super) fn outcome(
     seeds: u64,
     ranges: u64,
 ) -> Result<Outcome, Error> {
-    let binaries = verdicts_only(binaries);
+    let binaries = binaries.verdicts_only();
     let mut needed = Needed(Vec::new());
     let mut proven: Vec<&Test> = Vec::new();
     for first in (0..ranges).map(|range| range * seeds + 1) {

@@ -5,6 +5,7 @@ use std::path::Path;
 use lab::Error;
 use lab::kit::Kit;
 use labgrading::Catalog;
+use labworktree::Overlay;
 
 use super::collection::{Bug, Collection, Malformed};
 use super::patch::{Patch, patches_in};
@@ -12,7 +13,6 @@ use super::steps::{self, STEPS};
 use super::variants::{Source, Variant};
 use crate::folder::name_of;
 use crate::submissions::Shard;
-use crate::work_tree::Overlay;
 
 /// An item to be graded.
 #[derive(Debug)]

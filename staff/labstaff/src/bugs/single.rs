@@ -11,6 +11,7 @@ use lab::kit::Kit;
 use lab::run::scenario::Runner;
 use labgrading::{Catalog, Test};
 use lablauncher::code::{REFERENCE, SOLUTION, uses_file};
+use labworktree::{Overlay, WorkTree};
 
 use super::builder::Builder;
 use super::collection::{Collection, replay_suffix};
@@ -19,7 +20,6 @@ use super::steps::{self, STEPS};
 use super::variants::{Source, Variant};
 use crate::mutants;
 use crate::profile::Profile;
-use crate::work_tree::{Overlay, WorkTree};
 
 /// Code to run in place of the reference.
 #[derive(Clone, Copy, Debug)]

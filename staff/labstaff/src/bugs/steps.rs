@@ -13,7 +13,6 @@ use labgrading::{SeedRange, Test};
 use super::builder::Builder;
 use super::outcome::Outcome;
 use super::patch::Patch;
-use crate::profile::verdicts_only;
 
 /// The path of the steps folder within the kit.
 pub(super) const STEPS: &str = "staff/steps";
@@ -43,7 +42,7 @@ pub(super) fn outcome(step: &Patch, builder: &Builder<'_>, seeds: Option<u64>) -
     // That a test passes without its stage's code is a claim about its default seeds.
     let last = |test: &Test| if goal.lacks(test) { test.seeds } else { seeds.unwrap_or(STEP_SEEDS) };
     let range = |test: &Test| SeedRange { first: 1, last: last(test) };
-    let grades = runner::all(&tests, &verdicts_only(&builder.build(&tests)?), range, |_| {})?;
+    let grades = runner::all(&tests, &builder.build(&tests)?.verdicts_only(), range, |_| {})?;
     let unexpected =
         grades.0.iter().zip(must_pass).filter(|(grade, must_pass)| grade.class().is_none() != *must_pass);
     let unexpected: Vec<&str> = unexpected.map(|(grade, _)| grade.test.function()).collect();

@@ -22,6 +22,7 @@ use lab::run::grade::Grade;
 use lab::run::runner;
 use labgrading::{Catalog, Class, FailureReport, SeedRange, Test};
 use lablauncher::code::{is_optional_lab, uses_file};
+use labworktree::Overlay;
 
 use super::builder::Builder;
 use super::design::Design;
@@ -29,7 +30,6 @@ use super::outcome::Outcome;
 use super::patch::{Patch, Sources, patches_in, read_sources};
 use super::warnings;
 use crate::folder::{VARIANTS, entries, name_of};
-use crate::work_tree::Overlay;
 
 /// The default number of seeds for each variant.
 pub(super) const VARIANT_SEEDS: u64 = 20;

@@ -10,7 +10,6 @@ use lab::run::runner;
 use labgrading::{Catalog, SeedRange, Test, Warning};
 
 use super::builder::Builder;
-use crate::profile::verdicts_only;
 
 /// A warning, after the ID of its rule.
 pub(super) type Identified = (String, Warning);
@@ -58,7 +57,7 @@ pub(super) fn unseen(warnings: &[Identified], declared: &[&str]) -> String {
 
 fn fails(builder: &Builder<'_>, test: &Test) -> Result<bool, Error> {
     let seeds = SeedRange { first: 1, last: test.seeds };
-    Ok(runner::failure_of(test, &verdicts_only(&builder.build(&[test])?), seeds)?.is_some())
+    Ok(runner::failure_of(test, &builder.build(&[test])?.verdicts_only(), seeds)?.is_some())
 }
 
 #[cfg(test)]

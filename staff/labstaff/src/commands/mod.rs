@@ -17,6 +17,7 @@ mod sweep;
 #[cfg(test)]
 mod whole_classes;
 
+use labworktree::{WorkTree};
 use lab::build::scenario::Subject;
 use lab::build::{self, Binaries};
 use lab::commands::{self, ClusterArguments, PlayArguments, RunKind, cluster};
@@ -30,7 +31,6 @@ use lablauncher::code;
 use self::args::{Invocation, StaffCommand};
 use self::code_args::WhichRun;
 use crate::submissions;
-use crate::work_tree::WorkTree;
 
 /// Runs a command, and returns the exit code.
 pub(crate) fn run(asked: &Invocation) -> Result<u8, Error> {

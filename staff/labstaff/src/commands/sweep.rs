@@ -7,6 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use labworktree::{read_kit};
 use lab::Error;
 use lab::build::{self, Binaries};
 use lab::commands::parse_count;
@@ -23,7 +24,6 @@ use crate::bugs;
 use crate::journal::Journal;
 use crate::profile::Profile;
 use crate::submissions::Shard;
-use crate::work_tree::read_kit;
 
 /// The text of `cargo lab sweep --help`.
 pub(crate) const HELP: &str = "\

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::iter;
 use std::process::Stdio;
 
+use labworktree::{WorkTree};
 use lab::Error;
 use labgrading::Lab;
 use serde::Deserialize;
 
 use super::edits::Edited;
 use super::reference::{Mutated, MutatedFile};
-use crate::work_tree::WorkTree;
 
 /// The maximum number of compiler runs. Borrow errors are reported only after all type errors have been removed.
 const ROUNDS_MAX: usize = 12;

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
+use labworktree::{WorkTree};
 use lab::Error;
 use lab::build::{self, Binaries};
 use lab::kit::Kit;
@@ -21,9 +22,7 @@ use super::reference::{Mutated, VARIABLE};
 use super::survivors::{REASONS, Survivors};
 use super::table;
 use crate::pool;
-use crate::profile::verdicts_only;
 use crate::submissions::Shard;
-use crate::work_tree::WorkTree;
 
 /// The seeds for each round. Most mutants fail on the first seed, which is cheap to run.
 const ROUNDS: [SeedRange; 3] =
@@ -126,7 +125,7 @@ impl<'a> Suite<'a> {
             catalog,
             tests,
             with_metrics,
-            binaries: verdicts_only(&binaries),
+            binaries: binaries.verdicts_only(),
             kills: Mutex::default(),
         })
     }

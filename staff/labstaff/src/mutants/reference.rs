@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
+use labworktree::{Overlay};
 use lab::Error;
 use lab::kit::Kit;
 use lablauncher::code::REFERENCE;
@@ -10,7 +11,6 @@ use lablauncher::code::REFERENCE;
 use super::edits::{Edited, Edits};
 use super::find::{self, Guard};
 use super::mutant::Mutant;
-use crate::work_tree::Overlay;
 
 /// The environment variable that selects the mutant for a test process.
 pub(super) const VARIABLE: &str = "LAB_MUTANT";

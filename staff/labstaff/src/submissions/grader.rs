@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use clap::ValueEnum;
+use labworktree::{Overlay, WorkTree};
 use lab::build::{self, Binaries};
 use lab::kit::{Code, Kit};
 use lab::os::disk;
@@ -24,7 +25,6 @@ use super::report::{Protection, Report};
 use super::submission::Submission;
 use super::{kit_hash, summary};
 use crate::stderr::say;
-use crate::work_tree::{Overlay, WorkTree};
 
 /// A layer of protection against malicious submissions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use labworktree::{WorkTree};
 use lab::Error;
 use lab::build::Binaries;
 use lab::kit::{Code, Kit};
@@ -14,7 +15,6 @@ use super::hidden_seeds::Secret;
 use super::plan::Plan;
 use super::submission::Submission;
 use crate::stderr::quoted;
-use crate::work_tree::WorkTree;
 
 /// Builds `tests` with the submission at `path`, for a replay.
 pub(crate) fn build(

@@ -16,9 +16,9 @@ use lab::build::Binaries;
 use lab::students::labs;
 use labgrading::{Lab, Test, find_todos};
 use lablauncher::code::{REFERENCE, reference_of};
+use labworktree::Overlay;
 
 use super::patch::Sources;
-use crate::work_tree::Overlay;
 
 /// Larger bundles come close to the compiler's memory limit.
 pub(super) const MEMBERS_MAX: usize = 64;
@@ -199,7 +199,7 @@ mod tests {
     use lab::kit::Kit;
 
     use super::*;
-    use crate::work_tree::read_kit;
+    use labworktree::read_kit;
 
     /// The reference with a line appended to each of these files.
     fn member(kit: &BTreeMap<PathBuf, Vec<u8>>, changed: &[&str], line: &str) -> Option<Member> {

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use labworktree::{WorkTree, read_kit};
 use lab::Error;
 use lab::kit::{Code, Kit};
 use lab::os::compiler_version;
@@ -29,7 +30,6 @@ use crate::submissions::plan::{Assignment, Former, Plan, Shard};
 use crate::submissions::report::{Provenance, Report};
 use crate::submissions::submission::Submission;
 use crate::submissions::{changes, discover, hidden_tests, kit_hash, ownership, results, summary};
-use crate::work_tree::{WorkTree, read_kit};
 
 pub(crate) use self::args::{GradeArguments, HELP};
 

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use labworktree::{below, readable};
 use lab::Error;
 use lab::kit::Kit;
 use labgrading::{Catalog, Test};
@@ -10,7 +11,6 @@ use labgrading::{Catalog, Test};
 use super::hints::HintPages;
 use super::recordings;
 use super::student::Student;
-use crate::folder::{below, readable};
 
 /// The files that define the constants a chapter may refer to.
 const LIMITS: [&str; 5] = [

@@ -6,6 +6,7 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
+use labworktree::{Overlay, WorkTree, below, readable};
 use lab::Error;
 use lab::build::scenario::{self, Subject};
 use lab::kit::sources::HIDE_SOURCE;
@@ -16,8 +17,6 @@ use labgrading::{Catalog, Lab, Stage};
 use lablauncher::code::SOLUTION;
 
 use crate::bugs;
-use crate::folder::{below, readable};
-use crate::work_tree::{Overlay, WorkTree};
 
 /// The work of a student who has not started yet.
 pub(super) const SKELETON: &str = "skeleton";

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use labworktree::{below, readable};
 use lab::kit::identity::Identity;
 use lab::kit::{Kit, pristine};
 use lab::students::{is_of_module, modules};
@@ -10,7 +11,6 @@ use lab::{Error, terminal};
 use labrelease::Files;
 
 use super::solutions::todos;
-use crate::folder::{below, readable};
 
 /// The entries of a published kit that are never pushed, or that every update writes.
 const SKIPPED: [&str; 4] = [".git", ".raftlab", "target", pristine::ORIGINAL];

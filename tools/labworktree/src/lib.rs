@@ -1,10 +1,12 @@
-//! A work tree: a copy of the kit on which submissions and bugs are overlaid.
+//! A work tree: a copy of the kit on which submissions, bugs and mutants are overlaid.
 //!
 //! All code from outside the kit is graded this way: the copy is reset to match the kit, the code is overlaid, and
 //! the result is built and run like the kit. The kit is read once, and a work tree is sealed before its programs run,
 //! so tampering with files is detected and never affects the next run. A file is written only if its content differs,
 //! in which case its modification time is set to now. Cargo therefore rebuilds exactly what has changed, regardless
 //! of a submitted file's timestamp.
+
+mod walk;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
@@ -18,7 +20,7 @@ use lab::kit::Kit;
 use lab::terminal::interrupt;
 use labgrading::bytes_hash;
 
-use crate::folder::{below, readable};
+pub use self::walk::{below, readable};
 
 /// Folders under the kit's root that are not part of the kit.
 const NOT_COPIED: [&str; 3] = ["target", ".git", ".raftlab"];
@@ -27,12 +29,12 @@ const NOT_COPIED: [&str; 3] = ["target", ".git", ".raftlab"];
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The differences between a work tree and the kit.
-#[derive(Debug, Default)]
-pub(crate) struct Overlay {
+#[derive(Clone, Debug, Default)]
+pub struct Overlay {
     /// Files to add or replace, by their path in the kit.
-    pub(crate) files: Vec<(PathBuf, Vec<u8>)>,
+    pub files: Vec<(PathBuf, Vec<u8>)>,
     /// Files and folders to leave out, by their path in the kit.
-    pub(crate) without: Vec<PathBuf>,
+    pub without: Vec<PathBuf>,
 }
 
 impl FromIterator<(PathBuf, String)> for Overlay {
@@ -45,13 +47,14 @@ impl FromIterator<(PathBuf, String)> for Overlay {
 }
 
 impl Overlay {
-    pub(crate) fn hash(&self) -> String {
+    /// A hash of its paths and contents.
+    pub fn hash(&self) -> String {
         let files: Vec<_> = self.files.iter().map(|(path, content)| (path, bytes_hash(content))).collect();
         bytes_hash(format!("{files:?} {:?}", self.without).as_bytes())
     }
 
     /// True if the overlay removes or replaces `path` or a folder above it.
-    pub(crate) fn hides(&self, path: &Path) -> bool {
+    pub fn hides(&self, path: &Path) -> bool {
         let mut hidden = self.without.iter().chain(self.files.iter().map(|(path, _)| path));
         hidden.any(|hidden| !hidden.as_os_str().is_empty() && path.starts_with(hidden))
     }
@@ -59,7 +62,7 @@ impl Overlay {
 
 /// A copy of the kit.
 #[derive(Debug)]
-pub(crate) struct WorkTree {
+pub struct WorkTree {
     /// The kit's own files, by relative path. They are read once, so that graded code cannot change them.
     original: BTreeMap<PathBuf, Vec<u8>>,
     copy: Kit,
@@ -74,7 +77,7 @@ impl WorkTree {
     /// # Errors
     ///
     /// If the kit cannot be read, or if the user interrupts the wait.
-    pub(crate) fn of(kit: &Kit, without: &[PathBuf]) -> Result<WorkTree, Error> {
+    pub fn of(kit: &Kit, without: &[PathBuf]) -> Result<WorkTree, Error> {
         let folder = kit.target().join("lab");
         let lock = lock(&folder)?;
         let original = read_kit(kit, without)?;
@@ -82,37 +85,56 @@ impl WorkTree {
     }
 
     /// The root of `kit`'s work tree, which has the code that was last built there.
-    pub(crate) fn root(kit: &Kit) -> PathBuf {
+    pub fn root(kit: &Kit) -> PathBuf {
         kit.target().join("lab").join("work")
     }
 
     /// Creates another work tree for parallel builds. It shares this tree's lock, and starts as a copy of this tree, so
     /// that the dependencies are not rebuilt.
-    pub(crate) fn replica(&self, number: usize) -> Result<WorkTree, Error> {
+    pub fn replica(&self, number: usize) -> Result<WorkTree, Error> {
         let folder = self.copy.root().with_file_name(format!("replica-{number}"));
         if !folder.exists() {
             // An interrupted copy must not be mistaken for a complete one.
             let draft = folder.with_extension("partial");
-            copy_with_times(self.copy.root(), &draft.join("work"))?;
-            copy_with_times(self.copy.target(), &draft.join("target"))?;
+            copy_with_times(self.copy.root(), &draft.join("work"), |_| true)?;
+            copy_with_times(self.copy.target(), &draft.join("target"), |_| true)?;
             fs::rename(&draft, &folder).map_err(|error| Error::file("create", &folder, &error))?;
         }
         let copy = Kit::at(folder.join("work"), folder.join("target"));
         Ok(WorkTree { original: self.original.clone(), copy, _lock: None })
     }
 
+    /// If nothing has been built in this tree yet, copies the libraries that `kit` has built, which saves minutes.
+    pub fn seed_from(&self, kit: &Kit) -> Result<(), Error> {
+        let built = kit.target().join("debug");
+        if self.copy.target().exists() || !built.is_dir() {
+            return Ok(());
+        }
+        for path in self.original.keys() {
+            copy_with_time(&kit.root().join(path), &self.copy.root().join(path))?;
+        }
+        // Test programs and object files are large, and depend on the code that will be overlaid.
+        let is_reusable = |file: &Path| {
+            let is_program = file.extension().is_none_or(|extension| extension == "exe" || extension == "o");
+            !is_program || file.parent().is_some_and(|folder| folder != built && !folder.ends_with("deps"))
+        };
+        let draft = self.copy.target().with_extension("partial");
+        copy_with_times(&built, &draft.join("debug"), is_reusable)?;
+        fs::rename(&draft, self.copy.target()).map_err(|error| Error::file("create", self.copy.target(), &error))
+    }
+
     /// The kit's own files, keyed by relative path.
-    pub(crate) fn files(&self) -> &BTreeMap<PathBuf, Vec<u8>> {
+    pub fn files(&self) -> &BTreeMap<PathBuf, Vec<u8>> {
         &self.original
     }
 
     /// The copy, ready to be built.
-    pub(crate) fn kit(&self) -> &Kit {
+    pub fn kit(&self) -> &Kit {
         &self.copy
     }
 
     /// Makes the copy equal to the kit except for `overlay`.
-    pub(crate) fn lay_over(&self, overlay: &Overlay) -> Result<(), Error> {
+    pub fn lay_over(&self, overlay: &Overlay) -> Result<(), Error> {
         let is_kept = |path: &Path| !overlay.hides(path);
         let own = self.original.iter().filter(|(path, _)| is_kept(path));
         let mut wanted: BTreeMap<&Path, &[u8]> =
@@ -126,7 +148,7 @@ impl WorkTree {
     }
 
     /// Records the state of all files in the copy, including those that were built.
-    pub(crate) fn seal(&self) -> Result<Seal, Error> {
+    pub fn seal(&self) -> Result<Seal, Error> {
         let mut seal = Seal::default();
         for entry in [self.copy.root(), self.copy.target()].into_iter().flat_map(below) {
             let entry = readable(entry)?;
@@ -142,7 +164,7 @@ impl WorkTree {
     }
 
     /// Removes everything that was built, so that the next build starts from scratch.
-    pub(crate) fn discard_what_was_built(&self) -> Result<(), Error> {
+    pub fn discard_what_was_built(&self) -> Result<(), Error> {
         let target = self.copy.target();
         match fs::remove_dir_all(target) {
             Err(error) if error.kind() != ErrorKind::NotFound => Err(Error::file("remove", target, &error)),
@@ -152,7 +174,7 @@ impl WorkTree {
 }
 
 /// Reads a kit's files, keyed by relative path, except the files and folders in `without`.
-pub(crate) fn read_kit(kit: &Kit, without: &[PathBuf]) -> Result<BTreeMap<PathBuf, Vec<u8>>, Error> {
+pub fn read_kit(kit: &Kit, without: &[PathBuf]) -> Result<BTreeMap<PathBuf, Vec<u8>>, Error> {
     let path_in_kit = |path: &Path| path.strip_prefix(kit.root()).expect("it is in the kit").to_owned();
     let is_part = |path: &Path| {
         let inside = path_in_kit(path);
@@ -172,31 +194,35 @@ pub(crate) fn read_kit(kit: &Kit, without: &[PathBuf]) -> Result<BTreeMap<PathBu
     Ok(files)
 }
 
-/// Copies a folder, preserving the modification times that Cargo relies on. Skips rustc's incremental caches, which
-/// are large and valid only at their original path.
-fn copy_with_times(from: &Path, to: &Path) -> Result<(), Error> {
+/// Copies the wanted files of a folder. Skips rustc's incremental caches, which are large and valid only at their
+/// original path.
+fn copy_with_times(from: &Path, to: &Path, is_wanted: impl Fn(&Path) -> bool) -> Result<(), Error> {
     for entry in below(from).into_iter().filter_entry(|entry| entry.file_name() != "incremental") {
         let entry = readable(entry)?;
-        let target = to.join(entry.path().strip_prefix(from).expect("it is in the folder"));
-        let copy = || {
-            fs::create_dir_all(target.parent().unwrap_or(to))?;
-            fs::copy(entry.path(), &target)?;
-            File::options().append(true).open(&target)?.set_modified(entry.metadata()?.modified()?)
-        };
-        if entry.file_type().is_file() {
-            copy().map_err(|error| Error::file("copy", entry.path(), &error))?;
+        if entry.file_type().is_file() && is_wanted(entry.path()) {
+            copy_with_time(entry.path(), &to.join(entry.path().strip_prefix(from).expect("it is in the folder")))?;
         }
     }
     Ok(())
 }
 
+/// Copies a file, preserving the modification time that Cargo relies on.
+fn copy_with_time(from: &Path, to: &Path) -> Result<(), Error> {
+    let copy = || {
+        to.parent().map_or(Ok(()), fs::create_dir_all)?;
+        fs::copy(from, to)?;
+        File::options().append(true).open(to)?.set_modified(from.metadata()?.modified()?)
+    };
+    copy().map_err(|error| Error::file("copy", from, &error))
+}
+
 /// The state of all files at one moment.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Seal(BTreeMap<PathBuf, Stamp>);
+pub struct Seal(BTreeMap<PathBuf, Stamp>);
 
 impl Seal {
     /// The first file that has changed since `earlier` was recorded.
-    pub(crate) fn first_change_since<'a>(&'a self, earlier: &'a Seal) -> Option<&'a Path> {
+    pub fn first_change_since<'a>(&'a self, earlier: &'a Seal) -> Option<&'a Path> {
         let is_other = |file: &&PathBuf| self.0.get(*file) != earlier.0.get(*file);
         earlier.0.keys().chain(self.0.keys()).find(is_other).map(PathBuf::as_path)
     }
@@ -240,7 +266,7 @@ fn lock(folder: &Path) -> Result<Option<File>, Error> {
             Err(TryLockError::WouldBlock) => {}
         }
         if !was_told {
-            eprintln!("another `cargo lab grade` or `cargo lab bugs` is running in this kit; waiting for it");
+            eprintln!("waiting for another `cargo lab` command, which is using the copy of the kit");
             was_told = true;
         }
         // A blocking call would not notice Ctrl-C.
