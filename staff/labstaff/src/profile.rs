@@ -1,6 +1,5 @@
 //! Build profiles, which trade build time against run time. The choice of profile never affects a verdict.
 
-use lab::build::Binaries;
 use lab::kit::Kit;
 use lab::students::labs;
 
@@ -47,9 +46,4 @@ impl Profile {
             }
         })
     }
-}
-
-/// The same binaries, configured not to shrink a failure or write its full report.
-pub(crate) fn verdicts_only(binaries: &Binaries) -> Binaries {
-    binaries.with_variable("LAB_VERDICT_ONLY", "1")
 }

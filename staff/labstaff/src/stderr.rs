@@ -2,15 +2,9 @@
 
 use std::io::{self, IsTerminal, Write};
 use std::path::Path;
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::thread;
-use std::time::Duration;
 
 use lab::Error;
-use lab::terminal::{interrupt, wrapped};
-
-/// How often the wait for an answer checks for Ctrl-C.
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
+use lab::terminal::{read_line, wrapped};
 
 /// The number of names to list when space is limited.
 const NAMES_SHOWN: usize = 3;
@@ -35,15 +29,9 @@ pub(crate) fn confirm(consequence: &str) -> Result<bool, Error> {
         return Ok(false);
     }
     eprint!("{consequence}\nContinue? [y/N] ");
-    // A blocking read would not notice Ctrl-C.
-    let (sender, answers) = mpsc::channel();
-    thread::spawn(move || sender.send(io::stdin().lines().next().and_then(Result::ok).unwrap_or_default()));
-    loop {
-        match answers.recv_timeout(POLL_INTERVAL) {
-            Err(RecvTimeoutError::Timeout) if !interrupt::requested() => {}
-            Ok(answer) if ["y", "yes"].contains(&&*answer.trim().to_lowercase()) => return Ok(true),
-            _ => return Err(Error::Interrupted("cancelled; nothing was written".into())),
-        }
+    match read_line().map(|answer| answer.to_lowercase()).as_deref() {
+        Some("y" | "yes") => Ok(true),
+        _ => Err(Error::Interrupted("cancelled; nothing was written".into())),
     }
 }
 

@@ -34,6 +34,30 @@ struct Diagnostic {
     message: String,
     code: Option<Code>,
     rendered: Option<String>,
+    #[serde(default)]
+    spans: Vec<Span>,
+}
+
+/// An error that the compiler has reported.
+#[derive(Debug)]
+pub struct CompileError {
+    /// The error, as the compiler prints it.
+    pub text: String,
+    /// The code that it points to.
+    pub spans: Vec<Span>,
+}
+
+/// A range of a source file.
+#[derive(Debug, Deserialize)]
+pub struct Span {
+    /// The file's path.
+    pub file_name: String,
+    /// The offset of the first byte.
+    pub byte_start: usize,
+    /// The offset after the last byte.
+    pub byte_end: usize,
+    /// False for code that only explains the error.
+    pub is_primary: bool,
 }
 
 #[derive(Deserialize)]
@@ -80,12 +104,13 @@ struct Failed {
     error: Error,
     /// True if leftovers from an earlier build may be the cause.
     is_doubtful: bool,
+    compile_errors: Vec<CompileError>,
 }
 
 impl From<Error> for Failed {
     fn from(error: Error) -> Failed {
         let is_doubtful = !matches!(error, Error::Interrupted(_));
-        Failed { error, is_doubtful }
+        Failed { error, is_doubtful, compile_errors: Vec::new() }
     }
 }
 
@@ -101,8 +126,27 @@ pub(super) fn with_recovery(
     what: &'static str,
     command: impl Fn() -> Command,
     traced: &[&str],
-    mut log: Option<&mut String>,
+    log: Option<&mut String>,
 ) -> Result<BTreeMap<String, PathBuf>, Error> {
+    recovering(kit, what, command, traced, log).map_err(|failed| failed.error)
+}
+
+/// Like [`with_recovery`], but prints nothing, and returns the compiler's errors.
+pub(super) fn errors_of(kit: &Kit, command: impl Fn() -> Command) -> Result<Vec<CompileError>, Error> {
+    match recovering(kit, "the tests", command, &[], Some(&mut String::new())) {
+        Ok(_) => Ok(Vec::new()),
+        Err(Failed { error: Error::DoesNotCompile { .. }, compile_errors, .. }) => Ok(compile_errors),
+        Err(failed) => Err(failed.error),
+    }
+}
+
+fn recovering(
+    kit: &Kit,
+    what: &'static str,
+    command: impl Fn() -> Command,
+    traced: &[&str],
+    mut log: Option<&mut String>,
+) -> Result<BTreeMap<String, PathBuf>, Failed> {
     let mark = Mark::set(kit.target())?;
     let mut result = run(command(), what, &mark, traced, log.as_deref_mut());
     if mark.was_found && result.as_ref().is_err_and(|failed| failed.is_doubtful) {
@@ -113,18 +157,13 @@ pub(super) fn with_recovery(
         }
         result = run(command(), what, &mark, traced, log);
     }
-    let built = match result {
-        Err(Failed { error: interrupted @ Error::Interrupted(_), .. }) => return Err(interrupted),
+    match &result {
+        Err(Failed { error: Error::Interrupted(_), .. }) => {}
         // Artifacts that this build did not reach may still be incomplete.
-        Err(Failed { error, .. }) if mark.was_found => return Err(error),
-        Err(Failed { error, .. }) => {
-            mark.clear()?;
-            return Err(error);
-        }
-        Ok(built) => built,
-    };
-    mark.clear()?;
-    Ok(built)
+        Err(_) if mark.was_found => {}
+        _ => mark.clear()?,
+    }
+    result
 }
 
 /// Runs cargo and returns the binaries it built, by name. `what` describes them to the user.
@@ -156,7 +195,8 @@ fn run(
         None => progress.make_room(|| drop(anstream::stderr().write_all(text.as_bytes()))),
     };
     let on_diagnostic = |text: &str| if traced.is_empty() { show(text) } else { held.push_str(text) };
-    let Built { programs, first_error } = read_messages(output, &activity, is_verbose, on_diagnostic)?;
+    let Built { programs, first_error, compile_errors } =
+        read_messages(output, &activity, is_verbose, on_diagnostic)?;
     if !held.is_empty() && first_error.as_ref().is_none_or(|error| !traced.contains(&error.package.as_str()))
     {
         show(&held);
@@ -174,7 +214,7 @@ fn run(
     if status.success() {
         return Ok(programs);
     }
-    Err(failure(what, first_error, &cargos_own.join().unwrap_or_default()))
+    Err(Failed { compile_errors, ..failure(what, first_error, &cargos_own.join().unwrap_or_default()) })
 }
 
 /// Fails if the build has been interrupted.
@@ -195,6 +235,7 @@ struct Built {
     /// The binaries, by name.
     programs: BTreeMap<String, PathBuf>,
     first_error: Option<FirstError>,
+    compile_errors: Vec<CompileError>,
 }
 
 /// Reads all of cargo's messages. Passes on compiler errors and, if `is_verbose`, warnings from the student's crates.
@@ -221,6 +262,7 @@ fn read_messages(
             }
             if is_error {
                 built.first_error.get_or_insert(FirstError { package, is_of_what_was_built });
+                built.compile_errors.push(CompileError { text, spans: diagnostic.spans });
             }
         } else if let Some(target) = message.target {
             if target.kind.iter().any(|kind| kind == "lib") {
@@ -274,7 +316,7 @@ fn failure(what: &str, first_error: Option<FirstError>, said: &str) -> Failed {
     if let Some(FirstError { package, is_of_what_was_built }) = first_error {
         let is_students = is_students_crate(&package);
         let is_doubtful = is_of_what_was_built || !is_students;
-        return Failed { error: Error::DoesNotCompile { package, is_students }, is_doubtful };
+        return Failed { is_doubtful, ..Error::DoesNotCompile { package, is_students }.into() };
     }
     if let Some((package, how)) = compiler_that_ended(said) {
         let text = format!("the compiler {how} while compiling {package}");

@@ -3,7 +3,7 @@
 //! The attribute rewrites code, which must never cost a student anything. If a lab does not compile that way, its
 //! diagnostics are discarded and it is built as written. Any errors then come from the plain code.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
@@ -36,14 +36,9 @@ pub(super) fn build<'a>(
     command: impl Fn(&[String]) -> Command,
     mut log: Option<&mut String>,
 ) -> Result<Build, Error> {
-    let labs = labs
-        .into_iter()
-        .filter(|lab| kit.traces_code() && code.given_for(lab).is_none() && has_feature(kit, lab));
-    let (mut traced, mut untraced) = (Vec::from_iter(labs.map(|lab| lab.package.as_str())), Vec::new());
-    traced.sort_unstable();
-    traced.dedup();
+    let (mut traced, mut untraced) = (packages(kit, code, labs), Vec::new());
     let programs = loop {
-        let features = Vec::from_iter(traced.iter().map(|package| format!("--features={package}/{FEATURE}")));
+        let features = features(&traced);
         match with_recovery(kit, what, || command(&features), &traced, log.as_deref_mut()) {
             Err(Error::DoesNotCompile { package, .. } | Error::CompilerEnded { package, .. })
                 if traced.contains(&package.as_str()) =>
@@ -59,6 +54,18 @@ pub(super) fn build<'a>(
         terminal::say(text.trim_end().replacen("warning:", &painted(DULL, "warning:"), 1));
     }
     Ok(Build { programs, untraced })
+}
+
+/// The packages of the `labs` that can be traced.
+pub(super) fn packages<'a>(kit: &Kit, code: Code, labs: impl IntoIterator<Item = &'a Lab>) -> Vec<&'a str> {
+    let is_traced = |lab: &&Lab| kit.traces_code() && code.given_for(lab).is_none() && has_feature(kit, lab);
+    let packages = labs.into_iter().filter(is_traced).map(|lab| lab.package.as_str());
+    BTreeSet::from_iter(packages).into_iter().collect()
+}
+
+/// The options of cargo that trace these packages.
+pub(super) fn features(packages: &[&str]) -> Vec<String> {
+    packages.iter().map(|package| format!("--features={package}/{FEATURE}")).collect()
 }
 
 /// False for a course's own lab that has no such feature. The attribute is then always on.

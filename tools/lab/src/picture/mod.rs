@@ -20,7 +20,8 @@ use crate::os::{browser, disk};
 use crate::run::traces::{PackedTrace, file_name};
 use crate::terminal::put;
 
-pub(crate) use self::drawing::draw;
+#[doc(hidden)]
+pub use self::drawing::draw;
 pub use self::page::{embedded, page, served_page};
 pub(crate) use self::shiviz::shiviz;
 pub use self::theme::{Colour, Theme};

@@ -1,10 +1,13 @@
 //! The test binaries that a build produces.
 
 use std::collections::BTreeMap;
+use std::env::consts::EXE_EXTENSION;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use labgrading::Test;
 
+use crate::error::Error;
 use crate::os::sandbox::Sandbox;
 use crate::students::up_to_lab;
 
@@ -49,6 +52,28 @@ impl Binaries {
         let mut binaries = self.clone();
         binaries.variables.push((name, value.into()));
         binaries
+    }
+
+    /// Copies the binaries into `folder`, where later builds do not replace them.
+    ///
+    /// # Errors
+    ///
+    /// If a binary cannot be copied.
+    #[doc(hidden)]
+    pub fn copied_to(mut self, folder: &Path) -> Result<Binaries, Error> {
+        for (stage, program) in &mut self.programs {
+            let copy = folder.join(stage).with_extension(EXE_EXTENSION);
+            let copied = fs::create_dir_all(folder).and_then(|()| fs::copy(&program, &copy));
+            copied.map_err(|error| Error::file("copy", program, &error))?;
+            *program = copy;
+        }
+        Ok(self)
+    }
+
+    /// Returns the binaries, configured not to shrink a failure or write its full report.
+    #[doc(hidden)]
+    pub fn verdicts_only(&self) -> Binaries {
+        self.with_variable("LAB_VERDICT_ONLY", "1")
     }
 
     /// What a test's report lacks because of how these were built.

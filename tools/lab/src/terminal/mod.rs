@@ -7,8 +7,11 @@ pub mod interrupt;
 pub mod progress;
 
 use std::fmt::Display;
-use std::io::{ErrorKind, IsTerminal, Write};
+use std::io::{BufRead, ErrorKind, IsTerminal, Write};
 use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::Duration;
 
 use anstyle::{AnsiColor, Style};
 pub(crate) use labtrace::report::fit_text as fitted;
@@ -55,10 +58,30 @@ fn end_unless_printed(printed: std::io::Result<()>) {
 }
 
 /// Prints a line to standard error.
-pub(crate) fn say(text: impl Display) {
+#[doc(hidden)]
+pub fn say(text: impl Display) {
     if !full_screen::divert(&text.to_string()) {
         // If standard error is closed, the message can be dropped.
         let _ = writeln!(anstream::stderr(), "{text}");
+    }
+}
+
+/// Reads a line from standard input. Returns `None` at its end, and after Ctrl-C.
+#[doc(hidden)]
+pub fn read_line() -> Option<String> {
+    const POLL_INTERVAL: Duration = Duration::from_millis(100);
+    // A blocking read would not notice Ctrl-C.
+    let (sender, lines) = mpsc::channel();
+    thread::spawn(move || {
+        let mut bytes = Vec::new();
+        let is_read = std::io::stdin().lock().read_until(b'\n', &mut bytes).is_ok_and(|count| count > 0);
+        sender.send(is_read.then(|| String::from_utf8_lossy(&bytes).trim().to_owned()))
+    });
+    loop {
+        match lines.recv_timeout(POLL_INTERVAL) {
+            Err(RecvTimeoutError::Timeout) if !interrupt::requested() => {}
+            line => return line.ok().flatten(),
+        }
     }
 }
 
@@ -90,7 +113,8 @@ pub(crate) fn size() -> Option<Size> {
 }
 
 /// The width of standard output, in characters. For a file or a pipe, it is unlimited unless `COLUMNS` is set.
-pub(crate) fn width() -> usize {
+#[doc(hidden)]
+pub fn width() -> usize {
     let asked = || std::env::var("COLUMNS").ok()?.parse().ok();
     size().map(|size| size.columns).or_else(asked).unwrap_or(usize::MAX)
 }
@@ -101,7 +125,8 @@ fn reported_size() -> Option<Size> {
 }
 
 /// True if the current line on standard error can be overwritten.
-pub(crate) fn can_rewrite() -> bool {
+#[doc(hidden)]
+pub fn can_rewrite() -> bool {
     std::io::stderr().is_terminal() && std::env::var_os("TERM").is_none_or(|kind| kind != "dumb")
 }
 
@@ -111,7 +136,8 @@ pub fn wrapped(text: &str, width: usize) -> Vec<&str> {
 }
 
 /// Lays a report out for the [`width`] of standard output.
-pub(crate) fn rendered(report: &Report, width: usize) -> String {
+#[doc(hidden)]
+pub fn rendered(report: &Report, width: usize) -> String {
     report.render(if width == usize::MAX { Layout::File } else { Layout::Terminal(width) })
 }
 

@@ -38,7 +38,7 @@ const MESSAGES_MAX: usize = 400;
 /// # Errors
 ///
 /// If the range is empty or contains too many messages.
-pub(crate) fn draw(trace: &TraceFile, from: Option<Duration>, to: Option<Duration>) -> Result<String, Error> {
+pub fn draw(trace: &TraceFile, from: Option<Duration>, to: Option<Duration>) -> Result<String, Error> {
     let rows = trace.rows();
     let (first, last) = span_of(trace, &rows);
     let (from, to) = (from.unwrap_or(first), to.unwrap_or(last));
