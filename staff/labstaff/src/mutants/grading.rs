@@ -6,7 +6,6 @@ use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use labworktree::{WorkTree};
 use lab::Error;
 use lab::build::{self, Binaries};
 use lab::kit::Kit;
@@ -16,11 +15,13 @@ use lab::terminal::progress::Progress;
 use lab::terminal::put;
 use labgrading::{Catalog, Class, Lab, SeedRange, Test};
 use lablauncher::code::{SOLUTION, is_optional_lab, reference_of, uses_file};
+use labquiz::mutation::{Kind, Mutant, VARIABLE};
+use labworktree::WorkTree;
 
-use super::mutant::{Kind, Mutant, Verdict};
-use super::reference::{Mutated, VARIABLE};
+use super::reference::mutate;
 use super::survivors::{REASONS, Survivors};
 use super::table;
+use super::verdict::Verdict;
 use crate::pool;
 use crate::submissions::Shard;
 
@@ -37,18 +38,22 @@ pub(crate) fn run(catalog: &Catalog, kit: &Kit, lab_ids: &[String], shard: Shard
     if let Some(unknown) = lab_ids.iter().find(|id| catalog.lab(id).is_none()) {
         return Err(Error::Usage(format!("there is no lab {unknown}; `cargo lab` lists the labs")));
     }
-    let mut mutated = Mutated::read(kit)?;
+    let mut mutated = mutate(kit)?;
     let survivors = Survivors::read(kit, &mutated.mutants)?;
     let labs: Vec<&Lab> =
         catalog.labs.iter().filter(|lab| lab_ids.is_empty() || lab_ids.contains(&lab.id)).collect();
     let is_selected = |file: &Path| labs.iter().any(|lab| file.starts_with(reference_of(lab)));
-    mutated.files.retain(|file| is_selected(&file.path));
-    mutated.mutants.retain(|mutant| is_selected(&mutant.file));
+    mutated.retain(is_selected);
 
     let tree = WorkTree::of(kit, &[])?;
     let progress = Progress::exclusive("compiling the mutants");
-    let compiling = mutated
-        .compiling(&tree, &labs.iter().flat_map(|lab| catalog.up_to_lab(&lab.id)).collect::<Vec<_>>())?;
+    let is_needed = |test: &&Test| mutated.mutants.iter().any(|mutant| judges(catalog, test, mutant));
+    let tests = Vec::from_iter(catalog.tests.iter().filter(is_needed));
+    let compiling =
+        mutated.compiling(mutated.mutants.iter().map(|mutant| mutant.number).collect(), |wanted| {
+            tree.lay_over(&mutated.overlay(tree.files(), wanted, 0))?;
+            build::compile_errors(catalog, tree.kit(), &tests, SOLUTION)
+        })?;
     let all = mutated.mutants.iter().filter(|mutant| compiling.contains(&mutant.number));
     let mutants: Vec<&Mutant> = all.skip(shard.number - 1).step_by(shard.of).collect();
     if mutants.is_empty() {

@@ -3,17 +3,15 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use labworktree::{Overlay};
 use lab::Error;
 use lab::kit::Kit;
-use lablauncher::code::REFERENCE;
+use lab::students::labs;
+use lablauncher::code::{REFERENCE, reference_of};
+use labquiz::mutation::{Guard, Mutated, Operators, Source};
+use labworktree::{Overlay, read_kit};
 
-use super::edits::{Edited, Edits};
-use super::find::{self, Guard};
-use super::mutant::Mutant;
-
-/// The environment variable that selects the mutant for a test process.
-pub(super) const VARIABLE: &str = "LAB_MUTANT";
+/// The methods that return a guard for a server's state.
+const LOCKS: &[&str] = &["lock", "lock_in_term"];
 
 /// The guard types of Raft, the service and the distributed lock.
 const RAFT: Guard = Guard::Own("crate::raft::storage::StateGuard<'_>");
@@ -43,53 +41,21 @@ const FILES: [(&str, Guard); 18] = [
     ("raft/membership.rs", RAFT),
 ];
 
-/// The reference with all its mutants.
-pub(super) struct Mutated {
-    pub(super) files: Vec<MutatedFile>,
-    pub(super) mutants: Vec<Mutant>,
-}
-
-pub(super) struct MutatedFile {
-    /// The file's path within the kit.
-    pub(super) path: PathBuf,
-    source: String,
-    edits: Edits,
-    guard: Guard,
-}
-
-impl Mutated {
-    /// Reads the reference and finds all mutants.
-    pub(super) fn read(kit: &Kit) -> Result<Mutated, Error> {
-        let mut mutated = Mutated { files: Vec::new(), mutants: Vec::new() };
-        for (name, guard) in FILES {
-            let path = PathBuf::from(REFERENCE).join(name);
-            let whole = kit.root().join(&path);
-            let source =
-                std::fs::read_to_string(&whole).map_err(|error| Error::file("read", &whole, &error))?;
-            let found = find::find(name, &source, guard, mutated.mutants.len() + 1)
-                .map_err(|error| Error::Kit(format!("{}: {error}", path.display())))?;
-            let (edits, mutants) = (found.edits, found.mutants);
-            mutated.mutants.extend(mutants);
-            mutated.files.push(MutatedFile { path, source, edits, guard });
-        }
-        Ok(mutated)
+/// Reads the reference and finds all mutants.
+pub(super) fn mutate(kit: &Kit) -> Result<Mutated, Error> {
+    let mut mutated = Mutated::default();
+    for (name, guard) in FILES {
+        let path = PathBuf::from(REFERENCE).join(name);
+        // A course may have removed a lab from its catalogue.
+        let Some(lab) = labs().iter().find(|lab| path.starts_with(reference_of(lab))) else { continue };
+        let whole = kit.root().join(&path);
+        let text = std::fs::read_to_string(&whole).map_err(|error| Error::file("read", &whole, &error))?;
+        let operators = Operators::All { guard, locks: LOCKS };
+        mutated
+            .add(Source { lab, path, label: name.into(), text, operators, appendix: open(guard) })
+            .map_err(Error::Kit)?;
     }
-
-    /// The files with these mutants embedded. A process runs the mutant that its environment selects, or else
-    /// `default`.
-    pub(super) fn overlay(&self, wanted: &BTreeSet<usize>, default: usize) -> Overlay {
-        let text = |file: &MutatedFile| {
-            (file.path.clone(), (file.with(wanted).text + &switch(file.guard, default)).into_bytes())
-        };
-        Overlay { files: self.files.iter().map(text).collect(), ..Overlay::default() }
-    }
-}
-
-impl MutatedFile {
-    /// The file with these mutants embedded.
-    pub(super) fn with(&self, wanted: &BTreeSet<usize>) -> Edited {
-        self.edits.apply(&self.source, |mutant| wanted.contains(&mutant))
-    }
+    Ok(mutated)
 }
 
 /// The number in a name such as `mutant-17`.
@@ -99,33 +65,23 @@ pub(crate) fn number_of(name: &str) -> Option<usize> {
 
 /// The reference with a single mutant, which is always enabled.
 pub(crate) fn overlay_of(kit: &Kit, name: &str) -> Result<Overlay, Error> {
-    let mutated = Mutated::read(kit)?;
+    let mutated = mutate(kit)?;
     let mutant = mutated.mutants.iter().find(|mutant| Some(mutant.number) == number_of(name));
     let mutant = mutant.ok_or_else(|| {
         Error::Usage(format!("there is no {name}; there are mutant-1 to mutant-{}", mutated.mutants.len()))
     })?;
-    Ok(mutated.overlay(&BTreeSet::from([mutant.number]), mutant.number))
+    Ok(mutated.overlay(&read_kit(kit, &[])?, &BTreeSet::from([mutant.number]), mutant.number))
 }
 
-/// The code appended to a file to select its mutants and to release the lock.
-fn switch(guard: Guard, default: usize) -> String {
-    let switch = format!(
-        "
-fn mutant(number: u32) -> bool {{
-    static MUTANT: std::sync::LazyLock<u32> = std::sync::LazyLock::new(|| {{
-        std::env::var(\"{VARIABLE}\").ok().and_then(|number| number.parse().ok()).unwrap_or({default})
-    }});
-    *MUTANT == number
-}}
-"
-    );
+/// The function with which a file's mutants release the lock.
+fn open(guard: Guard) -> String {
     let (held, waits) = match guard {
         Guard::Own(held) => (held, "state.wait_for(&labrpc::sync::Condvar::new(), span)"),
         Guard::Foreign(held) => (held, "labrpc::sync::Condvar::new().wait_for(state, span)"),
-        Guard::Untracked => return switch,
+        Guard::Untracked => return String::new(),
     };
     // The delay stays within the slack allowed for heartbeats, and is usually short so as not to slow the server.
-    let open = format!(
+    format!(
         "
 fn open(state: &mut {held}) {{
     use std::time::Duration;
@@ -134,6 +90,5 @@ fn open(state: &mut {held}) {{
     {waits};
 }}
 "
-    );
-    switch + &open
+    )
 }

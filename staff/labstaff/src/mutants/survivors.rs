@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 
 use lab::Error;
 use lab::kit::Kit;
+use labquiz::mutation::Mutant;
 use serde::Deserialize;
-
-use super::mutant::Mutant;
 
 /// The file that lists the explanations, relative to the kit.
 pub(super) const REASONS: &str = "staff/bugs/mutants.toml";

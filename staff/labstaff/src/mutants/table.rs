@@ -4,9 +4,10 @@ use std::fmt::Write;
 
 use lab::Error;
 use lab::kit::Kit;
+use labquiz::mutation::{Kind, Mutant};
 
-use super::mutant::{Kind, Mutant, Verdict};
 use super::survivors::Survivors;
+use super::verdict::Verdict;
 
 /// The table's path within the target folder.
 const TABLE: &str = "lab/MUTANTS.md";

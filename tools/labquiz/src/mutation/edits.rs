@@ -23,6 +23,8 @@ pub(super) struct Edited {
     pub(super) text: String,
     /// The generated ranges of the text, each paired with its mutant.
     written: Vec<(Range<usize>, usize)>,
+    /// For each generated piece, its end in the text, and the offset in the source at which the text continues.
+    resumes: Vec<(usize, usize)>,
 }
 
 impl Edits {
@@ -70,7 +72,7 @@ impl Edits {
                 pieces.push(((end, 0, usize::MAX - start, usize::MAX - number), edit, &edit.after));
             }
         }
-        pieces.sort_by_key(|(place, ..)| *place);
+        pieces.sort_by_key(|(order, ..)| *order);
         let mut edited = Edited::default();
         let mut copied = 0;
         for ((at, ..), edit, text) in pieces {
@@ -84,6 +86,7 @@ impl Edits {
             if edit.replaces {
                 copied = copied.max(edit.around.end);
             }
+            edited.resumes.push((edited.text.len(), copied));
         }
         edited.text.push_str(&source[copied..]);
         edited
@@ -91,6 +94,12 @@ impl Edits {
 }
 
 impl Edited {
+    /// The offset in the source of an offset in the text, which must not be inside generated text.
+    pub(super) fn source_offset(&self, offset: usize) -> usize {
+        let resumed = self.resumes.iter().rfind(|(end, _)| *end <= offset);
+        resumed.map_or(offset, |(end, source)| source + (offset - end))
+    }
+
     /// The mutants whose generated text overlaps this range or, with `all`, contains it.
     pub(super) fn mutants_in(&self, part: Range<usize>, all: bool) -> Vec<usize> {
         let is_in = |written: &Range<usize>| match all {
@@ -116,6 +125,7 @@ mod tests {
         let all = edits.apply("a < b;f", |_| true);
         assert_eq!(all.text, "<1 <2 <3 a 3> < b 2> 1>|;F");
         assert_eq!(all.mutants_in(6..9, true), [3]);
+        assert_eq!(all.source_offset(all.text.find('b').unwrap()), 4);
         assert_eq!(edits.apply("a < b;f", |mutant| mutant == 2).text, "<2 a < b 2>;F");
     }
 }

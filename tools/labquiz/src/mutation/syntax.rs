@@ -1,6 +1,6 @@
 //! Syntax tree predicates that determine where a mutation would have an effect.
 
-use syn::{Expr, Lit, Stmt};
+use syn::{Attribute, Expr, Lit, Path, Stmt};
 
 pub(super) fn is_assertion(statement: &Stmt) -> bool {
     matches!(statement, Stmt::Macro(called) if called.mac.path.is_ident("assert"))
@@ -60,4 +60,31 @@ pub(super) fn given_away(statement: &Stmt) -> Vec<String> {
         _ => None,
     };
     arguments.iter().filter_map(name).collect()
+}
+
+/// True for `return`, `break` and `continue`.
+pub(super) fn is_jump(statement: &Stmt) -> bool {
+    matches!(statement, Stmt::Expr(Expr::Return(_) | Expr::Break(_) | Expr::Continue(_), _))
+}
+
+/// True for an enum variant, such as `Role::Leader` or `Some(id)`, which has no meaningful order.
+pub(super) fn is_variant(expression: &Expr) -> bool {
+    match expression {
+        Expr::Call(call) => is_variant(&call.func),
+        Expr::Path(path) => path.path.segments.last().is_some_and(|last| {
+            let name = last.ident.to_string();
+            name.starts_with(char::is_uppercase) && name.contains(char::is_lowercase)
+        }),
+        _ => false,
+    }
+}
+
+/// True for the attributes of an item that exists only in some builds, such as a unit test.
+pub(super) fn is_conditional(attributes: &[Attribute]) -> bool {
+    attributes.iter().any(|attribute| attribute.path().is_ident("cfg") || attribute.path().is_ident("test"))
+}
+
+/// True if a path ends with one of these names.
+pub(super) fn ends_with(path: &Path, names: &[&str]) -> bool {
+    path.segments.last().is_some_and(|last| names.iter().any(|name| last.ident == name))
 }

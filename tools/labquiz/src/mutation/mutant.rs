@@ -1,23 +1,43 @@
-//! A mutant and its verdict.
+//! A mutant: one small change to a solution.
 
 use std::fmt::{self, Display};
+use std::ops::Range;
 use std::path::PathBuf;
 
-/// A change to the reference.
+/// A change to a solution.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Mutant {
-    pub(super) number: usize,
-    pub(super) kind: Kind,
+pub struct Mutant {
+    /// Its number, starting at 1.
+    pub number: usize,
+    /// The kind of change.
+    pub kind: Kind,
     /// A description of the file, the function and the change.
-    pub(super) name: String,
+    pub name: String,
     /// The file's path within the kit.
-    pub(super) file: PathBuf,
-    pub(super) line: usize,
+    pub file: PathBuf,
+    /// The line on which the change starts.
+    pub line: usize,
+    /// The name of the function that it changes.
+    pub function: String,
+    /// The bytes of that function, from its signature to its closing brace.
+    pub extent: Range<usize>,
+    /// The edit that has the same effect without a switch; `None` if it takes more than one replacement.
+    pub change: Option<Change>,
+}
+
+/// A replacement in a source file.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Change {
+    /// The bytes to replace.
+    pub range: Range<usize>,
+    /// The new text.
+    pub replacement: String,
 }
 
 /// The kinds of change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Kind {
+#[allow(missing_docs, reason = "`Display` describes each kind")]
+pub enum Kind {
     Deleted,
     DeletedEffect,
     Negated,
@@ -27,7 +47,8 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    pub(super) const ALL: [Kind; 6] =
+    /// Every kind.
+    pub const ALL: [Kind; 6] =
         [Kind::Deleted, Kind::DeletedEffect, Kind::Negated, Kind::Boundary, Kind::Swapped, Kind::Unlocked];
 }
 
@@ -42,16 +63,4 @@ impl Display for Kind {
             Kind::Unlocked => "the lock is released between two statements",
         })
     }
-}
-
-pub(super) enum Verdict {
-    Killed {
-        /// The last seed of the round that killed it.
-        by_seed: u64,
-        test: String,
-        summary: String,
-    },
-    /// It passed as expected, because it is as correct as the reference.
-    Equivalent,
-    Survived,
 }

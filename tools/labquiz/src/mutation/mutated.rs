@@ -1,0 +1,108 @@
+//! A solution with all its mutants embedded, each behind a switch.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use labgrading::Lab;
+use labworktree::Overlay;
+
+use super::edits::{Edited, Edits};
+use super::find::{Operators, find};
+use super::mutant::Mutant;
+
+/// The environment variable that selects the mutant for a test process.
+pub const VARIABLE: &str = "LAB_MUTANT";
+
+/// A file to mutate.
+#[derive(Debug)]
+pub struct Source {
+    /// The lab whose crate compiles it.
+    pub lab: &'static Lab,
+    /// Its path within the kit.
+    pub path: PathBuf,
+    /// The start of its mutants' names.
+    pub label: String,
+    /// Its text.
+    pub text: String,
+    /// The mutations to apply.
+    pub operators: Operators,
+    /// Code to append, which the mutants need.
+    pub appendix: String,
+}
+
+/// A solution with all its mutants.
+#[derive(Debug, Default)]
+pub struct Mutated {
+    files: Vec<(Source, Edits)>,
+    /// The mutants, in the order of their numbers.
+    pub mutants: Vec<Mutant>,
+}
+
+impl Mutated {
+    /// Adds a file and its mutants.
+    ///
+    /// # Errors
+    ///
+    /// If the file cannot be parsed.
+    pub fn add(&mut self, source: Source) -> Result<(), String> {
+        let first = self.mutants.last().map_or(1, |last| last.number + 1);
+        let found = find(&source.label, &source.path, &source.text, source.operators, first)
+            .map_err(|why| format!("{} cannot be mutated: {why}", source.path.display()))?;
+        self.mutants.extend(found.mutants);
+        self.files.push((source, found.edits));
+        Ok(())
+    }
+
+    /// Keeps only the files with these paths. Their mutants keep their numbers.
+    pub fn retain(&mut self, is_kept: impl Fn(&Path) -> bool) {
+        self.files.retain(|(source, _)| is_kept(&source.path));
+        self.mutants.retain(|mutant| is_kept(&mutant.file));
+    }
+
+    /// The original text of a mutant's file.
+    pub fn text_of(&self, mutant: &Mutant) -> &str {
+        let file = self.files.iter().find(|(source, _)| source.path == mutant.file);
+        &file.expect("each mutant belongs to a file").0.text
+    }
+
+    /// The files with these mutants embedded. A process runs the mutant that its environment selects, or else `default`.
+    ///
+    /// The switch goes into each lab's `lib.rs`, so no student's file gains a `static`. `kit` has the kit's own files.
+    pub fn overlay(
+        &self,
+        kit: &BTreeMap<PathBuf, Vec<u8>>,
+        wanted: &BTreeSet<usize>,
+        default: usize,
+    ) -> Overlay {
+        let mut files = BTreeMap::new();
+        for (source, edited) in self.edited(wanted) {
+            files.insert(source.path.clone(), format!("{}\n{}", edited.text, source.appendix));
+            let root = Path::new(&source.lab.source()).join("lib.rs");
+            let text = String::from_utf8_lossy(kit.get(&root).map_or(&[], Vec::as_slice)).into_owned();
+            files.insert(root, text + &switch(default));
+        }
+        files.into_iter().collect()
+    }
+
+    /// Each file with these mutants embedded.
+    pub(super) fn edited(&self, wanted: &BTreeSet<usize>) -> impl Iterator<Item = (&Source, Edited)> {
+        self.files
+            .iter()
+            .map(|(source, edits)| (source, edits.apply(&source.text, |mutant| wanted.contains(&mutant))))
+    }
+}
+
+/// The function that tells whether a mutant is the active one.
+fn switch(default: usize) -> String {
+    format!(
+        "
+#[allow(dead_code)]
+fn mutant(number: u32) -> bool {{
+    static MUTANT: std::sync::LazyLock<u32> = std::sync::LazyLock::new(|| {{
+        std::env::var(\"{VARIABLE}\").ok().and_then(|number| number.parse().ok()).unwrap_or({default})
+    }});
+    *MUTANT == number
+}}
+"
+    )
+}
