@@ -10,6 +10,7 @@ use super::cluster::{self, ClusterArguments};
 use super::draw::DrawArguments;
 use super::groups::with_grouped_help;
 use super::play::{self, PlayArguments};
+use super::quiz::{self, QuizArguments};
 use super::search::{self, SearchArguments};
 use super::select_run::RunArguments;
 use super::test::{TestArguments, TestOptions};
@@ -96,6 +97,9 @@ pub(super) enum AddedCommand {
     /// Debug a test, a trace or a scenario in a browser.
     #[command(long_about = play::HELP)]
     Play(PlayArguments),
+    /// Predict what a small change to your own code would break.
+    #[command(long_about = quiz::HELP)]
+    Quiz(QuizArguments),
     /// Search for a short run that breaks your Raft or service.
     #[command(long_about = search::HELP)]
     Search(SearchArguments),

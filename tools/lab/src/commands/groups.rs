@@ -11,7 +11,7 @@ const GROUPS: [CommandGroup; 5] = [
     ("Start here", &["watch", "book", "test", "hint", "play", "submit"]),
     ("Debug your code", &["replay", "trace", "view", "draw", "search"]),
     ("Run a real cluster", &["cluster", "torture"]),
-    ("Explore", &["experiment", "check-history"]),
+    ("Explore", &["quiz", "experiment", "check-history"]),
     ("Manage your kit", &["update", "doctor"]),
 ];
 

@@ -13,6 +13,7 @@ mod help;
 mod hint;
 mod parse;
 mod play;
+mod quiz;
 mod replay;
 mod run_kind;
 mod search;
@@ -48,6 +49,8 @@ pub use self::groups::{CommandGroup, grouped_commands, with_grouped_help};
 pub use self::help::with_wrapped_help;
 pub use self::parse::parse_count;
 pub use self::play::{PlayArguments, play, play_with, record_test};
+#[doc(hidden)]
+pub use self::quiz::QuizArguments;
 pub use self::replay::replay;
 pub use self::run_kind::RunKind;
 pub use self::search::{SearchArguments, search};
@@ -114,6 +117,7 @@ pub fn dispatch(catalog: &Catalog, matches: &ArgMatches) -> Result<u8, Error> {
     }
     match parsed(matches) {
         AddedCommand::Play(arguments) => play(&Kit::find()?, &arguments, None),
+        AddedCommand::Quiz(arguments) => quiz::run(&Kit::find()?, &arguments),
         AddedCommand::Search(arguments) => search(&Kit::find()?, &arguments, None),
     }
 }

@@ -13,7 +13,7 @@ const CARGO_LAB: [&str; 3] = ["lab", "lablauncher", "labstaff"];
 
 /// Each other program, its `clap` fields that hold a path, and the test that tries what it writes to a path that the
 /// user names. A program that does not derive its parser has no fields.
-const PROGRAMS: [(&str, &str, Option<&str>); 15] = [
+const PROGRAMS: [(&str, &str, Option<&str>); 16] = [
     // This benchmark needs a build of its own, so only the function that writes its file is tried.
     ("labbench cluster", "", Some("tools/laboutput/tests/outputs.rs")),
     ("labbench runtime", "", None),
@@ -24,6 +24,7 @@ const PROGRAMS: [(&str, &str, Option<&str>); 15] = [
     ("labexperiment", "", Some("experiments/src/command/tests.rs")),
     ("labnode", "data data out secret", Some("tools/labnode/tests/it/outputs.rs")),
     ("labplay", "runner scenario sources trace", None),
+    ("labquiz", "", None),
     ("labrpc counter", "", None),
     ("labscenario", "file out", Some("staff/labstaff/tests/kits/outputs.rs")),
     ("labtxn", "", None),

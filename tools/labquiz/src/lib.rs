@@ -1,0 +1,28 @@
+//! Questions about a solution, with answers that were run.
+//!
+//! A question is one small change to the solution that passes the tests without faults, and fails a test with faults.
+//! The program of this package asks a learner such questions, and `labstaff` prints them as interview sheets.
+//!
+//! ```text
+//! quiz        chooses the next question
+//! suite       builds a lab with all its mutants, and classifies each one
+//! question    a question, and the run that answers it
+//! diff        the change, with the code around it
+//! solution    the code that the questions are about
+//! scope       the stages, tests and rules that questions use
+//! mutation/   the mutation engine
+//! ```
+
+mod diff;
+pub mod mutation;
+mod question;
+mod quiz;
+mod scope;
+mod solution;
+mod suite;
+
+pub use self::diff::{DiffLine, LineKind};
+pub use self::question::{ALTERNATIVES, PROMPT, Question};
+pub use self::quiz::Quiz;
+pub use self::scope::{HEALTHY_TESTS, PANIC_RULES, PRECAUTION_RULES, stages};
+pub use self::solution::Solution;

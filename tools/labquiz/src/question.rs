@@ -1,0 +1,122 @@
+//! A question, and the run that answers it.
+
+use lab::run::runner;
+use lab::run::traces::PackedTrace;
+use lab::{Error, build};
+use labgrading::{SeedRange, Test};
+use labtrace::report::Report;
+use labtrace::{Kind, TraceFile};
+
+use crate::diff::{self, DiffLine};
+use crate::mutation::Mutant;
+use crate::scope::PRECAUTION_RULES;
+use crate::solution::Solution;
+
+/// What every question asks.
+pub const PROMPT: &str = "What can now go wrong, and in which kind of run?";
+
+/// What every answer must add, because one run cannot rule out other failures.
+pub const ALTERNATIVES: &str = "A change can break several rules, so a different answer may also be right.";
+
+/// A change to the solution, with a run that fails because of it.
+#[derive(Clone, Debug)]
+pub struct Question {
+    /// The path of the changed file within the kit.
+    pub file: String,
+    /// The name of the changed function.
+    pub function: String,
+    /// The change, with the code around it.
+    pub diff: Vec<DiffLine>,
+    /// A test that the solution passes without the change.
+    pub test: Test,
+    /// The seed on which it fails with the change.
+    pub seed: u64,
+    /// The ID of the violated rule.
+    pub rule_id: String,
+    /// The violated rule, in words.
+    pub rule: String,
+    /// What the run observed, in one sentence.
+    pub summary: String,
+    /// The run's report.
+    pub report: Report,
+    /// The run's trace.
+    pub trace: PackedTrace,
+}
+
+/// A mutant's failure in the build with all mutants.
+#[derive(Clone, Debug)]
+pub(crate) struct Kill<'a> {
+    pub(crate) test: &'a Test,
+    pub(crate) seed: u64,
+    pub(crate) rule_id: String,
+}
+
+impl Question {
+    /// Makes a mutant's change in `source` as a person would, builds it, and repeats the failing run. The report and the
+    /// debugger therefore show the student's own code, without the other mutants. The change stays in the work tree.
+    ///
+    /// Returns `None` unless that run violates the same rule, and needs a fault to do harm.
+    pub(crate) fn prove(
+        solution: &Solution<'_>,
+        mutant: &Mutant,
+        source: &str,
+        kill: &Kill<'_>,
+    ) -> Result<Option<Question>, Error> {
+        let Some(change) = &mutant.change else { return Ok(None) };
+        solution.lay_over([(mutant.file.clone(), diff::apply(source, change))].into_iter().collect())?;
+        let Solution { catalog, kit, code, .. } = *solution;
+        let binaries = match build::stages(catalog, kit, &[kill.test], code, Some(&mut String::new())) {
+            // A deleted statement may have determined a type.
+            Err(Error::DoesNotCompile { .. }) => return Ok(None),
+            built => built?,
+        };
+        let grade =
+            runner::failure_of(kill.test, &binaries, SeedRange { first: kill.seed, last: kill.seed })?;
+        let question = grade.and_then(|grade| {
+            let (report, trace) = (grade.report()?, grade.trace()?.clone());
+            let opened = trace.open().ok()?;
+            let question = Question {
+                file: mutant.file.to_string_lossy().into_owned(),
+                function: mutant.function.clone(),
+                diff: diff::diff(source, change, &mutant.extent),
+                test: kill.test.clone(),
+                seed: kill.seed,
+                rule_id: report.rule.clone().filter(|rule| *rule == kill.rule_id)?,
+                rule: opened.verdict.as_ref()?.rule.clone(),
+                summary: grade.failure()?.summary.clone(),
+                report,
+                trace,
+            };
+            (question.needs_crash() || has_fault(&opened)).then_some(question)
+        });
+        Ok(question)
+    }
+
+    fn needs_crash(&self) -> bool {
+        PRECAUTION_RULES.contains(&&*self.rule_id)
+    }
+
+    /// The answer, as labelled sentences.
+    pub fn answer(&self) -> Vec<(&'static str, String)> {
+        let Test { id, title, .. } = &self.test;
+        let mut parts = vec![
+            ("run", format!("{title} ({id}, seed {})", self.seed)),
+            ("violates", self.rule.clone()),
+            ("observed", self.summary.clone()),
+        ];
+        if self.needs_crash() {
+            parts.push((
+                "note",
+                "the harm needs a crash at that moment; the test does not wait for one".into(),
+            ));
+        }
+        parts
+    }
+}
+
+/// True if the run has recorded a fault.
+fn has_fault(trace: &TraceFile) -> bool {
+    const FAULTS: [Kind; 6] =
+        [Kind::Lost, Kind::Held, Kind::Crashed, Kind::Fault, Kind::Network, Kind::Stalled];
+    trace.rows().iter().any(|row| FAULTS.contains(&row.kind))
+}

@@ -1,0 +1,40 @@
+//! The code that the questions are about, and the copy of the kit in which it is changed.
+
+use lab::Error;
+use lab::kit::{Code, Kit};
+use lab::students::{SourceFile, is_of_lab};
+use labgrading::{Catalog, Lab, Test};
+use labworktree::{Overlay, WorkTree};
+
+/// A solution in a work tree.
+#[derive(Debug)]
+pub struct Solution<'a> {
+    /// The kit's catalogue.
+    pub catalog: &'a Catalog,
+    /// The work tree. Nothing outside it is written.
+    pub tree: &'a WorkTree,
+    /// The work tree's kit, with its sandbox if it has one.
+    pub kit: &'a Kit,
+    /// Which labs are the student's.
+    pub code: Code,
+    /// The solution's files, unless the work tree has them already.
+    pub files: Overlay,
+    /// The tests that questions may use.
+    pub tests: Vec<&'a Test>,
+}
+
+impl Solution<'_> {
+    /// Puts the solution into the work tree, with `changes` on top of it.
+    pub(crate) fn lay_over(&self, changes: Overlay) -> Result<(), Error> {
+        let mut overlay = self.files.clone();
+        overlay.files.extend(changes.files);
+        self.tree.lay_over(&overlay)
+    }
+
+    /// The student's files of `lab` that `tests` use. The solution must be in the work tree, without changes.
+    pub(crate) fn files_of(&self, lab: &Lab, tests: &[&Test]) -> Result<Vec<SourceFile>, Error> {
+        let mut modules = self.code.needed_modules(self.catalog, tests);
+        modules.retain(|module| is_of_lab(&format!("{module}.rs"), lab));
+        self.kit.files_of(&modules)
+    }
+}
