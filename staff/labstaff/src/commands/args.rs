@@ -1,10 +1,12 @@
 //! The command line: the student kit's commands, plus commands and options that need the reference.
 
+use std::path::PathBuf;
+
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, FromArgMatches, Subcommand};
 use lab::commands::{
-    ClusterArguments, DrawArguments, PlayArguments, RunArguments, SearchArguments, TestArguments,
-    TestOptions, TraceArguments, TraceFields, ViewArguments, command_line, with_grouped_help,
+    ClusterArguments, DrawArguments, PlayArguments, QuizArguments, RunArguments, SearchArguments,
+    TestArguments, TestOptions, TraceArguments, TraceFields, ViewArguments, command_line, with_grouped_help,
 };
 use lablauncher::WhichCode;
 
@@ -15,6 +17,7 @@ use super::coverage::{self, CoverageArguments};
 use super::export::{self, ExportArguments};
 use super::grade::{self, GradeArguments};
 use super::groups::STAFF_GROUPS;
+use super::interview::SheetArguments;
 use super::refresh::{self, RefreshArguments};
 use super::release::{self, ReleaseArguments};
 use super::similar::{self, SimilarArguments};
@@ -35,6 +38,8 @@ pub(crate) enum Invocation {
     Search(SearchArguments, WhichRun),
     /// `cluster` or `torture`.
     Real(&'static str, ClusterArguments, WhichRun),
+    /// `quiz --sheets`, with that option's path.
+    Sheets(PathBuf, QuizArguments, SheetArguments),
     Staff(StaffCommand),
 }
 
@@ -72,6 +77,13 @@ impl Invocation {
             Some(("search", run)) => {
                 Invocation::Search(SearchArguments::from_arg_matches(run)?, WhichRun::from_arg_matches(run)?)
             }
+            Some(("quiz", quiz)) => {
+                let arguments = SheetArguments::from_arg_matches(quiz)?;
+                match arguments.sheets.clone() {
+                    Some(path) => Invocation::Sheets(path, QuizArguments::from_arg_matches(quiz)?, arguments),
+                    None => Invocation::Students(matches.clone()),
+                }
+            }
             Some(("cluster", real)) => real_cluster("cluster", real)?,
             Some(("torture", real)) => real_cluster("torture", real)?,
             Some((name, _)) if StaffCommand::has_subcommand(name) => {
@@ -98,6 +110,7 @@ pub(super) fn definition() -> clap::Command {
     StaffCommand::augment_subcommands(command_line()).mut_subcommands(|command| {
         match command.get_name() {
             "test" => WhichCode::augment_args(command),
+            "quiz" => SheetArguments::augment_args(command),
             "replay" | "trace" | "view" | "draw" | "play" => WhichRun::augment_args(command),
             // A real cluster does not run lab 4, and has no sandbox for a submission.
             "cluster" | "torture" => WhichRun::augment_args(command)

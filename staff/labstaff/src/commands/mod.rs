@@ -8,6 +8,7 @@ mod coverage;
 mod export;
 mod grade;
 mod groups;
+mod interview;
 #[cfg(test)]
 mod path_options;
 mod refresh;
@@ -17,7 +18,6 @@ mod sweep;
 #[cfg(test)]
 mod whole_classes;
 
-use labworktree::{WorkTree};
 use lab::build::scenario::Subject;
 use lab::build::{self, Binaries};
 use lab::commands::{self, ClusterArguments, PlayArguments, RunKind, cluster};
@@ -27,6 +27,7 @@ use lab::run::scenario::Runner;
 use lab::{Error, students};
 use labgrading::{Catalog, Test};
 use lablauncher::code;
+use labworktree::WorkTree;
 
 use self::args::{Invocation, StaffCommand};
 use self::code_args::WhichRun;
@@ -79,6 +80,9 @@ fn dispatch(asked: &Invocation) -> Result<u8, Error> {
         }
         Invocation::Real(command, arguments, which) => {
             real(catalog, &Kit::find()?, command, arguments, which)
+        }
+        Invocation::Sheets(path, quiz, arguments) => {
+            interview::run(catalog, &Kit::find()?, path, quiz.stage.as_deref(), arguments).map(|()| PASSED)
         }
         Invocation::Staff(command) => staff(catalog, &Kit::find()?, command),
     }

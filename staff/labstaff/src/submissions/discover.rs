@@ -94,7 +94,7 @@ pub(crate) fn submissions_in(folder: &Path) -> Result<Submissions, Error> {
 }
 
 /// The folder or file at `path`, with the same author's other files if it is part of a download.
-pub(super) fn submission_at(path: &Path) -> Result<Vec<PathBuf>, Error> {
+pub(crate) fn submission_at(path: &Path) -> Result<Vec<PathBuf>, Error> {
     let path = resolved(path)?;
     let groups = grouped(path.parent().unwrap_or(&path))?;
     Ok(groups.into_iter().find(|group| group.contains(&path)).unwrap_or_else(|| vec![path]))
@@ -126,7 +126,7 @@ pub(crate) fn is_merged(places: &[PathBuf]) -> bool {
 }
 
 /// Checks that a submission's name can be used for its result files.
-fn checked(name: String, place: &Path) -> Result<String, Error> {
+pub(crate) fn checked(name: String, place: &Path) -> Result<String, Error> {
     if place.file_name().is_some_and(|name| name.to_str().is_none()) || name.len() > NAME_MAX {
         return Err(Error::Usage(format!(
             "the results of '{name}' cannot be named after it; give its folder a shorter, plain name"

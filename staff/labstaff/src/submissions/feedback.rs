@@ -118,7 +118,7 @@ fn row(test: &TestDetails) -> String {
 }
 
 /// Escapes text for HTML.
-fn escape(text: &str) -> String {
+pub(crate) fn escape(text: &str) -> String {
     escaped(text, |letter| if letter == '\n' { "\n" } else { " " })
 }
 

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use clap::ValueEnum;
-use labworktree::{Overlay, WorkTree};
 use lab::build::{self, Binaries};
 use lab::kit::{Code, Kit};
 use lab::os::disk;
@@ -17,6 +16,7 @@ use lab::students::{is_students_crate, labs};
 use lab::terminal::interrupt;
 use lab::{Error, lint};
 use labgrading::{Catalog, Class, Credit, SeedRange, Test};
+use labworktree::{Overlay, WorkTree};
 
 use super::hidden_seeds::Secret;
 use super::outcome::{NotBuilt, Refused, Status, SubmissionOutcome};
@@ -74,7 +74,7 @@ pub(crate) struct Grader<'a> {
 }
 
 /// An overlay that replaces the kit's files with the submission's.
-fn overlay(submission: &Submission) -> Overlay {
+pub(crate) fn overlay(submission: &Submission) -> Overlay {
     let files = submission.files.iter().map(|file| (PathBuf::from(&file.path), file.content.clone()));
     Overlay { files: files.collect(), without: submission.replaces() }
 }
@@ -229,6 +229,11 @@ impl<'a> Grader<'a> {
         let (place, mut errors) = (self.place.as_ref().expect("it is prepared"), String::new());
         let built = self.build(place, &self.tests, &mut errors);
         built.map(|binaries| binaries.replayed_with(replay_suffix)).inspect_err(|_| say(errors.trim_end()))
+    }
+
+    /// The work tree, and its kit with the sandbox. [`Grading::prepare`] must have been called.
+    pub(crate) fn work_tree(&self) -> (&WorkTree, &Kit) {
+        (&self.tree, self.place.as_ref().expect("it is prepared"))
     }
 
     /// The protection that submissions run under.

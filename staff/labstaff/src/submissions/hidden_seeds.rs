@@ -73,9 +73,13 @@ impl Secret {
 
     /// `count` consecutive seeds for `test`.
     pub(crate) fn seeds(&self, test: &Test, count: u64) -> SeedRange {
-        let drawn = u64::from_str_radix(&self.hash(&test.id), 16).expect("a hash is a hexadecimal number");
-        let first = FIRST + drawn % PLACES;
+        let first = FIRST + self.number(&test.id) % PLACES;
         SeedRange { first, last: first + count - 1 }
+    }
+
+    /// The [`Secret::hash`] of `text`, as a number.
+    pub(crate) fn number(&self, text: &str) -> u64 {
+        u64::from_str_radix(&self.hash(text), 16).expect("a hash is a hexadecimal number")
     }
 
     /// A hash of `text` with the secret as its key, in 16 hexadecimal digits.

@@ -16,7 +16,7 @@ pub(crate) mod changes;
 mod details;
 pub(crate) mod discover;
 mod extract;
-mod feedback;
+pub(crate) mod feedback;
 pub(crate) mod files;
 pub(crate) mod grader;
 mod gradescope;

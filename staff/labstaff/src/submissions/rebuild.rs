@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use labworktree::{WorkTree};
 use lab::Error;
 use lab::build::Binaries;
 use lab::kit::{Code, Kit};
 use lab::students::labs;
 use labgrading::{Catalog, Test};
+use labworktree::WorkTree;
 
 use super::discover;
 use super::grader::Grader;

@@ -7,14 +7,14 @@ use std::fs::File;
 use std::io::{self, BufReader, Cursor, ErrorKind, Read, Seek};
 use std::path::{Path, PathBuf};
 
-use labworktree::{below, readable};
 use lab::Error;
 use lab::kit::pristine::ORIGINAL;
 use lab::os::archive::{Entry, SIZE_MAX, read_within, stays_inside};
+use labworktree::{below, readable};
 
 use super::archives::{ARCHIVES_MAX, Budget, GZIP, ZIP};
 use super::files::{NOT_GRADED, TOO_LARGE, UNOPENED, is_skipped, may_be_work, split, split_git_path};
-use crate::folder::{file_name};
+use crate::folder::file_name;
 use crate::roster::csv::text_of;
 use crate::roster::systems;
 

@@ -32,12 +32,13 @@ enum Writes {
 }
 
 /// The options that name a path to write to, each with a command line that lacks only that path. `@` marks an input.
-const WRITE: [(&str, &str, Writes); 14] = [
+const WRITE: [(&str, &str, Writes); 15] = [
     ("bugs export", "bugs E01 --export", Writes::NewFolder),
     ("bugs traces", "bugs E01 --traces", Writes::AfterWork),
     ("collect out", "collect", Writes::AfterWork),
     ("draw out", "draw @run.lab --out", Writes::File("figure.svg")),
     ("grade out", "grade @class 2a --out", Writes::Folder(&["class.json"])),
+    ("quiz out", "quiz --sheets @class/ann --out", Writes::Folder(&[])),
     ("release place", "release", Writes::NewFolder),
     ("release place", "release", Writes::File("kit.zip")),
     ("search out", "search --out", Writes::AfterWork),
@@ -53,7 +54,7 @@ const WRITE: [(&str, &str, Writes); 14] = [
 const FORWARDED: [&str; 3] = ["cluster data", "experiment out", "torture out"];
 
 /// The options that only read, apart from `--submission`, which many commands have.
-const READ: [&str; 11] = [
+const READ: [&str; 14] = [
     "bugs import",
     "check-history file",
     "collect metadata",
@@ -63,6 +64,9 @@ const READ: [&str; 11] = [
     "grade metadata",
     "grade secret",
     "grade submissions",
+    "quiz secret",
+    "quiz sheets",
+    "quiz submissions",
     "similar submissions",
     "update from",
 ];
