@@ -1,7 +1,7 @@
 //! The `cargo lab` command: shows a student's progress, and grades, replays and traces tests.
 //!
 //! Nothing here depends on student code. That code is built and run in child processes, so compile errors and crashes
-//! are ordinary results. The staff binary, `labplay` and the experiments build on this library; items are public only
+//! are ordinary results. The staff binary, `labplay`, `labquiz` and the experiments build on this library; items are public only
 //! if they need them.
 //!
 //! Start with `commands/`. No module imports one that is listed above it:
