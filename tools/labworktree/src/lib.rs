@@ -120,7 +120,8 @@ impl WorkTree {
         };
         let draft = self.copy.target().with_extension("partial");
         copy_with_times(&built, &draft.join("debug"), is_reusable)?;
-        fs::rename(&draft, self.copy.target()).map_err(|error| Error::file("create", self.copy.target(), &error))
+        fs::rename(&draft, self.copy.target())
+            .map_err(|error| Error::file("create", self.copy.target(), &error))
     }
 
     /// The kit's own files, keyed by relative path.
@@ -200,7 +201,10 @@ fn copy_with_times(from: &Path, to: &Path, is_wanted: impl Fn(&Path) -> bool) ->
     for entry in below(from).into_iter().filter_entry(|entry| entry.file_name() != "incremental") {
         let entry = readable(entry)?;
         if entry.file_type().is_file() && is_wanted(entry.path()) {
-            copy_with_time(entry.path(), &to.join(entry.path().strip_prefix(from).expect("it is in the folder")))?;
+            copy_with_time(
+                entry.path(),
+                &to.join(entry.path().strip_prefix(from).expect("it is in the folder")),
+            )?;
         }
     }
     Ok(())

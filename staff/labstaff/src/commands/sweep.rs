@@ -7,7 +7,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use labworktree::{read_kit};
 use lab::Error;
 use lab::build::{self, Binaries};
 use lab::commands::parse_count;
@@ -18,6 +17,7 @@ use lab::terminal::put;
 use labgrading::{Catalog, Class, SeedRange, Test};
 use lablauncher::{WhichCode, code};
 use laboutput::Folder;
+use labworktree::read_kit;
 use serde::{Deserialize, Serialize};
 
 use crate::bugs;

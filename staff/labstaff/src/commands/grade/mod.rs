@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use labworktree::{WorkTree, read_kit};
 use lab::Error;
 use lab::kit::{Code, Kit};
 use lab::os::compiler_version;
@@ -16,6 +15,7 @@ use labgrading::{Catalog, Test, bytes_hash};
 use lablauncher::code;
 use laboutput::Folder;
 use labrelease::student_kit::version;
+use labworktree::{WorkTree, read_kit};
 
 use crate::roster::systems;
 use crate::stderr::{confirm, folded, say, shortened};

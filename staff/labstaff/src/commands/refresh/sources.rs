@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::Path;
 
-use labworktree::{below, readable};
 use lab::Error;
 use lab::kit::Kit;
 use labgrading::{Catalog, Test};
+use labworktree::{below, readable};
 
 use super::hints::HintPages;
 use super::recordings;

@@ -6,7 +6,6 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
-use labworktree::{Overlay, WorkTree, below, readable};
 use lab::Error;
 use lab::build::scenario::{self, Subject};
 use lab::kit::sources::HIDE_SOURCE;
@@ -15,6 +14,7 @@ use lab::run::scenario::Runner;
 use lab::students::{labs, up_to_lab};
 use labgrading::{Catalog, Lab, Stage};
 use lablauncher::code::SOLUTION;
+use labworktree::{Overlay, WorkTree, below, readable};
 
 use crate::bugs;
 

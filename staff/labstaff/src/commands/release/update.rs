@@ -3,12 +3,12 @@
 use std::fs;
 use std::path::Path;
 
-use labworktree::{below, readable};
 use lab::kit::identity::Identity;
 use lab::kit::{Kit, pristine};
 use lab::students::{is_of_module, modules};
 use lab::{Error, terminal};
 use labrelease::Files;
+use labworktree::{below, readable};
 
 use super::solutions::todos;
 
