@@ -7,14 +7,14 @@ use labtrace::report::{indentation, source_lines};
 use crate::mutation::Change;
 
 /// The number of unchanged lines on each side of the change.
-const CONTEXT: usize = 3;
+const CONTEXT: usize = 4;
 
 /// The limits for the removed and added lines together. They keep three questions on one printed page.
 const CHANGED_LINES_MAX: usize = 6;
 const CHANGED_CHARACTERS_MAX: usize = 400;
 
 /// Unchanged lines are cut at this many characters.
-const WIDTH_MAX: usize = 104;
+const WIDTH_MAX: usize = 120;
 
 /// A line of a diff.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -148,6 +148,7 @@ mod tests {
         insta::assert_snapshot!(rendered(&change("save();", "")), @r"
         |    2  fn vote(&mut self) {
         |           ...
+        |    5      three();
         |    6      four();
         |    7      five(); //  [2J
         |    8      if fresh && free {
@@ -162,6 +163,7 @@ mod tests {
         |    4      two();
         |    5      three();
         |    6      four();
+        |    7      five(); //  [2J
         ");
     }
 

@@ -13,7 +13,8 @@ use crate::scope::PRECAUTION_RULES;
 use crate::solution::Solution;
 
 /// What every question asks.
-pub const PROMPT: &str = "What can now go wrong, and in which kind of run?";
+pub const PROMPT: &str = "The code still works in a healthy cluster. But servers can crash or stall, and messages can be \
+    lost, delayed or duplicated. Name one thing that can now go wrong, and the kind of run that causes it.";
 
 /// What every answer must add, because one run cannot rule out other failures.
 pub const ALTERNATIVES: &str = "A change can break several rules, so a different answer may also be right.";
@@ -37,6 +38,8 @@ pub struct Question {
     pub rule: String,
     /// What the run observed, in one sentence.
     pub summary: String,
+    /// The kinds of fault that the run recorded.
+    pub faults: Vec<&'static str>,
     /// The run's report.
     pub report: Report,
     /// The run's trace.
@@ -84,10 +87,11 @@ impl Question {
                 rule_id: report.rule.clone().filter(|rule| *rule == kill.rule_id)?,
                 rule: opened.verdict.as_ref()?.rule.clone(),
                 summary: grade.failure()?.summary.clone(),
+                faults: faults(&opened),
                 report,
                 trace,
             };
-            (question.needs_crash() || has_fault(&opened)).then_some(question)
+            (question.needs_crash() || !question.faults.is_empty()).then_some(question)
         });
         Ok(question)
     }
@@ -99,24 +103,33 @@ impl Question {
     /// The answer, as labelled sentences.
     pub fn answer(&self) -> Vec<(&'static str, String)> {
         let Test { id, title, .. } = &self.test;
-        let mut parts = vec![
-            ("run", format!("{title} ({id}, seed {})", self.seed)),
+        let faults = match self.needs_crash() {
+            true => "a crash at that moment would do the harm; the test does not wait for one".into(),
+            false => self.faults.join(", "),
+        };
+        vec![
             ("violates", self.rule.clone()),
             ("observed", self.summary.clone()),
-        ];
-        if self.needs_crash() {
-            parts.push((
-                "note",
-                "the harm needs a crash at that moment; the test does not wait for one".into(),
-            ));
-        }
-        parts
+            ("faults", faults),
+            ("test", format!("{id}, seed {}: {title}", self.seed)),
+        ]
     }
 }
 
-/// True if the run has recorded a fault.
-fn has_fault(trace: &TraceFile) -> bool {
-    const FAULTS: [Kind; 6] =
-        [Kind::Lost, Kind::Held, Kind::Crashed, Kind::Fault, Kind::Network, Kind::Stalled];
-    trace.rows().iter().any(|row| FAULTS.contains(&row.kind))
+/// The kinds of fault that a run has recorded.
+fn faults(trace: &TraceFile) -> Vec<&'static str> {
+    const FAULTS: [(Kind, &str); 6] = [
+        (Kind::Crashed, "crashes"),
+        (Kind::Network, "network changes"),
+        (Kind::Lost, "lost messages"),
+        (Kind::Held, "delayed messages"),
+        (Kind::Stalled, "thread stalls"),
+        (Kind::Fault, "node faults"),
+    ];
+    let rows = trace.rows();
+    FAULTS
+        .into_iter()
+        .filter(|(kind, _)| rows.iter().any(|row| row.kind == *kind))
+        .map(|(_, name)| name)
+        .collect()
 }

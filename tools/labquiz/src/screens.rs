@@ -44,8 +44,7 @@ pub(crate) fn question(number: usize, question: &Question, width: usize) -> Stri
         };
         text.push('\n');
     }
-    let prompt = format!("With this change, the tests without faults still pass.\n{PROMPT}");
-    format!("{text}\n{}", paragraph(&prompt, width))
+    format!("{text}\n{}", paragraph(PROMPT, width))
 }
 
 /// The report, and then the answer, so that a small terminal ends up showing the answer.

@@ -21,8 +21,7 @@ const REPORT_WIDTH: usize = 110;
 /// The page that the student sees.
 pub(super) fn sheet(name: &str, questions: &[Question]) -> String {
     let introduction = format!(
-        "Each question makes one change to your code: it removes the lines marked -, and adds those marked +. The tests \
-         without faults still pass. {PROMPT}"
+        "Each question makes one change to your code: it removes the lines marked -, and adds those marked +. {PROMPT}"
     );
     let questions: String =
         questions.iter().zip(1..).map(|(question, number)| change(question, number)).collect();
@@ -111,6 +110,7 @@ mod tests {
             rule_id: "ONE_LEADER".into(),
             rule: "a term has at most one leader".into(),
             summary: format!("two leaders {MARKUP}"),
+            faults: vec!["crashes"],
             report: Report::from_text(&format!("S0 printed {MARKUP}")),
             trace: PackedTrace::of(""),
         }

@@ -29,9 +29,9 @@ impl Finder<'_> {
         }
     }
 
-    /// Adds a mutant in which a condition is no longer checked.
+    /// Adds a mutant in which a condition is no longer checked, unless that would also drop a visible side effect.
     pub(super) fn assume(&mut self, condition: &Expr, value: bool) {
-        if !has_let(condition) {
+        if !has_let(condition) && !self.text(condition).contains("&mut ") {
             self.replace(condition, value.to_string());
         }
     }
