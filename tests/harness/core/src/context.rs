@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labgrading::Scope;
-use labrpc::{NodeId, Observer, ThreadInfo, World};
+use labrpc::{NodeId, Observer, ThreadInfo, WaitingThread, World};
 use labtrace::execution::Involvement;
 use labtrace::{Direction, Message, Trace, Writer};
 use parking_lot::Mutex;
@@ -41,6 +41,8 @@ pub(crate) struct Outputs {
     pub(crate) execution: Arc<Mutex<ExecutionRecorder>>,
     pub(crate) involved: Arc<Mutex<Option<Involved>>>,
     pub(crate) failed: Arc<Mutex<Option<Involvement>>>,
+    /// The servers' waiting threads at the moment when the test gave up waiting.
+    pub(crate) waiting: Arc<Mutex<Vec<(NodeId, WaitingThread)>>>,
     /// See [`Context::note_obstacle`].
     pub(crate) obstacle: Arc<Mutex<Option<String>>>,
     /// What a diagnostic rerun adds to its trace.
@@ -60,6 +62,7 @@ impl Outputs {
             execution: Arc::default(),
             involved: Arc::default(),
             failed: Arc::default(),
+            waiting: Arc::default(),
             obstacle: Arc::default(),
             inspection: Arc::default(),
         }
@@ -275,6 +278,11 @@ impl Context {
             let named = self.outputs.involved.lock().take().filter(|(rule, _)| *rule == violation.rule);
             let running =
                 ThreadInfo::current().map(|thread| thread.node).filter(|&node| node != NodeId::TESTER);
+            if running.is_none() && violation.rule.is_about_timeout() {
+                let threads =
+                    |node| self.world.thread_dump(node).into_iter().map(move |thread| (node, thread));
+                *self.outputs.waiting.lock() = self.nodes.all().flat_map(threads).collect();
+            }
             let nodes = named.map_or(Vec::from_iter(running), |(_, nodes)| nodes);
             *self.outputs.failed.lock() = Some(Involvement {
                 nodes: nodes.iter().map(|node| node.0 as usize).collect(),

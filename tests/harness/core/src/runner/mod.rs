@@ -14,6 +14,7 @@ mod scenario;
 mod shrink;
 mod simulator_failure;
 mod standalone;
+mod unwritten;
 
 pub use self::entry::{Entry, repeat_report};
 pub use self::example::{record_example, run_benchmark};

@@ -16,7 +16,8 @@ use parking_lot::Mutex;
 use super::kit_panics;
 use super::report::StoredFailure;
 use super::scenario::{Scenario, Style};
-use super::simulator_failure::{not_started, violation_of, violation_of_limit, violation_of_run};
+use super::simulator_failure::{violation_of, violation_of_limit, violation_of_run};
+use super::unwritten::not_started;
 use crate::context::{Context, Outputs};
 use crate::fault_selection::FaultSelection;
 use crate::recorder::OpenTrace;
@@ -221,7 +222,7 @@ pub(super) fn simulate(
         Ok((Report { outcome, trace_hash, virtual_time, steps, nodes, .. }, diagnostics)) => {
             let outcome = outcome.map(|()| metrics).map_err(|failure| {
                 let violation = found.unwrap_or_else(|| violation_of_run(&failure, &diagnostics, &nodes));
-                not_started(&violation, &diagnostics.panics)
+                not_started(&violation, &failure, &diagnostics.panics, &outputs.waiting.lock())
                     .filter(|_| config.allow_unwritten)
                     .unwrap_or(violation)
             });

@@ -2,33 +2,12 @@
 
 use labgrading::{Owner, Unwritten};
 use labrpc::limits::Overrun;
-use labrpc::{Cause, Diagnostics, Failure, NodeId, ThreadPanic, ThreadRole};
+use labrpc::{Cause, Diagnostics, Failure, NodeId};
 
 use crate::nodes::server_of;
 use crate::rule;
 use crate::source_files::{is_students, owner_of};
 use crate::violation::{Details, Violation, blocking_line};
-
-/// The violation for a server that fails to do something because it reached a `todo!`. If it reached several, a
-/// `todo!` in a handler takes precedence, because that is what kept the script waiting.
-pub(super) fn not_started(violation: &Violation, panics: &[ThreadPanic]) -> Option<Violation> {
-    let todos = || panics.iter().filter(|panic| panic.failure.cause.unwritten().is_some());
-    let reason = if violation.rule == rule::NO_PANIC {
-        // A `todo!` makes another thread panic only if that one was waiting for it, on a channel or in `join`.
-        let own = todos().find(|todo| matches!(todo.thread.role, ThreadRole::Unnamed(_)));
-        own.or_else(|| todos().next()).filter(|_| names_dead_thread(&violation.seen))
-    } else {
-        let handler = todos().find(|todo| matches!(todo.thread.role, ThreadRole::Handler(_)));
-        handler.or_else(|| todos().next()).filter(|_| violation.rule.is_about_timeout())
-    };
-    reason.map(|todo| violation_of(&todo.failure, Some(todo.thread.node)))
-}
-
-/// True if a panic message shows that the other end of a channel was dropped, or that a joined thread has panicked.
-/// `unwrap` keeps only the text of an error.
-fn names_dead_thread(message: &str) -> bool {
-    ["RecvError", "SendError", "Disconnected", "Any { .. }"].iter().any(|error| message.contains(error))
-}
 
 /// The violation for a failure that the simulator itself reports. `node` is that of the failed thread, if any.
 pub(super) fn violation_of(failure: &Failure, node: Option<NodeId>) -> Violation {
@@ -149,20 +128,9 @@ fn line_of(cause: &Cause) -> Option<&str> {
 mod tests {
     use std::time::Duration;
 
-    use labrpc::{Config, Place, thread};
+    use labrpc::Place;
 
     use super::*;
-
-    /// The panics of a run in which a thread of S0 runs `body`.
-    fn panics_of(body: fn()) -> Vec<ThreadPanic> {
-        let (_, panics) = labrpc::run_with_panics(&Config::new(1), move |world| {
-            let node = world.add_node("S0");
-            world.start(node, Duration::from_secs(1), labrpc::Handlers::new).expect("it starts immediately");
-            world.spawn_on(node, "start", body);
-            thread::sleep(Duration::from_secs(1));
-        });
-        panics
-    }
 
     #[test]
     fn an_optional_function_is_to_be_written_in_the_students_file() {
@@ -172,26 +140,5 @@ mod tests {
         let found =
             violation_of(&Failure { at: Duration::ZERO, cause: Cause::Panic { place, message } }, None);
         assert_eq!(found.seen, "write this next, in labkv/src/server.rs: 3D: `swap`");
-    }
-
-    #[test]
-    fn a_thread_that_is_not_written_explains_only_the_panics_of_those_that_wait_for_it() {
-        fn unwritten() {
-            // Unlike `panic!`, this bypasses the process-wide hook that `kit_panics` tests.
-            std::panic::resume_unwind(Box::new("not yet implemented: 2A: the loop"))
-        }
-        let told = |message, panics: &[ThreadPanic]| {
-            let violation = not_started(&Violation::new(rule::NO_PANIC, "", message), panics)?;
-            Some(Unwritten::parse(&violation.seen).expect("it names a `todo!`").task.to_owned())
-        };
-        let expected = Some("2A: the loop".to_owned());
-        let (own, named) = (panics_of(|| drop(thread::spawn(unwritten))), panics_of(unwritten));
-        assert_eq!(server_of(own[0].thread.node), 0);
-        assert_eq!(told("it answers: RecvError", &own), expected);
-        assert_eq!(told("called `Result::unwrap()` on an `Err` value: Any { .. }", &own), expected);
-        assert_eq!(told("called `Option::unwrap()` on a `None` value", &own), None);
-        assert_eq!(told("it answers: RecvError", &named), expected);
-        assert_eq!(told("index out of bounds", &named), None);
-        assert_eq!(told("it answers: RecvError", &[]), None);
     }
 }
