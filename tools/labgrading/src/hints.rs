@@ -16,6 +16,11 @@ pub struct Hints {
     /// For each stage, the hints for its checkpoints, keyed by name, and for its tasks, keyed by `task_1`, `task_2`
     /// and so on.
     stages: BTreeMap<String, BTreeMap<String, HintLevels>>,
+    /// The hints for failures that any test can have, keyed by name. Empty in the files of earlier releases.
+    general: BTreeMap<String, HintLevels>,
+    /// The IDs of the rules that each set of hints explains, keyed by `STAGE::NAME` or `general::NAME`. Empty in the
+    /// files of earlier releases.
+    teaches: BTreeMap<String, Vec<String>>,
 }
 
 impl Hints {
@@ -35,7 +40,10 @@ impl Hints {
     ///
     /// Returns a description of the first error in the text.
     pub fn read(text: &str) -> Result<Hints, String> {
-        toml::from_str(text).map(|stages| Hints { stages }).map_err(|error| error.to_string())
+        let mut stages: BTreeMap<String, BTreeMap<String, Vec<String>>> =
+            toml::from_str(text).map_err(|error| error.to_string())?;
+        let [general, teaches] = ["general", "teaches"].map(|table| stages.remove(table).unwrap_or_default());
+        Ok(Hints { stages, general, teaches })
     }
 
     /// The hints for a task in a stage's chapter. Tasks are numbered from 1.
@@ -46,6 +54,21 @@ impl Hints {
     /// The hints for a test. All checkpoints have hints; other tests do not.
     pub fn of_test(&self, test: &Test) -> Option<&HintLevels> {
         self.stages.get(test.stage())?.get(test.function())
+    }
+
+    /// The IDs of the rules that a checkpoint's hints explain; `None` if the file does not list them.
+    #[doc(hidden)]
+    pub fn rules_of(&self, test: &Test) -> Option<&[String]> {
+        self.teaches.get(&test.id).map(Vec::as_slice)
+    }
+
+    /// The name and the hints of a failure that any test can have, such as a panic, by the ID of its rule.
+    #[doc(hidden)]
+    pub fn general(&self, rule: &str) -> Option<(&str, &HintLevels)> {
+        self.general.iter().find_map(|(name, levels)| {
+            let rules = self.teaches.get(&format!("general::{name}"))?;
+            rules.iter().any(|id| id == rule).then_some((name.as_str(), levels))
+        })
     }
 }
 
@@ -73,6 +96,15 @@ mod tests {
         for (name, levels) in hints.stages.values().flatten() {
             assert_eq!(levels.len(), if name.starts_with("task_") { 4 } else { 3 }, "{name}");
         }
+    }
+
+    #[test]
+    fn a_file_need_not_say_which_rules_its_hints_explain() {
+        let catalog = Catalog::load().unwrap();
+        let test = &catalog.tests[0];
+        let hints = Hints::read(&format!("[{}]\n{} = ['Look.']", test.stage(), test.function())).unwrap();
+        assert_eq!(hints.of_test(test).unwrap(), &["Look."]);
+        assert_eq!((hints.rules_of(test), hints.general("NO_PANIC")), (None, None));
     }
 
     #[test]

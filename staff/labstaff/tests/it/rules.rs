@@ -133,6 +133,21 @@ fn every_rule_has_a_row_and_every_marker_names_a_rule() {
     assert!(unknown.is_empty(), "the book marks rules that do not exist: {unknown:?}");
 }
 
+#[test]
+fn every_set_of_hints_names_the_rules_that_it_explains() {
+    let file: toml::Table = sources("handouts/hints.toml", "toml").concat().parse().expect("it is TOML");
+    let table = |name: &str| file[name].as_table().expect("it is a table");
+    let checkpoints = catalog().tests.into_iter().filter(|test| test.is_checkpoint).map(|test| test.id);
+    let general = table("general").keys().map(|name| format!("general::{name}"));
+    let listed = BTreeSet::from_iter(table("teaches").keys().cloned());
+    assert_eq!(listed, checkpoints.chain(general).collect());
+    let rules = rules();
+    for (name, ids) in table("teaches") {
+        let ids: Vec<String> = ids.clone().try_into().expect("it is a list of IDs");
+        assert!(!ids.is_empty() && ids.iter().all(|id| rules.contains_key(id.as_str())), "{name}: {ids:?}");
+    }
+}
+
 /// `cargo lab bugs` verifies the headers.
 #[test]
 fn every_rule_is_violated_by_a_bug() {

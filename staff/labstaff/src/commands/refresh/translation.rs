@@ -115,10 +115,16 @@ fn in_chinese(what: &str, text: &str) -> String {
     }
 }
 
-/// The hints in a file and their keys, as one block per line.
+/// The hints in a file and their keys, as one block per line. The tables that the book does not show are left out.
 fn hints(text: &str) -> Vec<Block> {
     let lines = (1..).zip(text.lines().map(str::trim));
-    let is_block = |(_, text): &(usize, &str)| !text.is_empty() && !text.starts_with('#');
+    let mut is_in_book = true;
+    let is_block = |(_, text): &(usize, &str)| {
+        if text.starts_with('[') {
+            is_in_book = !["[general]", "[teaches]"].contains(text);
+        }
+        is_in_book && !text.is_empty() && !text.starts_with('#')
+    };
     lines.filter(is_block).map(|(line, text)| Block { line, text: text.into() }).collect()
 }
 
